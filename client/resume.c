@@ -62,6 +62,15 @@ static size_t gone(const struct pl_report *r)
     return n;
 }
 
+pl_err pl_split_announce_recorded(void *sync, struct pl_span descriptor)
+{
+    struct pl_sync *r = ((struct pl_app_sync *)sync)->record;
+    const pl_err e = pl_sync_begin_split(r, descriptor);
+    if (e != PL_OK)
+        pl_app_say(r->hsm->app, "the new shares could not be recorded for the team", pl_hsm_detail());
+    return e;
+}
+
 pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
@@ -76,12 +85,13 @@ pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f)
 }
 
 /* *out_back: it will never be whole. */
-static pl_err go_on(struct pl_app *app, const struct pl_split_order *o,
+static pl_err go_on(struct pl_app *app, const struct pl_split_order *o, struct pl_app_sync *sync,
                     const struct pl_split_files *f, bool *out_back, struct pl_report *report)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     unsigned k;
     PL_TRY(pl_file_read(&text, f->fresh, PL_DESCRIPTOR_MAX));
+    PL_TRY(sync->record ? pl_split_announce_recorded(sync, pl_wr_span(&text)) : PL_OK);
     pl_err e = activate(app, o, pl_wr_span(&text), &k, report);
     PL_REQUIRE(pl_err_code(e) != PL_E_ANCHOR_KEY, SPLIT_OTHER);
     PL_TRY(e);
@@ -205,7 +215,10 @@ static void naming_end(struct naming *n)
 /* Fetches the recorded descriptor, or else reserves the name. */
 static pl_err claim_again(struct naming *n, struct pl_app *app, struct pl_split_order order)
 {
+    char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
     PL_TRY(pl_acting_split(&n->as, &order, app));
+    if (!*n->as.name && !pl_store_locate(folder, name, order.descriptor))
+        return PL_OK; /* it is a reshare, or its descriptor is kept outside any folder */
     const pl_err e = pl_app_sync_claim(&n->sync, app, order.anchor, order.descriptor);
     return pl_err_code(e) == PL_E_NAME_TAKEN && pl_file_there(order.descriptor) ? PL_OK : e;
 }
@@ -256,7 +269,7 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
         *out = PL_RESUMED_DONE;
         return PL_OK;
     }
-    PL_TRY(back ? PL_OK : go_on(app, order, f, &back, r));
+    PL_TRY(back ? PL_OK : go_on(app, order, &n.sync, f, &back, r));
     PL_TRY(conclude(&n, app, order, f, back, r));
     *out = back ? PL_RESUMED_UNDONE : PL_RESUMED_DONE;
     return PL_OK;

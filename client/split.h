@@ -76,6 +76,8 @@ PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order
 /* pl_split_commit() for a team's named secret. `sync` is a struct pl_app_sync that has
  * claimed the name. Its record comes first, so no machine uses a secret that the others lack. */
 PL_CHECKED pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f);
+/* The `announce` that goes with it. */
+PL_CHECKED pl_err pl_split_announce_recorded(void *sync, struct pl_span descriptor);
 
 /* Removes what pl_file_write left beside this path when it died. */
 void pl_file_drop_torn(const char *path);

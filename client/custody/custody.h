@@ -211,6 +211,8 @@ bool pl_custody_seeks_formers(const struct pl_custody *c);
 PL_CHECKED pl_err pl_custody_read_formers(struct pl_custody *c);
 /* Whether this file names only copies that the loop finds by itself, and none that serves. */
 bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path);
+/* Whether this file names a share that the secret uses now. */
+bool pl_custody_names_present_share(const struct pl_custody *c, const char *path);
 /* Writes such a file, with which a person can reach copies that the descriptor no longer names. */
 PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                              const uint8_t id[static 4], struct pl_span text);

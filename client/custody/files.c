@@ -105,6 +105,19 @@ bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path)
     return true;
 }
 
+bool pl_custody_names_present_share(const struct pl_custody *c, const char *path)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (c->plan.kind != PL_KIND_SPLIT || read_descriptor(&d, c, path) != PL_OK)
+        return false;
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        PL_EACH_COPY(copy, &c->plan)
+            if (copy->role == PL_ROLE_HOLDER &&
+                memcmp(copy->handle, d.m.vaults.v[i].handle, sizeof(copy->handle)) == 0)
+                return true;
+    return false;
+}
+
 pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                   const uint8_t id[static 4], struct pl_span text)
 {

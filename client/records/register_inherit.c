@@ -163,20 +163,34 @@ static pl_err judge(struct pl_cell *cell, const struct pl_register *reg,
     return pl_pins_judge(cell, reg, s->pin, heard);
 }
 
-/* Makes *out a pinned value without what is as old as its pin. */
-static pl_err take_pinned(struct pl_value *out, const struct pl_register *reg,
-                          const struct pl_value *pinned)
+/* Makes *out a value without its lease, its wanted state and its lists of former copies. */
+static pl_err take_lasting(struct pl_value *out, const struct pl_register *reg,
+                           const struct pl_value *v)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
-    *out = *pinned;
+    *out = *v;
     out->sets = (struct pl_span){0};
     out->plain = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    PL_TRY(pl_bundle_parse(&b, reg->crypto, pinned->payload));
+    PL_TRY(pl_bundle_parse(&b, reg->crypto, v->payload));
     pl_bundle_keep_lasting(&b);
     PL_TRY(pl_bundle_write(&out->plain, &b));
     out->payload = pl_wr_span(&out->plain);
-    out->hold_s = PL_HOLD_FOREVER;
+    out->hold_s = pl_bundle_has_key(&b) ? PL_HOLD_FOREVER : v->hold_s;
     return pl_entropy(out->id, sizeof(out->id));
+}
+
+/* Such a split may have finished after the backup, so its shares must not count as retired. */
+static pl_err lists_unfinished_split(bool *out, const struct pl_register *reg,
+                                     const struct pl_cell *cell)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    *out = false;
+    PL_TRY(pl_bundle_parse(&b, reg->crypto, cell->value.payload));
+    for (size_t i = 0; !pl_bundle_has_key(&b) && i < b.n; i++) {
+        struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+        *out |= pl_bundled_split(&d, &b.file[i], cell->name);
+    }
+    return PL_OK;
 }
 
 pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
@@ -188,7 +202,11 @@ pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
     PL_TRY(read_one(&cell.value, &pin, reg, record));
     PL_TRY(record->doubted ? judge(&cell, reg, record) : PL_OK);
     if (cell.pins.state >= PL_PINS_CONTESTED)
-        return take_pinned(out, reg, cell.pins.key);
+        return take_lasting(out, reg, cell.pins.key);
+    bool is_splitting;
+    PL_TRY(lists_unfinished_split(&is_splitting, reg, &cell));
+    if (is_splitting)
+        return take_lasting(out, reg, &cell.value);
     *out = cell.value;
     cell.value = (struct pl_value){0};
     return PL_OK;

@@ -83,6 +83,13 @@ bool pl_bundle_has_key(const struct pl_bundle *b)
     return pl_bundle_file(b, PL_STORE_KEY) || pl_bundle_file(b, PL_STORE_PENDING);
 }
 
+bool pl_bundled_split(struct pl_descriptor *out, const struct pl_bundled *f, const char *name)
+{
+    return pl_store_is_former(pl_store_kind_of(f->suffix)) &&
+           pl_descriptor_read(out, NULL, pl_wr_span(&f->bytes)) == PL_OK &&
+           out->type == PL_KEY_RAW_SHARE && !out->m.generation && strcmp(out->m.name, name) == 0;
+}
+
 static void write_bundle(struct pl_wr *out, const struct pl_bundle *b, bool digests)
 {
     pl_wr_be64(out, b->version);

@@ -58,6 +58,8 @@ static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct
 static pl_err next_files(struct pl_bundle *out, const struct pl_sync *r, const struct sides *s,
                          bool other_key)
 {
+    if (!pl_bundle_has_key(&s->next))
+        return PL_OK;
     for (const struct pl_bundled *f = s->next.file; f < s->next.file + s->next.n; f++)
         PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
     const bool merges = pl_bundle_file(&s->next, PL_STORE_KEY) && !other_key &&

@@ -5,17 +5,8 @@
  * without a key has no files in any folder, so each of its writers passes the list on. */
 #include "client/records/sync_internal.h"
 
-#include <string.h>
-
 /* Splits that keep failing must leave room for one that succeeds. */
 enum { PASSED_ON_MAX = 4, PASSED_ON_BYTES = PL_LIMIT_RECORD_BYTES / 4 };
-
-bool pl_bundled_split(struct pl_descriptor *out, const struct pl_bundled *f, const char *name)
-{
-    return pl_store_is_former(pl_store_kind_of(f->suffix)) &&
-           pl_descriptor_read(out, NULL, pl_wr_span(&f->bytes)) == PL_OK &&
-           out->type == PL_KEY_RAW_SHARE && !out->m.generation && strcmp(out->m.name, name) == 0;
-}
 
 static pl_err add_unfinished(struct pl_bundle *out, const struct pl_sync *r,
                              const struct pl_bundle *from, struct pl_span except)
@@ -25,7 +16,8 @@ static pl_err add_unfinished(struct pl_bundle *out, const struct pl_sync *r,
         struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
         const struct pl_span text = pl_wr_span(&f->bytes);
         if (files == PASSED_ON_MAX || bytes + text.n > PASSED_ON_BYTES ||
-            !pl_bundled_split(&d, f, r->cell.name) || (except.n && pl_is_same_key(text, except)))
+            !pl_bundled_split(&d, f, r->cell.name) || (except.n && pl_is_same_key(text, except)) ||
+            pl_sync_verify(r, text) != PL_OK)
             continue;
         PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, text));
         files++;
@@ -66,7 +58,7 @@ pl_err pl_sync_finish_split(struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_bundle earlier PL_CLEANUP(pl_bundle_free) = {0};
     static const struct pl_bundle none;
-    PL_TRY(add_recorded(&earlier, r, descriptor));
+    PL_TRY(r->reg.by.creator ? add_recorded(&earlier, r, descriptor) : PL_OK);
     PL_TRY(add_unfinished(&r->staged, r, &earlier, descriptor));
     PL_TRY(
         pl_bundle_put(&r->staged, r->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));

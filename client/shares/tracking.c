@@ -2,7 +2,7 @@
 #include "client/hsm/attempts.h"
 #include "client/place.h"
 #include "client/records/application.h"
-#include "client/records/sync_internal.h"
+#include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -45,6 +45,14 @@ static void start_record(struct record *r, const struct pl_tracking *t)
     r->tracked.history.recorded_s = pl_app_now().latest_s;
 }
 
+/* A clone of its machine may have discarded a first split that is in use after all. */
+static bool may_become(const struct record *r, enum pl_split_stage stage)
+{
+    const enum pl_split_stage now = r->tracked.history.stage;
+    return now == PL_SPLIT_UNFINISHED ||
+           (now == PL_SPLIT_ABANDONED && stage == PL_SPLIT_IN_USE && !r->d.m.generation);
+}
+
 static bool keeps_records(const struct pl_anchor *anchor)
 {
     return anchor && anchor->has_instance && pl_roster_has_annex(pl_anchor_roster(anchor));
@@ -73,8 +81,8 @@ pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct 
     memcpy(out->history.replaces, r.d.m.split_id, PL_TRACKED_ID);
     memcpy(out->history.origin, r.d.m.generation ? r.tracked.history.origin : r.d.m.split_id,
            PL_TRACKED_ID);
-    if (!is_new && !(r.tracked.history.stage == PL_SPLIT_UNFINISHED &&
-                     pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
+    if (!is_new &&
+        !(may_become(&r, PL_SPLIT_IN_USE) && pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
         return PL_OK;
     r.tracked.history.stage = PL_SPLIT_IN_USE;
     return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
@@ -89,7 +97,7 @@ pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor
     PL_TRY(read_record(&r, t->hsm, descriptor));
     if (!r.tracked.label.n)
         start_record(&r, t);
-    else if (r.tracked.history.stage != PL_SPLIT_UNFINISHED)
+    else if (!may_become(&r, stage))
         return PL_OK;
     r.tracked.history.stage = stage;
     return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
@@ -116,23 +124,13 @@ bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor)
     return read_record(&r, hsm, descriptor) == PL_OK && !r.tracked.label.n;
 }
 
-static pl_err explain_announcement(const struct pl_hsm *hsm, pl_err e)
-{
-    if (e != PL_OK)
-        pl_app_say(hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
-    return e;
-}
-
 static pl_err announce(void *tracking, struct pl_span descriptor)
 {
     const struct pl_tracking *t = tracking;
-    return explain_announcement(t->hsm, pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED));
-}
-
-static pl_err announce_named(void *sync, struct pl_span descriptor)
-{
-    struct pl_sync *r = ((struct pl_app_sync *)sync)->record;
-    return explain_announcement(r->hsm, pl_sync_begin_split(r, descriptor));
+    const pl_err e = pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED);
+    if (e != PL_OK)
+        pl_app_say(t->hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
+    return e;
 }
 
 static pl_err borrow_hsm(struct pl_hsm **out, struct pl_app *app, const struct pl_split_order *o)
@@ -191,7 +189,7 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     if (!sync.record)
         return pl_split_again(app, order, &(struct pl_resplit){0}, report);
     const struct pl_resplit recorded = {
-        .announce = announce_named, .commit = pl_split_commit_recorded, .arg = &sync};
+        .announce = pl_split_announce_recorded, .commit = pl_split_commit_recorded, .arg = &sync};
     return pl_split_again(app, *as.name ? &named : order, &recorded, report);
 }
 

@@ -16,7 +16,8 @@ struct pl_tracking {
  * a creator continues only what is tracked. */
 PL_CHECKED pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm,
                                        struct pl_span present);
-/* Gives the record of a new split this stage. One that is finished or abandoned stays as it is. */
+/* Gives the record of a new split this stage. A finished split and an abandoned reshare stay as
+ * they are. */
 PL_CHECKED pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor,
                                      enum pl_split_stage stage);
 /* The same for the descriptor in a file. */

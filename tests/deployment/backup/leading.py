@@ -13,8 +13,8 @@ import sys
 from harness.agents import events
 from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
-from harness.reference import (CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said, until,
-                               works, write)
+from harness.reference import (APP, CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said,
+                               until, works, write)
 from stepped import once, take
 
 FILE = 'restore.json'
@@ -384,6 +384,22 @@ def kills():
     dies(team.approve(env=kill('send:*:PUT:/v1/team/roster', 2)))
     turn('done', team.lead('ann'))
     team.check_keys()
+
+
+def late_split():
+    """A split that the backup lists as unfinished may have come into use afterwards."""
+    if not can_kill('an unfinished split in a backup', ok):
+        return
+    team = Disaster()
+    split = 'key', 'split', '--grant', policy('secret'), '--name', 'late'
+    team.at(APP, *split, input='a secret', env=kill('send:*:POST:/v1/keys/*/activate', 4))
+    ok('the shares of an unfinished split are accounted for', not team.status()['unaccounted'])
+    team.back_up()
+    team.does(APP, *split, input='a secret')
+    team.lose()
+    turn('approve', team.lead('ann'))
+    team.finish('ann')
+    ok('but not after a restore, so that their vaults stay', team.status()['unaccounted'] == 4, team.status())
 
 
 play(globals()[sys.argv[1]], end)

@@ -83,11 +83,19 @@ def secrets(team):
     ok('no unfreeze brings them back', not any(recovers(team, 'cy', '--descriptor', path) for path in files))
     by_quorum(team, 'key', 'delete', '--key', 'one')
     ok('and they are deleted with the secret', 'former copies' not in advice_on(team, 'one'), advice_on(team, 'one'))
-    ok('a split is killed once it is recorded', split(team, 'two', env=kill('file:rename:*/.records/two')).returncode < 0 and
+    ok('a split is killed once it is recorded',
+       split(team, 'two', env=kill('file:rename:*/.records/two')).returncode < 0 and
        names(team, 'two') and not os.path.exists(team.folder('cy') + '/keys/two.key'))
     split(team, 'two')
     ok('a recorded split is never retired',
        not former_shares(team, 'cy', 'two') and recovers(team, 'cy', '--key', 'two'))
+    copy = shutil.copy(team.folder('cy') + '/keys/two.key', team.folder('cy') + '/keys/two.key.claimed-00000000')
+    done = team.at('cy', 'repair', '--key', 'two')
+    ok('nobody is advised to delete its present shares', 'key delete' not in said(done), said(done))
+    os.remove(copy)
+
+
+def many_failures(team):
     for _ in range(7):
         split(team, 'often', env=kill(ACTIVATION))
     ok('many failures do not block a name', split(team, 'often').returncode == 0)
@@ -112,10 +120,13 @@ def replacement(team, vault, *options):
                    '--out', 'replacement')
 
 
+def first_holder(team, name):
+    return json.loads(read(f'{team.folder("cy")}/keys/{name}.key.new'))['descriptor']['vaults'][0]['vault_id']
+
+
 def partial(team):
     split(team, 'few', env=kill(ACTIVATION, 1))
-    with open(team.folder('cy') + '/keys/few.key.journal') as journal:
-        done = replacement(team, json.loads(journal.readline())['vault_id'])
+    done = replacement(team, first_holder(team, 'few'))
     ok('the shares of a killed split stop no replacement', done.returncode == 0, said(done))
     os.remove('replacement')
     done = team.at('ann', 'constellation', 'backup', 'backups')
@@ -132,6 +143,12 @@ def application(team):
     ok("another machine takes an application's unfinished split over",
        not team.status()['unaccounted'] and not advises(team, 'has not finished'))
     team.does('ann', 'repair', '--all')
+    reshare = APP, 'key', 'reshare', '--key', 'token'
+    ok('a reshare is killed once its split is whole',
+       team.at(*reshare, env=kill('file:remove:*.key.next.journal')).returncode < 0)
+    done = team.at(*reshare)
+    descriptor = json.loads(read(team.folder(APP) + '/keys/token.key'))['descriptor']
+    ok('its repetition switches to those shares', not done.returncode and descriptor['generation'] == 1, said(done))
 
 
 def disks(team):
@@ -197,10 +214,11 @@ def false_stage(team):
 
 def needed_vault(team):
     """A split that needs all of its vaults could still finish while its lease runs."""
-    split(team, 'all', '-k', '4', '-n', '4', env=kill(ACTIVATION, 4))
-    replacement(team, team.status()['vaults'][0]['vault_id'])
+    split(team, 'all', '-k', '2', '-n', '2', env=kill(ACTIVATION, 2))
+    replacement(team, first_holder(team, 'all'))
     team.does('ben', 'approval', 'sign', 'replacement', '--yes', '--out', 'replacement.signed')
-    done = team.at('ann', 'team', 'apply', 'replacement.signed')
+    team.does('ann', 'team', 'apply', 'replacement.signed')
+    done = team.at('ann', 'constellation', 'resume')
     ok('a running split keeps a vault that it needs',
        'was not retired' in said(done) and 'unaccounted' in said(done), said(done))
 
@@ -209,7 +227,8 @@ def test():
     if can_kill('interrupted splits', ok):
         team = Reference()
         team.spare = Host(5)
-        for part in false_label, partial, secrets, application, disks, other_member, false_stage, needed_vault:
+        for part in (false_label, partial, secrets, application, disks, other_member, false_stage, needed_vault,
+                     many_failures):
             part(team)
 
 
