@@ -322,6 +322,19 @@ static pl_err reach_former(void *arg, const char *path, bool temporary)
     return PL_OK;
 }
 
+bool pl_generation_is_absent(const struct pl_custody *c, const char *path)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_custody g PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_health_entry e = {0};
+    if (read_former(&e, &d, c, path) != PL_OK || !d.m.vaults.n || survey(&g, c->run, &e) != PL_OK)
+        return false;
+    PL_EACH_COPY(copy, &g.plan)
+        if (copy->role == PL_ROLE_HOLDER && copy->state != PL_COPY_ABSENT)
+            return false;
+    return true;
+}
+
 pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl_err so_far)
 {
     struct reach r = {.c = c, .change = change, .outcome = so_far};

@@ -20,6 +20,8 @@ PL_CHECKED pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind
 PL_CHECKED pl_err pl_generations_require_current(struct pl_custody *c);
 /* STATE if the shares may be lost, and their deletion would take earlier ones along. */
 PL_CHECKED pl_err pl_generations_require_removable(struct pl_custody *c);
+/* Whether the vaults say that they have none of the former shares that this file names. */
+bool pl_generation_is_absent(const struct pl_custody *c, const char *path);
 /* Freezes the shares of one tracked item. KEYS_SOME names a vault that did not. */
 PL_CHECKED pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e);
 /* After a change that has succeeded. Once its vaults are lost, nothing shows that a tracked item

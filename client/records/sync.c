@@ -229,9 +229,7 @@ pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
 /* A caller who is no creator may make keys under an approved policy. Only its folder has those. */
 static bool is_private(const struct pl_sync *r)
 {
-    const struct pl_value *v = &r->cell.value;
-    const bool is_free = v->removed || (v->hold_s == LEASE_S && !pl_sync_is_leased(r));
-    return !r->reg.by.creator && !r->cached.exists && r->pulled && is_free;
+    return !r->reg.by.creator && !r->cached.exists && r->pulled && r->cell.value.removed;
 }
 
 /* Until it is read, a record may be anybody's. */

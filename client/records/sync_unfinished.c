@@ -16,8 +16,7 @@ static pl_err add_unfinished(struct pl_bundle *out, const struct pl_sync *r,
         struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
         const struct pl_span text = pl_wr_span(&f->bytes);
         if (files == PASSED_ON_MAX || bytes + text.n > PASSED_ON_BYTES ||
-            !pl_bundled_split(&d, f, r->cell.name) || (except.n && pl_is_same_key(text, except)) ||
-            pl_sync_verify(r, text) != PL_OK)
+            !pl_bundled_split(&d, f, r->cell.name) || (except.n && pl_is_same_key(text, except)))
             continue;
         PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, text));
         files++;
@@ -58,7 +57,10 @@ pl_err pl_sync_finish_split(struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_bundle earlier PL_CLEANUP(pl_bundle_free) = {0};
     static const struct pl_bundle none;
-    PL_TRY(r->reg.by.creator ? add_recorded(&earlier, r, descriptor) : PL_OK);
+    PL_TRY(add_recorded(&earlier, r, descriptor));
+    for (size_t i = earlier.n; i-- > 0;)
+        if (pl_sync_verify(r, pl_wr_span(&earlier.file[i].bytes)) != PL_OK)
+            pl_bundle_remove(&earlier, &earlier.file[i]);
     PL_TRY(add_unfinished(&r->staged, r, &earlier, descriptor));
     PL_TRY(
         pl_bundle_put(&r->staged, r->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));

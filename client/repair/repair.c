@@ -123,7 +123,8 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
     const struct pl_custody *c = &((struct job *)arg)->custody;
     char text[2 * PL_HSM_PATH_SIZE];
     if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED ||
-        pl_custody_has_set_aside(c, path) || pl_custody_names_present_share(c, path))
+        pl_custody_has_set_aside(c, path) || pl_custody_names_present_share(c, path) ||
+        pl_generation_is_absent(c, path))
         return PL_OK;
     snprintf(text, sizeof(text),
              "no administrator recorded these former copies; check them, delete them with `pleiad "

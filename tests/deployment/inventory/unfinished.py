@@ -114,6 +114,17 @@ def other_member(team):
     ok('a freeze reaches them', not recovers(team, 'cy', '--descriptor', shutil.copy(files[0], 'claimed')))
 
 
+def creator(team):
+    """An administrator does not act on the former shares of a member who is no administrator."""
+    for name, point, has_shares in ('early', 'file:rename:*/early.key.new', False), ('later', ACTIVATION, True):
+        command = 'agent1', 'key', 'split', '--name', name
+        killed = team.at(*command, input='a secret', env=kill(point))
+        team.does(*command, input='a secret')
+        done = team.at('ann', 'repair', '--key', name)
+        ok(f"a repair reports a creator's {name} attempt only if it has left a share",
+           killed.returncode < 0 and ('former copies' in said(done)) == has_shares, said(done))
+
+
 def replacement(team, vault, *options):
     """Only writes the request."""
     return team.at('ann', 'constellation', 'add', '--yes', team.spare.endpoint, '--replace', vault, *options,
@@ -227,8 +238,8 @@ def test():
     if can_kill('interrupted splits', ok):
         team = Reference()
         team.spare = Host(5)
-        for part in (false_label, partial, secrets, application, disks, other_member, false_stage, needed_vault,
-                     many_failures):
+        for part in (false_label, partial, secrets, application, disks, other_member, creator, false_stage,
+                     needed_vault, many_failures):
             part(team)
 
 
