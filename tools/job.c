@@ -22,10 +22,15 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
         return pl_anchor_measured(&j->anchor, j->app, name);
     if (who == TOOL_APP && (pl_app_attested(j->app) || !j->identity))
         tool_note(t, "%s is not measured input of this process: trusted as a file", path);
-    pl_warn_if_replaceable(path);
-    PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
+    PL_TRY(tool_read_anchor(&text, path));
     PL_REQUIRE(!pl_is_data_owners((struct pl_bytes){text.p, text.n}), GRANT_REQUIRED);
     return pl_anchor_read(&j->anchor, j->app, text.p, text.n);
+}
+
+pl_err tool_read_anchor(struct pl_wr *out, const char *path)
+{
+    pl_warn_if_replaceable(path);
+    return tool_read(out, path, TOOL_FILE_MAX);
 }
 
 enum tool_who tool_job_who(const struct tool *t, enum tool_who otherwise)

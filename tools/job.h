@@ -6,6 +6,9 @@
 
 enum { TOOL_FILE_MAX = 1 << 20 };
 
+/* Reads an anchor's file, and warns if another user could replace it. */
+PL_CHECKED pl_err tool_read_anchor(struct pl_wr *out, const char *path);
+
 struct tool_job {
     const char *identity, *token; /* --identity, --token, where there are such */
     bool identity_only;           /* TOOL_OWNER connects with --identity, and not as the owner */

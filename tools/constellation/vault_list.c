@@ -3,7 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "private/cleanup.h"
-#include "private/folder.h"
+#include "tools/job.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>
@@ -180,8 +180,7 @@ static pl_err read_anchor(struct pl_anchor **out, struct pl_app *app, const stru
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     if (!path)
         return pl_hsm_folder_anchor(out, app, h->dir);
-    pl_warn_if_replaceable(path);
-    PL_TRY(tool_read(&text, path, FILE_MAX));
+    PL_TRY(tool_read_anchor(&text, path));
     return pl_anchor_read(out, app, text.p, text.n);
 }
 

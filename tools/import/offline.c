@@ -1,7 +1,6 @@
 /* Verifying without a vault: what is trusted, and the report for people. */
 #include "platform/platform.h"
 #include "pleiad/threshold.h"
-#include "private/folder.h"
 #include "tools/import/import.h"
 
 #include <stdlib.h>
@@ -35,7 +34,7 @@ static int open_with_rosters(const struct tool *t, struct tool_offline *o, const
     pl_err e = tool_read(&rosters, tool_text(t, "rosters"), ROSTERS_MAX);
     if (e != PL_OK)
         return tool_fail(t, tool_text(t, "rosters"), e);
-    e = tool_read(&anchor, path, TOOL_FILE_MAX);
+    e = tool_read_anchor(&anchor, path);
     if (e == PL_OK)
         e = pl_anchor_offline(&o->anchor, o->app, tool_bytes(&anchor), tool_bytes(&rosters));
     return e == PL_OK ? -1 : tool_app_fail(t, o->app, path, e);
@@ -46,14 +45,12 @@ static int open_anchor(const struct tool *t, struct tool_offline *o)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "anchor");
     struct tool_home home;
-    if (path)
-        pl_warn_if_replaceable(path);
     if (tool_text(t, "rosters"))
         return open_with_rosters(t, o, path);
     if (!path && !tool_exists(tool_home_name(t)))
         return tool_usage(t, "there is no folder here: name the genuine vaults with --anchor%s",
                           tool_takes(t, "profile") ? " or --profile" : "");
-    pl_err e = path ? tool_read(&text, path, TOOL_FILE_MAX) : tool_home(&home, t, false);
+    pl_err e = path ? tool_read_anchor(&text, path) : tool_home(&home, t, false);
     if (e == PL_OK)
         e = path ? pl_anchor_read(&o->anchor, o->app, text.p, text.n)
                  : pl_hsm_folder_anchor(&o->anchor, o->app, home.dir);
