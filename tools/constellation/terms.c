@@ -1,6 +1,7 @@
 #include "tools/constellation/terms.h"
 #include "attest/attest.h"
 #include "attest/tpm/personal.h"
+#include "private/explain.h"
 #include "tools/constellation/tpms.h"
 
 #include <string.h>
@@ -369,5 +370,9 @@ pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
         PL_TRY(narrow(&text, &has_machine, c, pl_span_str(profiles->text[i]), true));
         PL_TRY(has_machine ? add_once(out, pl_wr_span(&text)) : PL_OK);
     }
+    if (profiles->n && !out->n)
+        return pl_hsm_explain(
+            PL_FAIL(CONSTELLATION_MEMBER),
+            "no vault profile lists a remaining vault's machine under `platforms`");
     return PL_OK;
 }

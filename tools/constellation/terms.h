@@ -20,7 +20,8 @@ PL_CHECKED pl_err terms_keep_each(struct profiles *out, const struct constellati
  * while the evidence of a vault that stays is unknown, or from a list that would become empty. */
 PL_CHECKED pl_err terms_narrow(struct pl_wr *out, const struct constellation *c,
                                struct pl_span profile, bool with_retirees);
-/* Does the same to a roster's profiles, and leaves out those that have no machine left. */
+/* Does the same to a roster's profiles, and leaves out those that have no machine left.
+ * CONSTELLATION_MEMBER if it would leave out all: a change without profiles takes the folder's. */
 PL_CHECKED pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
                                     const struct profiles *profiles);
 
