@@ -10,8 +10,7 @@
 #include <string.h>
 
 enum {
-    /* A later date could make a signature look newer than a freeze that is yet to come. */
-    AHEAD_S = 60,
+    AHEAD_S = 60, /* by which a requester's clock may be wrong; but see check_begun() */
     CREDENTIAL_ID_MAX = 1024,
     REASON_MAX = 1024,
     FILE_NAME_MAX = 255,
@@ -326,7 +325,7 @@ pl_err pl_approval_open_claimed(struct pl_approval **out, const char *text, cons
 
 /* ---- Signing --------------------------------------------------------------------------------- */
 
-static pl_err may_sign(const struct pl_approval *a)
+static pl_err may_add(const struct pl_approval *a)
 {
     if (a->content->roster.next && !a->team)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
@@ -335,11 +334,36 @@ static pl_err may_sign(const struct pl_approval *a)
     return pl_approval_current(a);
 }
 
+/* Vaults compare the date of a key's change with those of freezes and holds. A signature from
+ * before that date would look newer than a restriction in between, so there is no tolerance here.
+ */
+static pl_err check_begun(const struct pl_approval *a)
+{
+    const struct pl_approval_content *c = a->content;
+    int64_t now_s;
+    if (c->roster.next || pl_op_row(c->file.statement.op)->event == PL_EVENT_USE)
+        return PL_OK;
+    PL_TRY(pl_clock_wall(&now_s));
+    if (c->info.issued_s <= now_s)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(STATEMENT_EARLY),
+                          "the request is dated %lld s ahead of this computer's clock; approve it "
+                          "once that time has passed",
+                          (long long)(c->info.issued_s - now_s));
+}
+
+/* Every new approval passes this, whether it is by a key, a passkey or a token. */
+static pl_err may_sign(const struct pl_approval *a)
+{
+    PL_TRY(may_add(a));
+    return check_begun(a);
+}
+
 pl_err pl_approval_add_envelope(struct pl_approval *a, struct pl_bytes envelope)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     pl_hsm_enter();
-    PL_TRY(may_sign(a));
+    PL_TRY(may_add(a));
     PL_TRY(a->content->roster.next
                ? pl_roster_request_add(&text, a->crypto, &a->content->roster, pl_span_of(envelope))
                : pl_approval_attach(&text, a->crypto, &a->content->file, pl_span_of(envelope)));
@@ -351,8 +375,8 @@ pl_err pl_approval_add_token(struct pl_approval *a, struct pl_bytes token)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     const struct pl_span jwt = pl_trimmed(pl_without_bom(pl_span_of(token)));
     pl_hsm_enter();
-    PL_TRY(pl_approval_current(a));
     PL_REQUIRE(!a->content->roster.next, STATEMENT_PROOF);
+    PL_TRY(may_sign(a));
     PL_TRY(pl_approval_token(&text, a->crypto, &a->content->file, jwt));
     return replace(a, pl_wr_span(&text));
 }
@@ -445,6 +469,7 @@ pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_as
     const struct pl_span key = pl_wr_span(&found);
     if (!key.n)
         return pl_hsm_explain(PL_FAIL(FIDO2_PERSON), "no principal has this credential id");
+    PL_TRY(may_sign(a));
     PL_TRY(pl_passkey_envelope(&envelope, assertion, key, pl_span_of(a->content->info.statement)));
     return pl_approval_add_envelope(a, pl_bytes_of(pl_wr_span(&envelope)));
 }

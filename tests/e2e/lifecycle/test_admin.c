@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum { PATIENCE_MS = 60000, TEXT_MAX = 4096 };
 
@@ -299,6 +300,41 @@ TEST(a_typed_key_signs_with_approvals)
     CHECK_OK(bob_approves(&f));
     call.options = &with;
     CHECK_OK(pl_hsm_run(key, &call, NULL));
+}
+
+/* Makes the request that a requester would write whose clock is ahead. */
+static pl_err request_ahead(struct fixture *f, const char *op, int ahead_s)
+{
+    char date[PL_TIME_LEN + 1];
+    pl_approval_close(f->approval);
+    PL_TRY(pl_admin_request(f->admin, &PL_REQUEST_SPEC(.op = op), &f->approval));
+    char *text PL_CLEANUP(pl_heap_cleanup) = strdup(pl_approval_bytes(f->approval).p);
+    char *iat = text ? strstr(text, "\"iat\":\"") : NULL;
+    PL_REQUIRE(iat, APPROVAL_FILE);
+    pl_time_format(date, time(NULL) + ahead_s);
+    memcpy(iat + strlen("\"iat\":\""), date, PL_TIME_LEN);
+    pl_approval_close(f->approval);
+    return pl_approval_open(&f->approval, text, strlen(text));
+}
+
+TEST(nobody_approves_a_change_before_its_date)
+{
+    struct fixture f PL_CLEANUP(fixture_end) = {0};
+    NEED(CHECK_OK(begin_split(&f, "dated")));
+    NEED(CHECK_OK(request_ahead(&f, "unfreeze", 55)));
+    CHECK_OK(pl_approval_current(f.approval));
+    CHECK_ERR(pl_approval_sign(f.approval, f.ann.key), STATEMENT_EARLY);
+    CHECK_ERR(bob_approves(&f), STATEMENT_EARLY);
+    CHECK_ERR(pl_approval_add_token(f.approval, (struct pl_bytes){"a.b.c", 5}), STATEMENT_EARLY);
+
+    NEED(CHECK_OK(request_ahead(&f, "unfreeze", 1)));
+    (void)poll(NULL, 0, 1100);
+    CHECK_OK(pl_approval_sign(f.approval, f.ann.key));
+    CHECK_OK(bob_approves(&f));
+
+    /* A use cannot undo a restriction, so its requester's clock may be a little ahead. */
+    NEED(CHECK_OK(request_ahead(&f, "export", 55)));
+    CHECK_OK(pl_approval_sign(f.approval, f.ann.key));
 }
 
 TEST(an_owner_whose_callback_fails_gets_nothing)
