@@ -1,5 +1,6 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "client/inventory/deletions.h"
+#include "client/inventory/issuers.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
@@ -408,6 +409,7 @@ pl_err pl_health_advise(struct pl_health *h)
     pl_health_mounts(h, add_warning, a);
     pl_health_exposures(h, add_warning, a);
     pl_health_providers(h, add_warning, a);
+    pl_health_issuers(h, add_warning, a);
     pl_health_last_versions(h, add_warning, a);
     pl_health_deletions(h, add_warning, a);
     h->summary.advice = advice;

@@ -219,10 +219,9 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
     return f;
 }
 
-static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
+pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,
+                           const struct pl_copy_health *c)
 {
-    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_replica copy = {.place = c->vault->place};
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &copy,
                                                    .vaults = 1,
@@ -230,14 +229,23 @@ static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_
                                                    .path = "/policy",
                                                    .deadline_ms = h->deadline_ms,
                                                    .as = PL_AS_OWNER};
-    struct pl_origin origin;
-    *out = (struct finding){0};
     pl_key_prefix(copy.prefix, c->holder.handle, NULL);
     PL_TRY(pl_round_run(&r, h->hsm));
     const struct pl_hsm_result *answer = r.answer[0];
     PL_TRY(answer->error);
-    PL_TRY(
-        load_policy(&p, h, pl_json_member(pl_span(answer->bytes, answer->n), "policy"), c->policy));
+    return load_policy(out, h, pl_json_member(pl_span(answer->bytes, answer->n), "policy"),
+                       c->policy);
+}
+
+static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
+    struct pl_replica copy = {.place = c->vault->place};
+    struct pl_origin origin;
+    *out = (struct finding){0};
+    pl_key_prefix(copy.prefix, c->holder.handle, NULL);
+    PL_TRY(pl_copy_read_policy(&p, h, c));
     if (!pl_policy_group(p, PL_GROUP_APPS))
         return PL_OK;
     PL_TRY(pl_origins_read(&origin, h->hsm, &copy, 1));

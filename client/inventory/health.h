@@ -66,6 +66,7 @@ struct pl_health_vault {
     bool leaving;   /* the order names it, so it is asked even if it has left the list */
     bool inspected; /* it binds no session yet, so it is asked without one */
     bool answered;
+    bool is_older; /* its status named no features, as up to release 0.3.0 */
     struct pl_host_health host;
     pl_err error; /* why it does not serve */
     const char *detail;
@@ -175,6 +176,7 @@ struct pl_health_entry {
     bool takes_cards; /* pl_descriptor_takes_cards() */
     bool hidden;      /* some vault has a copy that it does not list to the caller */
     bool is_split;    /* it is a KV secret in the old format */
+    bool recounted;   /* see issuers.h */
     bool dated_ahead; /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */

@@ -12,5 +12,11 @@ const char *pl_inventory_outlasted_name(const struct pl_key_health *item);
 const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor);
 /* Whether most of the vaults that kept the team's records have left. */
 bool pl_inventory_has_lost_records(const struct pl_health *h);
+/* Whether an older vault has the item, and accepts a quorum of its owners that a current one would
+ * refuse. The text says so after the item's name. */
+bool pl_inventory_is_recounted(const struct pl_key_health *item);
+#define PL_RECOUNTED_TEXT \
+ "newer vaults count its owners of one OIDC issuer as one; before you update or replace its " \
+ "vaults, use `pleiad policy set` to replace any other owner who has lost their key"
 
 #endif

@@ -603,7 +603,7 @@ static const struct tool_opt update_opts[] = {
     TOOL_HOME_OPT,
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "update although data owners have not accepted the build"},
+     .help = "update although that could strand data owners, or cost a key its quorum"},
     {.name = "build",
      .arg = TOOL_FILE,
      .meta = "PROFILE",

@@ -99,6 +99,29 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
         tool_note(c->t, "it is unknown what will be unavailable %s [%s]", when, pl_error_name(e));
 }
 
+/* ---- Owners of one issuer -------------------------------------------------------------------- */
+
+static size_t name_recounted(const struct survey *s)
+{
+    const struct pl_key_health *item;
+    size_t n = 0;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++)
+        if (pl_inventory_is_recounted(item)) {
+            tool_note(s->c->t, "%s: " PL_RECOUNTED_TEXT, item->name);
+            n++;
+        }
+    return n;
+}
+
+/* No program can tell whether an owner still has their key. */
+static int refuse_recounting(const struct constellation *c)
+{
+    tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
+                 "nothing was changed, because those keys could lose their quorum; give --force "
+                 "once you know that their other owners can sign");
+    return TOOL_REFUSED;
+}
+
 /* ---- Data owners ----------------------------------------------------------------------------- */
 
 static size_t name_stranded(const struct survey *s, struct pl_vaults_change change)
@@ -184,7 +207,10 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};
-    return name_stranded(&s, change) && !c->order.force ? refuse_stranding(c) : -1;
+    const size_t recounted = name_recounted(&s);
+    if (name_stranded(&s, change) && !c->order.force)
+        return refuse_stranding(c);
+    return recounted && !c->order.force ? refuse_recounting(c) : -1;
 }
 
 /* ---- Removal --------------------------------------------------------------------------------- */
@@ -399,6 +425,7 @@ static int check(struct survey *s, bool retiring)
         return without_inventory(c, e);
     name_lost(s);
     name_superseded(s);
+    (void)name_recounted(s);
     name_deleted(s, retiring);
     if (!retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);

@@ -22,3 +22,8 @@ foreach part : ['room', 'deleted']
   test('inventory_limits_' + part, simulated, args: [files('limits.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach
+foreach owner : ['team', 'sole']
+  test('inventory_issuers_' + owner, simulated, args: [files('issuers.py'), owner],
+    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()}, depends: reference_programs + [vaultd_older],
+    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach

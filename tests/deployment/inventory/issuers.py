@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""Before older vaults are updated or replaced, the commands name the keys whose quorum changes."""
+import hashlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+from harness.constellation import vaults
+from harness.reference import HOME, PLEIAD, WithVaults, end, install, ok, play, refused, said, works, write
+
+WARNING = 'newer vaults count its owners of one OIDC issuer as one'
+IN_TEAM = sys.argv[1] == 'team'
+
+
+class SoleOwner(WithVaults):
+    def set_up(self, vaultd):
+        self.program = install('bin', PLEIAD, vaultd)
+        self.does('ann', 'dev', 'up', '--vaults', '4')
+
+    def approval(self, *change):
+        return ()
+
+
+def create(team, name, issuers, quorum):
+    """The owners are Ann and one subject for each of the issuers."""
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name)
+    policy = json.loads(team.does('ann', 'policy', 'show', '--key', name, '--json'))[0]['policy']
+    owners = policy['principals']['owner']
+    if owners.pop('team', None):
+        spki = subprocess.check_output(['openssl', 'pkey', '-in', HOME + '/identity.pem', '-pubout', '-outform', 'DER'])
+        owners['me'] = {'kind': 'key', 'spki_sha256': hashlib.sha256(spki).hexdigest()}
+    for i, issuer in enumerate(issuers):
+        owners[f'o{i}'] = {'kind': 'oidc', 'issuer': f'https://{issuer}.example', 'sub': str(i)}
+    policy['owner_quorum'] = quorum
+    change = 'policy', 'set', '--key', name, write(name + '.json', json.dumps(policy)), '--yes'
+    team.does('ann', *change, *team.approval('ann', *change))
+
+
+def test():
+    def warned():
+        return [piece['text'].partition(':')[0] for piece in team.status()['advice'] if WARNING in piece['text']]
+
+    def update(*options):
+        return team.at('ann', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'),
+                       *options)
+
+    team = (WithVaults if IN_TEAM else SoleOwner)(os.environ['OLDER_VAULTD'])
+    create(team, 'shared', 'aa', 2)
+    create(team, 'separate', 'ab', 2)
+    create(team, 'unanimous', 'aa', 3)
+    create(team, 'anyone', 'aa', 1)
+    ok('current vaults get no warning', warned() == [])
+    if IN_TEAM:
+        works('and are updated', update())
+    listed = vaults()
+    for vault in listed.values():
+        pathlib.Path(f'{HOME}/vault-{vault["number"]}/older').touch()
+    ok('with older ones, the status names only the key whose quorum changes', warned() == ['shared'], warned())
+    if IN_TEAM:
+        refused('their update is refused', update(), 'shared: ' + WARNING, 'pleiad policy set')
+        works('unless it is forced', update('--force'))
+    done = team.at('ann', 'constellation', 'remove', min(listed), '--force')
+    ok('a removal names the key too', 'shared: ' + WARNING in said(done), said(done))
+
+
+play(test, end)
