@@ -304,6 +304,8 @@ int tool_approval_present(struct tool *t, struct pl_approval *a, const char *pat
     if (e != PL_OK)
         return tool_use_fail(t, path, e);
     code = tool_review_as_signer(t, a);
+    if (code < 0)
+        code = providers_check_as_signer(t, a);
     return code < 0 ? tool_check_signers_pins(t, &a, 1) : code;
 }
 
@@ -593,7 +595,7 @@ static const struct tool_opt sign_opts[] = {
      .help = "approve with an ID token issued for the nonce from `pleiad approval nonce`"},
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "sign although a name could lose its pins, or a restore could undo a freeze"},
+     .help = "sign although that could lose pins, expose a secret or undo a freeze"},
     TOOL_TPM_OPT,
     TOOL_DETAILS_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},

@@ -14,6 +14,7 @@
 #include "pleiad/access.h"
 #include "pleiad/inventory.h"
 #include "private/cleanup.h"
+#include "private/providers.h"
 
 #include <string.h>
 
@@ -157,9 +158,18 @@ static void find_key_again(struct console *c, json_t *record)
     json_object_set_new(record, "text", roster_text(c, request));
 }
 
+static pl_err check_providers(struct console *c, const struct pl_approval *request)
+{
+    if (!pl_approval_concerns_providers(request))
+        return PL_OK;
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
+    return pl_approval_check_providers(request, handle->hsm);
+}
+
 pl_err approval_check_pins(struct console *c, struct pl_approval *request)
 {
     struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
+    PL_TRY(check_providers(c, request));
     if (!pl_approval_ends_pins(request))
         return PL_OK;
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);

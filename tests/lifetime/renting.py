@@ -24,5 +24,6 @@ def rent(life, thing, admin):
     for other in team.admins if hosted == 1 else ():
         if other != admin:
             team.join(other, admin)  # Only an invitation gives them the root of the new enrolment authority.
-    on_hosts.exchange(life, admin, [old], [new], options, approving=('--tpm', new.tpm))
+    accepting = ('--force',) * (hosted > 1)  # The signer accepts that the provider may get k shares of a secret.
+    on_hosts.exchange(life, admin, [old], [new], options, approving=('--tpm', new.tpm, *accepting))
     on_hosts.finish_exchange(life, admin, 1)

@@ -553,7 +553,7 @@ static const struct tool_opt approve_opts[] = {
     TOOL_CERTIFICATES_OPT,
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "approve although that loses keys or pins, or a restore could undo a freeze"},
+     .help = "approve although that could lose keys or pins, expose a secret or undo a freeze"},
     {.name = "accept-unaccounted",
      .arg = TOOL_FLAG,
      .help = "remove a vault although it holds copies that no descriptor explains"},

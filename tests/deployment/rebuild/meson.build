@@ -9,3 +9,5 @@ foreach script, scenarios : {
       suite: ['e2e', 'plain', name == 'in_turn' ? 'release' : 'long'])
   endforeach
 endforeach
+test('rebuild_providers', simulated, args: files('providers.py'), env: reference_env,
+  depends: reference_programs + [enrold], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)

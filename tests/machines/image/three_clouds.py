@@ -89,7 +89,7 @@ def second_signer(add, new):
        re.search("is at aws. WARNING: aws will host a majority", request["reason"]), request["reason"])
     write("request.json", json.dumps({**request, "reason": "It is at azure."}))
     fingerprint = event(read(new.log), "enrolment")["fingerprint"]
-    said = run(f"pleiad approval sign request.json --dir ben --tpm {fingerprint} --yes > /dev/null")
+    said = run(f"pleiad approval sign request.json --dir ben --tpm {fingerprint} --force --yes > /dev/null")
     ok("the second signer sees both, whatever the request claims",
        re.findall(r"provider +(\w+)", said) == ["aws", "WARNING"] and "aws will host a majority" in said, said)
     stop(new.vault.process)

@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""The second signer of a succession checks which secrets the successor's cloud provider could then read."""
+import json
+
+from harness.constellation import holders
+from harness.reference import Reference, end, ok, play, refused, until, works
+from harness.rented import Rented
+
+
+def vaults(team):
+    until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    return {vault['vault_id']: vault['endpoint']
+            for vault in json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']}
+
+
+def replace(team, old, new, *options):
+    evidence = json.loads(team.does('ann', 'vault', 'verify', '--json', new.endpoint))
+    return team.at('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old,
+                   '--measurement', evidence['main_measurement'], *options)
+
+
+def request(team, old, new, *options):
+    file = team.new_name('request')
+    replace(team, old, new, '--out', file, *options)
+    return file, '--yes', '--tpm', new.tpm
+
+
+def test():
+    def sign(asked):
+        return team.at('ben', 'approval', 'sign', *asked)
+
+    team = Reference()
+    team.take_over_hosts()
+    own = vaults(team)
+    team.does('ann', 'key', 'split', '--name', 'pair', '-k', '2', '-n', '3', input='a secret')
+    first, second, third = holders('pair', team.folder('ann'))
+    spare, = own.keys() - {first, second, third}
+    works('one share goes to the provider', replace(team, first, Rented(team, 'ann'), *team.quorum()))
+    team.does('ann', 'repair', '--all')
+    team.join('ben')
+
+    new = Rented(team, 'ann')
+    works('a successor there that gets no share is signed', sign(request(team, spare, new)))
+    asked = request(team, second, new)
+    exposure = 'aws could get enough shares to read pair'
+    refused('one that would get a second share is refused', sign(asked), exposure, 'another provider')
+    refused('by pleiad approve too', team.at('ben', 'approve', *asked), exposure)
+    new.kill()
+    refused('the requester cannot hide the provider by stopping that vault', sign(asked), exposure, 'not be verified')
+    new.start()
+    said = works('the signer can accept the exposure', team.at('ben', 'approve', *asked, '--force'))
+    ok('and is told of it', exposure in said, said)
+
+    vaults(team)
+    team.does('ann', 'repair', '--all')
+    ok('a repair still avoids the provider if it can', spare in holders('pair', team.folder('ann')))
+    team.does('ann', 'key', 'reshare', '--key', 'pair', '-n', '4')
+    next(host for host in team.hosts if host.endpoint == own[third]).kill()
+    works('a lost host is replaced at a provider that can read the secret anyway',
+          sign(request(team, third, Rented(team, 'ann'), '--force')))
+
+
+play(test, end)
