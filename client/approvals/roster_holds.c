@@ -204,6 +204,13 @@ static void tell_retirement(const struct telling *t, const struct pl_hold *hold,
             build->name, build->application);
 }
 
+/* Removes the line that was appended at `start` if an earlier one says the same. */
+static void drop_repetition(struct pl_wr *w, size_t start)
+{
+    if (w->n > start && memmem(w->p, start, w->p + start, w->n - start))
+        w->n = start;
+}
+
 /* A vault's list does not say which build a hold retires, so the request carries the hold. */
 static void tell_retirements(const struct telling *t, struct pl_crypto *c,
                              struct pl_spans documents)
@@ -221,7 +228,9 @@ static void tell_retirements(const struct telling *t, struct pl_crypto *c,
             continue;
         told[at] = true;
         untold--;
+        const size_t start = t->w->n;
         tell_retirement(t, hold, &build);
+        drop_repetition(t->w, start); /* a build can be retired several times */
     }
     if (untold)
         pl_display_line(t->w, "UNDO %zu RETIREMENT%s of builds that the request does not name.",

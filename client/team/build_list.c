@@ -1,5 +1,6 @@
 /* The builds that are staged, listed and retired, and the changes of the proposals. */
 #include "client/admin/profiles.h"
+#include "client/approvals/approval.h"
 #include "client/hsm/attempts.h"
 #include "client/identity/signing_key.h"
 #include "client/team/builds.h"
@@ -421,4 +422,23 @@ pl_err pl_build_revoke(struct pl_hsm *hsm, const char *application, const uint8_
     memcpy(e.id.sha256, sha256, sizeof(e.id.sha256));
     PL_TRY(begin_edit(&e, hsm));
     return finish_edit(&e, hsm);
+}
+
+pl_err pl_builds_each_unstaged(struct pl_hsm *hsm, const struct pl_approval *request,
+                               void (*each)(void *arg, const char *application, const char *name),
+                               void *arg)
+{
+    const struct pl_roster_request *r = &request->content->roster;
+    for (size_t i = 0; i < r->next->listed.n; i++) {
+        struct pl_builds *builds PL_CLEANUP(pl_builds_cleanup) = NULL;
+        const struct pl_build_id *id = &r->next->listed.at[i].id;
+        const struct pl_listed_build *list;
+        if (!pl_roster_builds(&list, r->current, id->application) ||
+            pl_roster_lists(r->current, id->application, id->sha256))
+            continue;
+        PL_TRY(pl_builds_read(&builds, hsm, id->application, PL_BUILDS_AND_PROPOSALS));
+        if (!pl_builds_find_digest(builds, id->application, id->sha256, PL_BUILD_STAGED))
+            each(arg, id->application, id->name);
+    }
+    return PL_OK;
 }

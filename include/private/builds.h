@@ -45,6 +45,12 @@ pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds
 const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
                                              const char *application, const uint8_t sha256[32],
                                              enum pl_build_state state);
+/* Calls `each` for every build that a request for a roster adds to an existing list, and that is
+ * not staged. It asks the vaults only if the request adds one. */
+struct pl_approval;
+pl_err pl_builds_each_unstaged(struct pl_hsm *hsm, const struct pl_approval *request,
+                               void (*each)(void *arg, const char *application, const char *name),
+                               void *arg);
 /* The build that a promotion of this name would list: the proposal, or else the listed build, which
  * may be retired. A name may also be a digest in hex. STAGED_NONE, which explains what there is. */
 pl_err pl_builds_find_promotable(const struct pl_build **out, const struct pl_builds *builds,

@@ -1,5 +1,6 @@
 /* pleiad approve: finding a waiting request, showing it, and signing it. */
 #include "platform/platform.h"
+#include "private/builds.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "tools/approval/names.h"
@@ -286,6 +287,27 @@ static int take_over(const struct review *v)
     return TOOL_DONE;
 }
 
+static void warn_of_unstaged(void *tool, const char *application, const char *name)
+{
+    tool_note(tool,
+              "warning: the build %s of %s is NOT STAGED; unless the requester has promoted it "
+              "from a file, its proposal was revoked or has expired",
+              name, application);
+}
+
+/* Warns of what only the team's records show. */
+static void compare_with_records(const struct review *v, const struct pl_approval *roster)
+{
+    struct tool_requests *r = v->r;
+    tool_warn_of_rivals(r->t, r->team, roster);
+    if (pl_waiting_about(v->w)->keys ||
+        !r->keys.hsm) /* builds that come from keys are never staged */
+        return;
+    const pl_err e = pl_builds_each_unstaged(r->keys.hsm, roster, warn_of_unstaged, r->t);
+    if (e != PL_OK)
+        tool_note(r->t, "it is unknown whether the build is still staged [%s]", pl_error_name(e));
+}
+
 static int sign_and_pass_on(const struct review *v)
 {
     struct pl_approval *roster = pl_waiting_roster(v->w);
@@ -295,7 +317,7 @@ static int sign_and_pass_on(const struct review *v)
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
     if (code < 0 && roster && !v->r->restore)
-        tool_warn_of_rivals(v->r->t, v->r->team, roster);
+        compare_with_records(v, roster);
     if (code < 0)
         code = ask(v, "Approve this request?");
     if (code >= 0)
@@ -398,10 +420,12 @@ static int approve_restore(struct tool_requests *r, const char *path, struct pl_
     if (code >= 0)
         return code;
     const struct pl_approval *request = pl_team_state_about(file)->request;
-    if (!request)
-        return tool_fail_with(r->t, path, PL_FAIL(APPROVAL_FILE),
-                              "this restore file has nothing to approve now; `pleiad restore` "
-                              "with the backups says whose turn it is");
+    if (!request) {
+        tool_fail_as(r->t, path, PL_FAIL(APPROVAL_FILE),
+                     "this copy has nothing to approve, and may be old; ask the restore's leader "
+                     "to repeat `pleiad restore` and to send you theirs");
+        return tool_exit_of(PL_E_APPROVAL_FILE);
+    }
     again.restore = file;
     again.key = r->key;
     r->key = NULL;

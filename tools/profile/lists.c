@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { PROFILE_FILE_BYTES = 64 * 1024, DIGEST_SIZE = 65 };
 
@@ -300,6 +301,13 @@ static int prepare_proposal(struct list *l, struct tool *t)
     if (code >= 0)
         return code;
     show_proposal(stderr, b);
+    if (!is_pinned && b->state != PL_BUILD_LISTED && (t->json || !isatty(STDIN_FILENO))) {
+        tool_note(
+            t,
+            "nothing was changed, because confirming needs a terminal; in a script, give --yes "
+            "--seen with the digest that `pleiad profile stage` and `pleiad profile review` print");
+        return TOOL_REFUSED;
+    }
     l->team.question = "Sign this promotion?";
     l->team.reason = b->note;
     return -1;

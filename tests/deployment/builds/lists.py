@@ -127,6 +127,8 @@ def retirement():
     ok('the list and the status name the same signer',
        [build['by'] for build in app.builds() if build['state'] == 'retired'] == ['ben'] and
        'the build shop-v1, which ben retired' in team.advice(), team.advice())
+    shown = said(app.profile_command('ann', 'promote', '--name', 'harmless', app.profile(1), '--out', 'both.json'))
+    ok('two retirements of one build are shown as one', shown.count('UNDO THE RETIREMENT') == 1, shown)
     team.does('ann', 'team', 'apply', 'again.signed')
     refused('which that request does not undo', app.read(1, 'cookie'), 'retired')
     app.promote(1)
@@ -289,8 +291,13 @@ def proposals():
     digest = next(build['sha256'] for build in app.builds() if build['state'] == 'staged')
     done = app.profile_command('ann', 'promote', '--yes', 'shop-v2')
     ok('a script cannot promote a name unseen', done.returncode == 2 and '--seen' in said(done), said(done))
-    refused('a person is asked before they sign', app.profile_command('ann', 'promote', 'shop-v2'), 'needs a terminal')
+    refused('a person is asked before they sign', app.profile_command('ann', 'promote', 'shop-v2'), 'needs a terminal',
+            '--yes --seen')
+    works('a script asks', app.profile_command('ann', 'promote', '--yes', '--seen', digest, 'shop-v2', '--out=v2.json'))
+    refused('its signer is asked', done := team.at('ben', 'approve', 'v2.json'), 'nothing was signed')
+    ok('without a warning', 'staged' not in said(done).lower(), said(done))
     works('the deployer discards their proposal', app.profile_command('ci', 'revoke', 'shop-v2'))
+    refused('which the signer is told', team.at('ben', 'approve', 'v2.json'), 'shop-v2 of shop is NOT STAGED')
     works('and stages another build under its name', stage('ci', 'shop-v2', 3))
     refused('which is not what Ann has seen',
             app.profile_command('ann', 'promote', '--yes', '--seen', digest, 'shop-v2', *team.quorum()),
