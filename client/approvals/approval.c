@@ -228,6 +228,7 @@ void pl_approval_close(struct pl_approval *a)
         return;
     content_free(a->content);
     pl_roster_put(a->team);
+    pl_wr_free(&a->readmissions);
     pl_crypto_free(a->crypto);
     free(a);
 }

@@ -18,12 +18,17 @@ struct pl_approval_content {
 struct pl_approval {
     struct pl_crypto *crypto;
     struct pl_approval_content *content;
-    struct pl_roster *team; /* its own copy of the roster in force; NULL: not known */
+    struct pl_roster *team;    /* its own copy of the roster in force; NULL: not known */
+    struct pl_wr readmissions; /* a warning for each withdrawn key that its roster accepts */
     char known_key[PL_APPROVAL_NAME + 1];
 };
 
 /* pl_team_check() for a roster. */
 PL_CHECKED pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *roster);
+/* After pl_approval_use_roster(), finds the keys that the request readmits, and has the folder
+ * remember those that it withdraws. */
+PL_CHECKED pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *chain,
+                                          const char *folder);
 /* Adds the requester's own signed statement to a request for a key that nobody has signed yet. */
 PL_CHECKED pl_err pl_approval_sign_as_requester(struct pl_approval *a,
                                                 const struct pl_signing_key *key);

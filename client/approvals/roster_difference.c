@@ -281,8 +281,8 @@ static void tell_restored(const struct page *p)
     }
     if (any)
         pl_display_line(p->w,
-                        "    This undoes each later freeze, deletion and change of policy that the "
-                        "requester and the signers have not seen.");
+                        "    This undoes each later suspension, retirement, freeze, deletion and "
+                        "change of policy that the requester and the signers have not seen.");
 }
 
 static pl_err tell_losses(const struct page *p)

@@ -7,6 +7,7 @@
 #include "client/shares/given.h"
 #include "platform/name.h"
 #include "policy/params.h"
+#include "private/roster_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -240,6 +241,7 @@ static void put_roster(struct pl_wr *w, const struct pl_approval *a, const uint8
 {
     w->bad |=
         pl_roster_summary(w, a->crypto, &a->content->roster, has_seen_the_rest(a, reader)) != PL_OK;
+    pl_roster_warnings(w, a, reader);
     put_claims_and_signatures(w, a->content);
     pl_display_line(w, "code       %s", a->content->info.code);
 }

@@ -278,6 +278,7 @@ pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
 {
     pl_hsm_enter();
     PL_TRY(pl_approval_use_roster(request, pl_anchor_roster(team->anchor)));
+    PL_TRY(pl_approval_use_history(request, &team->anchor->list->chain, team->folder));
     /* After a loss of vaults, a signer's folder may be the only one that has a hold. */
     if (request->content->roster.next && pl_anchor_roster(team->anchor)->m.lost.n)
         PL_TRY(give_signers_holds(team, &request->content->roster));

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/roster_warnings.h"
 #include "tools/team/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
@@ -202,10 +203,19 @@ static pl_err sign_all(struct pl_approval *request, const struct tool *t,
     return PL_OK;
 }
 
+static void warn_requester(const struct pl_approval *request)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_WARNINGS_BYTES);
+    pl_roster_warnings(&text, request, NULL);
+    if (text.n)
+        (void)fprintf(stderr, "%.*s\n", (int)text.n, (const char *)text.p);
+}
+
 static pl_err sign_request(struct pl_approval *request, const struct tool *t,
                            const struct tool_team *team)
 {
     PL_TRY(sign_all(request, t, team));
+    warn_requester(request);
     tool_team_share_policies(t, team, request);
     return PL_OK;
 }
