@@ -55,6 +55,8 @@ static int add_member(struct tool *t, struct tool_team *team, const char *argume
     const pl_err e = key ? pl_public_key_read(spki, &n, key + 1) : PL_OK;
     int code = e == PL_OK ? read_document(t, &passkey, tool_text(t, "passkey"))
                           : tool_use_fail(t, key + 1, e);
+    if (code < 0 && key)
+        tool_note_unchanged_key(t, team, name, pl_span(spki, n));
     if (code < 0)
         code = change(t, team, name,
                       PL_TEAM_CHANGE(.member = name, .role = tool_text(t, "role"), .key = {spki, n},
@@ -181,12 +183,25 @@ static int add_logins(struct tool *t)
     return change_each(t, tool_logins_add);
 }
 
+static bool is_reply_file(const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_reply *reply = NULL;
+    const bool opens = tool_read(&text, path, TOOL_REPLY_FILE_MAX) == PL_OK &&
+                       pl_reply_open(&reply, (struct pl_bytes){text.p, text.n}) == PL_OK;
+    if (opens)
+        pl_reply_close(reply);
+    return opens;
+}
+
 /* A bare name is a member's, and a reply's file has an extension or a path. */
 static bool names_reply(const char *argument)
 {
     struct stat file;
-    return !strchr(argument, '=') && strpbrk(argument, "./") && stat(argument, &file) == 0 &&
-           S_ISREG(file.st_mode);
+    const char *equals = strchr(argument, '='), *path = equals ? equals + 1 : argument;
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
+        return false;
+    return equals ? is_reply_file(path) : strpbrk(path, "./") != NULL;
 }
 
 static bool changes_members(const struct tool *t)

@@ -46,6 +46,9 @@ int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct to
 /* The public half of a maintainer's second key, which is generated unless its file exists. */
 PL_CHECKED pl_err tool_auditor_key(struct pl_bytes *out,
                                    uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX], const char *path);
+/* Says so if the member has this key already, as when an old file is mistaken for a new one. */
+void tool_note_unchanged_key(const struct tool *t, const struct tool_team *team, const char *name,
+                             struct pl_span spki);
 /* Prints what the sender and the signer compare, as one line. */
 void tool_reply_print(FILE *f, const struct pl_reply *reply);
 

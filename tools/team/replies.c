@@ -96,11 +96,28 @@ static int read_one(struct tool_replies *all, struct tool *t, const char *path)
     return -1;
 }
 
+/* REPLY, or NAME=REPLY. */
+static int read_argument(struct tool_replies *all, struct tool *t, const char *argument)
+{
+    const char *equals = tool_exists(argument) ? NULL : strchr(argument, '=');
+    const int code = read_one(all, t, equals ? equals + 1 : argument);
+    if (code >= 0 || !equals)
+        return code;
+    const char *sender = pl_reply_about(all->reply[all->n - 1])->name;
+    const int n = (int)(equals - argument);
+    if (pl_span_is(pl_span(argument, (size_t)n), sender))
+        return -1;
+    return tool_fail_with(
+        t, equals + 1, PL_FAIL(TEAM_CHANGE),
+        "this reply is for the name %s; have its sender repeat `pleiad join` with --name %.*s",
+        sender, n, argument);
+}
+
 int tool_replies_read(struct tool_replies *out, struct tool *t)
 {
     int code = -1;
     for (unsigned i = 0; code < 0 && i < t->n_args; i++)
-        code = read_one(out, t, t->args[i]);
+        code = read_argument(out, t, t->args[i]);
     return code < 0 && out->custodians ? tool_pgp_open(&out->pgp, t) : code;
 }
 
@@ -145,6 +162,11 @@ static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all
     if (tool_takes(t, "custodian-quorum"))
         quorum = (unsigned)tool_number(t, "custodian-quorum", quorum);
     const pl_err e = pl_team_change(team, &PL_TEAM_CHANGE(.custodian_quorum = quorum));
+    if (e == PL_OK && quorum && quorum == all->custodians && !pl_custodian_quorum(team))
+        tool_note(t,
+                  "warning: a recovery needs %u of %u custodians, so no backup opens once one of "
+                  "their keys is lost; collect another reply from `pleiad join --custodian`",
+                  quorum, quorum);
     return e == PL_OK ? -1
                       : tool_fail_with(t, "custodians", e,
                                        "%s; collect more replies from `pleiad join --custodian`",
@@ -163,6 +185,19 @@ int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct to
     return code < 0 && all->agents ? tool_team_draft_agent_policies(t, team, auditors) : code;
 }
 
+void tool_note_unchanged_key(const struct tool *t, const struct tool_team *team, const char *name,
+                             struct pl_span spki)
+{
+    const char *member = NULL;
+    uint8_t sha256[32];
+    if (tool_team_member(&member, team, spki, sha256) == PL_OK && member &&
+        strcmp(member, name) == 0)
+        tool_note(t,
+                  "%s's key is UNCHANGED, because the roster has this one already; to replace it, "
+                  "get a new one from `pleiad join` in an empty folder",
+                  name);
+}
+
 int tool_team_add_replies(struct tool *t)
 {
     struct tool_replies replies PL_CLEANUP(tool_replies_free) = {0};
@@ -174,6 +209,11 @@ int tool_team_add_replies(struct tool *t)
         code = tool_team_check_agents(t, &team);
     if (code < 0)
         code = tool_replies_check(t, &replies, &team);
+    for (size_t i = 0; code < 0 && i < replies.n; i++) {
+        const struct pl_reply_info *r = pl_reply_about(replies.reply[i]);
+        if (!r->custodian.name)
+            tool_note_unchanged_key(t, &team, r->name, pl_span(r->key.p, r->key.n));
+    }
     if (code < 0)
         code = tool_replies_draft(t, &replies, &team, false);
     if (code < 0)

@@ -37,8 +37,8 @@ int tool_team_suspend(struct tool *t)
         return tool_usage(t, "name the members to suspend, or give --all");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
-                              "it is not a team's folder; a sole owner stops keys with `pleiad key "
-                              "freeze --key '*'`");
+                              "it is not a team's folder; name yours with --dir, or as a sole "
+                              "owner, stop keys with `pleiad key freeze --key '*'`");
     pl_err e = tool_member_hsm(&hsm, t);
     for (unsigned i = 0; e == PL_OK && i < n; i++)
         e = pl_hsm_check_suspension(hsm, i < t->n_args ? t->args[i] : NULL);

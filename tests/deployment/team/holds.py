@@ -72,6 +72,31 @@ def suspension():
     ok('and all is well', team.status()['status'] == 'ok', team.advice())
 
 
+def readmission():
+    """The agent joins after the founding, so no roster of the chain has its first key."""
+    team = Team()
+    write('team.json', team.does('ann', 'team', 'invite'))
+    for who in 'old', 'new':
+        team.does(who, 'join', 'team.json', '--no-passphrase', '--role=agent', '--name=shop', f'--out={who}.reply')
+    team.does('ann', 'team', 'add', 'old.reply', *team.quorum())
+    refused('a suspension needs a folder', team.at('nowhere', 'team', 'suspend', 'shop'), '--dir')
+    team.does('ann', 'team', 'suspend', 'shop')
+    for old in 'old.reply', 'shop=old/identity.pem.pub':
+        ok('it replaces nothing', "shop's key is UNCHANGED" in works(old, team.at('ann', 'team', 'add', old)))
+    refused("a reply is not another member's", team.at('ann', 'team', 'add', 'agent1=new.reply'), 'for the name shop')
+    told = works('the key is replaced', team.at('ann', 'team', 'add', 'shop=new.reply', '--out', 'new.json'))
+    told += works('with Ben', team.at('ben', 'approve', 'new.json', '--yes'))
+    ok('without a warning', 'Withdraw' in told and 'READMITS' not in told and 'UNCHANGED' not in told, told)
+    for who, *command in (('ann', 'team', 'add', 'old.reply', '--out', 'old.json'), ('ben', 'approve', 'old.json'),
+                          ('ben', 'approval', 'sign', 'old.json', '--details', '--out', 'unused')):
+        told = said(team.at(who, *command))
+        ok(f'`{command[0]}` warns of the old key', told.count('READMITS THE WITHDRAWN KEY') == 1, told)
+    team.does('ann', 'team', 'add', '--role', 'admin', 'dee=' + team.join('dee'), *team.quorum())
+    team.does('ann', 'team', 'remove', 'shop', *team.quorum())
+    told = said(team.at('cy', 'team', 'add', 'other=new/identity.pem.pub', '--out', 'other.json'))
+    ok('whoever missed a withdrawal finds the key in the chain, under any name', 'which shop had' in told, told)
+
+
 def guards():
     team = Team()
     team.create('release')
@@ -391,5 +416,6 @@ def restore():
     refused('the agent is still suspended', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
 
 
-play({part.__name__: part for part in (suspension, guards, missed, old_approval, other_owner, lagging_leaver,
-                                       two_steps, costly_lists, unrecorded, restore, dry_run)}[sys.argv[1]], end)
+play({part.__name__: part for part in (suspension, readmission, guards, missed, old_approval, other_owner,
+                                       lagging_leaver, two_steps, costly_lists, unrecorded, restore,
+                                       dry_run)}[sys.argv[1]], end)

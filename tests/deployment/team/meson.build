@@ -41,7 +41,7 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
 endforeach
 foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_approval': ['long'], 'other_owner': ['long'],
     'lagging_leaver': ['long'], 'two_steps': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'],
-    'restore': ['long'], 'dry_run': ['long']}
+    'restore': ['long'], 'dry_run': ['long'], 'readmission': ['long']}
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
 endforeach

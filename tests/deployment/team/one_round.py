@@ -220,7 +220,10 @@ def replies(team):
         text = json.dumps(json.loads(read(file)), indent=4).replace('\n', '\r\n')
         with open(file, 'wb') as f:
             f.write(text.encode('utf-16' if file == 'ben.reply' else 'utf-8-sig'))
-    works('replies that an editor has saved again', team.at('ann', *FOUND, *REPLIES, 'dee.reply'))
+    told = works('two custodians suffice', team.at('ann', *FOUND, 'ann.reply', 'ben.reply'))
+    ok('with a warning', 'needs 2 of 2 custodians' in told, told)
+    told = works('replies that an editor has saved again', team.at('ann', *FOUND, *REPLIES, 'dee.reply'))
+    ok('more custodians get no warning', 'a recovery needs' not in told, told)
     roster = json.loads(read('found.json'))['next']['roster']
     ok('a custodian need not be a member',
        len(roster['custodians']) == 4 and 'dee' not in [m['name'] for m in roster['members']], roster)
