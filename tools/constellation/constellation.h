@@ -245,6 +245,9 @@ PL_CHECKED pl_err profiles_draft(struct profiles *out, const struct record *r, b
 PL_CHECKED pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root);
 /* Whether one in a canonical JSON array names the build that the member's evidence shows. */
 bool profiles_accept(struct pl_span array, const struct member *m);
+/* The same, but the member's TPM may also have a new personal authority. That admits no TPM by
+ * itself, since the roster must list each one and its signers check those. */
+bool profiles_accept_newcomer(struct pl_span array, const struct member *m);
 
 /* ---- builds.c ---- */
 

@@ -149,7 +149,7 @@ static bool runs_trusted_program(const struct constellation *c, const struct bui
     if (ssh_is_wanted(c->t)) /* ssh_confirm() has compared it with what its host reports */
         return true;
     if (c->quorum_lost) /* no member may be left to compare it with */
-        return profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m);
+        return profiles_accept_newcomer(tool_roster_field(&c->team, "vault_profiles"), m);
     for (const struct member *other = c->r.member; other <= m; other++)
         if ((!other->joins || other == c->r.member) && same_fact(other, m, "main_measurement"))
             return true;

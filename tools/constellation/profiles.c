@@ -1,5 +1,6 @@
 /* Vault profiles, drafted from the evidence of the members. */
 #include "attest/attest.h"
+#include "attest/tpm/personal.h"
 #include "platform/platform.h"
 #include "tools/constellation/terms.h"
 
@@ -283,19 +284,25 @@ static bool lists(struct pl_span array, struct pl_span quoted)
     return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
 }
 
-static bool names_build(struct pl_span profile, const struct member *m, const struct kind *kind)
+static bool names_measurements(struct pl_span profile, const struct member *m,
+                               const struct kind *kind)
 {
-    const struct pl_span roots = pl_json_member(profile, "roots");
     const struct pl_span measurements = pl_json_member(profile, "measurements");
-    bool same = pl_span_eq(pl_json_member(profile, "tee"), fact(m, "tee")) &&
-                (!roots.n || lists(roots, fact(m, "root_spki_sha256"))) &&
-                (pl_span_is(pl_json_member(profile, "memory"), "\"host_readable\"") ||
-                 !pl_span_is(fact(m, "memory"), "\"host_readable\""));
+    bool same = pl_span_is(pl_json_member(profile, "memory"), "\"host_readable\"") ||
+                !pl_span_is(fact(m, "memory"), "\"host_readable\"");
     for (size_t i = 0; same && i < CLAIMS_MAX && kind->claim[i]; i++) {
         const struct pl_span values = pl_json_member(measurements, kind->claim[i]);
         same = (i > 0 && !values.n) || lists(values, fact(m, kind->claim[i]));
     }
     return same;
+}
+
+static bool names_build(struct pl_span profile, const struct member *m, const struct kind *kind)
+{
+    const struct pl_span roots = pl_json_member(profile, "roots");
+    return pl_span_eq(pl_json_member(profile, "tee"), fact(m, "tee")) &&
+           (!roots.n || lists(roots, fact(m, "root_spki_sha256"))) &&
+           names_measurements(profile, m, kind);
 }
 
 bool profiles_accept(struct pl_span array, const struct member *m)
@@ -307,6 +314,18 @@ bool profiles_accept(struct pl_span array, const struct member *m)
         if (names_build(profile, m, kind_of(m)))
             return true;
     return false;
+}
+
+bool profiles_accept_newcomer(struct pl_span array, const struct member *m)
+{
+    struct pl_span profile;
+    struct pl_json j;
+    const bool is_personal = pl_profile_is_personal(pl_span_str(m->evidence)) && kind_of(m);
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); is_personal && pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        if (pl_profile_is_enrolled(profile) && names_measurements(profile, m, kind_of(m)))
+            return true;
+    return profiles_accept(array, m);
 }
 
 bool profiles_have(const struct constellation *c, const char *measured)

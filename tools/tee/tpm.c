@@ -47,6 +47,11 @@ static int open_ca(struct tool *t, struct tool_home *h)
         return tool_fail(t, tool_home_name(t), e);
     tool_path(path, h, TOOL_TPM_CA_KEY);
     e = tool_tpm_ca_open(h, &created);
+    if (pl_err_code(e) == PL_E_FILE_MISSING && tool_takes(t, "personal"))
+        return tool_fail_with(
+            t, path, e,
+            "the enrolment key is in the folder that prepared the first host; add --personal for "
+            "the host of a team's vault, and otherwise run the command there");
     if (pl_err_code(e) == PL_E_FILE_MISSING)
         return tool_fail_with(t, path, e, TOOL_TPM_CA_ELSEWHERE);
     if (e != PL_OK)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The deployment guide's commands reach a signature, a running maintainer and an agent that serves.
 
-With the argument `operators`, the hosts are enrolled without ssh.
+With the argument `operators`, the hosts are enrolled without ssh. With `restore`, their successors are.
 """
 import json
 import re
@@ -119,11 +119,52 @@ def separate_operators():
     ok('the third administrator finds the vaults', done.returncode == 0, done)
 
 
+def enrol_by_hand(host):
+    hosts.must(f'export PLEIAD_HOME=ben; console {host} pleiad tpm key |'
+               f'pleiad tpm certify --personal --name {host} > {host}/etc/pleiad/tpm.pem;'
+               f'console {host} pleiad-service enable vault --operator $(pleiad vault operator)')
+
+
+def restore_by_operators():
+    """All hosts are lost, and Ben leads from an empty laptop without logging in to the new ones."""
+    found()
+    run('Ben', 'pleiad constellation backup backups && rm -r .pleiad')
+    team = json.loads(read('cy/team.json'))['team']
+    hosts.lose(*FOUR[1:])
+    hosts.put('archive', '1')
+    hosts.lose('host1')
+    status, screen = attempt('Ben', f'pleiad restore backups --team {team} --identity ben.pem')
+    ok('the first command finds no vault', status == 3, status, screen)
+    done = hosts.shell('console host1 pleiad tpm key | pleiad tpm certify --dir ben')
+    ok('certify names the option that it needs', done.returncode == 1 and '--personal' in done.stderr, done)
+    for host in FOUR:
+        enrol_by_hand(host)
+    status, screen = attempt('Ben', 'pleiad restore backups')
+    ok('a measurement that the roster lacks is refused', status == 1 and 'CONFIG_PROGRAM' in screen, screen)
+    hosts.put('archive', '0')
+    hosts.lose('host1')
+    enrol_by_hand('host1')
+    run('Ben', 'pleiad restore backups')
+    file = '../bens-computer/restore.json'
+    tpms = [' --tpm ' + digest for digest in hosts.on(FOUR, 'pleiad tpm key --digest').split()]
+    status, screen = attempt('Cy', f'pleiad approve {file} --tpm {"0" * 64}' + ''.join(tpms[1:]))
+    ok('the signer still checks each TPM', status == 1 and 'Type yes' not in screen, screen)
+    run('Cy', f'pleiad approve {file}' + ''.join(tpms))
+    for who in 'Cy', 'Ben':
+        run(who, f'pleiad restore --open {file}')
+    run('Ben', 'pleiad restore backups')
+    run('Cy', f'pleiad approve {file}')
+    status, screen = attempt('Ann', 'pleiad sign --key release team.json > restored.signature')
+    ok('the restored key signs', status == 0, screen)
+
+
 def test():
     if sys.argv[1:] == ['operators']:
         hosts.make_site(FOUR)
         return separate_operators()
     hosts.make_site([*FOUR, *SERVICES])
+    if sys.argv[1:] == ['restore']:
+        return restore_by_operators()
     the_guide()
     service_options()
     reinstalled_services()

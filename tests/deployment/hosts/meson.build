@@ -9,6 +9,9 @@ test('hosts_founding', find_program('founding.py'), env: custody_env + {'VAULTD'
 test('hosts_founding_operators', find_program('founding.py'), args: 'operators',
   env: custody_env + {'VAULTD': vaultd.full_path()}, suite: ['e2e', 'plain', 'long'],
   depends: typed_programs + [pleiad_agent, vaultd], protocol: 'tap', timeout: 300)
+test('hosts_restore_operators', find_program('founding.py'), args: 'restore',
+  env: custody_env + {'VAULTD': vaultd.full_path()}, suite: ['e2e', 'plain', 'long', 'manual'],
+  depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd], protocol: 'tap', timeout: 900)
 test('hosts_disaster', find_program('disaster.py'), env: custody_env + {'VAULTD': vaultd.full_path()},
   suite: ['e2e', 'plain', 'long', 'manual'], depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd],
   protocol: 'tap', timeout: 900)
