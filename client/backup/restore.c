@@ -489,7 +489,9 @@ pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
     return restore_all(r);
 }
 
-bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup)
+/* Whether the successor of one of this backup's vaults has a confirmed restore, which is of the
+ * `same` backup or else of another. */
+static bool has_confirmed(const struct pl_team *team, const char *backup, bool same)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
@@ -501,9 +503,26 @@ bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup)
         const struct pl_api_team_restore *done =
             next ? pl_roster_restored(now, next->vault_id) : NULL;
         if (done && pl_backup_reader_open(&file, &set, id) == PL_OK &&
-            (file.parts.m.date != done->date || file.parts.m.log_size != done->log_size))
+            same == (file.parts.m.date == done->date && file.parts.m.log_size == done->log_size))
             return true;
     }
+    return false;
+}
+
+bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup)
+{
+    return has_confirmed(team, backup, false);
+}
+
+bool pl_restore_has_used(const struct pl_team *team, const char *backups)
+{
+    char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    DIR *d PL_CLEANUP(pl_dir_cleanup) =
+        pl_hsm_join(directory, backups, "/") == PL_OK ? opendir(directory) : NULL;
+    for (const struct dirent *one; d && (one = readdir(d));) /* "." may be a backup itself */
+        if (strcmp(one->d_name, "..") != 0 && pl_hsm_join(path, directory, one->d_name) == PL_OK &&
+            has_confirmed(team, path, true))
+            return true;
     return false;
 }
 

@@ -399,6 +399,8 @@ struct pl_record_set pl_sets_next(const struct pl_register *reg, struct pl_rd *s
 bool pl_sets_covered(const struct pl_register *reg, struct pl_span sets, uint64_t vaults);
 /* Whether the roster's vaults are the only set. */
 bool pl_sets_are_current(const struct pl_register *reg, struct pl_span sets);
+/* The detail of RECORD_LOST while a restore can still bring the records back. */
+#define PL_FINISH_RESTORE "the team awaits a restore; finish that first, with `pleiad restore`"
 /* The sets for the next write: these, and the roster's. RECORD_LOST if the roster has no majority
  * of one, unless reg->accept_loss allows it with `answered`. */
 PL_CHECKED pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg,

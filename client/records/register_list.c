@@ -567,8 +567,9 @@ static pl_err check_founding(const struct pl_register *reg, const struct pl_list
     if (!all)
         return pl_hsm_explain(PL_FAIL(RECORD_UNFILLED), "%s%s", l->detail,
                               l->failure ? " is unavailable" : "");
-    PL_REQUIRE(founding != PL_FOUND_NEVER && !l->names && !l->guarding, RECORD_LOST);
-    return PL_OK;
+    if (founding != PL_FOUND_NEVER && !l->names && !l->guarding)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RECORD_LOST), "%s", reg->by.awaiting ? PL_FINISH_RESTORE : "");
 }
 
 /* Copies the records of both kinds, and computes the sets of the next mark. A guarded record that

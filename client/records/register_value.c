@@ -63,6 +63,8 @@ pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg, struct pl_
     *out = pl_wr_heap(PL_SETS_BYTES);
     for (struct pl_rd r = pl_rd(sets); !forgets && pl_rd_left(&r);) {
         const struct pl_record_set set = pl_sets_next(reg, &r);
+        if (!pl_is_majority(set.vaults, set.size) && reg->by.awaiting && !reg->accept_loss)
+            return pl_hsm_explain(PL_FAIL(RECORD_LOST), PL_FINISH_RESTORE);
         if (!pl_is_majority(set.vaults, set.size))
             return pl_hsm_explain(PL_FAIL(RECORD_LOST), "%d of those %u vaults remain%s",
                                   __builtin_popcountll(set.vaults), set.size,

@@ -29,6 +29,8 @@ pl_err pl_backup_learn(const char *folder, const struct pl_backup_order *order,
 bool pl_restore_is_due(const struct pl_team *team);
 /* Whether this backup has a lost vault whose successor has a confirmed restore of another one. */
 bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup);
+/* Whether the roster confirms a restore of this backup, or of one in this folder of backups. */
+bool pl_restore_has_used(const struct pl_team *team, const char *backups);
 
 struct pl_restore_plan {
     char path[PL_HSM_PATH_SIZE]; /* of the backup that is restored */

@@ -28,6 +28,7 @@ struct lead {
     struct pl_restore_plan plan;
     struct pl_wr parts; /* plan.backup */
     unsigned missing;   /* custodians */
+    bool was_confirmed; /* before this run came to that step */
 };
 
 static void lead_free(struct lead *l)
@@ -265,6 +266,13 @@ static int replace_lost(struct lead *l, struct constellation *c)
                                       named ? named : n);
 }
 
+static int refuse_needless(const struct lead *l)
+{
+    return tool_fail_with(l->t, l->h.dir, PL_FAIL(BACKUP_SUCCESSOR),
+                          "the team's vaults have their quorum, so nothing was restored; "
+                          "replace a lost one with `pleiad constellation add --replace`");
+}
+
 static int bring_up_vaults(struct lead *l)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
@@ -281,9 +289,7 @@ static int bring_up_vaults(struct lead *l)
     if (c->quorum_lost)
         return replace_lost(l, c);
     if (!tool_roster_field(&c->team, "lost").n && !pl_restore_is_due(c->team.team))
-        return tool_fail_with(l->t, l->h.dir, PL_FAIL(BACKUP_SUCCESSOR),
-                              "the team's vaults have their quorum, so nothing was restored; "
-                              "replace a lost one with `pleiad constellation add --replace`");
+        return refuse_needless(l);
     /* A colleague may have been interrupted while the vaults were starting. */
     for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         m->skipped = m->unseen && l->order.force;
@@ -341,15 +347,16 @@ static int confirm(struct lead *l)
     return code;
 }
 
-/* A folder of backups has the restored one too, so the command can still finish that restore. */
+/* A folder of backups may have the restored one too, and the command then finishes that restore. */
 static int check_unused(const struct lead *l, const struct tool_team *team)
 {
+    const bool is_used = pl_restore_has_used(team->team, l->order.folder);
     if (!pl_restore_has_passed_over(team->team, l->source.path))
-        return -1;
+        return is_used ? -1 : refuse_needless(l);
     tool_fail_as(l->t, l->source.path, PL_FAIL(BACKUP_RESTORED),
                  "nothing comes from this backup, because the vaults have restored another one; to "
                  "use it, erase the vaults and restore again, which loses all later changes");
-    return strcmp(l->source.path, l->order.folder) == 0 ? TOOL_REFUSED : -1;
+    return !is_used || strcmp(l->source.path, l->order.folder) == 0 ? TOOL_REFUSED : -1;
 }
 
 static int restore_keys(struct lead *l)
@@ -362,6 +369,7 @@ static int restore_keys(struct lead *l)
         code = upload(l, &team);
         return code < 0 ? confirm(l) : code;
     }
+    l->was_confirmed = true;
     code = check_unused(l, &team);
     if (code >= 0)
         return code;
@@ -386,6 +394,8 @@ int restore_lead(struct tool *t)
         code = approve_repair(t);
     if (code >= 0)
         return code;
-    return restore_say_next(t, "done",
-                            "The restore is complete. `pleiad status` shows what was lost.");
+    return restore_say_next(
+        t, "done", "%s `pleiad status` shows what was lost.",
+        l.was_confirmed ? "The last restore was already confirmed, so nothing more was restored."
+                        : "The restore is complete.");
 }

@@ -132,6 +132,38 @@ def empty():
     ok('and has four', len(vaults()) == 4, vaults())
 
 
+def absent():
+    """Only Ann knows of a suspension, and the others restore without her."""
+    team = Disaster()
+    agent = team.agent()
+    team.back_up()
+    team.does('ann', 'team', 'suspend', 'agent2')
+    team.lose()
+    told = said(team.lead('laptop'))
+    ok('the leader is told who has not signed', 'Have ann, ben run `pleiad status` once' in told, told)
+    told = works('Ben approves the new vaults', team.approve())
+    ok('and is told of Ann', 'Have ann run `pleiad status` once' in told, told)
+    done = team.at('ben', 'key', 'create', '--type=ed25519', '--name=early')
+    ok('a creation advises the restore', done.returncode == 1 and '`pleiad restore` [RECORD_LOST]' in done.stderr and
+       'accept-loss' not in done.stderr, said(done))
+    ok('and so does an agent', until(lambda: '`pleiad restore`' in str(agent.http('GET', '/v1/secret/data/db'))))
+    turn('open', team.lead('laptop'))
+    refused('a copy without a request is not called altered', team.approve(), FILE + ': this copy', 'APPROVAL_FILE')
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[1]))
+    turn('approve', team.lead('laptop'))
+    told = said(team.at('ben', 'approve', FILE))
+    ok('the confirmation names Ann and suspensions',
+       'Have ann run `pleiad status` before' in told and 'undoes each later suspension, retirement' in told, told)
+    team.at('ann', 'status')
+    works('Ben confirms once she has', team.approve())
+    refused('the suspension is in force', team.at('agent2', 'kv', 'get', 'secret/db'), 'suspend')
+    team.does('ann', 'constellation', 'backup', 'later')
+    refused('vaults that serve are not restored again', team.lead('laptop', backups='later'), 'nothing was restored')
+    team.back_up()
+    ok('a repeated command claims no restore', 'nothing more was restored' in team.does('laptop', 'restore', 'backups'))
+
+
 def faulty():
     team = Disaster()
     whole = team.back_up()
