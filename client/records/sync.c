@@ -393,7 +393,10 @@ static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
     if (pl_bundle_has_key(out) && !r->removing)
         return PL_OK;
     pl_bundle_free(out);
-    return r->removing ? PL_OK : pl_sync_add_unfinished(out, r);
+    if (r->removing)
+        return PL_OK;
+    PL_TRY(pl_sync_add_listed_splits(out, r, (struct pl_span){0}));
+    return pl_bundle_add_splits(out, r, &r->staged, (struct pl_span){0});
 }
 
 /* The caller has worked with the files as they were. */

@@ -111,11 +111,6 @@ struct pl_span pl_sync_wanted_state(const struct pl_sync *r);
 /* DESCRIPTOR_BUSY, explained. */
 PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 
-/* ---- sync_unfinished.c ----------------------------------------------------------------------- */
-
-/* Adds the files that the next write of a record without a key must have. */
-PL_CHECKED pl_err pl_sync_add_unfinished(struct pl_bundle *out, const struct pl_sync *r);
-
 /* ---- sync_unchanged.c ------------------------------------------------------------------------ */
 
 struct pl_remembered {
@@ -133,6 +128,12 @@ void pl_sync_forget_outline(const struct pl_register *reg, const char *name);
 
 /* The second half of a pull, for the value in r->cell. */
 PL_CHECKED pl_err pl_sync_follow(struct pl_sync *r);
+/* Adds the unfinished splits in `from`, up to a limit, without the descriptor `except`. */
+PL_CHECKED pl_err pl_bundle_add_splits(struct pl_bundle *out, const struct pl_sync *r,
+                                       const struct pl_bundle *from, struct pl_span except);
+/* The same from the pulled record, if it has no key. */
+PL_CHECKED pl_err pl_sync_add_listed_splits(struct pl_bundle *out, const struct pl_sync *r,
+                                            struct pl_span except);
 /* Whether the files say something that the record does not. */
 bool pl_sync_is_unsent(struct pl_sync *r);
 

@@ -335,6 +335,39 @@ static pl_err follow_newest(struct pl_sync *r, struct sides *s)
     return follow(r, s);
 }
 
+/* Splits that keep failing must leave room for one that succeeds. */
+enum { PASSED_ON_MAX = 4, PASSED_ON_BYTES = PL_LIMIT_RECORD_BYTES / 4 };
+
+pl_err pl_bundle_add_splits(struct pl_bundle *out, const struct pl_sync *r,
+                            const struct pl_bundle *from, struct pl_span except)
+{
+    size_t files = 0, bytes = 0;
+    for (const struct pl_bundled *f = from->file; f < from->file + from->n; f++) {
+        struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+        const struct pl_span text = pl_wr_span(&f->bytes);
+        if (files == PASSED_ON_MAX || bytes + text.n > PASSED_ON_BYTES ||
+            !pl_bundled_split(&d, f, r->cell.name) || (except.n && pl_is_same_key(text, except)))
+            continue;
+        PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, text));
+        files++;
+        bytes += text.n;
+    }
+    return PL_OK;
+}
+
+/* The caller's write makes it the record's maker, so it must not vouch for another's list. */
+pl_err pl_sync_add_listed_splits(struct pl_bundle *out, const struct pl_sync *r,
+                                 struct pl_span except)
+{
+    struct pl_bundle recorded PL_CLEANUP(pl_bundle_free) = {0};
+    PL_TRY(pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload));
+    if (pl_bundle_has_key(&recorded))
+        return PL_OK;
+    if (!pl_register_is_maker(&r->reg.by, r->cell.value.maker))
+        PL_TRY(pl_bundle_distrust(&recorded, r->reg.crypto, NULL));
+    return pl_bundle_add_splits(out, r, &recorded, except);
+}
+
 pl_err pl_sync_follow(struct pl_sync *r)
 {
     struct sides s PL_CLEANUP(sides_free) = {0};
