@@ -86,14 +86,16 @@ static bool descends_from(const struct check *ck, const uint8_t *vault, const ui
     return memcmp(vault, ancestor, PL_ID_BYTES) == 0;
 }
 
-/* Whether the request gives this vault a successor at the provider. */
-static enum pl_tri moves_to(const struct check *ck, const uint8_t *vault, const char *provider)
+/* Whether this vault has a successor at the provider; with `only_new`, one that the request adds.
+ */
+static enum pl_tri moves_to(const struct check *ck, const uint8_t *vault, const char *provider,
+                            bool only_new)
 {
     enum pl_tri moves = PL_FALSE;
     for (size_t i = 0; moves != PL_TRUE && i < ck->next->m.successors.n; i++) {
         const enum pl_tri at =
             is_at(pl_health_vault_of(ck->hosts, ck->next->m.successors.v[i].to), provider);
-        if (at != PL_FALSE && is_new_succession(ck->current, ck->next, i) &&
+        if (at != PL_FALSE && (!only_new || is_new_succession(ck->current, ck->next, i)) &&
             descends_from(ck, vault, ck->next->m.successors.v[i].from))
             moves = at;
     }
@@ -110,10 +112,10 @@ static enum pl_tri exposes(const struct check *ck, const struct pl_health_entry 
     PL_EACH_HOLDER(c, e) {
         const uint8_t *id = c->vault->place.vault_id;
         const enum pl_tri stays = is_at(pl_health_vault_of(ck->hosts, id), provider);
-        const enum pl_tri moves = moves_to(ck, id, provider);
+        const enum pl_tri moves = moves_to(ck, id, provider, false);
         const bool had = is_at(c->vault, provider) == PL_TRUE;
         before += had;
-        gains |= !had && moves != PL_FALSE;
+        gains |= !had && moves_to(ck, id, provider, true) != PL_FALSE;
         certain += stays == PL_TRUE || moves == PL_TRUE;
         possible += stays != PL_FALSE || moves != PL_FALSE;
     }
@@ -130,13 +132,12 @@ static pl_err check_item(const struct check *ck, const struct pl_health_entry *i
             continue;
         const enum pl_tri exposed = exposes(ck, e, provider);
         if (exposed != PL_FALSE)
-            return pl_hsm_explain(
-                PL_FAIL(APPROVAL_REFUSED),
-                "after this change, %s could get enough shares to read %.200s%s", provider,
-                item->key.name,
-                exposed == PL_TRUE ? "; ask for a successor at another provider"
-                                   : ", if it hosts the vaults that could not be verified; repeat "
-                                     "this once `pleiad approval show` verifies them");
+            return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
+                                  "after this change, %s could get enough shares to read %.200s%s",
+                                  provider, item->key.name,
+                                  exposed == PL_TRUE ? "; ask for a successor at another provider"
+                                                     : ", if it hosts the vaults that could not be "
+                                                       "verified; find out who hosts them");
     }
     return PL_OK;
 }

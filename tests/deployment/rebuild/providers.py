@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The second signer of a succession checks which secrets the successor's cloud provider could then read."""
 import json
+import sys
 
 from harness.constellation import holders
 from harness.reference import Reference, end, ok, play, refused, until, works
@@ -13,15 +14,15 @@ def vaults(team):
             for vault in json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']}
 
 
-def replace(team, old, new, *options):
+def replace(team, old, new, *options, how='--replace'):
     evidence = json.loads(team.does('ann', 'vault', 'verify', '--json', new.endpoint))
-    return team.at('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old,
+    return team.at('ann', 'constellation', 'add', '--yes', new.endpoint, how, old,
                    '--measurement', evidence['main_measurement'], *options)
 
 
-def request(team, old, new, *options):
+def request(team, old, new, *options, **more):
     file = team.new_name('request')
-    replace(team, old, new, '--out', file, *options)
+    replace(team, old, new, '--out', file, *options, **more)
     return file, '--yes', '--tpm', new.tpm
 
 
@@ -60,4 +61,17 @@ def test():
           sign(request(team, third, Rented(team, 'ann'), '--force')))
 
 
-play(test, end)
+def in_turn():
+    """A successor counts from the moment when it is signed, although its predecessor still has the share."""
+    team = Reference()
+    team.take_over_hosts()
+    team.does('ann', 'key', 'split', '--name', 'pair', '-k', '2', '-n', '3', input='a secret')
+    first, second, _ = holders('pair', team.folder('ann'))
+    works('one holder gets a successor', replace(team, first, Rented(team, 'ann'), *team.quorum(), how='--succeeds'))
+    vaults(team)
+    team.join('ben')
+    asked = request(team, second, Rented(team, 'ann'), how='--succeeds')
+    refused('a second one there is refused', team.at('ben', 'approval', 'sign', *asked), 'enough shares to read pair')
+
+
+play(in_turn if sys.argv[1:] == ['in_turn'] else test, end)
