@@ -207,7 +207,7 @@ static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
     const bool details = tool_approval_wants_details(t);
     uint8_t reader[32];
     PL_TRY(check_names(t, a));
-    PL_TRY(pl_approval_current(a));
+    PL_TRY(pl_approval_await_date(a));
     if (!pl_approval_about(a)->targets && find_reader(reader, t))
         spec.reader = reader;
     if (details)
@@ -306,7 +306,9 @@ int tool_approval_present(struct tool *t, struct pl_approval *a, const char *pat
     code = tool_review_as_signer(t, a);
     if (code < 0)
         code = providers_check_as_signer(t, a);
-    return code < 0 ? tool_check_signers_pins(t, &a, 1) : code;
+    if (code < 0)
+        code = tool_check_signers_pins(t, &a, 1);
+    return code < 0 ? tool_check_new_tpms(t, a) : code;
 }
 
 static int sign(struct tool *t)
@@ -319,10 +321,8 @@ static int sign(struct tool *t)
     if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
-    int code =
+    const int code =
         e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
-    if (code < 0)
-        code = tool_check_new_tpms(t, a);
     if (code >= 0)
         return code;
     if (!agreed(t))

@@ -4,6 +4,8 @@
 #include "client/identity/signing_key.h"
 #include "client/records/request_head.h"
 #include "platform/input/input.h"
+#include "platform/retry.h"
+#include "private/summary.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +13,7 @@
 
 enum {
     AHEAD_S = 60, /* by which a requester's clock may be wrong; but see check_begun() */
+    DATE_PAUSE_MS = 250,
     CREDENTIAL_ID_MAX = 1024,
     REASON_MAX = 1024,
     FILE_NAME_MAX = 255,
@@ -353,7 +356,7 @@ static pl_err check_begun(const struct pl_approval *a)
                           (long long)(c->info.issued_s - now_s));
 }
 
-/* Every new approval passes this, whether it is by a key, a passkey or a token. */
+/* A passkey's assertion or a token exists already, so waiting for the date would not help. */
 static pl_err may_sign(const struct pl_approval *a)
 {
     PL_TRY(may_add(a));
@@ -382,12 +385,22 @@ pl_err pl_approval_add_token(struct pl_approval *a, struct pl_bytes token)
     return replace(a, pl_wr_span(&text));
 }
 
+pl_err pl_approval_await_date(const struct pl_approval *a)
+{
+    struct pl_retry retry = pl_retry_within((AHEAD_S + 1) * INT64_C(1000), DATE_PAUSE_MS);
+    PL_TRY(pl_approval_current(a));
+    while (pl_err_code(check_begun(a)) == PL_E_STATEMENT_EARLY && pl_retry_pause(&retry))
+        pl_hsm_enter();
+    return check_begun(a);
+}
+
 pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key)
 {
     struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     const char *typ = a->content->roster.next ? PL_ROSTER_TYP : pl_typ_word(PL_TYP_APPROVAL);
     pl_hsm_enter();
-    PL_TRY(may_sign(a));
+    PL_TRY(may_add(a));
+    PL_TRY(pl_approval_await_date(a));
     const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key), typ,
                                         pl_span_of(a->content->info.statement));
     PL_TRY(pl_hsm_explain(e, "the signing key gave no valid signature"));

@@ -2,6 +2,7 @@
  * so each request still gets a signature of its own. */
 #include "platform/platform.h"
 #include "policy/params.h"
+#include "private/summary.h"
 #include "tools/approval/names.h"
 #include "tools/cli/pins.h"
 #include "tools/approval_show.h"
@@ -50,7 +51,7 @@ static pl_err set_path(struct folder *f, const char *folder, size_t i)
 static pl_err check_one(struct folder *f, struct tool *t, struct pl_approval *request, size_t i,
                         size_t n)
 {
-    PL_TRY(pl_approval_current(request));
+    PL_TRY(pl_approval_await_date(request));
     PL_TRY(tool_names_check(&f->names, t, request));
     f->retired[i] = tool_names_retired(&f->names, t, request);
     tool_progress(t, "checking requests", i, n);

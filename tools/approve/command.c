@@ -312,8 +312,6 @@ static int sign_and_pass_on(const struct review *v)
 {
     struct pl_approval *roster = pl_waiting_roster(v->w);
     int code = present(v, v->w);
-    if (code < 0 && roster && pl_team_missing(roster, NULL))
-        code = tool_check_new_tpms(v->r->t, roster);
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
     if (code < 0 && roster && !v->r->restore)

@@ -118,7 +118,7 @@ int tool_check_new_tpms(const struct tool *t, const struct pl_approval *request)
 {
     const struct pl_approval_info *info = pl_approval_about(request);
     const char *given;
-    if (strcmp(info->op, "roster") != 0)
+    if (strcmp(info->op, "roster") != 0 || !pl_team_missing(request, NULL))
         return -1;
     const struct pl_span current = pl_json_member(tool_span(pl_approval_bytes(request)), "current");
     struct check ck = {

@@ -14,7 +14,7 @@
 
 /* Refuses unless each new TPM is one that --tpm names, or else one that a vault's host shows
  * through the user's ssh, or one that they type. The request must have passed pl_team_check().
- * Other requests than rosters have nothing to check. Returns -1 to go on, or an exit code. */
+ * Only a roster that still lacks signatures is checked. Returns -1 to go on, or an exit code. */
 int tool_check_new_tpms(const struct tool *t, const struct pl_approval *request);
 
 #endif

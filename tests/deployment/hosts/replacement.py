@@ -72,6 +72,9 @@ def bad_requests():
     for command in ['approve'], ['approval', 'sign']:
         invented = altered('request.json', lambda p: p['platforms'].append('ab' * 32))
         refused(f'{command[0]} refuses a TPM that no host has', at('ben', *command, invented, '--yes'), 'not confirmed')
+    at('cy', 'key', 'delete', '--key', '*', '--out', 'requests')
+    shutil.copy(invented, 'requests/templates.json')
+    refused('also in a folder of requests', at('ben', 'approval', 'sign', 'requests', '--yes'), 'not confirmed')
 
     config = read('.ssh/config')
     write('.ssh/config', config + 'Host host2\nHostName spare\n')
