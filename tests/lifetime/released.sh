@@ -15,9 +15,9 @@ if [[ -z $bin ]]; then
 fi
 ci/meson.py build gcc lifetime > /dev/null
 
-build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py "$bin/pleiad" build/gcc/tools/pleiad
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.2.0 "$bin/pleiad" build/gcc/tools/pleiad
 
-build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade_to_holds.py \
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.3.0 \
     "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad" build/gcc/tools/pleiad
 
 ci/meson.py build gcc examples/shop-v2 > /dev/null
@@ -26,8 +26,9 @@ tests/deployment/builds/released_library.py "$(tests/lifetime/build_release.sh 5
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.
-ci/meson.py build gcc tests/deployment/inventory/overwrite_record > /dev/null
+ci/meson.py build gcc tests/deployment/inventory/overwrite_record tests/fixture/pleiad-older-founder > /dev/null
 PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/deployment/inventory/overwrite_record \
+    OLDER_FOUNDER=$PWD/build/gcc/tests/fixture/pleiad-older-founder \
     PYTHONDONTWRITEBYTECODE=1 tests/deployment/inventory/records.py "$bin/pleiad"
 
 PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \

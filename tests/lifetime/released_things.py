@@ -1,4 +1,4 @@
-"""Every kind of thing that release 0.2.0 can create, in the form of the table in things.py."""
+"""Every kind of thing that each earlier release can create, in the form of the table in things.py."""
 import os
 
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -6,13 +6,15 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from harness.reference import Failed, policy, write
-from things import THINGS, ApplicationKey, Attested, Cipher, Key
+from things import THINGS, ApplicationKey, Attested, Cipher, Imported, Key, RsaSigner
 
 
 class AnySigner(Key):
+    def sign(self):
+        return self.team.does(self.user, 'sign', '--key', self.key, input='text')
+
     def use(self):
-        signature = self.team.does(self.user, 'sign', '--key', self.key, input='text')
-        return write(self.team.new_name('signature'), os.fsencode(signature)), self.public()
+        return write(self.team.new_name('signature'), os.fsencode(self.sign())), self.public()
 
     def public(self):
         return self.team.does(self.user, 'key', 'public', '--key', self.key)
@@ -46,24 +48,32 @@ class Agreer(Deterministic):
 
 
 class OutsideKey(Attested, Cipher):
-    """An application of that release records nothing, so an administrator must track its descriptor."""
+    """An application of release 0.2.0 records nothing, so an administrator must track its descriptor."""
     suffix, create = '.key', ApplicationKey.create
 
 
 TYPES = {AnySigner: 'ed25519 p256 p384 secp256k1 bip32_seed rsa2048 rsa4096 ml_dsa_65',
          Cipher: 'aes256_gcm aes256_gcm_caller_iv rsa3072', Mac: 'hmac_sha256', Agreer: 'x25519 p256_ecdh p384_ecdh'}
-RELEASED_THINGS = {
+ROTATED = 'aes256_gcm', 'threshold-signer', 'threshold-cipher', 'threshold-agreer', 'transit-key'
+COMMON = {
     **{name: (kind, f'--type {name} --replicas 3') for kind, names in TYPES.items() for name in names.split()},
     **{name: THINGS[name] for name in ('threshold-signer', 'threshold-cipher', 'imported-key', 'split-secret', 'disk',
                                        'transit-key', 'kv-secret')},
-    'application-key': (OutsideKey, '--type aes256_gcm --grant ' + policy('encryption')),
+}
+RELEASED_THINGS = {
+    '0.2.0': {**COMMON, 'imported-key': (Imported, '--type ed25519'),
+              'application-key': (OutsideKey, '--type aes256_gcm --grant ' + policy('encryption'))},
+    '0.3.0': {**COMMON, 'imported-threshold-key': (Imported, '--type ed25519 --threshold 2'),
+              **{f'threshold-rsa{bits}': (RsaSigner, f'--type rsa{bits} --threshold 2') for bits in (2048, 3072, 4096)},
+              **{name: THINGS[name] for name in ('threshold-agreer', 'login-role', 'application-key',
+                                                 'application-replicas', 'data-owners-key')}},
 }
 
 
-def create_all(team, admin):
-    """Returns the things, each with the result of one use."""
+def create_all(team, admin, release):
+    """Returns the things, each with the result of one use of each version."""
     things = []
-    for name, (kind, options) in RELEASED_THINGS.items():
+    for name, (kind, options) in RELEASED_THINGS[release].items():
         thing = kind(team, name, admin, options)
         try:
             thing.create()
@@ -73,5 +83,9 @@ def create_all(team, admin):
             print(f'# {name} is left out, because it needs OpenSSL 3.5', flush=True)
             continue
         thing.results.append(thing.use())
+        if name in ROTATED:
+            thing.rotate(admin)
+            thing.rotations += 1
+            thing.results.append(thing.use())
         things.append(thing)
     return things

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""A team of release 0.2.0, with every kind of thing, takes the steps of the release notes under load. TAP.
+"""A team of an earlier release, with every kind of thing, takes the steps of the release notes under load. TAP.
 
-    upgrade.py RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
+    upgrade.py 0.2.0|0.3.0 RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
 """
 import copy
 import json
@@ -10,11 +10,12 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
 
-OLD, NEW = map(os.path.realpath, sys.argv[1:])
+RELEASE = sys.argv[1]
+OLD, NEW = map(os.path.realpath, sys.argv[2:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-from harness.reference import Agent, Build, Failed, Host, end, ok, play, policy, read, said, write  # noqa: E402
+from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, read, refused, said, write  # noqa: E402
 
 from by_hand import ByHand  # noqa: E402
 from harness.gnupg import Holder, keyring, stop_agents  # noqa: E402
@@ -25,56 +26,54 @@ from things import Attested  # noqa: E402
 from upgrade_load import KINDS, Application, Client, Phase, User, check  # noqa: E402
 from harness.maintainer import Service, eventually, is_safe  # noqa: E402
 
-
-class Team(ByHand):
-    """It runs the released programs. `new` is the same team with the new ones."""
-    track = Operators.track
-
-    def set_up(self):
-        super().set_up()
-        self.custodians = list(map(Holder, ('Dee', 'Eli', 'Fay')))
-        self.does('ann', 'team', 'custodians', keyring('custodians.asc', *self.custodians), *self.quorum())
-        self.new = copy.copy(self)
-        self.new.program = NEW
-
-    def agent(self, who):
-        """The second agent is updated from the start."""
-        return Agent(self.new_name('run'), '--dir', self.folder(who), '--policy', policy('transit'), '--kv', 'secret',
-                     '--kv-policy', policy('kv'), command=(NEW if who == 'agent2' else self.program, 'agent'))
-
-    def by_quorum(self, *command):
-        self.does('ann', 'team', 'apply', self.approval('ann', *command)[1])
-
-    def back_up(self):
-        self.does('ann', 'constellation', 'backup', 'backups')
-
-    def renew(self, custodian):
-        request = custodian.name + '.request'
-        self.join(custodian.name)
-        self.does(custodian.name, 'team', 'custodians', '--renew', '--out', request, env={'GNUPGHOME': custodian.home})
-        for admin in 'ann', 'ben':
-            self.does(admin, 'approval', 'sign', request, '--yes', '--out', f'{request}.{admin}')
-            request += '.' + admin
-        self.does('ann', 'team', 'apply', request)
+USERS = 3  # the callers that share the things between them
+WORK_RATE = 11 * 512  # A vault's default is for one machine, but the deployment's 11 machines share an address here.
+BACKUPS, ARCHIVE = ('--backup', 'maintained'), ('--archive', 'archive')
 
 
 class Upgrade:
-    """The steps of "Upgrading from 0.2.0" in CHANGELOG.md."""
+    """What the upgrades from all releases share. A subclass has the steps that CHANGELOG.md gives for its release.
 
-    def __init__(self):
-        self.old = old = Team()
-        self.team = team = old.new
-        team.agents = old.agents
-        self.things, self.phase = create_all(old, 'ann'), Phase()
-        self.outside = [thing for thing in self.things if isinstance(thing, Attested)]
-        self.outside_key, = (thing for thing in self.things if isinstance(thing, OutsideKey))
-        self.first_application = Application('the released agent', self.phase, old, 'agent1')
-        self.user = User('the user of all things', self.phase, self.things)
-        self.callers = [Client('the released client', self.phase, old, 'ben'),
-                        Client('the new client', self.phase, team, 'cy'), self.first_application,
-                        Application('the new agent', self.phase, team, 'agent2'), self.user]
+    `old` runs the released programs, and `team` is the same team with the new ones."""
+    lasting_advice = ()  # what the status still notes after the last step
+
+    def __init__(self, old, phase):
+        for host in old.hosts:
+            host.kill()
+            host.options = '--work-rate', str(WORK_RATE)
+            host.start()
+        old.await_vaults()
+        self.old, self.phase, self.things = old, phase, create_all(old, 'ann', RELEASE)
+        self.team = team = copy.copy(old)
+        team.program, team.uses_files = NEW, False
+        team.released = old.released = old
+        old.new = team
+        self.attested = [thing for thing in self.things if isinstance(thing, Attested)]
+        self.released_things = list(map(copy.copy, self.things))
+        self.applications = [Application('the application of ' + who, phase, old, who) for who in AGENTS]
+        self.callers = [Client('the released client', phase, old, 'ben'), Client('the new client', phase, team, 'cy'),
+                        *self.applications,
+                        *(User(f'user {i + 1}', phase, self.released_things[i::USERS]) for i in range(USERS))]
+
+    def run(self):
         for caller in self.callers:
             caller.start()
+        for step in *self.steps(), self.check_health, self.change_administrators, self.suspend_member:
+            step()
+            self.check(step.__name__, uses_all=step in (self.update_vaults, self.upgrade_team))
+        for caller in self.callers:
+            caller.ending.set()
+        for caller in self.callers:
+            caller.join()
+        failures = [failure for caller in self.callers for failure in caller.failures]
+        ok('the last calls succeed too', not failures, *failures)
+        self.verify()
+        released_keys(self.old)
+        self.check_released_programs()
+        self.replace_hosts()
+
+    def check(self, step, uses_all=False):
+        check(self.callers, step, uses_all)
 
     def install(self):
         """The administrators use the new programs from now on, except in the released callers."""
@@ -82,124 +81,276 @@ class Upgrade:
             if thing.user in self.team.admins:
                 thing.team = self.team
 
-    def back_up(self):
-        self.team.does('ann', 'key', 'replicate', '--key', self.outside_key.key, '--replicas', '3')
-        self.team.back_up()
-
     def update_vaults(self):
         team, phase = self.team, self.phase
         profile = write('new.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', NEW_VAULT))
-        # Released vaults fail a recovery that a roster overtakes, such as the one that begins their update.
-        phase.recovers = False
-        check(self.callers, 'before the update')
+        update = ('ann', 'constellation', 'update', '--build', profile, '--wait', '300',
+                  '--run', 'touch "update-$PLEIAD_ENDPOINT"')
+        phase.busy = True
+        team.change_roster(*update)
         with ThreadPoolExecutor() as pool:
-            command = pool.submit(team.does, 'ann', 'constellation', 'update', '--build', profile, '--wait', '300',
-                                  '--run', 'touch "update-$PLEIAD_ENDPOINT"', *team.quorum())
+            command = pool.submit(team.does, *update)
             while wait([command], 0.05).not_done:
                 for host in team.hosts:
                     if host.build != NEW_VAULT and os.path.exists('update-' + host.endpoint):
-                        phase.recovers = phase.writes = phase.busy = True
+                        phase.recovers = phase.writes = True
                         self.restart_updated(host)
             command.result()
         phase.busy, phase.creates = False, True
+        ok('every vault is updated', all(host.build == NEW_VAULT for host in team.hosts))
 
     def restart_updated(self, host):
+        """The host stays down until everything has been used without it."""
         if sum(other.build != NEW_VAULT for other in self.team.hosts) == 1:
-            done = self.team.at('cy', 'team', 'upgrade')
-            ok('the upgrade names a vault that is not updated',
-               done.returncode == 1 and host.endpoint + ' runs a release' in done.stderr, said(done))
+            refused('the upgrade names a vault that is not updated', self.team.at('cy', 'team', 'upgrade'),
+                    host.endpoint + ' runs a release')
         process = host.process
+        self.phase.stops += 1
         process.terminate()
         process.wait()
+        self.phase.stops += 1
+        self.phase.busy = False
         host.kill()
-        host.build = NEW_VAULT
+        self.check(host.node + ' is down', uses_all=True)
+        host.build, self.phase.busy = NEW_VAULT, True
         host.start()
 
-    def upgrade_team(self):
+    def upgrade_team(self, warning='cannot request or sign'):
         team = self.team
         ok('status asks for the upgrade', 'pleiad team upgrade' in team.at('ann', 'status').stdout)
-        done = team.at('ann', 'team', 'upgrade', '--out', 'upgrade.json')
-        ok('which shows the names that are not pinned', done.returncode == 0 and 'ben-whole' in done.stderr, said(done))
-        ok('a released program does not sign it',
-           self.old.at('ben', 'approval', 'sign', 'upgrade.json', '--yes').returncode)
-        team.does('ben', 'approval', 'sign', 'upgrade.json', '--yes', '--out', 'signed.json')
-        self.phase.change(team.does, 'ann', 'team', 'apply', 'signed.json')
-        team.does('ann', 'repair', '--all')
-        ok('status asks no more for the annex', 'can get around' not in team.at('ann', 'status').stdout)
+        refused('until then, nobody is suspended', team.at('ann', 'team', 'suspend', 'agent2'), 'team upgrade')
+        team.does('ann', 'team', 'upgrade', '--out', file := team.new_name('upgrade'))
+        ok('a released program does not sign the upgrade',
+           self.old.at('ben', 'approval', 'sign', file, '--yes').returncode)
+        request = team.ask('ann', 'team', 'upgrade')
+        ok(f'the command warns of "{warning}"', team.has_said(warning))
+        self.phase.change(team.approve, 'ben', request)
 
-    def track(self):
-        for thing in self.outside:
-            thing.team = self.team
-            thing.follow_up('ann')
-        self.team.does('ann', 'repair', '--all')
-        self.team.back_up()
-
-    def update_applications(self):
-        """The released agent goes on serving Transit, and the application's released build keeps its rights."""
-        team = self.team
-        team.agents.update(released=team.agents['agent1'], updated=team.agent('agent1'))
-        self.first_application.agents = {'transit': 'released', 'secret': 'updated'}
-        team.agents['agent1'] = team.agents['updated']
+    def promote_application(self):
+        """Its released build keeps its rights."""
         build = Build('billing-v2')
-        for thing in self.outside:
+        for thing in self.attested:
+            thing.team = self.team
             thing.stage('ann', build)
             thing.promote('ann', build)
             thing.user = build
+
+    def install_maintainer(self):
+        """Runs the commands of `pleiad-service enable maintainer --join`, and has the quorum accept the reply."""
+        team = self.team
+        team.does('ann', 'team', 'invite', '--out', 'team.json')
+        team.does('maintainer', 'join', '--no-passphrase', '--role', 'maintainer', '--out', 'maintainer.reply',
+                  'team.json')
+        self.maintainer = Service(team, *BACKUPS, *ARCHIVE)
+        self.phase.change(team.change_roster, 'ann', 'team', 'add', 'maintainer.reply')
+        self.await_backup()
+
+    def await_backup(self):
+        ok('the maintainer takes a backup', eventually(lambda: 'is complete and rehearsed' in self.maintainer.log()),
+           self.maintainer.log())
+
+    def check_health(self):
+        """Writes pause, so that the backups can catch up."""
+        team, maintainer = self.team, self.maintainer
+        self.phase.writes = self.phase.creates = False
+        self.check('without writes')
+        ok('status finds no problem, everything is backed up, and one vault may fail',
+           eventually(lambda: is_safe(team)), maintainer.log())
+        left = [piece for piece in team.status()['advice']
+                if not any(text in piece['text'] for text in self.lasting_advice)]
+        ok('it advises nothing more', not left, *left)
+        ok('the maintainer keeps the archive',
+           eventually(lambda: maintainer.metric('maintain_failing', 'archive') == 0 and os.listdir('archive')),
+           maintainer.log())
+        maintainer.kill()
+        self.phase.writes = self.phase.creates = True
+
+    def change_administrators(self):
+        team = self.team
+        team.change_roster('ann', 'team', 'add', 'dan=' + team.join('dan'))
+        for role in 'admin', 'user':
+            self.phase.change(team.change_roster, 'ann', 'team', 'add', '--role', role, 'dan')
+
+    def suspend_member(self):
+        self.phase.change(self.team.does, 'ann', 'team', 'suspend', 'dan')
+
+    def verify(self):
+        for thing, released in zip(self.things, self.released_things):
+            ok(f'{thing.kind}: every result verifies ({len(thing.results)}), and released programs still use it',
+               *works([*(partial(thing.verify, result) for result in thing.results),
+                       partial(released.verify, thing.results[0])]))
+        for caller in self.callers:
+            if caller.created:
+                ok(f'the {len(caller.created)} creations of {caller.name} work', *works(caller.created))
+
+    def check_released_programs(self):
+        old = self.old
+        done = old.at('ann', 'audit', 'read', '--key', 'ben-joint')
+        ok('a released auditor verifies a log with holds', done.returncode == 0 and 'sign' in done.stdout, said(done))
+        profile = write('old.profile', old.does('ann', 'sim', 'measure', '--as', 'vault', '--', OLD_VAULT))
+        done = self.team.at('ann', 'constellation', 'add', '--yes', Host(5).endpoint, '--build', profile, *old.quorum())
+        ok('a released vault cannot join', done.returncode and 'cannot serve' in done.stderr, said(done))
+
+    def repair(self):
+        self.team.does('ann', 'repair', '--all')
+
+    def replace_hosts(self):
+        """Three hosts are lost in turn, so that everything depends on copies that the new vaults have made."""
+        old, team = self.old, self.team
+        self.repair()
+        for _ in range(3):
+            lost = team.hosts.pop(0)
+            lost.switch_off()
+            team.hosts.append(Host(team.hosts[-1].number + 2, lost.endpoint, NEW_VAULT))
+            team.does('ann', 'constellation', 'add', '--yes', lost.endpoint, '--replace', lost.endpoint, *team.quorum())
+            self.repair()
+            team.does('cy', 'team', 'show')
+            team.rest()
+        ok('everything outlives three hosts', *works(partial(each.verify, each.results[0]) for each in self.things))
+        ok('a released client recovers from rebuilt shares',
+           old.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
+        done = old.at('cy', 'audit', 'read', '--key', 'cy-split')
+        ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
+
+
+class From030(Upgrade):
+    """Keys are created and secrets are written throughout, and no call is repeated."""
+
+    def __init__(self):
+        super().__init__(Operators(), Phase())
+        self.maintainer = Service(self.old, *BACKUPS)
+        self.await_backup()
+
+    def steps(self):
+        """The last one is optional. The alerts and the TPMs have no part in a simulated deployment."""
+        return (self.install, self.update_vaults, self.update_maintainer, self.upgrade_team, self.reinstall_maintainer,
+                self.update_agents, self.promote_application)
+
+    def update_maintainer(self):
+        self.old.change_roster('ann', 'team', 'set', '--replicas', '3')  # The release can still change the team.
+        self.maintainer.kill()
+        self.maintainer = Service(self.team, *BACKUPS, *ARCHIVE)
+        ok('the archive fails without its key', self.maintainer.fails('archive'), self.maintainer.log())
+        self.await_backup()
+
+    def reinstall_maintainer(self):
+        self.maintainer.kill()
+        self.install_maintainer()
+
+    def restart_agent(self, who, team):
+        """The other agent takes its calls meanwhile, as it would behind a load balancer."""
+        team.agents[who], = (team.agents[other] for other in AGENTS if other != who)
+        self.check(who + ' takes no calls')
+        team.restart_agent(who)
+
+    def update_agents(self):
+        for who in AGENTS:
+            self.restart_agent(who, self.team)
+
+    def suspend_member(self):
+        """One agent goes back to the release, which must also work with a hold."""
+        self.restart_agent('agent1', self.old)
+        super().suspend_member()
+
+    def check_released_programs(self):
+        super().check_released_programs()
+        old, team = self.old, self.team
+        done = old.at('ann', 'team', 'add', 'late=' + team.join('late'), *old.quorum())
+        ok('a released program cannot change the team', done.returncode, said(done))
+        team.does('ann', 'team', 'suspend', 'agent2')
+        refused('a released agent is suspended', old.at('agent2', 'kv', 'get', 'secret/agent1-first'), 'DENIED')
+        team.change_roster('ann', 'team', 'resume', 'agent2')
+        missed_freeze(old, team)
+
+
+class From020(Upgrade):
+    """The load avoids or repeats the three kinds of call that the release notes except."""
+    lasting_advice = 'a former quorum that kept',
+
+    def __init__(self):
+        old = ByHand()
+        self.custodians = list(map(Holder, ('Dee', 'Eli', 'Fay')))
+        old.change_roster('ann', 'team', 'custodians', keyring('custodians.asc', *self.custodians))
+        super().__init__(old, Phase(creates=False, repeats=True))
+        self.outside_key, = (thing for thing in self.things if isinstance(thing, OutsideKey))
+        self.team.restart_agent('agent2')  # It is updated from the start.
+        self.applications[1].is_released = False
+
+    def steps(self):
+        return (self.install, self.replicate, self.update_vaults, self.add_annex, self.track, self.update_applications,
+                self.migrate, self.upgrade_team, self.install_maintainer, self.renew_custodians)
+
+    def back_up(self):
+        self.team.does('ann', 'constellation', 'backup', 'backups')
+
+    def replicate(self):
+        self.team.does('ann', 'key', 'replicate', '--key', self.outside_key.key, '--replicas', '3')
+        self.back_up()
+        # Released vaults fail a recovery that a roster overtakes, such as the one that begins their update.
+        self.phase.recovers = False
+
+    def add_annex(self):
+        """The first upgrade does no more, because of the KV mount. It lists the names that are not pinned."""
+        self.upgrade_team('ben-whole')
+        ok('status asks no more for the annex', 'can get around' not in self.team.at('ann', 'status').stdout)
+
+    def track_one(self, thing):
+        self.team.does('ann', 'key', 'track', thing.key, '--name', thing.label)
+
+    def track(self):
+        for thing in self.attested:
+            self.track_one(thing)
+        super().repair()
+        self.back_up()
+
+    def update_applications(self):
+        """The released agent goes on serving Transit."""
+        agents = self.team.agents
+        agents.update(released=agents['agent1'], updated=self.team.agent('agent1'))
+        self.applications[0].agents = {'transit': 'released', 'secret': 'updated'}
+        agents['agent1'] = agents['updated']
+        self.promote_application()
 
     def migrate(self):
         team, command = self.team, ('kv', 'migrate', 'secret')
         done = team.at('agent1', *command)
         ok('the first run waits for a backup', done.returncode and 'constellation backup' in said(done), said(done))
-        team.back_up()
+        self.back_up()
         done = team.at('agent1', *command)
         ok("the next one names the other writer's secrets", 'another member first wrote it' in said(done), said(done))
         team.does('agent2', *command)
-        team.back_up()
+        self.back_up()
         status, _ = team.agents['released'].http('GET', '/v1/secret/data/agent1-first')
         ok('the released agent can no longer read the mount', status >= 400, status)
 
-    def maintain(self):
+    def renew_custodians(self):
         team = self.team
-        team.by_quorum('team', 'add', '--role', 'maintainer', 'keeper=' + team.join('maintainer'))
-        service = Service(team, '--backup', 'maintained')
-        ok('the maintainer takes a backup', eventually(lambda: 'is complete and rehearsed' in service.log()),
-           service.log())
-        self.phase.writes = self.phase.creates = False
-        check(self.callers, 'the maintainer')
         ok('status asks the custodians to renew their keys', 'custodians --renew' in team.at('ann', 'status').stdout)
-        for custodian in team.custodians:
-            team.renew(custodian)
-        ok('status finds no problem, everything is backed up, and one vault may fail',
-           eventually(lambda: is_safe(team)), service.log())
-        left = [piece for piece in team.status()['advice'] if 'a former quorum that kept' not in piece['text']
-                and 'nobody can be suspended' not in piece['text']]
-        ok('status notes only what is older than the upgrade, and the next upgrade', not left, *left)
-        service.kill()
+        for custodian in self.custodians:
+            who, request = custodian.name, custodian.name + '.request'
+            team.join(who)
+            team.does(who, 'team', 'custodians', '--renew', '--out', request, env={'GNUPGHOME': custodian.home})
+            for admin in 'ann', 'ben':
+                team.does(admin, 'approval', 'sign', request, '--yes', '--out', f'{request}.{admin}')
+                request += '.' + admin
+            team.does('ann', 'team', 'apply', request)
 
-    def take_steps(self):
-        for number, step in enumerate((self.install, self.back_up, self.update_vaults, self.upgrade_team, self.track,
-                                       self.update_applications, self.migrate, self.maintain), 1):
-            step()
-            check(self.callers, f'step {number}')
+    def check_released_programs(self):
+        """This release does not read the annex, and passes it on unchanged."""
+        super().check_released_programs()
+        old, team = self.old, self.team
+        old.change_roster('ann', 'team', 'add', *old.members('job'))
+        ok('a released program still changes the roster', 'job' in team.does('cy', 'team', 'show'))
+        done = old.at('ann', 'team', 'remove', '--policy', 'pleiad.annex', *old.quorum())
+        ok('but cannot drop the annex',
+           done.returncode and 'pleiad.annex' in old.does('cy', 'team', 'show'), said(done))
+        advice = [piece['text'] for piece in team.status()['advice']]
+        ok('and the suspension stays', any('dan' in text and 'suspended' in text for text in advice), *advice)
 
-    def change_administrators(self):
-        self.phase.writes = self.phase.creates = True
-        self.team.by_quorum('team', 'add', *self.team.members('dan'))
-        for role in 'admin', 'user':
-            self.phase.change(self.team.by_quorum, 'team', 'add', '--role', role, 'dan')
-            check(self.callers, 'a change of administrators')
-
-    def verify(self):
-        for caller in self.callers:
-            caller.ending.set()
-        for caller in self.callers:
-            caller.join()
-        for thing, released in zip(self.things, self.user.things):
-            ok(f'{thing.kind}: it still works with both releases',
-               *works(partial(each.verify, each.results[0]) for each in (thing, released)))
-        for caller in self.callers:
-            if caller.created:
-                ok(f'so do the {len(caller.created)} creations of {caller.name}', *works(caller.created))
+    def repair(self):
+        self.team.does('ann', 'repair', '--key', self.outside_key.key)
+        self.track_one(self.outside_key)
+        super().repair()
 
 
 def works(uses):
@@ -236,44 +387,28 @@ def released_keys(team):
         ok(f'it deletes {name}', team.at('ben', 'sign', '--key', name, input='a message').returncode == 1)
 
 
-def rebuilt_shares(team, outside_key):
-    """Cy's secret is from the released vaults, and the last repair gave it its cards."""
-    for _ in range(3):
-        old = team.hosts.pop(0)
-        old.switch_off()
-        team.hosts.append(Host(team.hosts[-1].number + 2, old.endpoint, NEW_VAULT))
-        team.new.does('ann', 'constellation', 'add', '--yes', old.endpoint, '--replace', old.endpoint, *team.quorum())
-        team.new.does('ann', 'repair', '--key', outside_key.key)
-        outside_key.follow_up('ann')
-        team.new.does('ann', 'repair', '--all')
-        team.new.does('cy', 'team', 'show')
-    ok('a released client recovers from rebuilt shares',
-       team.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
-    done = team.at('cy', 'audit', 'read', '--key', 'cy-split')
-    ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
-
-
-def released_rosters(team):
-    team.does('ann', 'team', 'add', *team.members('job'), *team.quorum())
-    ok('a released program changes the roster', 'job' in team.new.does('cy', 'team', 'show'))
-    done = team.at('ann', 'team', 'remove', '--policy', 'pleiad.annex', *team.quorum())
-    ok('but cannot drop the annex', done.returncode and 'pleiad.annex' in team.does('cy', 'team', 'show'), said(done))
-    done = team.new.at('ann', 'constellation', 'add', '--yes', Host(5).endpoint, '--build',
-                       write('old.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', OLD_VAULT)),
-                       *team.quorum())
-    ok('a released vault cannot join', done.returncode and 'cannot serve an upgraded' in done.stderr, said(done))
+def missed_freeze(old, team):
+    old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'missed', '--replicas', '3')
+    away = next(host for host in team.hosts if host.endpoint in old.does('ann', 'key', 'status', '--key', 'missed'))
+    away.kill()
+    team.does('cy', 'key', 'freeze', '--key', 'missed')
+    away.start()
+    team.await_vaults()
+    ok('a released client cannot use a copy that has missed a freeze',
+       old.at('ann', 'sign', '--key', 'missed', input='text').returncode)
+    old.does('ann', 'repair', '--all')
+    old.does('ann', 'key', 'unfreeze', '--key', 'missed', *old.approval('ann', 'key', 'unfreeze', '--key', 'missed'))
+    done = old.at('ann', 'drill', '--key', 'missed')
+    ok('it repairs and unfreezes that key',
+       done.returncode == 0 and old.does('ann', 'sign', '--key', 'missed'), said(done))
+    ok('which frees the copy', 'missed' not in ' '.join(piece['text'] for piece in team.status()['advice']
+                                                        if piece['status'] != 'ok'))
 
 
 def test():
-    upgrade = Upgrade()
-    upgrade.take_steps()
-    upgrade.change_administrators()
-    upgrade.verify()
-    team = upgrade.old
-    released_keys(team)
-    released_rosters(team)
-    team.new.does('ann', 'repair', '--all')
-    rebuilt_shares(team, upgrade.outside_key)
+    upgrade = {'0.2.0': From020, '0.3.0': From030}[RELEASE]()
+    upgrade.run()
+    upgrade.old.stop()
 
 
 play(test, lambda: (end(), stop_agents()))

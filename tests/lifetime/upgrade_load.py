@@ -1,15 +1,15 @@
 """The load of upgrade.py: clients and agents' applications that note every failed call."""
-import copy
 import threading
 import time
 from functools import partial
 
 from user_model import Violation
 from harness.reference import Failed, ok
-from things import Disk, Secret
+from released_things import AnySigner
+from things import Cipher, DataOwnersKey, Disk, KvSecret, Secret, Served
 
 HELLO = 'aGVsbG8='
-KINDS = {'whole': (), 'joint': ('--threshold', '2')}
+KINDS = {'whole': ('--replicas', '3'), 'joint': ('--threshold', '2')}
 
 
 def expect(found, wanted):
@@ -20,13 +20,15 @@ def expect(found, wanted):
 class Phase:
     """What the callers do at present, besides their uses."""
 
-    def __init__(self):
+    def __init__(self, creates=True, repeats=False):
         self.busy = False  # Otherwise they pause for longer, and write and create only once in each step.
-        self.writes = self.creates = False  # KV secrets, and keys
+        self.writes = self.creates = creates  # KV secrets, and keys
+        self.repeats = repeats  # whether a released program may repeat a creation that a change overtakes
         self.recovers = True
         self.settled = threading.Event()  # clear during the upgrade or a change of administrators
         self.settled.set()
         self.changes = 0  # how many of those have begun
+        self.stops = 0  # It rises before and after a vault stops, and so is odd meanwhile.
 
     def change(self, action, *args):
         self.settled.clear()
@@ -41,16 +43,17 @@ class Phase:
 
 class Caller(threading.Thread):
     """Repeats its calls. It retries none but those that the release notes except."""
+    rounds_for_all = 1  # after so many rounds, it has used all that it has
 
     def __init__(self, name, phase, is_released):
         super().__init__(name=name, daemon=True)
         self.phase, self.is_released = phase, is_released
         self.rounds, self.failures, self.ending = 0, [], threading.Event()
-        self.longest_s, self.repeated, self.created = 0, 0, []
-        self.is_due = False
+        self.longest_s, self.repeated, self.cut_short, self.created = 0, 0, 0, []
+        self.is_due, self.awaited = False, 0  # It does not pause until it has made the awaited number of rounds.
 
     def run(self):
-        while not self.ending.wait(0.2 if self.phase.busy else 2):
+        while self.pause():
             began = time.monotonic()
             try:
                 self.make_round()
@@ -59,13 +62,30 @@ class Caller(threading.Thread):
             self.longest_s = max(self.longest_s, time.monotonic() - began)
             self.rounds += 1
 
+    def pause(self):
+        """Returns whether to go on."""
+        for tenths in range(30):
+            if self.rounds < self.awaited or (self.phase.busy and tenths >= 3) or self.ending.wait(0.1):
+                break
+        return not self.ending.is_set()
+
     def make_round(self):
         is_due, self.is_due = self.phase.busy or self.is_due, False
         if is_due and self.phase.creates:
-            self.create(str(self.rounds))
+            self.create_once()
         if is_due and self.phase.writes:
             self.write(str(self.rounds))
         self.use()
+
+    def create_once(self):
+        """The release notes say that a released program may fail to create a key at the moment when a vault stops."""
+        stops = self.phase.stops
+        try:
+            self.create(str(self.rounds))
+        except Failed:
+            if not self.is_released or (stops == self.phase.stops and stops % 2 == 0):
+                raise
+            self.cut_short += 1
 
     def create(self, suffix):
         """Creates its kinds of keys. For each, it adds a function that uses it to `created`."""
@@ -74,12 +94,12 @@ class Caller(threading.Thread):
         """Likewise for a KV secret."""
 
     def creation(self, action, *args, **more):
-        """A released program may have to repeat a creation that a new generation of the vaults overtakes."""
+        """A program of 0.2.0 may have to repeat a creation that a new generation of the vaults overtakes."""
         changes, settled = self.phase.changes, self.phase.settled.is_set()
         try:
             action(*args, **more)
         except Failed:
-            if not self.is_released or (settled and changes == self.phase.changes):
+            if not (self.phase.repeats and self.is_released) or (settled and changes == self.phase.changes):
                 raise
             self.phase.settled.wait()
             self.repeated += 1
@@ -149,26 +169,37 @@ class Application(Caller):
 
 
 class User(Caller):
-    """Uses one thing after the other, with the programs that created them."""
+    """Uses one thing after the other, with the programs that created them, and keeps what it encrypts or stores."""
 
     def __init__(self, name, phase, things):
         super().__init__(name, phase, True)
-        self.things = list(map(copy.copy, things))
+        self.things, self.rounds_for_all = things, len(things)
 
     def use(self):
         thing = self.things[self.rounds % len(self.things)]
-        if self.phase.recovers or not isinstance(thing, (Secret, Disk)):
-            thing.verify(thing.results[0])
+        if isinstance(thing, AnySigner):
+            thing.sign()
+        elif self.phase.recovers or not isinstance(thing, (Secret, Disk)):
+            thing.verify(thing.results[-1])
+        if isinstance(thing, KvSecret):
+            if self.phase.writes:
+                self.creation(lambda: thing.results.append(thing.use()))
+        elif isinstance(thing, (Cipher, DataOwnersKey, Served)):
+            thing.results.append(thing.use())
 
 
-def check(callers, step):
-    """Waits until each caller has made a whole round since the step."""
-    for caller, seen in [(caller, caller.rounds) for caller in callers]:
-        while caller.is_alive() and caller.rounds <= seen + 1:  # each call has a timeout of its own
-            caller.join(0.1)
-        failures, caller.failures = caller.failures, []
-        ok(f'{step}: {caller.name} has had no failed call in {caller.rounds} rounds of up to {caller.longest_s:.0f} s' +
-           (f', apart from {caller.repeated} overtaken creations' if caller.repeated else ''),
-           caller.is_alive() and not failures, len(failures), *failures[:3])
+def check(callers, step, uses_all):
+    """Waits until each caller has made a whole round since the step, or has used all that it has."""
     for caller in callers:
-        caller.is_due = True
+        caller.is_due, caller.awaited = True, caller.rounds + 1 + (caller.rounds_for_all if uses_all else 1)
+    for caller in callers:
+        while caller.is_alive() and caller.rounds < caller.awaited:  # each call has a timeout of its own
+            caller.join(0.1)
+    failures = [f'{caller.name} has stopped' for caller in callers if not caller.is_alive()]
+    for caller in callers:
+        found, caller.failures = caller.failures, []
+        failures += [f'{caller.name}, one of {len(found)}: {failure}' for failure in found[:3]]
+    excepted = sum(caller.repeated + caller.cut_short for caller in callers)
+    ok(f'{step}: no call has failed in {sum(caller.rounds for caller in callers)} rounds of up to '
+       f'{max(caller.longest_s for caller in callers):.0f} s' +
+       (f', apart from {excepted} creations that the notes except' if excepted else ''), not failures, *failures)
