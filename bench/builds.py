@@ -136,6 +136,12 @@ def upgrade(app: Application, keys: int, rounds: int) -> dict[str, list[Counts]]
 
 
 def measure(b: Any) -> Row:
+    """An application creates threshold keys under a template that refers to its list. In each of three rounds, one
+    administrator asks for the promotion of a staged build, a second lists and approves the request, and a third retires
+    the previous build. The first and the last key must then accept only the new one. The vaults are linked with a
+    counter of their log entries. The changes are the entries of all four vaults, except for reads, cosignatures,
+    padding and snapshots. Requests are those of the commands. They count as writing unless they use GET, open a
+    session, or read records."""
     row = Row('builds', "An application's list of builds, on the reference deployment",
               ['pleiad profile promote --app shop DIGEST', 'pleiad approve', 'pleiad profile retire --app shop NAME'],
               'as many changes with 1,000 keys as with one')

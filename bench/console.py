@@ -86,6 +86,7 @@ def render(w: Any, home: str, chromium: Chromium) -> tuple[float, float]:
 
 
 def overview(bench: Any) -> Row:
+    """A visit is the page's HTTP requests without a browser. Chromium is headless and already running."""
     row = Row('console-overview', "The console's overview", ['pleiad console', 'GET /api/overview', 'chromium'],
               'with 1,000 keys it takes at most three times as long to appear as with 10')
     w = bench.w
@@ -145,6 +146,7 @@ def outage(w: Any, home: str, vault: int) -> dict[str, float]:
 
 
 def silent(bench: Any) -> Row:
+    """The key is split 2 of 4, and one vault is stopped with SIGSTOP. The last figure runs from SIGCONT."""
     row = Row('console-silent', 'The console with a silent vault', ['pleiad console', 'kill -STOP'])
     w = bench.w
     with constellation(w, 0) as home:

@@ -113,6 +113,11 @@ class Store:
 
 
 def measure(b: Any) -> Row:
+    """The store has 2,500 items, or `BENCH_ITEMS`. A fifth of them are keys with three replicas, and the others are
+    secrets. The figures count what the command or the agent sends, receives and syncs, without TLS. Those for each key
+    divide the whole command's count, and those of an agent are the mean of 20 requests in a row, or of 160 creations. A
+    creation's fraction is its share of the vaults' status and import offers, which an agent fetches once a second.
+    Processor time includes the vaults'."""
     row = Row('counts', 'Requests, received bytes and syncs, on the reference deployment',
               ['pleiad status', 'pleiad kv list', 'pleiad constellation backup', 'pleiad repair --all'],
               'ten times the items take at most 11 times the requests, and 12 times the processor time')

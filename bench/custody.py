@@ -112,6 +112,8 @@ def constellation(w: Any, vaults: int) -> Iterator[str]:
 
 
 def hand_over(bench: Any) -> Row:
+    """The client and both vaults share the cores and the disk, with 32 keys in progress. There is no team, so no
+    records are written, and there are no witnesses."""
     row = Row('hand-over', 'Hand-over of all keys',
               ['bench_custody FOLDER KEYS POLICY VAULT', 'pleiad key hand-over --all --from VAULT --to VAULT'],
               "linear time, constant memory, and a quarter of key creation's rate")
@@ -122,6 +124,8 @@ def hand_over(bench: Any) -> Row:
 
 
 def repair(bench: Any) -> Row:
+    """The client and three vaults share the cores and the disk, without a team or witnesses. Every key has three
+    replicas and loses one."""
     row = Row('repair', 'Repair of all keys after a vault is replaced',
               [f'bench_custody FOLDER KEYS {REPLICAS}', 'pleiad dev up --replace 2', 'pleiad repair --all'],
               "linear time, constant memory, and half of key creation's rate")
@@ -155,6 +159,9 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
 
 
 def update(bench: Any) -> Row:
+    """The time covers accepting the build, the vault's restart, its opening by three peers and its wait for witnesses.
+    A real host's reboot takes far longer. The team has one administrator, each key has three replicas, and all
+    processes share both cores."""
     row = Row('update', 'Update of one host, with witnesses',
               [f'bench_custody FOLDER KEYS {REPLICAS}',
                "pleiad constellation update --build FILE --run 'pleiad dev update …' VAULT"],

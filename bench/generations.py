@@ -51,6 +51,9 @@ def take_snapshots(w: Any, home: str, count: int) -> list[float]:
 
 
 def measure(b: Any) -> Row:
+    """The vault reports both durations, by the wall clock. A new generation is a snapshot and two small files, the root
+    and its parts. Requests wait for it, whereas an ordinary snapshot is written beside them. The whole command also
+    checks the vaults first, and waits for the new parts."""
     row = Row('generation', 'A change of administrators, on the reference deployment',
               ['pleiad team add --role admin', 'pleiad team remove'], 'it costs each vault no more than a snapshot')
     keys, rounds = (QUICK_KEYS, 1) if b.quick else (KEYS, ROUNDS)

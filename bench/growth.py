@@ -87,6 +87,8 @@ def start(bench: Any) -> Row:
 
 
 def endurance(bench: Any) -> Row:
+    """A twentieth of the operations are single requests, and the rest are in batches of 256. The figures are the
+    serving vault's, beside the formula of docs/guides/deployment.md for one day."""
     row = Row('growth-endurance', 'Ten million operations, on the reference deployment',
               [f'bench_typed repeat FOLDER wrap 1|{BATCH} {CONNECTIONS}|{BATCH_CONNECTIONS} REQUESTS'],
               'flat memory, and a disk within the sizing formula')

@@ -56,6 +56,8 @@ def make_holds(s: Servers, count: int) -> None:
 
 
 def measure(b: Any) -> Row:
+    """The keys have one replica each. Two deployments take turns in the comparison, and both have the 199 further keys.
+    In the first, each of those was frozen while a vault was down, and the other agent is suspended."""
     row = Row('holds', 'Suspensions and holds, on the reference deployment',
               ['pleiad team suspend --all', f'bench_typed sdk FOLDER wrap 1 {CONNECTIONS} MS PID'],
               'as many requests with 10,000 keys as with 10; 200 holds slow other keys by less than 5%')

@@ -59,6 +59,10 @@ def measure_listings(row: Row, w: Any, home: str, server: kv.Server, secrets: in
 
 @functools.cache
 def both_rows(b: Any) -> tuple[Row, Row]:
+    """Of every 20 items, 19 are KV secrets that an agent wrote, and one is a key that another administrator created.
+    Half of the keys have three replicas, and half are threshold keys. The figures of `status` are the command's elapsed
+    time and its own memory, and each run must find every item healthy. In `kv-growth`, each read picks a secret at
+    random. A first listing fetches all of the team's records, and later ones only the changes."""
     status = Row('status', '`pleiad status`, on the reference deployment', ['pleiad status --json'],
                  'time and memory grow no faster than the number of items')
     growth = Row('kv-growth', 'KV reads among many secrets, on the reference deployment', ['pleiad-agent --kv secret'],

@@ -129,6 +129,9 @@ def largest_mib(pids: list[int]) -> float:
 
 
 def many_secrets(b: Any) -> Row:
+    """Each secret has one short version, and each read picks one at random. Memory is resident memory, of the largest
+    vault. Among 100 secrets nearly every read is warm, and among 100,000 most are cold. `BENCH_SECRETS` sets the larger
+    number. The row repeats a request that gets a 503, and prints that."""
     row = Row('kv-many', 'A large KV store, on the reference deployment', ['pleiad-agent --kv secret'],
               'a read among 100,000 secrets costs what it does among 100, and a vault needs at most 200 MiB more')
     few, many, reads = (10, 40, 20) if b.quick else (FEW, MANY, READS)
@@ -147,6 +150,9 @@ def many_secrets(b: Any) -> Row:
 
 
 def churn(b: Any) -> Row:
+    """Each path is written once and removed with its metadata. The agent frees records after every thousand removals,
+    so up to about that many are waiting. `BENCH_CHURN` sets the number of paths. The row repeats a request that gets a
+    503, and prints that."""
     row = Row('kv-churn', 'Writing and removing KV secrets, on the reference deployment', ['pleiad-agent --kv secret'],
               'memory and the number of records stay flat, without a repair')
     step = 5 if b.quick else CHURN // 4

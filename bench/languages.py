@@ -45,6 +45,9 @@ def programs(b: Any) -> Iterator[dict[str, Any]]:
 
 
 def rates(b: Any) -> Row:
+    """One process shares a replicated AES key between 64 threads or goroutines, which wrap 32 bytes at a time. The
+    languages take twenty short turns each, and share the cores with the four vaults. The floor is the same program in
+    C."""
     row = Row('sdk-rates', 'The bindings with 64 callers, on the reference deployment', COMMANDS,
               "Go and Rust reach 0.9 of C's rate")
     with programs(b) as started:
@@ -58,6 +61,7 @@ def rates(b: Any) -> Row:
 
 
 def memory(b: Any) -> Row:
+    """This is the resident memory of the programs of `sdk-rates`."""
     row = Row('sdk-memory', 'Memory of the bindings over a million calls, on the reference deployment', COMMANDS,
               'no growth')
     first, more = (100, 1000) if b.quick else (100000, 1000000)

@@ -37,6 +37,9 @@ def agent(w: Any) -> Iterator[tuple[kv.Server, Callable[[int], str]]]:
 
 
 def token_cost(b: Any) -> Row:
+    """One agent serves both tokens in turn, and counts together with the vaults. The added cost compares the two within
+    each of 20 rounds, whose order alternates. The agent verifies a token's signature once and remembers up to 4,096
+    tokens, so the row does not show the cost of a token's first request."""
     row = Row('agent-login-token', "A login's token beside a static one, on the reference deployment",
               ['pleiad-agent --logins main'], "a login's token adds less than 5% to a request")
     with agent(b.w) as (server, log_in):
@@ -57,6 +60,7 @@ def token_cost(b: Any) -> Row:
 
 
 def many_logins(b: Any) -> Row:
+    """Every login issues a new token. The figure is the agent's resident memory."""
     row = Row('agent-login-memory', 'The agent during a million logins, on the reference deployment',
               ['pleiad-agent --logins main'], 'memory stays flat')
     step, rates = 8 if b.quick else LOGINS // 10, []

@@ -124,6 +124,12 @@ class Run:
 
 
 def acceptance(b: Any) -> Row:
+    """Each size has its own reference deployment, and `BENCH_OWNERS` sets the larger one. One attested process with 256
+    threads signs each owner's grant with a new key, creates their key with three replicas, and wraps a value. The
+    owners' signing keys are then discarded. Every step runs once. The row fails unless each key ends with all its
+    replicas and unwraps its value. A call with a temporary error, or a repair that leaves keys, is repeated within the
+    measured time, and the run prints that. Processor time is that of the commands and the vaults, without what a vault
+    used before a restart within the step."""
     row = Row('data-owners', 'Data owners, each with a key of their own', ['bench_owners'],
               'every key survives; ten times the owners take at most 12 times the time and memory')
     for owners, prefix in [(128, 'pleiad, ')] if b.quick else [(OWNERS // 10, ''), (OWNERS, 'pleiad, ')]:

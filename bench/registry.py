@@ -7,6 +7,7 @@ from report import Row
 
 
 def measure(bench: Any) -> Any:
+    """Three etcd members run on loopback with TLS, and both pages have 65 entries."""
     row = Row('registry-etcd', 'A page of the registry in etcd', ['bench_registry URL FOLDER fill|page ENTRIES'])
     os.mkdir(bench.w.path('etcd'))
     cluster = Cluster(bench.w.path('etcd'))

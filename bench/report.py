@@ -1,5 +1,4 @@
-"""Writes docs/BENCHMARKS.md. The figures are kept in results.tsv, so that a run of some rows leaves the
-others as they were. The page's prose is in methods.md, under the name of each row."""
+"""Writes docs/BENCHMARKS.md from the figures in results.tsv and the prose in methods.md."""
 import collections
 import os
 import platform
@@ -12,7 +11,7 @@ import summaries
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TSV, MARKDOWN, NOTES = (os.path.join(HERE, n) for n in ('results.tsv', '../docs/BENCHMARKS.md', 'methods.md'))
-PACKAGES = ('libssl3', 'libsodium23', 'libnghttp2-14', 'libgfshare2', 'libgfshare-bin', 'ssss', 'clevis', 'tang')
+PACKAGES = ('libssl3', 'libsodium23', 'libnghttp2-14', 'clevis', 'tang')
 UNITS = {'1/cpu-s': 'per CPU-second', '1/s': 'per second', 'us': 'µs', 't': ''}
 # Labels that the measuring programs print, in the manual's terms.
 LABELS = {
@@ -52,34 +51,11 @@ MAIN = [
 ]
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
 SECTIONS = {
-    'Using keys': r'typed-|sdk-',
-    'The agent': r'day|agent-|kv-',
+    'Using keys': r'typed-',
+    'The agent': r'day|agent-|kv-requests',
     'Between distant sites': r'distance|round-trips',
-    'Memory, disk and starts': r'growth-|share-memory|scale',
-    'Maintenance and the console': r'counts|hand-over|repair|update|status|generation|holds|builds|console-|maintain|data-owners',
-    'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
-    'Under attack': r'hostile-peers|refusal-timing',
-    'Components': r'',
-}
-# Workloads and variants that are only in results.tsv.
-DETAILS = {
-    'evidence': r'event|collateral loaded|platform|seen before',
-    'hostile-peers': r'^(?!.*(own requests|sign for nothing|bursts|slow disk|idle conn|one address))',
-    'refusal-timing': r'^mean|neither is there',
-    'durable-writes': r'turned by hand|^16 ',
-    'hand-over': r'^1,000 keys|share of|creation',
-    'repair': r'^1,000 keys|share of|that need|keys/s',
-    'console-overview': r"console's start|^10 keys",
-    'console-silent': r'^all answer|history|unfreez',
-    'scale': r'p50|after the start|100,000',
-    'shamir': r'check',
-    'growth-endurance': r'after 5,',
-    'growth-start': r'after 100,000',
-    'one-silent-vault': r'^all three',
-    'share-memory': r'nothing in it',
-    'workers': r'',
-    'registry-etcd': r'',
-    'share-creation': r'p50|for a second',
+    'Memory, disk and starts': r'growth-|kv-memory|cold-start',
+    'Maintenance': r'maintain',
 }
 
 
@@ -128,10 +104,6 @@ def save(rows):
             for workload, contender, unit, *numbers in values:
                 f.write('\t'.join(['value', key, workload, contender, unit, *(f'{n:.6g}' for n in numbers)]) + '\n')
     os.replace(TSV + '.new', TSV)
-
-
-def facts_of(row, compiler):
-    return {'title': [row.title], 'machine': machine(compiler), 'profile': row.profiles}
 
 
 def grouped(values):
@@ -184,10 +156,6 @@ def table(values):
     return layout(list(lines_of(values)))
 
 
-def is_detail(key, value):
-    return key in DETAILS and re.search(DETAILS[key], ' '.join(value[:3]))
-
-
 def section_of(key: str) -> str:
     return next(heading for heading, pattern in SECTIONS.items() if re.match(pattern, key))
 
@@ -196,7 +164,7 @@ def main_table(rows):
     lines = []
     for key, workload, name in MAIN:
         _, values = rows.get(key, ({}, []))
-        for line in lines_of([v for v in values if v[0] == workload and not is_detail(key, v)]):
+        for line in lines_of([v for v in values if v[0] == workload]):
             anchor = re.sub(r'[^\w -]', '', section_of(key).lower()).replace(' ', '-')
             lines.append([f'[{name}](#{anchor})', *line[1:]])
     return layout(lines)
@@ -220,39 +188,31 @@ def machine(compiler):
     return lines + [', '.join(shown.stdout.split('\n')[:-1])]
 
 
-def section(heading: str, rows: dict, methods: dict[str, str], machines: list[tuple[str, ...]]) -> str:
+def section(heading: str, rows: dict, methods: dict[str, str]) -> str:
     """One table, in which each row's figures follow its title, and then the rows' methods."""
     lines, how = [], []
     for key, (facts, values) in rows.items():
         if section_of(key) != heading:
             continue
         above = [workload for row, workload, _ in MAIN if row == key]
-        figures = list(lines_of([v for v in values if v[0] not in above and not is_detail(key, v)]))
-        hardware = machines.index(tuple(facts['machine'])) + 1
-        name = f'`{key}`' + (f', machine {hardware}' if hardware > 1 else '')
+        figures = list(lines_of([v for v in values if v[0] not in above]))
+        title = facts['title'][0].removesuffix(', on the reference deployment')
         if figures:
-            lines += [[f'**{facts["title"][0]}** ({name})', '', ''], *figures]
-        if key in methods and (figures or above):
-            how.append(textwrap.fill(f'* {f"`{key}`" if figures else name}: {methods[key]}', 120, subsequent_indent='  ',
-                                     break_on_hyphens=False, break_long_words=False))
+            lines += [[f'**{title}** (`{key}`)', '', ''], *figures]
+        how.append(textwrap.fill(f'* `{key}`: {methods[key]}', 120, subsequent_indent='  ',
+                                 break_on_hyphens=False, break_long_words=False))
     return '\n\n'.join(filter(None, [f'## {heading}', layout(lines), '\n'.join(how)]))
 
 
-def write(measured, order, compiler):
-    """Adds what was measured to the kept figures, and writes the page."""
-    rows, methods = load(), notes()
-    for row in measured:
-        rows[row.key] = facts_of(row, compiler), row.values
-    rows = {key: rows[key] for key in order if key in rows}
+def write(rows, published):
+    """Saves the published ones among `rows`, which are all of one machine, and writes the pages."""
+    rows, methods = {key: rows[key] for key in published if key in rows}, notes()
     save(rows)
     summaries.write({(key, v[0], v[1].split()[0]): v[3] for key, (_, values) in rows.items() for v in values})
-    machines = list(dict.fromkeys(tuple(facts['machine']) for facts, _ in rows.values()))
     text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
             main_table(rows), methods['introduction']]
-    text += [section(heading, rows, methods, machines) for heading in SECTIONS]
-    parts = [', '.join(lines).split(', ') for lines in machines]
-    text += ['## Machines', '\n'.join([f'1. {", ".join(parts[0])}'] + [
-        f'{i}. As 1, but ' + (', '.join(p for p in others if p not in parts[0]) or "without Debian's peers")
-        for i, others in enumerate(parts[1:], 2)])]
+    text += [section(heading, rows, methods) for heading in SECTIONS]
+    facts, _ = next(iter(rows.values()))
+    text += ['## Machine', '\n'.join(f'* {line}' for line in facts['machine'])]
     with open(MARKDOWN, 'w') as f:
         f.write('\n\n'.join(text) + '\n')

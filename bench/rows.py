@@ -292,6 +292,7 @@ def p1(b):
 
 
 def p2(b):
+    """A silent server accepts connections and sends nothing. clevis is stopped after 20 seconds."""
     row = Row('one-silent-vault', 'Recovery while one of three vaults is silent', [
         'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
         'clevis decrypt < tang.jwe'])
@@ -322,6 +323,7 @@ def patience(b):
 
 
 def p3(b):
+    """Pleiad names both vaults in an error at its deadline of 5 seconds. clevis is stopped after 20 seconds."""
     row = Row('two-silent-vaults', 'Time to an error while two of three vaults are silent', [
         'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
         'clevis decrypt < tang.jwe'])
@@ -345,6 +347,7 @@ def p3(b):
 
 
 def p5(b):
+    """Four clients connect. A new certificate needs five signature verifications, against one in a bare handshake."""
     vault, address = b.serving()
     known = 'known:' + b.w.path('owner.pem')
     row = Row('share-handshakes', 'Share release with a new TLS handshake each time', [
@@ -363,6 +366,7 @@ def p5(b):
 
 
 def p6(b):
+    """Each connection has one request in flight, and the requests share durable writes."""
     vault, address = b.serving()
     row = Row('share-release', 'Share release on 64 connections', [
         'bench_load keep new ADDRESS handles 64 MS PID'])
@@ -375,6 +379,8 @@ def p6(b):
 
 
 def p10(b):
+    """A lone request pays for a whole durable write, and with witnesses also waits for two other vaults. The four
+    vaults that cosign are not pinned to a core."""
     vault, address = b.serving()
     row = Row('share-latency', 'One client, one share release at a time', [
         'bench_load keep new ADDRESS handles 1 MS PID', 'bench_floor ping ADDRESS MS'])
@@ -396,6 +402,8 @@ def p10(b):
 
 
 def p11(b):
+    """Pleiad uses no tables indexed by secrets, which libgfshare does. `pleiad share split` syncs each file, and the
+    peers do not."""
     row = Row('shamir', "Shamir's secret sharing", [
         'bench_shamir', 'pleiad share split -k 3 -n 5', 'ssss-split -x -t 3 -n 5 -s 256', 'gfsplit -n 3 -m 5'])
     if not b.quick:
@@ -474,6 +482,7 @@ def shuffled(path):
 
 
 def scale(b):
+    """The shares have common policies."""
     sizes = [b.keys * 10, b.keys]
     row = Row('scale', 'A vault with a million shares', [
         'pleiad-vaultd-sim --workers 1', 'bench_load keep new ADDRESS handles 16|1 MS PID'])
@@ -506,6 +515,7 @@ def scale(b):
 
 
 def p15(b):
+    """The time runs until the first connection. The floor reads the newest snapshot and the whole log."""
     row = Row('vault-start', 'Starting a vault', [
         'pleiad-vaultd-sim --workers 1', 'bench_floor scan FILE...'])
     options = big_vault(b)
@@ -538,6 +548,8 @@ def p16(b):
 
 
 def p17(b):
+    """Only the time of the vault that creates the shares counts, and not that of its witnesses. The four vaults that
+    cosign are not pinned to a core."""
     vault, address = b.serving()
     pid, seen = b.cosigned()
     row = Row('share-creation', 'Share creation on 64 connections', [
@@ -596,6 +608,7 @@ def p18(b):
 
 
 def p19(b):
+    """The vault and the load generator share two cores, so the figures vary with the scheduler."""
     row = Row('workers', 'Share release with one and two workers', [
         'pleiad-vaultd-sim --workers 1|2', 'bench_load keep new ADDRESS handles 64 MS PID'])
     b.serving()
@@ -626,6 +639,8 @@ def script(b, name, *args):
 
 
 def hostile(b):
+    """Each attack uses many addresses, and shares the vault's two cores. A quote takes 50 ms, and the honest client
+    requests none."""
     row = Row('hostile-peers', 'Latency of an honest client under attack', [
         'tests/siege/hostile.py --long'])
     told = script(b, 'tests/siege/long.sh', 'hostile.py --long')
@@ -635,6 +650,8 @@ def hostile(b):
 
 
 def strangers(b):
+    """Unauthorised requests for an existing and a missing key are mixed at random. A public read in the same packet
+    shows the work before the refusal's 5 ms tick. A t below 4.5 means that the means do not differ."""
     n = 100000
     row = Row('refusal-timing', 'Whether a refusal reveals that a key exists', [
         'bench/strangers 100000 build/bench'])
@@ -660,7 +677,6 @@ def locksmith(b):
         'pleiad secret send --yes', 'gpg --decrypt NAME.asc']))
 
 
-# In the order of the page.
 ROWS = {
     **day.ROWS,
     **typed.ROWS,
@@ -702,6 +718,10 @@ ROWS = {
     'locksmith': locksmith,
     'registry-etcd': registry.measure,
 }
-HEADLINE = ['day', 'typed-threshold-sign', 'typed-threshold-wrap', 'agent-busy', 'kv-requests', 'agent-creation',
-            'round-trips', 'typed-operations', 'typed-batches', 'growth-log', 'cold-start', 'distance']
+# The rows of docs/BENCHMARKS.md, whose methods are in methods.md. Each runs on the reference deployment.
+# The others are instruments for developers, and only print their figures.
+PUBLISHED = ['day', 'typed-threshold-sign', 'typed-threshold-wrap', 'typed-threshold-rsa', 'typed-operations',
+             'typed-batches', 'typed-rsa', 'agent-busy', 'agent-idle', 'agent-creation', 'agent-pkcs11', 'kv-requests',
+             'distance', 'round-trips', 'growth-log', 'growth-memory', 'kv-memory', 'growth-start', 'cold-start',
+             'maintain']
 NOT_QUICK = {'registry-etcd', 'two-silent-vaults', 'hostile-peers', 'refusal-timing', 'durable-writes'}

@@ -61,6 +61,7 @@ def rsa(bench: Any) -> Row:
 
 
 def latency(bench: Any) -> Row:
+    """Pleiad and the floor wait for a durable write. Pleiad's figure includes the SDK."""
     row = Row('typed-latency', 'Replicas: one signature at a time, on the reference deployment',
               ['bench_typed sdk|transit|floor TARGET ed25519 1 1 MS PID'], "1.25 times the floor's latency")
     with Servers(bench) as s:
@@ -70,6 +71,8 @@ def latency(bench: Any) -> Row:
 
 
 def replicas(bench: Any) -> Row:
+    """One client signs on 64 threads. Counting only the first vault shows what replicas on their own cores would
+    serve."""
     row = Row('typed-replicas', 'Signatures with one and three replicas, on the reference deployment',
               [f'bench_typed threads FOLDER ed25519 1 {CONNECTIONS} MS PID'], 'nearly 3 times as many with three')
     with Servers(bench) as s:
@@ -98,6 +101,8 @@ def threshold_signing(bench: Any) -> Row:
 
 
 def threshold_client(bench: Any) -> Row:
+    """The client adds the signature shares and verifies the result. The full aggregation, `pl_frost_aggregate`, also
+    checks the signers' commitments and computes the group commitment."""
     row = Row('typed-threshold-client', "The client's arithmetic for a threshold signature, 2 of 4",
               ['bench_typed bare frost-combine|frost-aggregate MS'], "a fifth of the full aggregation's time")
 
@@ -109,6 +114,8 @@ def threshold_client(bench: Any) -> Row:
 
 
 def threshold_agreement(bench: Any) -> Row:
+    """Two vaults compute a part and its proof, and each waits for its witnesses. The rate counts only the vaults' time.
+    The latency also includes the client, which checks two proofs."""
     row = Row('typed-threshold-agree', 'Threshold X25519, 2 of 4, on the reference deployment',
               [f'bench_typed sdk FOLDER x25519 1 {CONNECTIONS}|1 MS PID'], '')
     with Servers(bench) as s:
