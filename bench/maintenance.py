@@ -1,8 +1,6 @@
-"""The maintainer with many keys and secrets, on the reference deployment."""
+"""How long an operator waits for a status, a replacement, a repair, a backup and a restore."""
 import json
 import os
-import shutil
-import subprocess
 import sys
 import time
 from typing import Any
@@ -11,8 +9,8 @@ import deployment
 import kv
 from report import Row
 
-KEYS = int(os.environ.get('BENCH_KEYS', 10000))
-SECRETS_PER_KEY, CONNECTIONS, IDLE_S, HOUR_S, DAY_S = 10, 64, 60, 3600, 86400
+KEYS, QUICK_KEYS = int(os.environ.get('BENCH_KEYS', 1000)), 3
+SECRETS_PER_KEY, CONNECTIONS, ROUNDS, PATIENCE_S = 10, 64, 3, 4 * 3600
 TYPES = 'aes256-gcm96', 'ed25519', *['ecdsa-p256'] * 18
 
 
@@ -27,67 +25,57 @@ def fill(w: Any, home: str, keys: range) -> None:
             server.rate(server.write, range(first * SECRETS_PER_KEY, last * SECRETS_PER_KEY))
 
 
-def cost(w: Any, home: str, *args: str) -> tuple[float, float, float]:
-    """Of a maintainer's command: the elapsed time, its processor time, and that of the vaults."""
-    status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))
-    pids = [vault['vault_pid'] for vault in status['vaults'] if vault['vault_pid']]
-
-    def clocks() -> list[float]:
-        return [time.monotonic(), sum(os.times()[2:4]), sum(map(kv.cpu_s, pids))]
-    before = clocks()
-    w.run(['pleiad', *args, '--dir', home + '/maintainer'], timeout=4 * HOUR_S)
-    elapsed, own, vaults = (now - then for now, then in zip(clocks(), before))
-    print(f'  {" ".join(args[:3])}: {elapsed:.1f} s, {own:.1f} + {vaults:.1f} processor seconds', file=sys.stderr)
-    return elapsed, own, vaults
-
-
-def idle_share(w: Any, home: str, seconds: int) -> float:
-    """The first pass of a service does the work that it repeats daily. The caller adds the hourly work."""
-    metrics = home + '/maintain.prom'
-    service = w.start(['pleiad', 'maintain', '--dir', home + '/maintainer', '--backup', home + '/backups',
-                       '--metrics', metrics], stdout=subprocess.DEVNULL)
-    while not os.path.exists(metrics) and service.poll() is None:
-        time.sleep(0.2)
-    first = kv.cpu_s(service.pid)
-    time.sleep(seconds)
-    polling = kv.cpu_s(service.pid) - first
-    w.stop(service)
-    os.remove(metrics)
-    return float(first / DAY_S + polling / seconds)
-
-
-def measure(b: Any, row: Row, home: str, column: str, victim: int) -> None:
-    w, backups = b.w, home + '/backups'
-    shutil.rmtree(backups, ignore_errors=True)
+def seconds(w: Any, folder: str, *args: str) -> float:
+    """Runs a command as the member who has this folder, and returns the elapsed time."""
     began = time.monotonic()
-    w.run(['pleiad', 'dev', 'up', '--replace', str(victim), '--dir', home], timeout=4 * HOUR_S)
-    row.put('replacement, which copies the records', column, 's', [time.monotonic() - began])
-
-    def put(name: str, *args: str, rounds: int = 1) -> float:
-        """Returns the command's own processor time."""
-        costs = [cost(w, home, *args) for _ in range(rounds)]
-        row.put(name, column, 's', [elapsed for elapsed, _, _ in costs])
-        row.put(name + ', processor time', column, 's', [own + vaults for _, own, vaults in costs])
-        return costs[0][1]
-    put('repair after a replacement', 'repair', '--all')
-    put('repair with nothing to do', 'repair', '--all')
-    daily = put('backup', 'constellation', 'backup', backups, '--keep', '1', rounds=1 if b.quick else 3)
-    daily += put('rehearsal', 'constellation', 'backup', '--rehearse', backups)
-    hourly = put('status', 'status') + cost(w, home, 'constellation', 'backup', '--verify', backups)[1]
-    share = idle_share(w, home, 1 if b.quick else IDLE_S) + hourly / HOUR_S + daily / DAY_S
-    row.put('idle service, of one core', column, '%', [100 * share])
+    w.run(['env', f'GNUPGHOME={folder}/gnupg', 'pleiad', *args, '--dir', folder], timeout=PATIENCE_S)
+    elapsed = time.monotonic() - began
+    print(f'  {" ".join(args[:3])}: {elapsed:.1f} s', file=sys.stderr)
+    return elapsed
 
 
-def growth(b: Any) -> Row:
-    row = Row('maintain', 'The maintainer, with ten KV secrets for each key', ['pleiad maintain'],
-              'idle under 2% of a core; ten times the items take at most 12 times as long; status, or a repair with '
-              'nothing to do, takes 0.05 of a full repair')
-    few, many = (1, 3) if b.quick else (KEYS // 10, KEYS)
+def restore(w: Any, home: str, backups: str) -> float:
+    """Destroys all vaults, and returns the seconds that the commands of docs/guides/recover.md then take."""
+    vaults = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))['vaults']
+    w.run(['pleiad', 'dev', 'lose', *(str(vault['number']) for vault in vaults), '--dir', home])
+    file = f'{home}.restore.json'
+    lead = [home, 'restore', backups, '--out', file, '--wait', '3600']
+    approve = [f'{home}/ben', 'approve', file]
+    openings = [[f'{home}/custodian{n}', 'restore', '--open', file] for n in (1, 2)]
+    return sum(seconds(w, *step, '--yes') for step in (lead, approve, *openings, lead, approve))
+
+
+def require_restored(w: Any, home: str, keys: int) -> None:
+    """Fails the row unless every signing key signs, and a sample of the secrets has the right values."""
+    w.run(['pleiad', 'kv', 'get', 'secret/0/0', '--dir', f'{home}/agent1'])
+    with kv.agent(w, home) as server:
+        server.rate(lambda i, n: server.request(i, 'POST', f'transit/sign/key-{n}', {'input': 'aGk='}),
+                    (n for n in range(keys) if not TYPES[n % len(TYPES)].startswith('aes')))
+        server.rate(server.read, range(0, keys * SECRETS_PER_KEY, SECRETS_PER_KEY))
+
+
+def measure(b: Any) -> Row:
+    keys, rounds = (QUICK_KEYS, 1) if b.quick else (KEYS, ROUNDS)
+    row = Row('maintain', f'{keys:,} keys and {keys * SECRETS_PER_KEY:,} secrets, on the reference deployment',
+              ['pleiad status', 'pleiad dev up --replace 1', 'pleiad repair --all', 'pleiad constellation backup',
+               'pleiad restore'])
+
+    def put(name: str, times: int, folder: str, *args: str) -> None:
+        row.put(name, 'pleiad', 's', [seconds(b.w, folder, *args) for _ in range(times)])
     with deployment.reference(b.w) as home:
-        for victim, keys, prefix in (1, range(few), ''), (2, range(few, many), 'pleiad, '):
-            fill(b.w, home, keys)
-            measure(b, row, home, f'{prefix}{keys.stop:,} keys', victim)
+        maintainer, backups = f'{home}/maintainer', f'{home}/backups'
+        fill(b.w, home, range(keys))
+        seconds(b.w, maintainer, 'repair', '--all')  # A running maintainer would have noted each key's policy.
+        put("an administrator's first status", 1, f'{home}/ben', 'status')
+        put('a repeated status', rounds, f'{home}/ben', 'status')
+        put('repair with nothing to do', rounds, maintainer, 'repair', '--all')
+        put('replacement of a lost vault', 1, home, 'dev', 'up', '--replace', '1')
+        put('repair after the replacement', 1, maintainer, 'repair', '--all')
+        put('backup', rounds, maintainer, 'constellation', 'backup', backups)
+        put('rehearsal of the backup', 1, maintainer, 'constellation', 'backup', '--rehearse', backups)
+        row.put('restore after the loss of all vaults', 'pleiad', 's', [restore(b.w, home, backups)])
+        require_restored(b.w, home, keys)
     return row
 
 
-ROWS = {'maintain': growth}
+ROWS = {'maintain': measure}
