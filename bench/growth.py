@@ -13,6 +13,7 @@ from typed import BATCH, BATCH_CONNECTIONS, CONNECTIONS
 from world import WAIT_S
 
 MIB = 1 << 20
+ITEMS, QUICK_ITEMS = int(os.environ.get('BENCH_ITEMS', 10000)), 100
 # The formula of docs/guides/deployment.md for one day, during which nothing is archived.
 FIXED_BYTES, USE_BYTES = 10**9 + 2 * 3 * 10**6, 270 + 64
 
@@ -34,24 +35,30 @@ def disk_bytes(s: Servers, *patterns: str) -> int:
     return sum(os.stat(f).st_blocks * 512 for pattern in patterns for f in glob.glob(f'{folder}/{pattern}'))
 
 
-def restart(s: Servers) -> tuple[float, float]:
-    """The MiB that the first vault reads to start, and the milliseconds of its processor time."""
+def restart(s: Servers) -> tuple[float, float, float]:
+    """The seconds until all vaults serve, the MiB that the first reads, and the milliseconds of its processor time."""
     s.pleiad('dev', 'down')
+    began = time.monotonic()
     s.pleiad('dev', 'up', '--team', '--no-maintainer')
+    seconds = time.monotonic() - began
     s.find_processes()
     ms = cpu_s(s.vaults[0]) * 1000
     with open(f'/proc/{s.vaults[0]}/io') as f:
-        return int(f.read().split()[1]) / MIB, ms
+        return seconds, int(f.read().split()[1]) / MIB, ms
 
 
 def memory(bench: Any) -> Row:
-    row = Row('growth-memory', 'Memory of a vault with typed keys, on the reference deployment',
-              ['bench_typed fill FOLDER KEYS'], '100 MiB with 100,000 keys')
-    with Servers(bench) as s:
+    row = Row('growth-memory', 'Memory of a vault with keys and secrets, on the reference deployment',
+              ['bench_typed fill FOLDER KEYS', 'pleiad-agent --kv secret'])
+    items = QUICK_ITEMS if bench.quick else ITEMS
+    with Servers(bench, pinned=False) as s:
         with s.scratch({}) as start:
             for _ in range(4):  # in parts, since each program has a time limit
-                s.w.run([*start, 'bench_typed', 'fill', s.home, str(bench.keys // 4)])
-        row.put(f'{bench.keys:,} keys', 'pleiad', 'MiB', [largest_mib(s.vaults)])
+                s.w.run([*start, 'bench_typed', 'fill', s.home, str(items // 4)])
+        row.put(f'{items:,} keys', 'pleiad', 'MiB', [largest_mib(s.vaults)])
+        agent = s.agent()
+        agent.rate(agent.write, range(items))
+        row.put(f'{items:,} keys and {items:,} secrets', 'pleiad', 'MiB', [largest_mib(s.vaults)])
     return row
 
 
@@ -81,8 +88,8 @@ def start(bench: Any) -> Row:
         for total in (1000, 10000) if bench.quick else (100000, 1000000):
             uses += wrap(s, max(total - uses, 1), BATCH, BATCH_CONNECTIONS)
             starts = [restart(s) for _ in range(s.rounds)]
-            row.put(f'after {total:,} uses: read', 'pleiad', 'MiB', [mib for mib, _ in starts])
-            row.put(f'after {total:,} uses: processor time', 'pleiad', 'ms', [ms for _, ms in starts])
+            for i, (what, unit) in enumerate((('until all serve', 's'), ('read', 'MiB'), ('processor time', 'ms'))):
+                row.put(f'after {total:,} uses: {what}', 'pleiad', unit, [figures[i] for figures in starts])
     return row
 
 

@@ -128,8 +128,8 @@ def threshold_rsa(bench: Any) -> Row:
     row = Row('typed-threshold-rsa', 'Threshold RSA-2048 signatures, 2 of 4, on the reference deployment',
               ['bench_typed sdk FOLDER rsa2048 1 1 MS PID'], '')
     with Servers(bench) as s:
-        for name, results in s.compare(row, 'signatures, one at a time', beside_whole(s, 'rsa2048', 1)).items():
-            row.put('median latency', name, 'us', list(map(median_latency, results)))
+        results = s.compare(row, 'median latency', beside_whole(s, 'rsa2048', 1), 'us', median_latency)
+        row.put('signatures, one at a time', 'pleiad', '1/cpu-s', list(map(per_cpu_second, results['pleiad'])))
     return row
 
 
