@@ -2,6 +2,7 @@
 #include "client/text.h"
 #include "client/vault_list/list.h"
 #include "client/internal.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
 #include "pleiad/import.h"
 
@@ -45,6 +46,12 @@ pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app, struct pl_vault
     if (roster && roster->m.has_adopted)
         PL_TRY(pl_pub_from_spki(&a->owner, roster->m.adopted));
     return load_profiles(a, app, &list->m.vault_profiles);
+}
+
+void pl_anchor_lend_authorities(const struct pl_anchor *anchor, struct pl_app *app)
+{
+    if (anchor && pl_anchor_roster(anchor))
+        pl_app_learn_authorities(app, pl_anchor_roster(anchor)->statement);
 }
 
 static pl_err set_owner(struct pl_anchor *a, struct pl_app *app, const struct pl_api_anchor *m)

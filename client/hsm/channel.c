@@ -374,9 +374,7 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         return;
     }
     /* The I/O thread has an app of its own, which follows no roster. */
-    const struct pl_anchor *anchor = ch->all->hsm->anchor;
-    if (anchor && pl_anchor_roster(anchor))
-        pl_app_learn_authorities(ch->all->app, pl_anchor_roster(anchor)->statement);
+    pl_anchor_lend_authorities(ch->all->hsm->anchor, ch->all->app);
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;
