@@ -109,13 +109,22 @@ static void row(struct tool_table *table, const char *name, const char *value)
     tool_cell(table, value);
 }
 
+static const char *fitness_for_vault(const struct machine *m)
+{
+    if (!m->self->seals)
+        return "no: it has no sealing key";
+    return pl_err_code(pl_tee_check_sealing(m->tee)) == PL_E_TEE_WEAK_SEALING
+               ? "no: another system could derive its sealing key [TEE_WEAK_SEALING]"
+               : "yes";
+}
+
 static pl_err show_table(const struct tool *t, const struct machine *m)
 {
     const char *const heads[] = {"TEE", m->self->tee};
     struct tool_table table = tool_table(2, heads);
     row(&table, "memory", memory_of(m->self));
     row(&table, "debug", m->self->debug ? "yes" : "no");
-    row(&table, "can run a vault", m->self->seals ? "yes" : "no: it has no sealing key");
+    row(&table, "can run a vault", fitness_for_vault(m));
     for (size_t i = 0; i < m->self->measurements; i++) {
         const struct pl_tee_measurement *value = &m->self->measurement[i];
         char hex[2 * sizeof(value->bytes) + 1];

@@ -184,6 +184,7 @@ def unsafe_boots():
     machine.enrol()
     vault, operator = Vault(machine, "unsafe-vault"), ["--operator", "11" * 32]
     vault.start(*operator).refuses("no vault is created on PCRs of zeros", "measured boot.*TEE_WEAK_SEALING")
+    ok("and tee show says so", "TEE_WEAK_SEALING" in str(machine.must("tee", "show")))
     machine.must("tpm", "measure", "anchor.json")
     vault.start(*operator).refuses("measured input does not make up for them", "TEE_WEAK_SEALING")
     machine.tool("pcrextend", UPDATE)
