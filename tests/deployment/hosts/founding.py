@@ -156,11 +156,12 @@ def restore_by_operators():
     run('Cy', f'pleiad approve {file}')
     status, screen = attempt('Ann', 'pleiad sign --key release team.json > restored.signature')
     ok('the restored key signs', status == 0, screen)
-    quorum = '--yes --sign-with bens-computer/ben.pem'
     run('Ann', 'console host1 pleiad tee profile > v1.profile')
-    run('Ann', f'pleiad profile promote --app pay --name v1 v1.profile {quorum}')
-    status, screen = attempt('Ann', f'echo token | pleiad key split --application pay --name token {quorum}')
-    ok("and another administrator gives a secret to the vaults that Ben has enrolled", status == 0, screen)
+    run('Ann', 'pleiad profile promote --app pay --name v1 v1.profile --yes --sign-with bens-computer/ben.pem')
+    _, screen = attempt('Ann', 'echo token | pleiad key split --application pay --name token 2>&1 | cat')
+    run('Cy', 'pleiad approve')
+    ok('another administrator gives a secret to the vaults that Ben has enrolled',
+       '"pay/token"' in attempt('Cy', 'pleiad status --json')[1], screen)
 
 
 def test():
