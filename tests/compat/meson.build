@@ -1,4 +1,4 @@
-# What the releases 49fe2ed, 5eb86461, bbe2c74c and b91f6dae stored and offered still works. A test that uses released.py
+# What the releases stored and offered still works; docs/FORMATS.md names their commits. A test that uses released.py
 # takes `compat_env` and `compat_depends`.
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
@@ -16,8 +16,10 @@ foreach kind : ['owner', 'team']
     args: [files('deployments.py'), 'bbe2c74c', kind], env: compat_env,
     depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
-test('compat_reference_b91f6dae', find_program('deployments.py'), args: ['b91f6dae', 'reference'], env: compat_env,
-  depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+foreach commit : ['b91f6dae', '3709ba69']
+  test('compat_reference_' + commit, find_program('deployments.py'), args: [commit, 'reference'], env: compat_env,
+    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+endforeach
 test('compat_agent_files', simulated, args: files('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)
 test('compat_pkcs11_attributes', simulated, args: files('pkcs11_attributes.py'), env: compat_env,
