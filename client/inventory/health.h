@@ -66,7 +66,8 @@ struct pl_health_vault {
     bool leaving;   /* the order names it, so it is asked even if it has left the list */
     bool inspected; /* it binds no session yet, so it is asked without one */
     bool answered;
-    bool is_older; /* its status named no features, as up to release 0.3.0 */
+    bool is_older;          /* its status named no features, as up to release 0.3.0 */
+    pl_err policies_unread; /* an outage that pl_health_issuers() has met */
     struct pl_host_health host;
     pl_err error; /* why it does not serve */
     const char *detail;
@@ -177,7 +178,8 @@ struct pl_health_entry {
     bool hidden;      /* some vault has a copy that it does not list to the caller */
     bool is_split;    /* it is a KV secret in the old format */
     bool recounted;   /* see issuers.h */
-    bool dated_ahead; /* it is a KV secret whose date no backup can have yet */
+    pl_err owners_unread;
+    bool dated_ahead;                      /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     uint32_t kv_key_version;               /* the oldest version of kv_key that it needs */

@@ -5,46 +5,71 @@
 
 #include <string.h>
 
+/* A policy that has been read. */
 struct verdict {
     const uint8_t *policy;
     bool recounted;
+    struct verdict *next;
 };
 
-static const struct pl_copy_health *older_copy(const struct pl_health_entry *e)
+static bool is_at_older_vault(const struct pl_copy_health *c)
 {
-    if (e->ended || e->key.former || e->cohort)
-        return NULL;
-    PL_EACH_HOLDER(c, e)
-        if (c->vault->is_older && c->vault->error == PL_OK && c->has_policy &&
-            c->presence == PL_HELD)
-            return c;
-    return NULL;
+    return c->vault->is_older && c->vault->error == PL_OK && c->presence == PL_HELD;
 }
 
-static bool is_recounted(const struct pl_health *h, const struct pl_copy_health *c)
+static pl_err judge_copy(bool *recounted, struct verdict **known, struct pl_health *h,
+                         const struct pl_copy_health *c)
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    return pl_copy_read_policy(&p, h, c) == PL_OK && pl_policy_issuer_raises_quorum(p);
+    struct verdict *v = *known;
+    PL_REQUIRE(c->has_policy, DENIED); /* a vault lists the digest only to the policy's readers */
+    while (v && memcmp(v->policy, c->policy, sizeof(c->policy)) != 0)
+        v = v->next;
+    if (!v) {
+        PL_TRY(pl_copy_read_policy(&p, h, c));
+        v = pl_health_alloc(h, sizeof(*v));
+        PL_REQUIRE(v, NO_MEMORY);
+        *v = (struct verdict){c->policy, pl_policy_issuer_raises_quorum(p), *known};
+        *known = v;
+    }
+    *recounted = v->recounted;
+    return PL_OK;
+}
+
+/* A vault with an outage is not asked again, since each request could take until its deadline. */
+static void judge(struct pl_health_entry *e, struct verdict **known, struct pl_health *h)
+{
+    PL_EACH_HOLDER(c, e) {
+        if (!is_at_older_vault(c))
+            continue;
+        e->owners_unread = c->vault->policies_unread;
+        if (e->owners_unread == PL_OK)
+            e->owners_unread = judge_copy(&e->recounted, known, h, c);
+        if (e->owners_unread == PL_OK || pl_err_class(e->owners_unread) == PL_C_DENIED)
+            return;
+        if (pl_err_is_outage(e->owners_unread))
+            c->vault->policies_unread = e->owners_unread;
+    }
 }
 
 void pl_health_issuers(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
-    struct verdict *known = pl_health_alloc(h, h->entries * sizeof(*known));
-    size_t n = 0;
-    for (size_t i = 0; known && i < h->entries; i++) {
+    struct verdict *known = NULL;
+    for (size_t i = 0; i < h->vaults; i++)
+        h->vault[i]->policies_unread = PL_OK;
+    for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *e = h->entry[i];
-        const struct pl_copy_health *c = older_copy(e);
-        size_t at = 0;
-        if (!c)
-            continue;
-        while (at < n && memcmp(known[at].policy, c->policy, sizeof(c->policy)) != 0)
-            at++;
-        if (at == n)
-            known[n++] = (struct verdict){c->policy, is_recounted(h, c)};
-        e->recounted = known[at].recounted;
+        e->owners_unread = PL_OK;
+        if (!e->ended && !e->key.former && !e->cohort)
+            judge(e, &known, h);
         if (e->recounted)
             warn(arg, e->key.name, PL_RECOUNTED_TEXT);
     }
+}
+
+pl_err pl_inventory_owners_unread(const struct pl_key_health *item)
+{
+    return ((const struct pl_health_entry *)item)->owners_unread;
 }
 
 bool pl_inventory_is_recounted(const struct pl_key_health *item)

@@ -18,5 +18,7 @@ bool pl_inventory_is_recounted(const struct pl_key_health *item);
 #define PL_RECOUNTED_TEXT \
  "newer vaults count its owners of one OIDC issuer as one; before you update or replace its " \
  "vaults, use `pleiad policy set` to replace any other owner who has lost their key"
+/* PL_OK, or why that could not be checked. */
+pl_err pl_inventory_owners_unread(const struct pl_key_health *item);
 
 #endif

@@ -1,6 +1,6 @@
 /* A vault that treats a repair as release 0.3.0 does while its directory has the file `older`: it
  * has no features, refuses the newer members of requests, and lets only a key's creator activate
- * it. */
+ * it. While the directory also has `older.busy`, it serves no policy. */
 #include "api/api.h"
 #include "vault/internal.h"
 
@@ -22,6 +22,7 @@ __attribute__((constructor)) static void find_marker(int argc, char **argv)
 __typeof__(pl_features_read) __real_pl_features_read, __wrap_pl_features_read;
 __typeof__(pl_features_write) __real_pl_features_write, __wrap_pl_features_write;
 __typeof__(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
+__typeof__(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
 __typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
 
 static bool is_older(void) { return access(marker, F_OK) == 0; }
@@ -42,6 +43,14 @@ pl_err __wrap_pl_api_read(enum pl_api_msg kind, void *out, struct pl_api_in *in)
     const bool is_new = (kind == PL_API_transfer && ((struct pl_api_transfer *)out)->has_shown) ||
                         (kind == PL_API_terms && ((struct pl_api_terms *)out)->has_frozen);
     return is_new && is_older() ? PL_FAIL(JSON_UNKNOWN) : PL_OK;
+}
+
+pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
+{
+    char busy[sizeof(marker) + 8];
+    (void)snprintf(busy, sizeof(busy), "%s.busy", marker);
+    PL_REQUIRE(kind != PL_API_policy || access(busy, F_OK) != 0, NO_MEMORY);
+    return __real_pl_api_write(kind, w, m);
 }
 
 /* Outside record.c, only the activation of members and the reshare of frozen keys ask this. */

@@ -101,15 +101,32 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
 
 /* ---- Owners of one issuer -------------------------------------------------------------------- */
 
+/* Returns how many keys stop an update. A policy that the caller may not read does not, because
+ * no later attempt could check it. */
 static size_t name_recounted(const struct survey *s)
 {
     const struct pl_key_health *item;
-    size_t n = 0;
-    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++)
+    size_t n = 0, denied = 0;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
+        const pl_err unread = pl_inventory_owners_unread(item);
         if (pl_inventory_is_recounted(item)) {
             tool_note(s->c->t, "%s: " PL_RECOUNTED_TEXT, item->name);
             n++;
+        } else if (pl_err_class(unread) == PL_C_DENIED) {
+            denied++;
+        } else if (unread != PL_OK) {
+            tool_note(s->c->t,
+                      "%s: its policy could not be read, so it is unknown whether its owners keep "
+                      "their quorum at newer vaults; run this again [%s]",
+                      item->name, pl_error_name(unread));
+            n++;
         }
+    }
+    if (denied)
+        tool_note(s->c->t,
+                  "newer vaults count the owners of one OIDC issuer as one, and you may not read "
+                  "the policies of %zu of the keys; ask their owners to check them",
+                  denied);
     return n;
 }
 
@@ -199,11 +216,13 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
         e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
     if (e == PL_OK)
         e = take_inventory(&s, false);
-    if (e != PL_OK) {
-        tool_note(c->t, "it is unknown whether all data owners accept the new build [%s]",
-                  pl_error_name(e));
+    if (e != PL_OK || pl_inventory_summary(s.health)->records_unread)
+        tool_note(c->t,
+                  "it is unknown whether all data owners accept the new build, and whether the "
+                  "owners of each key keep their quorum; see `pleiad status` [%s]",
+                  pl_error_name(e != PL_OK ? e : PL_FAIL(RECORD_FEW)));
+    if (e != PL_OK)
         return -1;
-    }
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};

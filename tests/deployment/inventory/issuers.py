@@ -23,7 +23,7 @@ class SoleOwner(WithVaults):
         return ()
 
 
-def create(team, name, issuers, quorum):
+def create(team, name, issuers, quorum, is_private=False):
     """The owners are Ann and one subject for each of the issuers."""
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name)
     policy = json.loads(team.does('ann', 'policy', 'show', '--key', name, '--json'))[0]['policy']
@@ -34,6 +34,12 @@ def create(team, name, issuers, quorum):
     for i, issuer in enumerate(issuers):
         owners[f'o{i}'] = {'kind': 'oidc', 'issuer': f'https://{issuer}.example', 'sub': str(i)}
     policy['owner_quorum'] = quorum
+    if is_private:
+        policy['lifecycle']['unlock'] = {'team': policy['vault_profiles']['team']['team']}
+        for guard in policy['staging'], *policy['mutability'].values():
+            guard['by'] = ['owner/*']
+        for rule in policy['operations']:
+            rule['allow'].remove('read_policy')
     change = 'policy', 'set', '--key', name, write(name + '.json', json.dumps(policy)), '--yes'
     team.does('ann', *change, *team.approval('ann', *change))
 
@@ -50,7 +56,7 @@ def test():
     create(team, 'shared', 'aa', 2)
     create(team, 'separate', 'ab', 2)
     create(team, 'unanimous', 'aa', 3)
-    create(team, 'anyone', 'aa', 1)
+    create(team, 'anyone', 'aa', 1, is_private=IN_TEAM)
     ok('current vaults get no warning', warned() == [])
     if IN_TEAM:
         works('and are updated', update())
@@ -61,6 +67,18 @@ def test():
     if IN_TEAM:
         refused('their update is refused', update(), 'shared: ' + WARNING, 'pleiad policy set')
         works('unless it is forced', update('--force'))
+        busy = [pathlib.Path(f'{HOME}/vault-{vault["number"]}/older.busy') for vault in listed.values()]
+        for marker in busy:
+            marker.touch()
+        refused('a policy that no vault serves stops it too', update(), 'shared: its policy could not be read')
+        for marker in busy:
+            marker.unlink()
+            ok('any one vault suffices for the check', warned() == ['shared'])
+            marker.touch()
+        for marker in busy:
+            marker.unlink()
+        done = team.at('ben', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'))
+        ok('an administrator who may not read the policies is warned', 'you may not read' in said(done), said(done))
     done = team.at('ann', 'constellation', 'remove', min(listed), '--force')
     ok('a removal names the key too', 'shared: ' + WARNING in said(done), said(done))
 
