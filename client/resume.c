@@ -265,6 +265,9 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
     if (final && n.sync.record && check_ours(app, f, f->final) != PL_OK) {
         back = true; /* another machine has created it */
     } else if (final) {
+        /* The interrupted write of the record may have reached only a minority. */
+        if (n.sync.record && !n.sync.record->cell.committed)
+            PL_TRY(pl_sync_keep(n.sync.record));
         PL_TRY(tidy_up(app, order, f));
         *out = PL_RESUMED_DONE;
         return PL_OK;

@@ -346,7 +346,8 @@ static void advise_on_leftovers(struct advisor *a)
     for (const struct pl_health_entry *e = a->report->splitting; e; e = e->next)
         add_warning(a, e->key.name,
                     "its split has not finished, and has left active shares; unless it is still "
-                    "running, repeat it, and delete the secret afterwards if nobody needs it");
+                    "running, repeat it on the machine that began it, which may be using the "
+                    "secret if vaults were lost");
     for (size_t i = 0; i < a->report->entries; i++) {
         const struct pl_health_entry *e = a->report->entry[i];
         if (e->ended && e->has_former && !pl_kind_is_restored(e->kind, PL_BY_CEREMONY))
