@@ -102,7 +102,8 @@ static enum pl_tri moves_to(const struct check *ck, const uint8_t *vault, const 
     return moves;
 }
 
-/* A successor counts before it has its share, since an earlier quorum has accepted it. */
+/* A successor counts before it has its share, since an earlier quorum has accepted it. A vault that
+ * leaves counts too, because its share stays valid. */
 static enum pl_tri exposes(const struct check *ck, const struct pl_health_entry *e,
                            const char *provider)
 {
@@ -116,8 +117,8 @@ static enum pl_tri exposes(const struct check *ck, const struct pl_health_entry 
         const bool had = is_at(c->vault, provider) == PL_TRUE;
         before += had;
         gains |= !had && moves_to(ck, id, provider, true) != PL_FALSE;
-        certain += stays == PL_TRUE || moves == PL_TRUE;
-        possible += stays != PL_FALSE || moves != PL_FALSE;
+        certain += had || stays == PL_TRUE || moves == PL_TRUE;
+        possible += had || stays != PL_FALSE || moves != PL_FALSE;
     }
     if (!gains || before >= k || possible < k)
         return PL_FALSE;

@@ -9,7 +9,7 @@ foreach script, scenarios : {
       suite: ['e2e', 'plain', name == 'in_turn' ? 'release' : 'long'])
   endforeach
 endforeach
-foreach name, story : {'providers': [], 'providers_in_turn': ['in_turn']}
+foreach name, story : {'providers': [], 'providers_in_turn': ['in_turn'], 'providers_swap': ['swap']}
   test('rebuild_' + name, simulated, args: [files('providers.py'), story], env: reference_env,
     depends: reference_programs + [enrold], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """The second signer of a succession checks which secrets the successor's cloud provider could then read."""
 import json
+import os
 import sys
 
 from harness.constellation import holders
 from harness.reference import Reference, end, ok, play, refused, until, works
 from harness.rented import Rented
+from harness.vault_host import Host
 
 
 def vaults(team):
@@ -14,15 +16,19 @@ def vaults(team):
             for vault in json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']}
 
 
+def measurement(team, host):
+    return json.loads(team.does('ann', 'vault', 'verify', '--json', host.endpoint))['main_measurement']
+
+
 def replace(team, old, new, *options, how='--replace'):
-    evidence = json.loads(team.does('ann', 'vault', 'verify', '--json', new.endpoint))
     return team.at('ann', 'constellation', 'add', '--yes', new.endpoint, how, old,
-                   '--measurement', evidence['main_measurement'], *options)
+                   '--measurement', measurement(team, new), *options)
 
 
 def request(team, old, new, *options, **more):
     file = team.new_name('request')
-    replace(team, old, new, '--out', file, *options, **more)
+    done = replace(team, old, new, '--out', file, *options, **more)
+    assert os.path.exists(file), done.stderr
     return file, '--yes', '--tpm', new.tpm
 
 
@@ -74,4 +80,21 @@ def in_turn():
     refused('a second one there is refused', team.at('ben', 'approval', 'sign', *asked), 'enough shares to read pair')
 
 
-play(in_turn if sys.argv[1:] == ['in_turn'] else test, end)
+def swap():
+    """A provider can keep the share of a vault that leaves, and that share stays valid."""
+    team = Reference()
+    team.take_over_hosts()
+    team.does('ann', 'key', 'split', '--name', 'pair', '-k', '2', '-n', '4', input='a secret')
+    first, second, *_ = own = holders('pair', team.folder('ann'))
+    works('one share goes to the provider', replace(team, first, Rented(team, 'ann'), *team.quorum()))
+    rented, = vaults(team).keys() - set(own)
+    team.does('ann', 'repair', '--all')
+    team.join('ben')
+    home = Host(9)
+    asked = request(team, second, Rented(team, 'ann'), home.endpoint, '--replace', rented, '--force',
+                    '--measurement', measurement(team, home))
+    refused('it cannot exchange that share for another', team.at('ben', 'approval', 'sign', *asked),
+            'enough shares to read pair')
+
+
+play({'in_turn': in_turn, 'swap': swap}.get(sys.argv[-1], test), end)
