@@ -85,13 +85,23 @@ static struct reply update(struct console *c, json_t *record, json_t *news)
     return reply_ok(json_pack("{ss,ss}", "id", id, "link", link));
 }
 
+static json_t *text_with_warning(struct pl_approval *roster)
+{
+    json_auto_t *text = request_text(&roster, 1);
+    const char *obstacle = text ? roster_obstacle(roster) : NULL;
+    if (!obstacle)
+        return json_incref(text);
+    return json_sprintf("WARNING: Sign this with `pleiad approve FILE` instead, because %s.\n%s",
+                        obstacle, json_string_value(text));
+}
+
 /* The text of a request for a roster names its first signer as the one who asks. */
 static struct reply store_file(struct console *c, json_t *record, struct pl_approval *a)
 {
     return update(c, record,
                   json_pack("{ss,so,so*}", "file", pl_approval_bytes(a).p, "summary",
                             request_summary(c, a), "text",
-                            is_roster_request(a) ? request_text(&a, 1) : NULL));
+                            is_roster_request(a) ? text_with_warning(a) : NULL));
 }
 
 static pl_err open_file(struct pl_approval **out, const struct console *c, const json_t *record)

@@ -209,6 +209,13 @@ def tpms():
              'memory': 'host_readable', 'config_root': profiles[0]['config_root']})
         return json.dumps(request)
 
+    def inbox_text(file):
+        return b.api('requests/' + b.console.send('/inbox', read(file), b.console.token)[1]['id'])['text']
+
+    leaving = json.loads(read('plain.json'))['next']['roster']['vaults'][0]['endpoint']
+    team.at('ann', 'constellation', 'remove', leaving, '--force', '--yes', '--out', 'removal.json')
+    ok('the inbox warns of a removal, which it cannot check', 'cannot check what' in inbox_text('removal.json'))
+    ok('but not of a new group', 'WARNING' not in inbox_text('plain.json'))
     posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, 'any'), b.console.token)[1]
     is_refused('the inbox refuses a personal authority without a list', posted, 'any TPM')
     posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, ['ef' * 32]), b.console.token)[1]
