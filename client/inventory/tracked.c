@@ -10,12 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_first_generation(struct pl_span descriptor)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    return pl_descriptor_read(&d, NULL, descriptor) == PL_OK && !d.m.generation;
-}
-
 /* Whoever tracks a descriptor has it from its user, so an unfinished split or an abandoned new key
  * is in use after all. */
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
@@ -32,8 +26,7 @@ static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_track
         PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = true}));
         PL_TRY(pl_tracked_read(&old, &reg, &cell));
     }
-    if (old.history.stage == PL_SPLIT_UNFINISHED || pl_tracked_is_abandoned_key(&old) ||
-        is_first_generation(old.descriptor))
+    if (pl_tracked_may_become(&old, PL_SPLIT_IN_USE))
         old.history.stage = PL_SPLIT_IN_USE;
     if (next)
         next->history = old.history;

@@ -69,6 +69,16 @@ bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text)
            h->stage <= PL_SPLIT_ABANDONED;
 }
 
+/* A clone of its machine may have discarded a first split that is in use after all. */
+bool pl_tracked_may_become(const struct pl_tracked *t, enum pl_split_stage stage)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (t->history.stage != PL_SPLIT_ABANDONED)
+        return t->history.stage == PL_SPLIT_UNFINISHED;
+    return stage == PL_SPLIT_IN_USE && pl_descriptor_read(&d, NULL, t->descriptor) == PL_OK &&
+           (d.type != PL_KEY_RAW_SHARE || !d.m.generation);
+}
+
 bool pl_tracked_is_abandoned_key(const struct pl_tracked *t)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};

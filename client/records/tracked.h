@@ -37,6 +37,7 @@ void pl_tracked_name(char out[static PL_HSM_NAME_MAX + 1], const struct pl_descr
 bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text);
 /* Whether it is a typed key that was given up during its creation, and so has never been used. */
 bool pl_tracked_is_abandoned_key(const struct pl_tracked *t);
+bool pl_tracked_may_become(const struct pl_tracked *t, enum pl_split_stage stage);
 PL_CHECKED pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t);
 
 /* Reads the record of cell->name. *out borrows from the cell, and is zeroed if there is no record.

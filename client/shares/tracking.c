@@ -45,14 +45,6 @@ static void start_record(struct record *r, const struct pl_tracking *t)
     r->tracked.history.recorded_s = pl_app_now().latest_s;
 }
 
-/* A clone of its machine may have discarded a first split that is in use after all. */
-static bool may_become(const struct record *r, enum pl_split_stage stage)
-{
-    const enum pl_split_stage now = r->tracked.history.stage;
-    return now == PL_SPLIT_UNFINISHED ||
-           (now == PL_SPLIT_ABANDONED && stage == PL_SPLIT_IN_USE && !r->d.m.generation);
-}
-
 static bool keeps_records(const struct pl_anchor *anchor)
 {
     return anchor && anchor->has_instance && pl_roster_has_annex(pl_anchor_roster(anchor));
@@ -81,8 +73,8 @@ pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct 
     memcpy(out->history.replaces, r.d.m.split_id, PL_TRACKED_ID);
     memcpy(out->history.origin, r.d.m.generation ? r.tracked.history.origin : r.d.m.split_id,
            PL_TRACKED_ID);
-    if (!is_new &&
-        !(may_become(&r, PL_SPLIT_IN_USE) && pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
+    if (!is_new && !(pl_tracked_may_become(&r.tracked, PL_SPLIT_IN_USE) &&
+                     pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
         return PL_OK;
     r.tracked.history.stage = PL_SPLIT_IN_USE;
     return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
@@ -97,7 +89,7 @@ pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor
     PL_TRY(read_record(&r, t->hsm, descriptor));
     if (!r.tracked.label.n)
         start_record(&r, t);
-    else if (!may_become(&r, stage))
+    else if (!pl_tracked_may_become(&r.tracked, stage))
         return PL_OK;
     r.tracked.history.stage = stage;
     return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
