@@ -7,7 +7,20 @@
 #include <string.h>
 
 static const uint8_t seal_key[32] = {1}, salt[32] = {3};
-static const struct pl_vault_root root = {.key = {2}, .log = {{.from = 1, .secret = {4}}}};
+static struct pl_vault_root root;
+
+/* Two bits choose the format, and five the number of secrets. */
+static void choose_root(unsigned bits)
+{
+    const unsigned format = bits & 3;
+    const size_t secrets = format ? 1 + (bits >> 2) * (PL_LOG_SECRETS_MAX - 1) / 31 : 1;
+    root = (struct pl_vault_root){.key = {2}, .roster_serial = format >= 2};
+    root.roster_basis[31] = format >= 2;
+    if (format == 3)
+        root.generation = (struct pl_root_generation){5, 1, 6, 7, {[PL_GENERATIONS_KEPT - 1] = {8}}};
+    for (size_t i = 0; i < secrets; i++)
+        root.log[i] = (struct pl_log_secret){.from = secrets - i, .secret = {4}};
+}
 
 static void open_it(struct pl_crypto *c, struct pl_span blob, bool good)
 {
@@ -27,24 +40,23 @@ static void open_it(struct pl_crypto *c, struct pl_span blob, bool good)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *c;
-    static uint8_t sealed[PL_ROOT_BLOB_BYTES];
-    uint8_t blob[PL_ROOT_BLOB_BYTES];
-    if (!c) {
+    uint8_t blob[PL_ROOT_BLOB_MAX];
+    if (!c)
         FUZZ_CHECK(pl_crypto_new(&c) == PL_OK);
-        FUZZ_CHECK(pl_root_seal(c, sealed, &root, seal_key, salt, "sgx") == PL_OK);
-    }
     if (size == 0)
         return 0;
     if (data[0] & 1) {
         open_it(c, pl_span(data + 1, size - 1), false);
         return 0;
     }
-    memcpy(blob, sealed, sizeof(blob));
+    choose_root(data[0] >> 1);
+    const size_t n = pl_root_blob_bytes(&root);
+    FUZZ_CHECK(pl_root_seal(c, blob, &root, seal_key, salt, "sgx") == PL_OK);
     bool same = true;
-    for (size_t i = 1; i < size && i <= sizeof(blob); i++) {
+    for (size_t i = 1; i < size && i <= n; i++) {
         blob[i - 1] ^= data[i];
         same = same && data[i] == 0;
     }
-    open_it(c, PL_ARR(blob), same);
+    open_it(c, pl_span(blob, n), same);
     return 0;
 }
