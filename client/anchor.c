@@ -41,17 +41,11 @@ pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app, struct pl_vault
     const struct pl_roster *roster = pl_chain_head(&list->chain);
     if (roster) {
         a->owner = (struct pl_pub){.type = PL_PUB_NONE};
-        pl_app_learn_authorities(app, roster->statement);
+        pl_app_learn_authorities(app, roster);
     }
     if (roster && roster->m.has_adopted)
         PL_TRY(pl_pub_from_spki(&a->owner, roster->m.adopted));
     return load_profiles(a, app, &list->m.vault_profiles);
-}
-
-void pl_anchor_lend_authorities(const struct pl_anchor *anchor, struct pl_app *app)
-{
-    if (anchor && pl_anchor_roster(anchor))
-        pl_app_learn_authorities(app, pl_anchor_roster(anchor)->statement);
 }
 
 static pl_err set_owner(struct pl_anchor *a, struct pl_app *app, const struct pl_api_anchor *m)

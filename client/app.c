@@ -7,6 +7,7 @@
 #include "client/identity/signing_key.h"
 #include "platform/memory_limit.h"
 #include "pleiad/approval.h"
+#include "policy/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,10 +104,13 @@ static pl_err load_trust(struct pl_app *app, const struct pl_app_config *cfg)
     return e;
 }
 
-void pl_app_learn_authorities(struct pl_app *app, struct pl_span statement)
+void pl_app_learn_authorities(struct pl_app *app, const struct pl_roster *roster)
 {
+    if (!roster || memcmp(app->last_learned, roster->sha256, sizeof(roster->sha256)) == 0)
+        return;
     const struct pl_authorities before = app->authorities;
-    pl_authorities_of_roster(&app->authorities, statement);
+    memcpy(app->last_learned, roster->sha256, sizeof(roster->sha256));
+    pl_authorities_of_roster(&app->authorities, roster->statement);
     /* A cached chain may have the name of the authority's file instead of the roster's. */
     if (memcmp(before.one, app->authorities.one, sizeof(before.one)) != 0)
         app->chains = (struct pl_chain_cache){0};

@@ -1,6 +1,7 @@
 /* Many vaults in one loop, and a quote for each. */
 #include "api/api.h"
 #include "client/internal.h"
+#include "client/vault_list/team.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -9,9 +10,11 @@
 
 enum { GIVE_UP_POLL_MS = 50 };
 
-pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, size_t n)
+pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, const struct pl_anchor *anchor, size_t n)
 {
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
+    if (anchor) /* another app may have read it */
+        pl_app_learn_authorities(app, pl_anchor_roster(anchor));
     f->app = app;
     f->by_client_key = app->own_key && !app->owner_connects;
     pl_client_step(app->loop); /* kept ones that vaults closed are gone after this */

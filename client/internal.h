@@ -46,6 +46,7 @@ struct pl_app {
     struct pl_roots roots;
     struct pl_wr root_mem[PL_ROOTS_MAX];
     struct pl_authorities authorities; /* of the rosters that it has followed */
+    uint8_t last_learned[32];          /* the digest of the last of those */
     struct pl_trust_set *_Atomic trust;
     char *collateral; /* the folder it comes from; NULL: none */
     uint64_t collateral_mark;
@@ -95,8 +96,9 @@ static inline bool pl_gives_up(const struct pl_app *app, const struct pl_place *
 
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);
-/* Trusts the TPM enrolment authorities in a verified roster's statement for vaults' evidence. */
-void pl_app_learn_authorities(struct pl_app *app, struct pl_span statement);
+/* Trusts the TPM enrolment authorities of a verified roster, if any, for vaults' evidence. */
+struct pl_roster;
+void pl_app_learn_authorities(struct pl_app *app, const struct pl_roster *roster);
 struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval now);
 
 /* Notes that a vault has failed with `why`, which is NULL or PL_OK if it has not. */
@@ -290,7 +292,8 @@ struct pl_fan {
     bool defers_spares;      /* see "spare vaults" below */
     int64_t spare_quotes_ms; /* when they get a quote after all */
 };
-PL_CHECKED pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, size_t n);
+PL_CHECKED pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, const struct pl_anchor *anchor,
+                              size_t n);
 void pl_fan_place(struct pl_fan *f, size_t i, const struct pl_place *p);
 void pl_fan_connect(struct pl_fan *f, size_t i); /* errors are the vault's own */
 size_t pl_fan_poll(struct pl_fan *f, struct pollfd *fds, size_t cap, int *out_timeout_ms);

@@ -698,7 +698,7 @@ static pl_err find(struct split *s)
     size_t n = list_places(s, place);
     PL_REQUIRE(n > 0, SPLIT_FEW);
     PL_TRY(pl_entropy(s->link_secret, sizeof(s->link_secret)));
-    PL_TRY(pl_fan_open(&s->w.fan, s->w.app, n));
+    PL_TRY(pl_fan_open(&s->w.fan, s->w.app, s->o.anchor, n));
     s->w.fan.need = s->o.min_vaults ? s->o.min_vaults : s->o.n;
     phase_deadline(s);
     for (size_t i = 0; i < n; i++) {

@@ -368,13 +368,11 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
                                  .user = ch,
                                  .report = &a->report,
                                  .deadline_ms = deadline_ms};
-    if (!a || pl_fan_open(&a->fan, ch->all->app, 1) != PL_OK) {
+    if (!a || pl_fan_open(&a->fan, ch->all->app, ch->all->hsm->anchor, 1) != PL_OK) {
         free(a);
         connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
         return;
     }
-    /* The I/O thread has an app of its own, which follows no roster. */
-    pl_anchor_lend_authorities(ch->all->hsm->anchor, ch->all->app);
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;

@@ -1,6 +1,5 @@
 /* Apps for splits and recoveries, which occupy an app until they end. */
 #include "client/hsm/hsm.h"
-#include "client/vault_list/team.h"
 
 /* Long calls leave half of the apps to short ones. The app that was used last goes first, since it
  * has connections. */
@@ -15,7 +14,6 @@ struct pl_app *pl_hsm_take_app(struct pl_hsm *hsm, bool is_long)
     struct pl_app *app = s->app[--s->idle];
     s->long_calls += is_long;
     pthread_mutex_unlock(&s->lock);
-    pl_anchor_lend_authorities(hsm->anchor, app);
     pl_app_say(app, "", "");
     return app;
 }

@@ -222,7 +222,6 @@ static pl_err split(struct giving *g, const struct pl_gift_spec *spec)
     o.vendors = spec->vendors;
     o.name = g->stored;
     o.secret = spec->secret;
-    pl_anchor_lend_authorities(o.anchor, app);
     const pl_err e =
         pl_split_again(app, &o, &(struct pl_resplit){.record = track, .arg = g}, report);
     PL_TRY(e == PL_OK || *pl_hsm_detail() ? e : pl_shares_explain(e, app, report));

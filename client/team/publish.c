@@ -231,7 +231,7 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     d->team = team;
     PL_TRY(explain_fork(pl_team_list_extend(&list, team->anchor->list, next)));
     /* After a total loss, only this roster names the authority of the vaults that must log it. */
-    pl_app_learn_authorities(team->app, next->statement);
+    pl_app_learn_authorities(team->app, next);
     PL_TRY(pl_team_check_peers(team, next));
     const pl_err e = publish(d, list);
     if (report)

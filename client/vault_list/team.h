@@ -88,8 +88,4 @@ PL_CHECKED pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto 
 PL_CHECKED pl_err pl_team_fill(struct pl_wr *out, struct pl_span template,
                                const uint8_t team[static 32]);
 
-/* Gives an app that has not read this anchor itself the TPM enrolment authorities of its roster.
- * `anchor` may be NULL. */
-void pl_anchor_lend_authorities(const struct pl_anchor *anchor, struct pl_app *app);
-
 #endif

@@ -19,7 +19,7 @@ static void open_work(void)
     const struct pl_app_config cfg = {.no_tee = true};
     NEED(CHECK_OK(pl_app_open(&app, &cfg)));
     NEED(CHECK_OK(new_recover(&r, app)));
-    NEED(CHECK_OK(pl_fan_open(&r->w.fan, app, N)));
+    NEED(CHECK_OK(pl_fan_open(&r->w.fan, app, NULL, N)));
     for (size_t i = 0; i < N; i++) {
         struct pl_place place = {.endpoint = "nowhere:1"};
         place.vault_id[0] = (uint8_t)i;
