@@ -14,7 +14,7 @@ struct verdict {
 
 static bool is_at_older_vault(const struct pl_copy_health *c)
 {
-    return c->vault->is_older && c->vault->error == PL_OK && c->presence == PL_HELD;
+    return c->vault->is_older && (c->vault->error != PL_OK || c->presence == PL_HELD);
 }
 
 static pl_err judge_copy(bool *recounted, struct verdict **known, struct pl_health *h,
@@ -42,13 +42,15 @@ static void judge(struct pl_health_entry *e, struct verdict **known, struct pl_h
     PL_EACH_HOLDER(c, e) {
         if (!is_at_older_vault(c))
             continue;
-        e->owners_unread = c->vault->policies_unread;
-        if (e->owners_unread == PL_OK)
-            e->owners_unread = judge_copy(&e->recounted, known, h, c);
-        if (e->owners_unread == PL_OK || pl_err_class(e->owners_unread) == PL_C_DENIED)
+        pl_err unread = c->vault->policies_unread;
+        if (unread == PL_OK)
+            unread = judge_copy(&e->recounted, known, h, c);
+        if (e->owners_unread == PL_OK || pl_err_code(unread) != PL_E_DENIED)
+            e->owners_unread = unread; /* a denial counts only if every holder gives it */
+        if (unread == PL_OK)
             return;
-        if (pl_err_is_outage(e->owners_unread))
-            c->vault->policies_unread = e->owners_unread;
+        if (pl_err_is_outage(unread))
+            c->vault->policies_unread = unread;
     }
 }
 
@@ -56,7 +58,7 @@ void pl_health_issuers(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     struct verdict *known = NULL;
     for (size_t i = 0; i < h->vaults; i++)
-        h->vault[i]->policies_unread = PL_OK;
+        h->vault[i]->policies_unread = h->vault[i]->error;
     for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *e = h->entry[i];
         e->owners_unread = PL_OK;

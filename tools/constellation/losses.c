@@ -112,7 +112,7 @@ static size_t name_recounted(const struct survey *s)
         if (pl_inventory_is_recounted(item)) {
             tool_note(s->c->t, "%s: " PL_RECOUNTED_TEXT, item->name);
             n++;
-        } else if (pl_err_class(unread) == PL_C_DENIED) {
+        } else if (pl_err_code(unread) == PL_E_DENIED) {
             denied++;
         } else if (unread != PL_OK) {
             tool_note(s->c->t,

@@ -31,6 +31,7 @@ struct update {
     struct sight sight[MEMBERS_MAX];
     bool named[MEMBERS_MAX];
     size_t serving, locked;
+    bool owners_checked;
 };
 
 static void update_free(struct update **u)
@@ -224,12 +225,16 @@ static int check_vault(const struct update *u, size_t i)
     return -1;
 }
 
-static int check_owners(const struct update *u)
+/* It runs once, as soon as every vault serves. */
+static int check_owners(struct update *u)
 {
     uint64_t due = 0;
+    if (u->owners_checked || u->serving != u->c->r.members)
+        return -1;
+    u->owners_checked = true;
     for (size_t i = 0; i < u->c->r.members; i++)
         due |= (uint64_t)(is_due(u, i) && !runs_wanted(u, &u->sight[i])) << i;
-    return due && u->serving == u->c->r.members ? losses_check_update(u->c, due, &u->wanted) : -1;
+    return due ? losses_check_update(u->c, due, &u->wanted) : -1;
 }
 
 /* Every other vault must serve: they open this one, and witness each other meanwhile. */
@@ -306,6 +311,8 @@ static int update_host(struct update *u, size_t i)
 {
     const struct member *m = &u->c->r.member[i];
     int code = check_ready(u, i);
+    if (code < 0)
+        code = check_owners(u);
     if (code >= 0 || !is_due(u, i))
         return code;
     const uint64_t epoch = u->sight[i].health.epoch;

@@ -6,8 +6,9 @@ import os
 import pathlib
 import subprocess
 import sys
+import threading
 
-from harness.constellation import vaults
+from harness.constellation import stop, vaults
 from harness.reference import HOME, PLEIAD, WithVaults, end, install, ok, play, refused, said, works, write
 
 WARNING = 'newer vaults count its owners of one OIDC issuer as one'
@@ -42,6 +43,15 @@ def create(team, name, issuers, quorum, is_private=False):
             rule['allow'].remove('read_policy')
     change = 'policy', 'set', '--key', name, write(name + '.json', json.dumps(policy)), '--yes'
     team.does('ann', *change, *team.approval('ann', *change))
+
+
+def after_a_wait(team, vault):
+    stop(vault)
+    restart = threading.Timer(30, team.does, ('ann', 'dev', 'up'))
+    restart.start()
+    done = team.at('ann', 'constellation', 'update', '--measurement', 'ab' * 32, '--run', 'false', *team.quorum())
+    restart.join()
+    refused('an update that first waits for a vault is checked too', done, 'waiting for', 'could lose their quorum')
 
 
 def test():
@@ -79,6 +89,7 @@ def test():
             marker.unlink()
         done = team.at('ben', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'))
         ok('an administrator who may not read the policies is warned', 'you may not read' in said(done), said(done))
+        after_a_wait(team, min(listed))
     done = team.at('ann', 'constellation', 'remove', min(listed), '--force')
     ok('a removal names the key too', 'shared: ' + WARNING in said(done), said(done))
 
