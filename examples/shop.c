@@ -13,6 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#ifndef SHOP_VERSION
+#define SHOP_VERSION "1"
+#endif
+
 enum { TEMPLATE_MAX = 64 * 1024, DISK_BYTES = 17 << 20, ORDER_MAX = 100 };
 
 static const struct pl_app_config attested = {.must_attest = true};
