@@ -30,6 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(w.n <= size);
     FUZZ_CHECK(pl_jcs_check(&again, pl_wr_span(&w)) == PL_OK);
     FUZZ_CHECK((pl_jcs_check(&again, in) == PL_OK) == pl_span_eq(pl_wr_span(&w), in));
+    again.n = 0;
+    FUZZ_CHECK(pl_jcs_wide(&again, in) == PL_OK && pl_span_eq(pl_wr_span(&again), pl_wr_span(&w)));
     uint8_t *room = malloc(2 * size);
     FUZZ_CHECK(room != NULL);
     struct pl_wr fixed = pl_wr_fixed(room, 2 * size);

@@ -110,6 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     pl_json_raw(&j, &raw);
     pl_err e = pl_json_end(&j);
     check_pointer(&j, e);
+    FUZZ_CHECK(e != PL_OK || pl_span_eq(pl_json_member(in, "a"), pl_json_member_wide(in, "a")));
     if (size > 0 && memchr(data, 0, size)) {
         FUZZ_CHECK(e != PL_OK);
         return 0;
