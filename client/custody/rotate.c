@@ -3,6 +3,7 @@
 #include "client/custody/missed.h"
 #include "client/custody/threshold.h"
 #include "client/records/kv_entry.h"
+#include "platform/retry.h"
 #include "pleiad/access.h"
 
 #include <stdio.h>
@@ -228,6 +229,28 @@ static bool excuses_lagging(const struct pl_custody *c)
     return all;
 }
 
+static bool lags_while_pending(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (copy->pending && lags(p, copy))
+            return true;
+    return false;
+}
+
+/* A replica may have the version from an interrupted call, and still be writing it to its log. */
+static pl_err await_durable(struct pl_custody *c)
+{
+    enum { DURABLE_MS = 2000, PAUSE_MS = 200 };
+    const unsigned limit_ms = c->order.deadline_ms;
+    struct pl_retry retry =
+        pl_retry_within(limit_ms && limit_ms < DURABLE_MS ? limit_ms : DURABLE_MS, PAUSE_MS);
+    while (lags_while_pending(&c->plan) && pl_retry_pause(&retry)) {
+        PL_TRY(pl_custody_survey(c));
+        PL_TRY(pl_custody_settle(c));
+    }
+    return PL_OK;
+}
+
 static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
 {
     const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
@@ -236,6 +259,7 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct ca
     bool none, away;
     PL_TRY(begin(c, call, !unfinished && !min_version));
     PL_TRY(pl_custody_settle(c));
+    PL_TRY(unfinished ? await_durable(c) : PL_OK);
     const pl_err e = outcome(&none, &away, c);
     if (none && !unfinished)
         PL_TRY(withdraw(c, newest));
