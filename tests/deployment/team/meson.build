@@ -72,3 +72,5 @@ foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_hold
     depends: reference_programs + [vaultd_older, many_policies],
     suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
 endforeach
+test('team_former_keys', simulated, args: files('former_keys.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)

@@ -1,0 +1,25 @@
+#!/usr/bin/python3
+"""A search of the audit history by a member's name does not silently leave out that member's earlier key."""
+import re
+
+from harness.reference import Reference, end, ok, play, policy, said
+
+
+def test():
+    def history(name):
+        return team.at('ann', 'audit', 'read', '--all', '--by', name)
+
+    team = Reference()
+    team.does('agent1', 'key', 'create', '--type', 'ed25519', '--name', 'orders', '--policy', policy('transit'))
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'other')
+    done = history('agent1')
+    ok('a member is found without a warning', 'orders' in done.stdout and 'warning' not in done.stderr, said(done))
+    team.does('ann', 'team', 'remove', 'agent1', *team.quorum())
+    done = history('agent1')
+    keys = re.findall('add `--by ([0-9a-f]+)`', done.stderr)
+    ok('after the removal, one warning names its key', len(keys) == 1, said(done))
+    done = history(keys[0])
+    ok('which finds the entries', 'orders' in done.stdout and 'warning' not in done.stderr, said(done))
+
+
+play(test, end)
