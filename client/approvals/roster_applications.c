@@ -52,6 +52,9 @@ static void compare(struct pl_wr *w, const struct pl_listed_build *b, const stru
         fewest = pl_wr_span(&names);
         spare = !spare;
     }
+    if (!n)
+        pl_display_line(w, "  No build of %s is listed yet, so check that name.",
+                        b->id.application);
     if (closest && fewest.n)
         pl_display_line(w, "  It differs from %s in: %.*s.", closest->id.name, (int)fewest.n,
                         (const char *)fewest.p);

@@ -55,6 +55,11 @@ def upgrade():
         works('signs', app.sign(version, 'release'))
         works('and creates a key with the same template', app.create(version, f'key-{version}'))
     ok('the proposal has ended', app.states() == [('shop-v1', 'listed'), ('shop-v2', 'listed')], app.states())
+    team.does('ci', 'profile', 'stage', '--app', 'shpo', '--name', 'typo', app.profile(2))
+    team.at('ann', 'profile', 'promote', '--app', 'shpo', '--yes', '--seen', digest, 'typo', '--out', 'typo.json')
+    mistyped = said(team.at('ben', 'approval', 'show', 'typo.json'))
+    ok('signers are told if an application has no list',
+       'No build of shpo' in mistyped and 'No build of' not in shown, mistyped)
 
     works('one administrator retires version 1', app.retire(1))
     refused('it reads nothing, and is told why', app.read(1, 'cookie'), 'retired the build shop-v1 of shop')
