@@ -83,11 +83,20 @@ pl_err pl_instance_open(uint8_t out[static 32], struct pl_custodian *custodian, 
     return PL_FAIL(UNLOCK_HOLDER);
 }
 
+pl_err pl_restore_require_admin(const struct pl_hsm *hsm)
+{
+    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
+    if (!who || !who->admin_bit)
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
+    return PL_OK;
+}
+
 pl_err pl_restore_check_instance(struct pl_hsm *hsm)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_listing all PL_CLEANUP(pl_listing_free) = {0};
     pl_hsm_enter();
+    PL_TRY(pl_restore_require_admin(hsm));
     PL_TRY(pl_register_open(&reg, hsm, 0));
     const pl_err e = pl_register_list(&reg, &all);
     uint64_t unreadable = 0; /* one such vault among several may just be faulty */

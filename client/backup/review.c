@@ -10,6 +10,7 @@
 #include "client/text.h"
 #include "client/backup/unrecorded.h"
 #include "client/backup/restore_report.h"
+#include "private/restoring.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -573,12 +574,6 @@ static pl_err review_records(struct review *r)
 
 /* ---- All keys -------------------------------------------------------------------------------- */
 
-static bool is_admin(const struct pl_hsm *hsm)
-{
-    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
-    return who && who->admin_bit;
-}
-
 /* A pin is final, so this waits until the review has chosen each descriptor. */
 static void pin_names(struct review *r)
 {
@@ -731,8 +726,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     if (r.order.losses)
         *r.order.losses = NULL;
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
-    if (!is_admin(hsm))
-        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
+    PL_TRY(pl_restore_require_admin(hsm));
     const struct pl_review_order counted = counting(&r);
     PL_TRY(adopt_records(&r, &counted));
     r.is_signed = is_signed(&r);

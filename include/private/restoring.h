@@ -50,6 +50,8 @@ pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
  * has as many shares as its quorum once the successor has opened the backup. */
 pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
                        const struct pl_backup_order *order);
+/* TEAM_ROLE unless the caller may confirm a restore. */
+pl_err pl_restore_require_admin(const struct pl_hsm *hsm);
 /* Nobody vouches for the instance id in a backup or a restore file, and a review under a false one
  * would drop the team's records as unreadable. TEAM_FOLDER if some records do not open with the
  * folder's id, and no restored one does. */
