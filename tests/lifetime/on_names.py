@@ -25,7 +25,7 @@ def substitute(life, thing, admin):
         must_work('quorum', thing, thing.verify, thing.results[-1])
     for leftover in file, *glob.glob(file + '.retired-*'):
         try:
-            thing.by_quorum(admin, 'delete', leftover)
+            thing.by_quorum(admin, 'delete', leftover, is_recorded=False)
         except Failed as failure:  # The command points out that the real secret still exists.
             if "the team's secret of this name has other shares" not in failure.text:
                 raise

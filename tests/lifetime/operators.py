@@ -126,9 +126,10 @@ class Operators(Reference):
         """Whether a colleague has agreed to this lane's last request, even if their command has then failed."""
         return vars(self.last).get('has_approved', False)
 
-    def by_quorum(self, admin, *command, request=None, **more):
-        """Changes keys. `request` is the command that writes the file, if it is another."""
-        if self.uses_files:
+    def by_quorum(self, admin, *command, request=None, is_recorded=True, **more):
+        """Changes keys. `request` is the command that writes the file, if it is another. A request can wait in the
+        vaults only if the team has recorded its key."""
+        if self.uses_files or not is_recorded:
             self.does(admin, *command, *self.approval(admin, *request or command, **more))
         elif asked := self.ask(admin, *command, **more):
             self.approve(self.colleague(admin), asked)

@@ -119,8 +119,8 @@ class Key(Thing):
         if os.path.exists(self.descriptor()) and read(self.descriptor()) not in map(read, self.old_files):
             self.old_files.append(shutil.copy(self.descriptor(), self.team.new_name('./old') + '.key'))
 
-    def by_quorum(self, admin, verb, key):
-        self.team.by_quorum(admin, 'key', verb, '--key', key,
+    def by_quorum(self, admin, verb, key, is_recorded=True):
+        self.team.by_quorum(admin, 'key', verb, '--key', key, is_recorded=is_recorded,
                             request=('approval', 'request', '--op', verb, '--key', key, '--minutes', '30'))
 
     def right(self, guest):

@@ -120,12 +120,15 @@ def restore(team, early):
         team.join(custodian)
         team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
     done = team.at('ann', 'constellation', 'confirm', *team.quorum())
-    ok('a key stays frozen if the backup allows versions that were retired',
-       not done.returncode and 'retires versions' in said(done), said(done))
+    ok('a folder that cannot find the new vaults signs no confirmation',
+       done.returncode and 'nothing was signed' in said(done), said(done))
     advice = status(team, 'ben')
     ok('another folder is told to join again, and not to replace the vaults',
        '`pleiad join`' in advice and 'Run:' not in advice, advice)
     team.join('ben')
+    done = team.at('ann', 'constellation', 'confirm', *team.quorum())
+    ok('a key stays frozen if the backup allows versions that were retired',
+       not done.returncode and 'retires versions' in said(done), said(done))
     done = team.at('ann', 'repair', '--all')
     ok('a backup has the versions that were derived later', all(holds(team, early) + holds(team, derived)), said(done))
     ok('status names the later epoch as lost', not any(holds(team, lost)) and
