@@ -232,7 +232,7 @@ static bool excuses_lagging(const struct pl_custody *c)
 static bool lags_while_pending(const struct pl_plan *p)
 {
     PL_EACH_COPY(copy, p)
-        if (copy->pending && lags(p, copy))
+        if (copy->pending && copy->state != PL_COPY_UNKNOWN && lags(p, copy))
             return true;
     return false;
 }

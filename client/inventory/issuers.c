@@ -14,7 +14,8 @@ struct verdict {
 
 static bool is_at_older_vault(const struct pl_copy_health *c)
 {
-    return c->vault->is_older && (c->vault->error != PL_OK || c->presence == PL_HELD);
+    return c->vault->is_older &&
+           (c->vault->error != PL_OK || c->presence == PL_HELD || c->presence == PL_HIDDEN);
 }
 
 static pl_err judge_copy(bool *recounted, struct verdict **known, struct pl_health *h,

@@ -1,6 +1,7 @@
 /* A vault that treats a repair as release 0.3.0 does while its directory has the file `older`: it
  * has no features, refuses the newer members of requests, and lets only a key's creator activate
- * it. While the directory also has `older.busy`, it serves no policy. */
+ * it. While the directory also has `older.busy`, it serves no policy, and with `older.mute` it
+ * lists no records. */
 #include "api/api.h"
 #include "vault/internal.h"
 
@@ -27,6 +28,13 @@ __typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_re
 
 static bool is_older(void) { return access(marker, F_OK) == 0; }
 
+static bool has_marker(const char *extension)
+{
+    char path[sizeof(marker) + 8];
+    (void)snprintf(path, sizeof(path), "%s.%s", marker, extension);
+    return access(path, F_OK) == 0;
+}
+
 uint32_t __wrap_pl_features_read(struct pl_span header)
 {
     return is_older() ? 0 : __real_pl_features_read(header);
@@ -47,9 +55,8 @@ pl_err __wrap_pl_api_read(enum pl_api_msg kind, void *out, struct pl_api_in *in)
 
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 {
-    char busy[sizeof(marker) + 8];
-    (void)snprintf(busy, sizeof(busy), "%s.busy", marker);
-    PL_REQUIRE(kind != PL_API_policy || access(busy, F_OK) != 0, NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_policy || !has_marker("busy"), NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_record_page || !has_marker("mute"), NO_MEMORY);
     return __real_pl_api_write(kind, w, m);
 }
 

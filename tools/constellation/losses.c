@@ -208,6 +208,16 @@ static unsigned count_updated(const void *arg, const char *profiles, bool sealed
     return accepted ? u->vaults : 0;
 }
 
+#define UPDATE_UNCHECKED \
+    "it is unknown whether all data owners accept the new build, and whether the owners of each " \
+    "key keep their quorum"
+
+static pl_err require_complete(const struct pl_inventory_summary *summary)
+{
+    PL_REQUIRE(!summary->records_unread, RECORD_FEW);
+    return summary->serving < summary->members ? PL_FAIL_FOR_NOW(UNLOCK_UNSAFE) : PL_OK;
+}
+
 int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
 {
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
@@ -216,11 +226,12 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
         e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
     if (e == PL_OK)
         e = take_inventory(&s, false);
-    if (e != PL_OK || pl_inventory_summary(s.health)->records_unread)
-        tool_note(c->t,
-                  "it is unknown whether all data owners accept the new build, and whether the "
-                  "owners of each key keep their quorum; see `pleiad status` [%s]",
-                  pl_error_name(e != PL_OK ? e : PL_FAIL(RECORD_FEW)));
+    const pl_err gap = e == PL_OK ? require_complete(pl_inventory_summary(s.health)) : e;
+    if (gap != PL_OK && !c->order.force)
+        return tool_fail_with(c->t, c->h.dir, gap,
+                              UPDATE_UNCHECKED "; see `pleiad status`, or give --force");
+    if (gap != PL_OK)
+        tool_note(c->t, UPDATE_UNCHECKED " [%s]", pl_error_name(gap));
     if (e != PL_OK)
         return -1;
     const struct updating u = {builds, (unsigned)s.n};

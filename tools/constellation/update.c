@@ -311,8 +311,8 @@ static int update_host(struct update *u, size_t i)
 {
     const struct member *m = &u->c->r.member[i];
     int code = check_ready(u, i);
-    if (code < 0)
-        code = check_owners(u);
+    if (code < 0 && (code = check_owners(u)) >= 0)
+        tool_note(u->c->t, "the roster already accepts the new build, so reboot no host into it");
     if (code >= 0 || !is_due(u, i))
         return code;
     const uint64_t epoch = u->sight[i].health.epoch;

@@ -51,7 +51,8 @@ def after_a_wait(team, vault):
     restart.start()
     done = team.at('ann', 'constellation', 'update', '--measurement', 'ab' * 32, '--run', 'false', *team.quorum())
     restart.join()
-    refused('an update that first waits for a vault is checked too', done, 'waiting for', 'could lose their quorum')
+    refused('an update that first waits for a vault is checked too', done, 'waiting for', 'could lose their quorum',
+            'reboot no host')
 
 
 def test():
@@ -85,7 +86,11 @@ def test():
             marker.unlink()
             ok('any one vault suffices for the check', warned() == ['shared'])
             marker.touch()
-        for marker in busy:
+        mute = [marker.rename(marker.with_suffix('.mute')) for marker in busy]
+        done = update()
+        ok('so do records that cannot be listed, for now',
+           done.returncode == 3 and 'it is unknown whether all data owners' in done.stderr, said(done))
+        for marker in mute:
             marker.unlink()
         done = team.at('ben', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'))
         ok('an administrator who may not read the policies is warned', 'you may not read' in said(done), said(done))
