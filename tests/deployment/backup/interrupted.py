@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import time
 
 from harness.disaster import (BEN, ann, backup, binary, create, deploy, desks, end, files, fresh_desk, lose, ok, play,
                               pleiad, read, recover, recovers, said, signature, split, statuses, stop, until, vaults,
@@ -75,8 +76,10 @@ def test():
 
     lose(list(vaults()), dee, eli)
     restoring(dee, eli)
+    began = int(time.time())
     for _ in killed(lambda env: ann('constellation', 'confirm', *BEN, env=env), MESSAGES, 41):
         pass
+    dates = int(time.time()) - began + 1
     restart()
     ok('every vault has unfrozen its keys, and remembers that', until(lambda: all(s['confirmed'] for s in statuses())))
     laptop = fresh_desk('laptop')
@@ -88,8 +91,10 @@ def test():
     done = ann('repair', '--all')
     ok('nothing is left to repair', done.returncode == 0, said(done))
     counts = json.loads(pleiad('constellation', 'backup', 'later', '--json'))
-    # Each of the 15 keys has a record, and so does the loss report.
-    ok("and the predecessors' records are gone", {vault['records'] for vault in counts} == {16}, counts)
+    # There are records of 15 keys, 6 templates, the losses and 2 followers. The attempts to confirm have also
+    # stored their reports, which differ in the date.
+    reports = {vault['records'] - 24 for vault in counts}
+    ok("and the predecessors' records are gone", len(reports) == 1 and 1 <= min(reports) <= dates < 15, counts, dates)
 
 
 play(test, end)

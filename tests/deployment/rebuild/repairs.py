@@ -77,6 +77,9 @@ def in_turn(team):
         team.join(custodian)
         team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
     team.does('ann', 'constellation', 'confirm', *team.quorum())
+    for follower in 'cy', 'maintainer', 'keeper':
+        team.join(follower)
+        team.at(follower, 'status')
     for place in range(3):
         team.lose(place)
         repair(team, f'restored host {place + 1} is lost', 'ann')

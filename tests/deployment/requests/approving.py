@@ -468,6 +468,7 @@ def interrupted():
     team = Reference()
     create(team, 'release')
     unfreeze = 'key', 'unfreeze', '--key', 'release'
+    joins = False
 
     def frozen():
         team.does('cy', 'key', 'freeze', '--key', 'release')
@@ -477,12 +478,20 @@ def interrupted():
         return ask(team, 'ann', *unfreeze)
 
     def regrouped():
-        return ask(team, 'ann', 'team', 'add', '--group', team.new_name('group').replace('-', ''), 'ben')
+        """The sweep has more steps than a team may have groups, so Ben joins and leaves the same one."""
+        nonlocal joins
+        joins = not joins
+        return ask(team, 'ann', 'team', 'add' if joins else 'remove', '--group', 'swept', 'ben')
+
+    def is_regrouped(_):
+        groups = json.loads(team.does('cy', 'team', 'show', '--json'))['roster'].get('groups', [])
+        is_member = any(group['name'] == 'swept' and 'ben' in group['members'] for group in groups)
+        return is_member == joins and waiting(team) == []
 
     sweep('an approval of keys', requested, lambda code: ('approve', id_of(team, 'ben', code), '--yes'),
           lambda _: signs(team, 'ann', 'release') and waiting(team) == [], team, 'ben')
     sweep('an approval of a roster', regrouped, lambda code: ('approve', id_of(team, 'ben', code), '--yes'),
-          lambda _: f'group{next(team.numbers) - 1}' in members(team) and waiting(team) == [], team, 'ben')
+          is_regrouped, team, 'ben')
 
 
 def maintainer():
