@@ -82,8 +82,8 @@ static int present_new(struct tool *t, const struct founders *others, struct too
     if (code < 0 && invitation)
         tool_note(t,
                   "send %s to the others, over a channel that nobody can alter. Each replies with "
-                  "`pleiad join %s --out NAME.reply`, and you give the replies to `pleiad team "
-                  "found`",
+                  "`pleiad join %s --out NAME.reply`, to which an administrator adds --identity "
+                  "and a custodian --custodian. Give the replies to `pleiad team found`",
                   invitation, invitation);
     return code >= 0 ? code : tool_team_print(t, &team, true);
 }
