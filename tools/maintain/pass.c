@@ -181,8 +181,8 @@ static bool ask_vaults(struct maintainer *m)
     if (pl_err_code(e) == PL_E_TEAM_MEMBER || (m->now.serial && !m->now.maintains)) {
         e = PL_FAIL(TEAM_ROLE);
         detail = "this folder's key is no maintainer of a team; unless the administrators already "
-                 "have its reply, ask them to run "
-                 "`pleiad team add --role maintainer NAME=FILE` with its identity.pem.pub";
+                 "have its reply, ask them to run `pleiad team add --role maintainer NAME=FILE` "
+                 "with its identity.pem.pub";
     }
     note_changes(m, &before, &keys_before);
     if (m->now.awaiting_restore && !before.awaiting_restore)

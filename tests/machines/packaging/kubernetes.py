@@ -70,6 +70,7 @@ class Pod:
                 'unshare', '--mount', '--pid', '--fork', '--kill-child', 'sh', '-ec', ENTER, 'sh',
                 path('bundle/rootfs'), *mounts, '--', 'setpriv', f'--reuid={context["runAsUser"]}',
                 f'--regid={context["runAsGroup"]}', '--clear-groups', '--no-new-privs', '--bounding-set=-all',
+                '--pdeathsig=keep',  # or the change of user would undo --kill-child
                 'env', '-i', *config['Env'], *container.get('command', config['Entrypoint']), *args,
                 stdout=log, stderr=log)
 
