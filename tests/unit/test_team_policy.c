@@ -293,3 +293,26 @@ TEST(a_name_in_a_team_is_a_policy_name)
 }
 
 TEST_MAIN()
+
+static bool maintainer_may(enum pl_op op, struct pl_facts f)
+{
+    f.op = op;
+    CHECK(!pl_facts_exceed_role(&f)); /* no other role has this limit */
+    f.maintainer = true;
+    return !pl_facts_exceed_role(&f);
+}
+
+TEST(a_maintainer_only_keeps_copies)
+{
+    const struct pl_facts plain = {0}, received = {.received = true}, restores = {.restores = true};
+    CHECK(maintainer_may(PL_OP_DESCRIBE, plain) && maintainer_may(PL_OP_LIST, plain));
+    CHECK(maintainer_may(PL_OP_READ_POLICY, plain) && maintainer_may(PL_OP_ACTIVATE, plain));
+    CHECK(maintainer_may(PL_OP_REPLICATE, plain));
+    CHECK(!maintainer_may(PL_OP_REPLICATE, (struct pl_facts){.beyond_transfer = true}));
+    CHECK(maintainer_may(PL_OP_CREATE, received) && !maintainer_may(PL_OP_CREATE, restores));
+    CHECK(maintainer_may(PL_OP_RECEIVE, received) && !maintainer_may(PL_OP_RECEIVE, restores));
+    CHECK(maintainer_may(PL_OP_ROTATE, restores) && !maintainer_may(PL_OP_ROTATE, received));
+    CHECK(maintainer_may(PL_OP_HAND_OVER, restores) && !maintainer_may(PL_OP_HAND_OVER, received));
+    CHECK(!maintainer_may(PL_OP_EXPORT, received) && !maintainer_may(PL_OP_EXPORT, restores));
+    CHECK(!maintainer_may(PL_OP_SIGN, plain) && !maintainer_may(PL_OP_DELETE, plain));
+}
