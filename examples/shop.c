@@ -4,7 +4,9 @@
  *     shop serve FOLDER         takes an order from each line of its input
  *
  * It reads anchor.json, and the templates shop-disk.json and shop-signing.json. Those refer to the
- * team's list of builds, so every version has the same files. */
+ * team's list of builds, so every version has the same files.
+ *
+ * Compile it with its version, as in -DSHOP_VERSION='"1"'. */
 #include <pleiad/luks.h>
 #include <pleiad/sdk.h>
 #include <pleiad/vault_list.h>
@@ -12,10 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#ifndef SHOP_VERSION
-#define SHOP_VERSION "1"
-#endif
 
 enum { TEMPLATE_MAX = 64 * 1024, DISK_BYTES = 17 << 20, ORDER_MAX = 100 };
 

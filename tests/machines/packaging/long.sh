@@ -39,7 +39,7 @@ readme() {
 # examples PREFIX: each is linked with both shared libraries, and one with the static library.
 examples() {
     inside "for example in $1/share/pleiad/examples/*.c; do for library in libpleiad libpleiad-sim; do
-            cc -Wall -Werror \$example \$(pkg-config --cflags --libs \$library)
+            cc -Wall -Werror -DSHOP_VERSION='\"1\"' \$example \$(pkg-config --cflags --libs \$library)
             ./a.out 2> /dev/null || [[ \$? == 2 ]]
         done; done
         cc $1/share/pleiad/examples/sign.c \$(pkg-config --cflags --static --libs libpleiad | sed 's/-lpleiad /-l:libpleiad.a /')"
