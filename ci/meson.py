@@ -30,6 +30,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -100,9 +101,8 @@ def configure(config, source=ROOT):
     stamp = os.path.join(out, 'configured-as')
     wanted = ' '.join([cc] + options)
     if not os.path.exists(stamp) or open(stamp).read() != wanted:
-        os.makedirs(out, exist_ok=True)
-        wipe = ['--wipe'] if os.path.exists(os.path.join(out, 'build.ninja')) else []
-        quiet(['meson', 'setup', *wipe, out, source, *options], env={**os.environ, 'CC': cc})
+        shutil.rmtree(out, ignore_errors=True)  # meson does not recover from an interrupted setup
+        quiet(['meson', 'setup', out, source, *options], env={**os.environ, 'CC': cc})
         with open(stamp, 'w') as f:
             f.write(wanted)
     return out
