@@ -66,8 +66,7 @@ struct pl_health_vault {
     bool leaving;   /* the order names it, so it is asked even if it has left the list */
     bool inspected; /* it binds no session yet, so it is asked without one */
     bool answered;
-    bool is_older;          /* its status named no features, as up to release 0.3.0 */
-    pl_err policies_unread; /* an outage that pl_health_issuers() has met */
+    bool is_older; /* its status named no features, as up to release 0.3.0 */
     struct pl_host_health host;
     pl_err error; /* why it does not serve */
     const char *detail;

@@ -1,7 +1,7 @@
 /* A vault that treats a repair as release 0.3.0 does while its directory has the file `older`: it
  * has no features, refuses the newer members of requests, and lets only a key's creator activate
  * it. While the directory also has `older.busy`, it serves no policy, and with `older.mute` it
- * lists no records. */
+ * lists no records. With `older.fading`, it gives its status only once more. */
 #include "api/api.h"
 #include "vault/internal.h"
 
@@ -26,14 +26,14 @@ __typeof__(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
 __typeof__(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
 __typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
 
-static bool is_older(void) { return access(marker, F_OK) == 0; }
-
 static bool has_marker(const char *extension)
 {
     char path[sizeof(marker) + 8];
-    (void)snprintf(path, sizeof(path), "%s.%s", marker, extension);
+    (void)snprintf(path, sizeof(path), "%s%s", marker, extension);
     return access(path, F_OK) == 0;
 }
+
+static bool is_older(void) { return has_marker(""); }
 
 uint32_t __wrap_pl_features_read(struct pl_span header)
 {
@@ -55,8 +55,11 @@ pl_err __wrap_pl_api_read(enum pl_api_msg kind, void *out, struct pl_api_in *in)
 
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 {
-    PL_REQUIRE(kind != PL_API_policy || !has_marker("busy"), NO_MEMORY);
-    PL_REQUIRE(kind != PL_API_record_page || !has_marker("mute"), NO_MEMORY);
+    static unsigned statuses;
+    statuses = has_marker(".fading") ? statuses + (kind == PL_API_status) : 0;
+    PL_REQUIRE(kind != PL_API_status || statuses <= 1, NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_policy || !has_marker(".busy"), NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_record_page || !has_marker(".mute"), NO_MEMORY);
     return __real_pl_api_write(kind, w, m);
 }
 

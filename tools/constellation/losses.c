@@ -58,6 +58,17 @@ static pl_err take_inventory(struct survey *s, bool unlisted)
     return e;
 }
 
+/* Refuses a change whose effect could not be checked, or only warns if it is forced. */
+static int stop_unchecked(const struct constellation *c, pl_err e, bool forced, const char *effect)
+{
+    if (!forced)
+        return tool_fail_with(c->t, c->h.dir, e,
+                              "it is unknown %s; see `pleiad status`, or give --force", effect);
+    tool_note(c->t, "it is unknown %s; run `pleiad status` afterwards [%s]", effect,
+              pl_error_name(e));
+    return -1;
+}
+
 /* Without a quorum no vault serves, so silence says nothing about the survivors' copies. */
 static struct pl_judgement judge(const struct survey *s, const struct pl_key_health *item)
 {
@@ -101,8 +112,7 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
 
 /* ---- Owners of one issuer -------------------------------------------------------------------- */
 
-/* Returns how many keys stop an update. A policy that the caller may not read does not, because
- * no later attempt could check it. */
+/* Returns how many keys could lose their quorum. */
 static size_t name_recounted(const struct survey *s)
 {
     const struct pl_key_health *item;
@@ -117,9 +127,8 @@ static size_t name_recounted(const struct survey *s)
         } else if (unread != PL_OK) {
             tool_note(s->c->t,
                       "%s: its policy could not be read, so it is unknown whether its owners keep "
-                      "their quorum at newer vaults; run this again [%s]",
+                      "their quorum at newer vaults [%s]",
                       item->name, pl_error_name(unread));
-            n++;
         }
     }
     if (denied)
@@ -134,7 +143,7 @@ static size_t name_recounted(const struct survey *s)
 static int refuse_recounting(const struct constellation *c)
 {
     tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                 "nothing was changed, because those keys could lose their quorum; give --force "
+                 "the update is refused, because those keys could lose their quorum; give --force "
                  "once you know that their other owners can sign");
     return TOOL_REFUSED;
 }
@@ -163,7 +172,7 @@ static int refuse_stranding(const struct constellation *c)
 {
     tool_fail_as(
         c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-        "nothing was changed, because it would strand data owners; keep these vaults until "
+        "the change is refused, because it would strand data owners; keep these vaults until "
         "the owners have signed a new template with `pleiad grant amend`, or give --force");
     return TOOL_REFUSED;
 }
@@ -208,14 +217,25 @@ static unsigned count_updated(const void *arg, const char *profiles, bool sealed
     return accepted ? u->vaults : 0;
 }
 
-#define UPDATE_UNCHECKED \
-    "it is unknown whether all data owners accept the new build, and whether the owners of each " \
-    "key keep their quorum"
-
-static pl_err require_complete(const struct pl_inventory_summary *summary)
+/* A policy that the caller may not read is no gap, because no later attempt could check it. */
+static pl_err require_complete(const struct pl_health *health)
 {
+    const struct pl_inventory_summary *summary = pl_inventory_summary(health);
+    const struct pl_key_health *item;
+    bool complete = summary->serving >= summary->members;
     PL_REQUIRE(!summary->records_unread, RECORD_FEW);
-    return summary->serving < summary->members ? PL_FAIL_FOR_NOW(UNLOCK_UNSAFE) : PL_OK;
+    for (size_t i = 0; (item = pl_health_key(health, i)); i++) {
+        const pl_err unread = pl_inventory_owners_unread(item);
+        complete &= unread == PL_OK || pl_err_code(unread) == PL_E_DENIED;
+    }
+    return complete ? PL_OK : PL_FAIL_FOR_NOW(UNLOCK_UNSAFE);
+}
+
+static int unchecked_update(const struct constellation *c, pl_err e)
+{
+    return stop_unchecked(c, e, c->order.force,
+                          "whether all data owners accept the new build, and whether the owners of "
+                          "each key keep their quorum");
 }
 
 int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
@@ -226,18 +246,16 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
         e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
     if (e == PL_OK)
         e = take_inventory(&s, false);
-    const pl_err gap = e == PL_OK ? require_complete(pl_inventory_summary(s.health)) : e;
-    if (gap != PL_OK && !c->order.force)
-        return tool_fail_with(c->t, c->h.dir, gap,
-                              UPDATE_UNCHECKED "; see `pleiad status`, or give --force");
-    if (gap != PL_OK)
-        tool_note(c->t, UPDATE_UNCHECKED " [%s]", pl_error_name(gap));
     if (e != PL_OK)
-        return -1;
+        return unchecked_update(c, e);
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};
     const size_t recounted = name_recounted(&s);
+    const pl_err gap = require_complete(s.health);
+    const int code = gap == PL_OK ? -1 : unchecked_update(c, gap);
+    if (code >= 0)
+        return code;
     if (name_stranded(&s, change) && !c->order.force)
         return refuse_stranding(c);
     return recounted && !c->order.force ? refuse_recounting(c) : -1;
@@ -422,13 +440,7 @@ static int refuse(const struct survey *s, bool retiring)
 
 static int without_inventory(const struct constellation *c, pl_err e)
 {
-    if (!accepts_losses(c))
-        return tool_fail_with(c->t, c->h.dir, e,
-                              "it is unknown what would be lost; see `pleiad status`, or give "
-                              "--force");
-    tool_note(c->t, "it is unknown what this change loses; run `pleiad status` afterwards [%s]",
-              pl_error_name(e));
-    return -1;
+    return stop_unchecked(c, e, accepts_losses(c), "what would be lost");
 }
 
 static int without_records(const struct survey *s, const struct pl_inventory_summary *summary)

@@ -12,6 +12,7 @@ from harness.constellation import stop, vaults
 from harness.reference import HOME, PLEIAD, WithVaults, end, install, ok, play, refused, said, works, write
 
 WARNING = 'newer vaults count its owners of one OIDC issuer as one'
+UNCHECKED = 'it is unknown whether all data owners'
 IN_TEAM = sys.argv[1] == 'team'
 
 
@@ -63,15 +64,23 @@ def test():
         return team.at('ann', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'),
                        *options)
 
+    def postponed(name, *causes):
+        done = update()
+        ok(name, done.returncode == 3 and all(text in done.stderr for text in (UNCHECKED, *causes)), said(done))
+
     team = (WithVaults if IN_TEAM else SoleOwner)(os.environ['OLDER_VAULTD'])
     create(team, 'shared', 'aa', 2)
     create(team, 'separate', 'ab', 2)
     create(team, 'unanimous', 'aa', 3)
     create(team, 'anyone', 'aa', 1, is_private=IN_TEAM)
     ok('current vaults get no warning', warned() == [])
-    if IN_TEAM:
-        works('and are updated', update())
     listed = vaults()
+    if IN_TEAM:
+        fading = pathlib.Path(f'{HOME}/vault-1/older.fading')
+        fading.touch()
+        postponed('a vault that stops serving during the check postpones an update')
+        fading.unlink()
+        works('current vaults are updated', update())
     for vault in listed.values():
         pathlib.Path(f'{HOME}/vault-{vault["number"]}/older').touch()
     ok('with older ones, the status names only the key whose quorum changes', warned() == ['shared'], warned())
@@ -81,15 +90,15 @@ def test():
         busy = [pathlib.Path(f'{HOME}/vault-{vault["number"]}/older.busy') for vault in listed.values()]
         for marker in busy:
             marker.touch()
-        refused('a policy that no vault serves stops it too', update(), 'shared: its policy could not be read')
+        postponed('a policy that no vault serves postpones it', 'shared: its policy could not be read')
         for marker in busy:
             marker.unlink()
             ok('any one vault suffices for the check', warned() == ['shared'])
             marker.touch()
         mute = [marker.rename(marker.with_suffix('.mute')) for marker in busy]
-        done = update()
-        ok('so do records that cannot be listed, for now',
-           done.returncode == 3 and 'it is unknown whether all data owners' in done.stderr, said(done))
+        postponed('so do records that cannot be listed')
+        done = update('--force')
+        ok('a forced update only warns of that', done.returncode == 0 and UNCHECKED in done.stderr, said(done))
         for marker in mute:
             marker.unlink()
         done = team.at('ben', 'constellation', 'update', '--measurement', 'ab' * 32, '--out', team.new_name('request'))
