@@ -7,6 +7,7 @@
 #include "tools/audit.h"
 #include "tools/audit/archived.h"
 #include "tools/audit/copies.h"
+#include "tools/audit/filter.h"
 #include "tools/audit/positions.h"
 #include "tools/audit/sources.h"
 #include "tools/audit_key.h"
@@ -22,8 +23,6 @@ enum {
     EVENTS_MAX = 2000000, /* that `read` can sort */
     PROBLEMS_MAX = 64 << 20,
     LINE_BYTES = 8192,
-    KEY_DIGITS = 8, /* that --by needs of a caller's digest */
-    NAMELESS_MAX = 16,
 };
 
 /* What one pass over the logs has learnt of a vault. */
@@ -36,7 +35,8 @@ struct vault {
 
 struct history {
     struct tool *t;
-    bool follows, of_team;
+    bool follows;
+    struct audit_filter filter;
     struct pl_hsm *hsm;
     struct audit_sources sources;
     struct audit_positions positions;
@@ -48,9 +48,7 @@ struct history {
     struct vault vault[2 * PL_VAULTS_MAX];
     size_t vaults;
     bool unreachable, incomplete, has_more, matched;
-    bool whole;                                  /* as in struct vault, for every listed vault */
-    char nameless[NAMELESS_MAX][KEY_DIGITS + 1]; /* callers that have had their warning */
-    size_t nameless_keys;
+    bool whole; /* as in struct vault, for every listed vault */
 };
 
 /* One source in one pass. */
@@ -156,75 +154,11 @@ static pl_err report_resolved(struct history *h)
 
 /* ---- Entries --------------------------------------------------------------------------------- */
 
-static bool ends_with_name(struct pl_span principal, const char *name)
-{
-    const size_t n = strlen(name);
-    return principal.n >= n && memcmp(principal.p + principal.n - n, name, n) == 0 &&
-           (principal.n == n || principal.p[principal.n - n - 1] == '/');
-}
-
-/* Whether a list of GROUP/NAME has this principal, with or without its group. A workload's name is
- * followed by #ACCESSOR, which differs for each login and may be left out too. */
-static bool lists(const char *principals, const char *name)
-{
-    for (struct pl_span one; pl_text_item(&one, &principals, ",");) {
-        const uint8_t *accessor = memrchr(one.p, '#', one.n);
-        if (ends_with_name(one, name) ||
-            (accessor && ends_with_name(pl_span(one.p, (size_t)(accessor - one.p)), name)))
-            return true;
-    }
-    return false;
-}
-
-static bool is_by(const struct pl_audit_entry *m, const char *name)
-{
-    const char *member = strncmp(name, "team/", 5) == 0 ? name + 5 : name;
-    return lists(m->member, member) || lists(m->principals, name) || lists(m->approvers, name) ||
-           (m->caller && strlen(name) >= KEY_DIGITS && strncmp(m->caller, name, strlen(name)) == 0);
-}
-
-/* A chain keeps few of the earlier rosters, so a member's replaced key may have lost its name. */
-static void warn_of_nameless(struct history *h, const struct pl_audit_entry *m)
-{
-    if (!h->of_team || !m->caller || m->member || m->build || !m->principals ||
-        strncmp(m->principals, "apps/", 5) == 0 || h->nameless_keys > NAMELESS_MAX)
-        return;
-    for (size_t i = 0; i < h->nameless_keys; i++)
-        if (strncmp(h->nameless[i], m->caller, KEY_DIGITS) == 0)
-            return;
-    if (h->nameless_keys++ == NAMELESS_MAX) {
-        tool_note(h->t, "warning: there are more such keys; read the entries without --by");
-        return;
-    }
-    char *key = h->nameless[h->nameless_keys - 1];
-    (void)snprintf(key, KEY_DIGITS + 1, "%s", m->caller);
-    tool_note(h->t,
-              "warning: entries of the key %s (%s) are left out; no known roster names it, so it "
-              "may be a member's earlier key; add `--by %s` to see them",
-              key, m->principals, key);
-}
-
-/* Reading the log is logged too, so showing those entries would never end. */
-static bool select_entry(struct history *h, const struct pl_audit_entry *m)
-{
-    const struct tool *t = h->t;
-    const char *name;
-    if (strcmp(m->kind, "AUDIT") == 0 || (m->when_s && m->when_s < tool_time(t, "since", 0)))
-        return false;
-    for (unsigned i = 0; (name = tool_nth(t, "by", i)); i++)
-        if (is_by(m, name))
-            return true;
-    if (!tool_text(t, "by"))
-        return true;
-    warn_of_nameless(h, m);
-    return false;
-}
-
 static bool take(void *arg, const struct pl_audit_entry *m)
 {
     struct reading *r = arg;
     struct history *h = r->h;
-    const bool selected = select_entry(h, m);
+    const bool selected = audit_filter_selects(&h->filter, m);
     r->fatal = audit_paths_learn(&h->paths, m, selected);
     if (selected && r->fatal == PL_OK) {
         if (h->follows && r->taken++ == BATCH) {
@@ -432,7 +366,7 @@ static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *m,
 {
     struct history *h = w->h;
     char handle[PL_B64U_LEN(16) + 2] = "#";
-    const bool selected = select_entry(h, m);
+    const bool selected = audit_filter_selects(&h->filter, m);
     PL_TRY(audit_paths_learn(&h->paths, m, selected));
     if (!selected)
         return PL_OK;
@@ -478,7 +412,7 @@ static pl_err name_copies(struct history *h, struct audit_source *source)
 static pl_err read_whole_logs(struct history *h)
 {
     const struct pl_place *place;
-    if (h->follows || !tool_flag(h->t, "all") || !h->of_team)
+    if (h->follows || !tool_flag(h->t, "all") || !h->filter.of_team)
         return PL_OK;
     for (size_t i = 0; i < h->sources.n; i++)
         PL_TRY(name_copies(h, &h->sources.source[i]));
@@ -649,10 +583,11 @@ static int begin(struct history *h)
 
 int audit_merged(struct tool *t, bool follows)
 {
-    struct history h PL_CLEANUP(history_end) = {.t = t,
-                                                .follows = follows,
-                                                .of_team = pl_team_is_folder(tool_home_name(t)),
-                                                .problems = pl_wr_heap(PROBLEMS_MAX)};
+    struct history h PL_CLEANUP(history_end) = {
+        .t = t,
+        .follows = follows,
+        .filter = {.t = t, .of_team = pl_team_is_folder(tool_home_name(t))},
+        .problems = pl_wr_heap(PROBLEMS_MAX)};
     const int code = begin(&h);
     if (code >= 0)
         return code;

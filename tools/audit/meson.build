@@ -1,2 +1,2 @@
 tool_sources += files('acts.c', 'archived.c',
-  'copies.c', 'merged.c', 'paths.c', 'positions.c', 'sources.c', 'verify_key.c')
+  'copies.c', 'filter.c', 'merged.c', 'paths.c', 'positions.c', 'sources.c', 'verify_key.c')

@@ -21,5 +21,14 @@ def test():
     done = history(keys[0])
     ok('which finds the entries', 'orders' in done.stdout and 'warning' not in done.stderr, said(done))
 
+    others = [f'host{i}' for i in range(17)]
+    team.does('ann', 'team', 'add', '--role', 'creator', *(f'{who}={team.join(who)}' for who in others), *team.quorum())
+    for who in others:
+        team.does(who, 'key', 'create', '--type', 'ed25519', '--name', who, '--policy', policy('transit'))
+    team.does('ann', 'team', 'remove', *others, *team.quorum())
+    done = history('agent1')
+    ok('of many such keys, 16 are named',
+       done.stderr.count('add `--by') == 16 and done.stderr.count('there are more such keys') == 1, said(done))
+
 
 play(test, end)
