@@ -3,12 +3,13 @@
 import itertools
 import json
 import os
-import time
+import subprocess
 
 from harness.disaster import (BEN, ann, backup, binary, create, deploy, desks, end, files, fresh_desk, lose, ok, play,
                               pleiad, read, recover, recovers, said, signature, split, statuses, stop, until, vaults,
                               verify)
 from harness.killing import CHANGES, MESSAGES, can_kill, kill
+from harness.reference import HOME
 
 LARGE = 'x' * 60000
 
@@ -28,6 +29,10 @@ def restart():
     for vault_id in vaults():
         stop(vault_id)
     pleiad('dev', 'up')
+
+
+def record_names():
+    return set(subprocess.check_output([os.environ['RECORD_NAMES'], HOME], text=True).split())
 
 
 def taking():
@@ -73,13 +78,12 @@ def test():
     signed = signature('signing')
     taking()
     pleiad('key', 'freeze', '--key', 'large-1')
+    before = record_names()
 
     lose(list(vaults()), dee, eli)
     restoring(dee, eli)
-    began = int(time.time())
     for _ in killed(lambda env: ann('constellation', 'confirm', *BEN, env=env), MESSAGES, 41):
         pass
-    dates = int(time.time()) - began + 1
     restart()
     ok('every vault has unfrozen its keys, and remembers that', until(lambda: all(s['confirmed'] for s in statuses())))
     laptop = fresh_desk('laptop')
@@ -91,10 +95,11 @@ def test():
     done = ann('repair', '--all')
     ok('nothing is left to repair', done.returncode == 0, said(done))
     counts = json.loads(pleiad('constellation', 'backup', 'later', '--json'))
-    # There are records of 15 keys, 6 templates, the losses and 2 followers. The attempts to confirm have also
-    # stored their reports, which differ in the date.
-    reports = {vault['records'] - 24 for vault in counts}
-    ok("and the predecessors' records are gone", len(reports) == 1 and 1 <= min(reports) <= dates < 15, counts, dates)
+    after = record_names()
+    reports = {name for name in after if name.startswith('pleiad.r.')}  # attempts to confirm differ in their date
+    ok('the restore has added only its own records', reports and
+       after == before | reports | {'pleiad.losses', 'pleiad.followed.ann', 'pleiad.followed.ben'}, before ^ after)
+    ok("and the predecessors' records are gone", {vault['records'] for vault in counts} == {len(after)}, counts, after)
 
 
 play(test, end)

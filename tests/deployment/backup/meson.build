@@ -1,11 +1,16 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see tests/harness/disaster.py.
-foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'], 'interrupted': ['release'],
+foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'],
     'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['release']}
   test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,
     args: files(name + '.py'), env: custody_env + reference_env,
     suite: ['e2e', 'plain'] + suites,
     depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
+record_names = executable('record_names', 'record_names.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: core_libs)
+test('backup_interrupted', simulated, args: files('interrupted.py'), suite: ['e2e', 'plain', 'release'],
+  env: custody_env + reference_env + {'RECORD_NAMES': record_names.full_path()},
+  depends: custodian_programs + [record_names], protocol: 'tap', timeout: 900)
 foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
     'frozen']
   test('backup_losses_' + story, simulated, args: [files('losses.py'), story], env: reference_env,
