@@ -16,6 +16,7 @@ pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, const struct pl_anchor 
     if (anchor) /* another app may have read it */
         pl_app_learn_authorities(app, pl_anchor_roster(anchor));
     f->app = app;
+    f->anchor = anchor;
     f->by_client_key = app->own_key && !app->owner_connects;
     pl_client_step(app->loop); /* kept ones that vaults closed are gone after this */
     f->vc = calloc(n, sizeof(*f->vc));

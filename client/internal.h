@@ -37,6 +37,7 @@ enum {
     PL_TOKENS_BYTES = 256 * 1024, /* the file */
 };
 
+struct pl_roster;
 struct pl_signing_key;
 
 struct pl_app {
@@ -97,7 +98,6 @@ static inline bool pl_gives_up(const struct pl_app *app, const struct pl_place *
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);
 /* Trusts the TPM enrolment authorities of a verified roster, if any, for vaults' evidence. */
-struct pl_roster;
 void pl_app_learn_authorities(struct pl_app *app, const struct pl_roster *roster);
 struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval now);
 

@@ -35,7 +35,6 @@ static pl_err open_recover(struct recover *r, const struct pl_recover_order *o, 
     PL_REQUIRE(r->key.d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND);
     fan->need = r->need = r->key.d.m.k;
     PL_TRY(pl_fan_open(fan, r->w.app, o->anchor, r->key.d.m.vaults.n));
-    fan->anchor = o->anchor;
     fan->user = r;
     fan->deadline_ms = pl_now_ms() + (o->deadline_ms ? o->deadline_ms : PL_RECOVER_MS);
     r->linger_ms = o->linger_ms;

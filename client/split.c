@@ -721,7 +721,6 @@ static pl_err open_split(struct split *s)
     PL_TRY(s->resplit.record ? PL_OK : check_files(s));
     if (s->o.bound)
         memcpy(s->bound, s->o.bound, sizeof(s->bound));
-    s->w.fan.anchor = s->o.anchor;
     s->w.fan.events = &events;
     s->w.fan.user = s;
     PL_TRY(read_grant(s));

@@ -6,7 +6,6 @@
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
-#include "client/vault_list/team.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -363,16 +362,14 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
     static const struct pl_fan_events events = {.ready = on_bound};
     struct attempt *a = calloc(1, sizeof(*a));
     if (a)
-        a->fan = (struct pl_fan){.anchor = anchor_of(ch),
-                                 .events = &events,
-                                 .user = ch,
-                                 .report = &a->report,
-                                 .deadline_ms = deadline_ms};
+        a->fan = (struct pl_fan){
+            .events = &events, .user = ch, .report = &a->report, .deadline_ms = deadline_ms};
     if (!a || pl_fan_open(&a->fan, ch->all->app, ch->all->hsm->anchor, 1) != PL_OK) {
         free(a);
         connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
         return;
     }
+    a->fan.anchor = anchor_of(ch); /* an observer takes only the authorities from it */
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;

@@ -292,8 +292,6 @@ TEST(a_name_in_a_team_is_a_policy_name)
                             "/principals/owner/me/group", "name"));
 }
 
-TEST_MAIN()
-
 static bool maintainer_may(enum pl_op op, struct pl_facts f)
 {
     f.op = op;
@@ -316,3 +314,5 @@ TEST(a_maintainer_only_keeps_copies)
     CHECK(!maintainer_may(PL_OP_EXPORT, received) && !maintainer_may(PL_OP_EXPORT, restores));
     CHECK(!maintainer_may(PL_OP_SIGN, plain) && !maintainer_may(PL_OP_DELETE, plain));
 }
+
+TEST_MAIN()
