@@ -24,7 +24,7 @@ def test():
     others = [f'host{i}' for i in range(17)]
     team.does('ann', 'team', 'add', '--role', 'creator', *(f'{who}={team.join(who)}' for who in others), *team.quorum())
     for who in others:
-        team.does(who, 'key', 'create', '--type', 'ed25519', '--name', who, '--policy', policy('transit'))
+        team.does(who, 'key', 'create', '--type', 'ed25519', '--name', who)
     team.does('ann', 'team', 'remove', *others, *team.quorum())
     done = history('agent1')
     ok('of many such keys, 16 are named',
