@@ -5,6 +5,7 @@
 #include "attest/tpm/personal.h"
 #include "attest/tpm/provider.h"
 #include "client/approvals/approval.h"
+#include "client/approvals/roster_display.h"
 #include "client/inventory/health.h"
 
 #include <stdio.h>
@@ -23,15 +24,29 @@ static bool is_new_succession(const struct pl_roster *current, const struct pl_r
 }
 
 /* Only the certificate of an enrolled TPM can name a provider. */
-bool pl_approval_concerns_providers(const struct pl_approval *a)
+static bool concerns_providers(const struct pl_roster_request *r)
 {
-    const struct pl_roster_request *r = &a->content->roster;
     bool succeeds = false, enrols = false;
     for (size_t i = 0; r->next && i < r->next->m.successors.n; i++)
         succeeds |= is_new_succession(r->current, r->next, i);
     for (size_t i = 0; succeeds && i < r->next->m.vault_profiles.n; i++)
         enrols |= pl_profile_may_be_enrolled(r->next->m.vault_profiles.v[i]);
     return enrols;
+}
+
+bool pl_approval_concerns_providers(const struct pl_approval *a)
+{
+    return concerns_providers(&a->content->roster);
+}
+
+/* The provider of a vault that is down or has left is unknown, so only people can count those. */
+void pl_display_providers(struct pl_wr *w, const struct pl_roster_request *r)
+{
+    if (concerns_providers(r))
+        pl_display_line(w,
+                        "WARNING: Shares on vaults that are down or have left stay valid, and no "
+                        "program counts them. If a successor's provider has hosted another such "
+                        "vault, first reshare that vault's secrets.");
 }
 
 /* ---- Where the vaults are -------------------------------------------------------------------- */

@@ -731,6 +731,7 @@ static pl_err tell_request(struct page change, bool with_whole)
                     hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
+    pl_display_providers(out, r);
     tell_descent(&change);
     PL_TRY(tell_losses(&change));
     if (with_whole) {

@@ -52,4 +52,9 @@ void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */
 void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is);
 
+/* ---- providers.c ----------------------------------------------------------------------------- */
+
+/* Warns of the shares that the check of providers cannot count. */
+void pl_display_providers(struct pl_wr *w, const struct pl_roster_request *r);
+
 #endif

@@ -47,7 +47,8 @@ def test():
     team.join('ben')
 
     new = Rented(team, 'ann')
-    works('a successor there that gets no share is signed', sign(request(team, spare, new)))
+    said = works('a successor there that gets no share is signed', sign(request(team, spare, new)))
+    ok('with a warning of the shares that nobody counts', 'no program counts them' in said, said)
     asked = request(team, second, new)
     exposure = 'aws could get enough shares to read pair'
     refused('one that would get a second share is refused', sign(asked), exposure, 'another provider')
