@@ -58,7 +58,7 @@ pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
     static unsigned statuses;
     statuses = has_marker(".fading") ? statuses + (kind == PL_API_status) : 0;
     PL_REQUIRE(kind != PL_API_status || statuses <= 1, NO_MEMORY);
-    PL_REQUIRE(kind != PL_API_policy || !has_marker(".busy"), NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_policy || !has_marker(".busy"), LOG_FULL);
     PL_REQUIRE(kind != PL_API_record_page || !has_marker(".mute"), NO_MEMORY);
     return __real_pl_api_write(kind, w, m);
 }

@@ -203,64 +203,6 @@ static int check_owners(const struct survey *s)
     return stranded && retires && !s->c->order.force ? refuse_stranding(s->c) : -1;
 }
 
-struct updating {
-    const struct builds *builds;
-    unsigned vaults;
-};
-
-static unsigned count_updated(const void *arg, const char *profiles, bool sealed)
-{
-    const struct updating *u = arg;
-    bool accepted = !sealed;
-    for (size_t i = 0; i < u->builds->n && !follows_roster(profiles); i++)
-        accepted &= profiles_list(pl_span_str(profiles), &u->builds->build[i]);
-    return accepted ? u->vaults : 0;
-}
-
-/* A policy that the caller may not read is no gap, because no later attempt could check it. */
-static pl_err require_complete(const struct pl_health *health)
-{
-    const struct pl_inventory_summary *summary = pl_inventory_summary(health);
-    const struct pl_key_health *item;
-    bool complete = summary->serving >= summary->members;
-    PL_REQUIRE(!summary->records_unread, RECORD_FEW);
-    for (size_t i = 0; (item = pl_health_key(health, i)); i++) {
-        const pl_err unread = pl_inventory_owners_unread(item);
-        complete &= unread == PL_OK || pl_err_code(unread) == PL_E_DENIED;
-    }
-    return complete ? PL_OK : PL_FAIL_FOR_NOW(UNLOCK_UNSAFE);
-}
-
-static int unchecked_update(const struct constellation *c, pl_err e)
-{
-    return stop_unchecked(c, e, c->order.force,
-                          "whether all data owners accept the new build, and whether the owners of "
-                          "each key keep their quorum");
-}
-
-int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
-{
-    struct survey s PL_CLEANUP(survey_free) = {.c = c};
-    pl_err e = PL_OK;
-    for (size_t i = 0; e == PL_OK && i < c->r.members; i++)
-        e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
-    if (e == PL_OK)
-        e = take_inventory(&s, false);
-    if (e != PL_OK)
-        return unchecked_update(c, e);
-    const struct updating u = {builds, (unsigned)s.n};
-    const struct pl_vaults_change change = {
-        .joining = u.vaults, .accepted = count_updated, .arg = &u};
-    const size_t recounted = name_recounted(&s);
-    const pl_err gap = require_complete(s.health);
-    const int code = gap == PL_OK ? -1 : unchecked_update(c, gap);
-    if (code >= 0)
-        return code;
-    if (name_stranded(&s, change) && !c->order.force)
-        return refuse_stranding(c);
-    return recounted && !c->order.force ? refuse_recounting(c) : -1;
-}
-
 /* ---- Removal --------------------------------------------------------------------------------- */
 
 /* In a folder that lacked the configuration, --force may have been meant only to replace that. */
@@ -443,12 +385,13 @@ static int without_inventory(const struct constellation *c, pl_err e)
     return stop_unchecked(c, e, accepts_losses(c), "what would be lost");
 }
 
-static int without_records(const struct survey *s, const struct pl_inventory_summary *summary)
+static int without_records(const struct survey *s, const char *effect)
 {
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                 "it is unknown what would be lost, because %s; repeat this in a member's "
+                 "it is unknown %s, because %s; repeat this in a member's "
                  "folder once `pleiad status` there shows all items, or give --force",
-                 summary->unreadable);
+                 effect, summary->unreadable);
     const bool may_pass = *summary->member && !pl_inventory_has_lost_records(s->health) &&
                           2 * summary->serving > summary->members;
     return may_pass || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
@@ -474,7 +417,7 @@ static int check(struct survey *s, bool retiring)
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     const char *unreadable = summary->unreadable;
     if (summary->records_unread && !accepts_losses(c))
-        return without_records(s, summary);
+        return without_records(s, "what would be lost");
     if (*unreadable) {
         s->doubts++;
         tool_note(c->t, "the inventory is incomplete: %s", unreadable);
@@ -539,6 +482,72 @@ int losses_check_retirement(const struct constellation *c)
         return -1;
     const int code = check(&s, true);
     return code < 0 ? conclude(&s, true) : code;
+}
+
+/* ---- Update ---------------------------------------------------------------------------------- */
+
+#define UPDATE_EFFECT \
+    "whether all data owners accept the new build, and whether the owners of each key keep their " \
+    "quorum"
+
+struct updating {
+    const struct builds *builds;
+    unsigned vaults;
+};
+
+static unsigned count_updated(const void *arg, const char *profiles, bool sealed)
+{
+    const struct updating *u = arg;
+    bool accepted = !sealed;
+    for (size_t i = 0; i < u->builds->n && !follows_roster(profiles); i++)
+        accepted &= profiles_list(pl_span_str(profiles), &u->builds->build[i]);
+    return accepted ? u->vaults : 0;
+}
+
+/* A policy that the caller may not read is no gap, because no later attempt could check it. */
+static pl_err require_answers(const struct pl_health *health)
+{
+    const struct pl_inventory_summary *summary = pl_inventory_summary(health);
+    const struct pl_key_health *item;
+    if (summary->serving < summary->members)
+        return PL_FAIL_FOR_NOW(UNLOCK_UNSAFE);
+    for (size_t i = 0; (item = pl_health_key(health, i)); i++)
+        if (pl_err_code(pl_inventory_owners_unread(item)) != PL_E_DENIED)
+            PL_TRY(pl_inventory_owners_unread(item));
+    return PL_OK;
+}
+
+/* Any member can damage a record, so that gets only a warning. */
+static int check_complete(const struct survey *s)
+{
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    const bool forced = s->c->order.force;
+    if (summary->records_unread && !forced)
+        return without_records(s, UPDATE_EFFECT);
+    if (*summary->unreadable)
+        tool_note(s->c->t, "it is unknown " UPDATE_EFFECT ": %s", summary->unreadable);
+    const pl_err gap = require_answers(s->health);
+    return gap == PL_OK ? -1 : stop_unchecked(s->c, gap, forced, UPDATE_EFFECT);
+}
+
+int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < c->r.members; i++)
+        e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
+    if (e == PL_OK)
+        e = take_inventory(&s, false);
+    if (e != PL_OK)
+        return stop_unchecked(c, e, c->order.force, UPDATE_EFFECT);
+    const struct updating u = {builds, (unsigned)s.n};
+    const struct pl_vaults_change change = {
+        .joining = u.vaults, .accepted = count_updated, .arg = &u};
+    const size_t recounted = name_recounted(&s);
+    if (name_stranded(&s, change) && !c->order.force)
+        return refuse_stranding(c);
+    const int code = check_complete(&s);
+    return code < 0 && recounted && !c->order.force ? refuse_recounting(c) : code;
 }
 
 /* ---- A request that was signed later --------------------------------------------------------- */

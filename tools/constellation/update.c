@@ -165,15 +165,23 @@ static pl_err draft(struct update *u, const struct builds *more)
     return roster_set_profiles(u->c, &profiles);
 }
 
+static bool roster_accepts_wanted(const struct update *u)
+{
+    const struct pl_span now = tool_roster_field(&u->c->team, "vault_profiles");
+    for (const struct build *b = u->wanted.build; b < u->wanted.build + u->wanted.n; b++)
+        if (!profiles_list(now, b))
+            return false;
+    return true;
+}
+
 static int accept_builds(struct update *u)
 {
     struct constellation *c = u->c;
-    const struct pl_span now = tool_roster_field(&c->team, "vault_profiles");
-    bool is_new = false;
-    for (const struct build *b = u->wanted.build; b < u->wanted.build + u->wanted.n; b++)
-        is_new |= !profiles_list(now, b);
-    if (!is_new)
+    if (roster_accepts_wanted(u))
         return -1;
+    if (!u->owners_checked)
+        tool_note(c->t, "warning: the effect on the keys' owners is checked only once all vaults "
+                        "serve; update no further host until this command tells you to");
     const pl_err e = draft(u, &u->wanted);
     if (e != PL_OK)
         return tool_use_fail(c->t, "roster", e);
@@ -234,7 +242,10 @@ static int check_owners(struct update *u)
     u->owners_checked = true;
     for (size_t i = 0; i < u->c->r.members; i++)
         due |= (uint64_t)(is_due(u, i) && !runs_wanted(u, &u->sight[i])) << i;
-    return due ? losses_check_update(u->c, due, &u->wanted) : -1;
+    const int code = due ? losses_check_update(u->c, due, &u->wanted) : -1;
+    if (code >= 0 && roster_accepts_wanted(u))
+        tool_note(u->c->t, "the roster already accepts the new build, so reboot no host into it");
+    return code;
 }
 
 /* Every other vault must serve: they open this one, and witness each other meanwhile. */
@@ -311,8 +322,8 @@ static int update_host(struct update *u, size_t i)
 {
     const struct member *m = &u->c->r.member[i];
     int code = check_ready(u, i);
-    if (code < 0 && (code = check_owners(u)) >= 0)
-        tool_note(u->c->t, "the roster already accepts the new build, so reboot no host into it");
+    if (code < 0)
+        code = check_owners(u);
     if (code >= 0 || !is_due(u, i))
         return code;
     const uint64_t epoch = u->sight[i].health.epoch;

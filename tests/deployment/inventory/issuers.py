@@ -50,10 +50,12 @@ def after_a_wait(team, vault):
     stop(vault)
     restart = threading.Timer(30, team.does, ('ann', 'dev', 'up'))
     restart.start()
-    done = team.at('ann', 'constellation', 'update', '--measurement', 'ab' * 32, '--run', 'false', *team.quorum())
+    update = 'constellation', 'update', '--measurement', 'ab' * 32, '--run', 'false', *team.quorum()
+    done = team.at('ann', *update)
     restart.join()
-    refused('an update that first waits for a vault is checked too', done, 'waiting for', 'could lose their quorum',
-            'reboot no host')
+    refused('an update that first waits for a vault is checked too', done, 'update no further host', 'waiting for',
+            'could lose their quorum', 'reboot no host')
+    refused('its repetition also says that the build is accepted', team.at('ann', *update), 'reboot no host')
 
 
 def test():
@@ -80,7 +82,10 @@ def test():
         fading.touch()
         postponed('a vault that stops serving during the check postpones an update')
         fading.unlink()
-        works('current vaults are updated', update())
+        ok('without a warning', UNCHECKED not in works('current vaults are updated', update()))
+        subprocess.run([os.environ['OVERWRITE_RECORD'], HOME, 'damaged'], input=b'no descriptor', check=True)
+        ok('which a damaged record gets', UNCHECKED in works('although it stops no update', update()))
+        team.does('ann', 'repair', '--give-up', '--key', 'damaged')
     for vault in listed.values():
         pathlib.Path(f'{HOME}/vault-{vault["number"]}/older').touch()
     ok('with older ones, the status names only the key whose quorum changes', warned() == ['shared'], warned())

@@ -25,6 +25,7 @@ foreach part : ['room', 'deleted']
 endforeach
 foreach owner : ['team', 'sole']
   test('inventory_issuers_' + owner, simulated, args: [files('issuers.py'), owner],
-    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()}, depends: reference_programs + [vaultd_older],
+    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
+    depends: reference_programs + [vaultd_older, overwrite_record],
     suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach
