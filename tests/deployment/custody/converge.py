@@ -285,13 +285,20 @@ def creations(team):
        found.count('frozen') >= 2 and 'active' not in found, found, *map(said, (frozen, repaired)))
     team.does('ann', 'team', 'add', '--role', 'user', 'dee=' + team.join('dee'), *team.quorum())
     ann = Courier(team, 'ann', {name: vault['endpoint'] for name, vault in vaults().items()})
+    first_round = {'data': 'dGV4dA', 'operation': 'A' * 22, 'round': 1}
+    path, refusals = 'keys/' + json.loads(read(unnamed[1]))['vaults'][0]['handle'], []
     for vault, state in unnamed_states(team, unnamed).items():
         if state != 'frozen':
-            ann.call(vault, f'keys/{json.loads(read(unnamed[1]))["vaults"][0]["handle"]}/activate', {})
-    done = team.at('cy', 'sign', '--key', unnamed[1], input='text')
+            ann.call(vault, path + '/activate', {})
+            try:  # a command would report the refusal of only one member, which may be a frozen one
+                Courier(team, 'cy', ann.endpoints).call(vault, path + '/sign', first_round)
+            except Failed as failure:
+                refusals.append(failure.text)
     ok('the hold outlasts a change of the roster, and stops those members when somebody activates them',
-       frozen.returncode == 0 and done.returncode and 'has missed a freeze' in said(done) and
-       list(unnamed_states(team, unnamed).values()).count('frozen') == 2, *map(said, (frozen, done)))
+       frozen.returncode == 0 and ['has missed a freeze' in text for text in refusals] == [True, True], refusals)
+    done = team.at('cy', 'sign', '--key', unnamed[1], input='text')
+    ok('so the key does not sign',
+       done.returncode == 1 and list(unnamed_states(team, unnamed).values()).count('frozen') == 2, said(done))
 
 
 def dropping(team):
