@@ -369,7 +369,8 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
         return;
     }
-    a->fan.anchor = anchor_of(ch); /* an observer takes only the authorities from it */
+    if (pl_only_observes(ch->as))
+        a->fan.anchor = NULL; /* an observer takes only the authorities from it */
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;
