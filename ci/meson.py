@@ -101,6 +101,7 @@ def configure(config, source=ROOT):
     stamp = os.path.join(out, 'configured-as')
     wanted = ' '.join([cc] + options)
     if not os.path.exists(stamp) or open(stamp).read() != wanted:
+        Path(stamp).unlink(missing_ok=True)
         shutil.rmtree(out, ignore_errors=True)  # meson does not recover from an interrupted setup
         quiet(['meson', 'setup', out, source, *options], env={**os.environ, 'CC': cc})
         with open(stamp, 'w') as f:
