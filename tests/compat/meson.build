@@ -11,10 +11,10 @@ foreach name, commits : {'stored': ['49fe2ed', '5eb86461'], 'typed': ['c95443a',
       depends: compat_depends, suite: 'e2e', protocol: 'tap', timeout: 240)
   endforeach
 endforeach
-foreach kind : ['owner', 'team']
-  test('compat_' + kind + '_bbe2c74c', simulated,
-    args: [files('deployments.py'), 'bbe2c74c', kind], env: compat_env,
-    depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+foreach kind, commit : {'owner': 'bbe2c74c', 'team': 'bbe2c74c', 'full': '05ffe1e8'}
+  test('compat_' + kind + '_' + commit, simulated,
+    args: [files('deployments.py'), commit, kind], env: compat_env,
+    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 foreach commit : ['b91f6dae', '3709ba69']
   test('compat_reference_' + commit, find_program('deployments.py'), args: [commit, 'reference'], env: compat_env,
