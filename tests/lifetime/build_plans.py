@@ -21,7 +21,7 @@ AFTERWARDS = {'': 3, 'create-as': 3, 'regroup': 1.5, 'replace': 0.8, 'lose': 0.4
 CHANGES = 'stage-build', 'promote-build', 'promote-late', 'retire-build', 'regroup'
 
 
-def outage_of(seed):
+def main_kind(seed):
     return OUTAGES[seed % len(OUTAGES)]
 
 
@@ -87,7 +87,7 @@ class BuildDrawing(Drawing):
 
     def outage(self, step):
         """A partition either silences the vault, or leaves it reachable for the application alone."""
-        kind = outage_of(self.seed)
+        kind = main_kind(self.seed)
         fields = {'on': self.weak_vault, 'for': CROWD_MS if self.dice.random() < 0.6 else self.between(50, 20_000)}
         if kind == 'partition' and self.dice.random() < 0.5:
             return [Fault(kind, {**fields, 'from': node}) for node in (*VAULTS, *ADMINS) if node != self.weak_vault]

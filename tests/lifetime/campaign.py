@@ -7,8 +7,7 @@ import shrinking
 import timeline
 import waiting
 from harness.reference import ok, skip
-
-SAFETY = 'lost', 'order', 'ended', 'quorum', 'log', 'crash'
+from user_model import SAFETY
 
 
 def comment(*lines):
@@ -27,6 +26,7 @@ class Campaign:
         """`program` is the beginning of a command that replays a history."""
         self.runner, self.options, self.program = runner, options, program
         self.outcomes, self.known, self.explained = [], Counter(), []
+        self.broken = Counter()  # for each invariant, the histories that have broken it in a way that is not known
 
     def run(self, cases):
         """Each case is a history, and the words that select it on the command line."""
@@ -60,15 +60,17 @@ class Campaign:
         found, calls = violations_of(outcome), Counter(outcome.report['calls'])
         rows = list(dict.fromkeys(row.name for row in map(waiting.row_of, found) if row))
         new = [each for each in found if not waiting.row_of(each)]
+        blocking = [each for each in new if each['invariant'] in SAFETY or not self.options.search]
         self.known.update(rows)
+        self.broken.update({each['invariant'] for each in new})
         ok(f'{name}: {calls.total()} calls, of which {calls["failed"]} failed or were refused; '
-           f'{len(outcome.report["fired"])} faults' + f'; known: {", ".join(rows)}' * bool(rows), not new)
+           f'{len(outcome.report["fired"])} faults' + f'; known: {", ".join(rows)}' * bool(rows), not blocking)
         for each in new:
             comment(f'At {each["time"]:.3f} s, {each["step"]} breaks the invariant "{each["invariant"]}":',
                     each['text'][-2000:], 'Its past: ' + ' '.join(each['past']))
         if new:
             comment('Replay it: ' + self.replay(*words))
-            self.explain(outcome, new[0], words)
+            self.explain(outcome, (blocking or new)[0], words)
 
     def explain(self, outcome, violation, words):
         if len(self.explained) >= self.options.shrink or shrinking.signature(violation) in self.explained:
@@ -94,7 +96,19 @@ class Campaign:
         ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults',
            2 * count >= len(self.outcomes))
 
+    def report_rates(self):
+        total = len(self.outcomes)
+        for invariant, count in sorted(self.broken.items()):
+            verdict = 'That blocks a release.' if invariant in SAFETY else 'That is a fault, but blocks no release.'
+            comment(f'{count} of {total} histories ({count / total:.1%}) broke the invariant "{invariant}". {verdict}')
+        if not self.broken:
+            comment(f'None of {total} histories broke an invariant.')
+        if cut := [each.history.name for each in self.outcomes if each.report['is_cut_short']]:
+            comment('These histories left out steps or checks after such a fault: ' + ', '.join(cut))
+
     def sum_up(self):
+        if self.options.search:
+            self.report_rates()
         for row in waiting.ROWS:
             if self.known[row.name]:
                 skip(f'{row.name}, in {self.known[row.name]} of {len(self.outcomes)} histories',

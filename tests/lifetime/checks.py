@@ -51,6 +51,8 @@ def outsider(life, thing, preferred):
 
 def nothing_is_lost_silently(life):
     for thing in itertools.filterfalse(life.model.may_be_stopped, life.model.having(ACTIVE)):
+        if thing.is_in_doubt:  # Its freeze or deletion has failed, and nobody has finished that.
+            continue
         for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
             must_work('lost', thing, is_valid_or_named_lost, thing, result)
     for thing in life.model.having(LOST):
@@ -149,6 +151,8 @@ def what_ended_stays_ended(life):
                         case.try_on, thing, for_good=is_reachable(life, case.file))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
+            if thing.state != ACTIVE:
+                smuggling.no_unlisted_copy_serves(life, thing)
     if life.is_over and life.model.builds:
         exactly_the_listed_builds_work(life)
 

@@ -1,6 +1,7 @@
 """The table of events. The tour of all pairs takes them in this order, so each row must be possible after the last."""
 from typing import Callable, NamedTuple
 
+import approved_things
 import checks
 import on_agents
 import on_builds
@@ -159,6 +160,10 @@ EVENTS = {
     'retire-versions': change_of_rights(on_things.retire_versions, 'retire_versions',
                                         lambda model, thing: unfrozen(model, thing) and thing.version > 1,
                                         is_toured=False),
+    'approve-use': Event(approved_things.approve_use, 'approve_use', keeps_backup=True, is_toured=False),
+    # An approval names the one replica at which it is valid.
+    'present': Event(approved_things.present, 'approve_use', lambda model, thing: thing.approval,
+                     needs_every_vault=always, keeps_backup=True, is_toured=False),
     'sabotage': Event(on_restrictions.sabotage, 'mischief', always, is_toured=False),
     'widen-alone': change(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
     'replace-alone': change(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
@@ -220,6 +225,8 @@ EVENTS = {
     'use-as': Event(on_builds.use, 'refers_to_list', is_toured=False),
     'reshare-as': change(on_builds.reshare, 'reshare', needs_every_vault=always, is_toured=False),
 
+    # It only arms its faults, which thus follow the lane's last answer at once.
+    'idle': Event(lambda *_: None, None, always, is_shared=True, keeps_backup=True, is_toured=False),
     'status': Event(checks.status_is_true_in_a_crowd, None, always, is_shared=True, keeps_backup=True, is_toured=False),
     'put': of_agents(on_agents.SharedPath, on_agents.SharedPath.put),
     'get': of_agents(on_agents.SharedPath, on_agents.SharedPath.get),

@@ -10,6 +10,24 @@ OMITTED = 'omitted'
 NODE_FIELDS, NUMBER_FIELDS = ('on', 'when', 'to', 'from'), ('for', 'by', 'keep', 'nth')
 
 
+class Checking(NamedTuple):
+    """What a value of the setting `checks` stands for."""
+    invariants: tuple  # those of checks.CHECKS that apply
+    heals: bool = False  # whether the healing follows the crowd
+    finishes: bool = True  # whether the invariants are checked after the last step
+
+
+CHECKING = {
+    'all': Checking(('lost', 'ended', 'quorum', 'status', 'order', 'log', 'healed'), heals=True),
+    'restrictions': Checking(('lost', 'ended'), heals=True),
+    'ended': Checking(('lost', 'ended'), finishes=False),
+    'quorum': Checking(('ended', 'quorum')),
+    'lost': Checking(('lost',)),
+    'order': Checking(('lost', 'order')),
+    'log': Checking(('log',)),
+}
+
+
 def whole_number(name, text):
     if not re.fullmatch(r'-?\d+', text):
         raise ValueError(f'{name} takes a whole number')
@@ -73,7 +91,7 @@ class History:
     pace: int = 200  # microseconds for each step of the scheduler
     maintainer: str = 'never'  # it starts first, after the faults (`late`), before the set-up (`archiving`), or never
     clients: str = 'present'  # or `released`, or `mixed`
-    checks: str = 'all'  # or `restrictions`, `ended` or `quorum`
+    checks: str = 'all'  # or another row of CHECKING
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     quorum: str = 'requests'  # or `files`
@@ -81,7 +99,7 @@ class History:
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late', 'archiving'),
-                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended', 'quorum'),
+                'clients': ('present', 'released', 'mixed'), 'checks': tuple(CHECKING),
                 'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
                 'quorum': ('requests', 'files'), 'agents': ('running', 'none')}
 
@@ -91,6 +109,10 @@ class History:
         for step in self.steps:
             lines += [str(step), *(f'    {fault}' for fault in step.faults)]
         return '\n'.join(lines) + '\n'
+
+    @property
+    def checking(self):
+        return CHECKING[self.checks]
 
     def lane(self, name):
         return [step for step in self.steps if step.lane == name]

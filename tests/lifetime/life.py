@@ -14,7 +14,7 @@ from checks import CHECKS
 from event_table import EVENTS
 from history_text import CHECKED, SETUP, Step
 from listed_things import ALL_THINGS
-from user_model import ACTIVE, FROZEN, LOST, SPOILED, Model, Violation
+from user_model import ACTIVE, FROZEN, LOST, SAFETY, SPOILED, Model, Violation
 from operators import Broken
 from harness.reference import Failed
 from troubles import Troubles
@@ -30,7 +30,7 @@ class Life:
         self.excused = []  # the things that a known fault has spoiled
         self.team, self.checks, self.model, self.troubles = team, checks, Model(), Troubles(team)
         self.violations, self.covered, self.skipped, self.began, self.labels = [], set(), [], [], Counter()
-        self.is_over = self.is_crowded = self.is_resuming = False
+        self.is_over = self.is_crowded = self.is_resuming = self.is_checking_safety = False
         self.begin(Step(SETUP, 'start'))
 
     def begin(self, step, thing=None):
@@ -84,10 +84,27 @@ class Life:
 
     def spoil(self, violation):
         self.record(violation)
-        for thing in [violation.thing] if violation.thing else self.model.named_in(str(violation)):
-            if waiting.row_of(self.violations[-1]) and thing.state != SPOILED:
+        is_known = waiting.row_of(self.violations[-1])
+        things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
+        if things and violation.invariant not in SAFETY:
+            self.check_safety()
+        for thing in things:
+            if is_known and thing.state != SPOILED:
                 self.excused.append(thing)
             thing.state = SPOILED
+
+    def check_safety(self):
+        """Nobody checks what is spoiled, so a lesser violation could hide one that blocks a release. Call this before
+        such a violation spoils anything, if the model still knows the deployment's state."""
+        if not self.is_crowded and not self.is_checking_safety:
+            last = copy.copy(self)
+            last.is_over = last.is_checking_safety = True
+            last.sampled = []
+            last.check(*(name for name in CHECKS if name in SAFETY))
+
+    def is_cut_short(self):
+        """Whether a lesser violation has kept later steps or checks from looking for one that blocks a release."""
+        return self.model.has_spoiled() and not any(each['invariant'] in SAFETY for each in self.violations)
 
     def judge(self, failure):
         event = EVENTS[self.step.event]
@@ -196,6 +213,8 @@ class Life:
             self.judge(failure)
             if self.is_crowded:
                 return False
+            if event.needs:
+                self.check_safety()
         except Broken as error:
             self.record(Violation('crash', self.thing, error))
         except Violation as violation:

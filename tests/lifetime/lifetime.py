@@ -3,14 +3,34 @@
 README.md in this folder describes the histories and the invariants."""
 import argparse
 import glob
+import importlib
 import os
 import signal
 import sys
 from collections import Counter
 from dataclasses import replace
+from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = os.path.realpath(HERE + '/../../build/gcc')
+
+
+class Kind(NamedTuple):
+    """A kind of drawn history."""
+    plans: str  # the module with drawn(seed), and with main_kind(seed) for the fault that is sure to have an effect
+    help: str
+    released: tuple = ()  # With --released, every so many seeds get this value of the setting `clients`.
+    is_mostly_tolerable: bool = True  # Half of its histories must stay within the tolerated faults.
+
+
+KINDS = {
+    'short': Kind('short_plans', 'that each aim at one invariant, which is the default', is_mostly_tolerable=False),
+    'full': Kind('plans', 'in which everybody works at once, with all checks', (10, 'released')),
+    'restrictions': Kind('restriction_plans', 'in which a vault misses restrictions', (5, 'mixed')),
+    'requests': Kind('request_plans', 'with rival requests and a tamperer'),
+    'builds': Kind('build_plans', 'in which a list of builds changes'),
+    'disasters': Kind('disaster_plans', 'that end with a restore'),
+}
 
 
 def numbers(text):
@@ -26,10 +46,12 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE',
                     help='run this history, or all in this folder')
 parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a history from each seed')
-parser.add_argument('--restrictions', action='store_true', help='draw histories in which a vault misses restrictions')
-parser.add_argument('--requests', action='store_true', help='draw histories with rival requests and a tamperer')
-parser.add_argument('--builds', action='store_true', help='draw histories in which a list of builds changes')
-parser.add_argument('--disasters', action='store_true', help='draw histories that end with a restore')
+kind_options = parser.add_mutually_exclusive_group()
+for name, row in KINDS.items():
+    kind_options.add_argument('--' + name, dest='kind', action='store_const', const=name, default='short',
+                              help='draw histories ' + row.help)
+parser.add_argument('--search', action='store_true',
+                    help='fail only for the invariants that block a release, and report the rates of the others')
 parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
 parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
 parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
@@ -42,7 +64,7 @@ parser.add_argument('--jobs', type=int, default=len(os.sched_getaffinity(0)), me
 parser.add_argument('--build', type=os.path.realpath, default=BUILD, metavar='FOLDER', help='the build folder')
 parser.add_argument('--programs', type=os.path.realpath, metavar='FOLDER', help="test another build folder's product")
 parser.add_argument('--released', type=os.path.realpath, metavar='FOLDER',
-                    help="give every tenth seed the commands and agents of this release's build folder")
+                    help="give some seeds the commands and agents of this release's build folder")
 parser.add_argument('--calm', action='store_true', help='draw histories without faults')
 parser.add_argument('--unscheduled', action='store_true', help='run those in real time, outside the simulator')
 parser.add_argument('--expect', metavar='INVARIANT', help='pass only if the last step of each history breaks this')
@@ -51,9 +73,14 @@ if not (options.scenarios or options.seeds or options.sweep or options.tour):
     parser.error('name a scenario, or give --seeds, --sweep or --tour')
 if options.jobs < 1 or options.stride < 1:
     parser.error('--jobs and --stride must be at least 1')
+KIND = KINDS[options.kind]
+if options.released and options.seeds and not KIND.released:
+    parser.error('--released needs ' + ' or '.join('--' + name for name, row in KINDS.items() if row.released))
+if options.search and (options.scenarios or options.tour):
+    parser.error('--search works only with --seeds and --sweep')
 if options.unscheduled:
-    if options.scenarios or options.sweep or options.tour:
-        parser.error('--unscheduled works only with --seeds')
+    if options.scenarios or options.sweep or options.tour or options.kind != 'full':
+        parser.error('--unscheduled works only with --full --seeds')
     options.calm, options.resume, options.repeat, options.shrink, options.jobs = True, False, 0, 0, 1
 if options.shrink is None:
     options.shrink = int(not options.timeline)
@@ -69,11 +96,7 @@ CALLED_FROM = os.getcwd()
 from harness.reference import ok, play, skip  # noqa: E402
 
 from harness import simulator_launch as launch  # noqa: E402
-import build_plans  # noqa: E402
-import disaster_plans  # noqa: E402
 import plans  # noqa: E402
-import request_plans  # noqa: E402
-import restriction_plans  # noqa: E402
 import sweeps  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
@@ -82,6 +105,8 @@ from event_table import TOURED  # noqa: E402
 from history_text import CHECKED, History  # noqa: E402
 from runner import Runner  # noqa: E402
 from things import THINGS  # noqa: E402
+
+kind_plans = importlib.import_module(KIND.plans)
 
 
 def short(path):
@@ -107,17 +132,12 @@ def scenario(path):
 
 
 def drawn(seed):
-    if options.disasters:
-        return disaster_plans.drawn(seed)
-    if options.builds:
-        return build_plans.drawn(seed)
-    if options.requests:
-        return request_plans.drawn(seed)
-    if options.restrictions:
-        clients = 'mixed' if options.released and seed % 5 == 0 else 'present'
-        return replace(restriction_plans.drawn(seed), clients=clients)
-    history = plans.drawn(seed).calm() if options.calm else plans.drawn(seed)
-    return replace(history, clients='released') if options.released and seed % 10 == 0 else history
+    history = kind_plans.drawn(seed)
+    if options.released:
+        period, clients = KIND.released
+        if seed % period == 0:
+            history = replace(history, clients=clients)
+    return history.calm() if options.calm else history
 
 
 def swept(runner):
@@ -193,8 +213,7 @@ def test():
         return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
-    flags = ['--' + flag for flag in ('calm', 'restrictions', 'requests', 'builds', 'disasters')
-             if getattr(options, flag)]
+    flags = ['--' + options.kind] * (options.kind != 'short') + ['--calm'] * options.calm
     cases = [*((history, [history.name]) for history in scenarios),
              *((drawn(seed), ['--seeds', str(seed), *flags]) for seed in options.seeds or ()),
              *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
@@ -214,11 +233,10 @@ def test():
         idle = [each.history.name for each in campaign.outcomes if not each.report['fired']]
         ok('the fault of each case has fired', not idle, *idle)
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
-        kind_of = (build_plans.outage_of if options.builds else request_plans.main_kind if options.requests else
-                   restriction_plans.outage_of if options.restrictions else
-                   disaster_plans.main_kind if options.disasters else plans.main_kind)
-        campaign.require_faults(list(dict.fromkeys(map(kind_of, options.seeds))))
-        campaign.require_tolerance()
+        if fault_kinds := list(dict.fromkeys(filter(None, map(kind_plans.main_kind, options.seeds)))):
+            campaign.require_faults(fault_kinds)
+        if KIND.is_mostly_tolerable:
+            campaign.require_tolerance()
     if options.tour == 'all' and len(campaign.outcomes) == len(cases):
         check_pairs(campaign.outcomes)
     campaign.sum_up()

@@ -3,6 +3,7 @@ import json
 import os
 
 from harness.reference import Build, write
+from approved_things import APPROVED_THINGS
 from things import THINGS, ApplicationKey, Disk, Secret, Thing
 
 APPLICATION = 'shop'
@@ -91,4 +92,4 @@ LISTED_THINGS = {
     'listed-disk': (ListedDisk, ''),
     'given-secret': (GivenSecret, ''),
 }
-ALL_THINGS = {**THINGS, **LISTED_THINGS}
+ALL_THINGS = {**THINGS, **LISTED_THINGS, **APPROVED_THINGS}

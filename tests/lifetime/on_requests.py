@@ -58,6 +58,8 @@ def approve_again(life, _, admin):
     """Somebody repeats an approval from their shell's history. The tamperer may have put its request back."""
     if life.team.finished:
         life.team.at(admin, 'approve', life.dice.choice(life.team.finished), '--yes')
+    if life.team.presented:
+        life.team.at(*life.dice.choice(life.team.presented))
 
 
 # ---- The tamperer. Each function gets the records of waiting requests, and returns those to write.

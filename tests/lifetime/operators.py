@@ -1,7 +1,6 @@
 """The reference deployment in the hands of its people. Each call is made once, and goes into the trace."""
 import http.client
 import json
-import os
 import re
 import signal
 import subprocess
@@ -10,8 +9,7 @@ import time
 from collections import Counter
 
 from harness import simulator_control as control
-from harness import vault_host
-from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
+from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said, unpack_kept_deployment
 from harness.waiting import CODE, id_in
 from restarting import Service
 
@@ -39,24 +37,21 @@ class Operators(Reference):
     rebuilds = True  # Its vaults can rebuild a lost share.
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
-    def __init__(self, kept=None, clients=PLEIAD, updated=lambda who: False, agents=AGENTS):
-        """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`, unless they
-        have `updated`. The `agents` are started."""
-        self.kept, self.clients, self.updated, self.last = kept, clients, updated, threading.local()
+    def __init__(self, clients=PLEIAD, updated=lambda who: False, agents=AGENTS):
+        """People and agents run the program `clients`, unless they have `updated`. The `agents` are started."""
+        self.clients, self.updated, self.last = clients, updated, threading.local()
         self.agents, self.agent_options = {}, ()
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.exchange = None  # the old and new hosts of a replacement that has failed
         self.calls = Counter()
         self.finished = []  # the ids of the requests that a colleague has completed
+        self.presented = []  # the administrator and the command, for each approval in a file
         super().__init__()
         self.agent_services = {who: Service(who, self.start_agent) for who in agents}
         self.maintainer = None
 
     def set_up(self):
-        if self.kept:
-            self.rest()  # until after the dates in the archive
-            subprocess.run(['tar', 'xf', self.kept], check=True)
-        else:
+        if not unpack_kept_deployment():
             super().set_up()
             self.stop_for_hosts()
         self.start_hosts()
@@ -130,7 +125,9 @@ class Operators(Reference):
         """Changes keys. `request` is the command that writes the file, if it is another. A request can wait in the
         vaults only if the team has recorded its key."""
         if self.uses_files or not is_recorded:
-            self.does(admin, *command, *self.approval(admin, *request or command, **more))
+            approved = admin, *command, *self.approval(admin, *request or command, **more)
+            self.does(*approved)
+            self.presented.append(approved)
         elif asked := self.ask(admin, *command, **more):
             self.approve(self.colleague(admin), asked)
 
@@ -230,11 +227,3 @@ class Operators(Reference):
     @staticmethod
     def rest():
         time.sleep(REST_S * control.IS_SIMULATED)
-
-
-def keep(archive):
-    """Founds the reference deployment, and saves its folder, in which the vaults' logs are mostly zeros."""
-    Reference().stop_for_hosts()
-    subprocess.run(['find', HOME, '-name', 'log.0*', '-exec', 'fallocate', '--dig-holes', '{}', ';'], check=True)
-    subprocess.run(['tar', '--sparse', '-cf', archive + '.new', HOME, vault_host.ENDPOINTS], check=True)
-    os.rename(archive + '.new', archive)

@@ -1,6 +1,8 @@
 """Draws the histories of `--restrictions`: one vault misses a restriction, returns, and is not repaired.
 
 Ann owns the things. Ben and Cy restrict them, and one of them may then leave the team."""
+import math
+
 from event_table import EVENTS
 from history_text import SETUP, UNREPAIRED, Fault, History, Step
 from harness.reference import AGENTS
@@ -19,8 +21,9 @@ CROWD_MS = 600_000  # Faults end with the crowd.
 REPLICATED = 'replicated-key', 'imported-key', 'application-replicas'
 
 
-def outage_of(seed):
-    return OUTAGES[seed // len(THINGS) % len(OUTAGES)]
+def main_kind(seed):
+    """Consecutive seeds have different outages. The shift lets every kind of thing meet each of them."""
+    return OUTAGES[(seed + (seed - 1) // math.lcm(len(THINGS), len(OUTAGES))) % len(OUTAGES)]
 
 
 class RestrictionDrawing(Drawing):
@@ -56,7 +59,7 @@ class RestrictionDrawing(Drawing):
                 self.add('thief', 'sabotage', kind, AGENTS[0])
                 self.add(UNREPAIRED, 'sabotage', kind, AGENTS[0])
             self.add('users', self.pick({'verify': 1, 'attempt': 3}), kind, 'ann')
-        if outage_of(self.seed) == 'full-disk':  # That vault writes its log again only after a restart.
+        if main_kind(self.seed) == 'full-disk':  # That vault writes its log again only after a restart.
             self.add(UNREPAIRED, 'restart-all')
         for event in filter(None, dict.fromkeys(self.pick(AFTERWARDS) for _ in range(2))):
             if event in ('replace', 'lose'):
@@ -69,7 +72,7 @@ class RestrictionDrawing(Drawing):
 
     def draw_faults(self):
         """The vault fails with the first restriction, and in most histories stays away until the last one has ended."""
-        kind = outage_of(self.seed)
+        kind = main_kind(self.seed)
         fields = {'on': self.weak_vault, 'for': CROWD_MS if self.dice.random() < 0.7 else self.between(50, 20_000)}
         if kind == 'partition':
             fields[self.dice.choice(['to', 'from'])] = 'all'

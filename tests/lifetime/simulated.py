@@ -1,7 +1,6 @@
 """The side of the lifetime test that runs in the simulator. runner.py starts it.
 
-    simulated.py keep ARCHIVE       founds the reference deployment and saves it
-    simulated.py HISTORY [ARCHIVE]  takes it through the history, and prints a report as the last line
+    simulated.py HISTORY    takes the reference deployment through the history, and prints a report as the last line
 """
 import json
 import os
@@ -18,7 +17,6 @@ import logs
 import operators
 from harness import vault_host
 from by_hand import ByHand
-from checks import CHECKS
 from history_text import CHECKED, SETUP, History
 from life import Life
 from user_model import Violation
@@ -46,31 +44,32 @@ def live(life, history):
         is_tolerable = life.troubles.is_within_tolerance()
         healing.heal(life, history)
     life.run(history.lane(CHECKED))
-    if history.checks != 'ended':
+    if history.checking.finishes:
         life.finish()
+    if history.deployment == 'reference':
+        healing.every_vault_serves(life, history)
     if control.crashes():
         life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
     return is_tolerable
 
 
-def main(text, kept=None):
+def main(text):
     history = History.parse(text)
     if history.deployment == 'by-hand':
         life = Life(ByHand(), ['lost'], history.seed)
     else:
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
         is_mixed = history.clients == 'mixed'
-        team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
+        team = operators.Operators(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
                                    AGENTS if history.agents == 'running' else ())
         team.uses_files = history.quorum == 'files' or history.clients != 'present'
-        checks = {'all': list(CHECKS), 'quorum': ['ended', 'quorum']}.get(history.checks, ['lost', 'ended'])
-        life = Life(team, checks, history.seed, history.failures == 'judged')
+        life = Life(team, history.checking.invariants, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
         'covered': sorted(life.covered), 'skipped': life.skipped, 'began': life.began,
         'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects,
-        'seconds': control.now()}), flush=True)
+        'is_cut_short': life.is_cut_short(), 'seconds': control.now()}), flush=True)
     if not control.IS_SIMULATED:
         life.team.stop()
         end()
@@ -81,8 +80,4 @@ def main(text, kept=None):
 sys.excepthook = abandon
 threading.excepthook = lambda failure: abandon(*failure)
 vault_host.Host.restarts_after_failure = True
-if sys.argv[1] == 'keep':
-    operators.keep(sys.argv[2])
-    shutil.rmtree(path())
-else:
-    main(*sys.argv[1:])
+main(sys.argv[1])

@@ -3,20 +3,27 @@
 import contextlib
 import os
 from types import SimpleNamespace
+from unittest import mock
 
 os.environ['PLEIAD'] = '/nonexistent'
 from harness.reference import Failed, ok, play  # noqa: E402
 
 import build_plans  # noqa: E402
+import campaign  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
 import on_hosts  # noqa: E402
 import plans  # noqa: E402
+import restriction_plans  # noqa: E402
+import short_plans  # noqa: E402
 import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
-from history_text import Fault, History  # noqa: E402
-from user_model import Standing, Violation  # noqa: E402
+from checks import CHECKS  # noqa: E402
+from history_text import CHECKING, Fault, History  # noqa: E402
+from life import Life  # noqa: E402
+from things import THINGS  # noqa: E402
+from user_model import ACTIVE, Standing, Violation  # noqa: E402
 from runner import Outcome  # noqa: E402
 from versions import Versions  # noqa: E402
 
@@ -126,7 +133,8 @@ def test_standing():
 
 
 def test_text():
-    histories = [plan.drawn(seed) for plan in (plans, build_plans) for seed in range(200)] + list(plans.tours())
+    histories = [plan.drawn(seed) for plan in (short_plans, plans, build_plans) for seed in range(200)]
+    histories += plans.tours()
     ok('every planned history is read back from its text',
        all(str(History.parse(str(history), '', vocabulary.check_step)) == str(history) for history in histories))
     text = 'seed 3\nann +0.5 freeze:disk:ben\n    kill on=ben nth=2 at=send:*\n'
@@ -145,6 +153,68 @@ def test_text():
             message = str(error)
         last_line = len(wrong.splitlines())
         ok(f'{wrong!r} is refused with its place', message.startswith(f'file, line {last_line}:'), message)
+
+
+def test_drawing():
+    aims = [short_plans.drawn(seed).name.partition('(')[2] for seed in range(100)]
+    ok('any twelve consecutive seeds have every aim',
+       all(len(set(aims[first:first + 12])) == len(short_plans.AIMS) for first in range(88)))
+    outages = [restriction_plans.main_kind(seed) for seed in range(1, 97)]
+    ok('the first six seeds of --restrictions have every outage', set(outages[:6]) == set(restriction_plans.OUTAGES))
+    ok('and 96 seeds give each kind of thing each outage',
+       len({(seed % len(THINGS), outage) for seed, outage in enumerate(outages, 1)}) ==
+       len(THINGS) * len(restriction_plans.OUTAGES))
+    ok('the setting `checks all` has every check', set(CHECKING['all'].invariants) == set(CHECKS))
+
+
+def run_campaign(is_search, *histories):
+    """Each history is the invariants that it breaks, or None if its test does not run to its end.
+    Returns whether the campaign passes, and its comments."""
+    def outcome(number, invariants):
+        violations = [{'invariant': name, 'step': 'use:disk', 'past': [], 'text': '', 'time': 1}
+                      for name in invariants or ()]
+        report = {'violations': violations, 'calls': {}, 'fired': [], 'seconds': 1, 'is_cut_short': bool(violations)}
+        return Outcome(History(name=f'seed {number}'), None if invariants is None else report,
+                       launch.Run(0, '', '', [], 1))
+    options, results, lines = SimpleNamespace(search=is_search, timeline=False, shrink=0), [], []
+    with mock.patch.multiple(campaign, ok=lambda name, is_good, *details: results.append(is_good),
+                             comment=lambda *more: lines.extend(more)):
+        run = campaign.Campaign(None, options, ['lifetime.py'])
+        for number, invariants in enumerate(histories, 1):
+            run.report(outcome(number, invariants), ['--seeds', str(number)])
+        run.sum_up()
+    return all(results), '\n'.join(lines)
+
+
+def test_search():
+    for invariant in 'lost', 'order', 'ended', 'quorum', 'log', 'forked', 'crash':
+        ok(f'one failure of {invariant} fails a search', not run_campaign(True, [], [invariant], [])[0])
+    for invariant in 'refusal', 'status', 'available', 'healed':
+        passes, said = run_campaign(True, [], [invariant, invariant], [], [])
+        ok(f'a search passes despite {invariant}, and gives its rate and its replay',
+           passes and f'1 of 4 histories (25.0%) broke the invariant "{invariant}"' in said and
+           'Replay it: lifetime.py --seeds 2 --timeline' in said and 'after such a fault: seed 2' in said, said)
+        ok(f'{invariant} fails any other run', not run_campaign(False, [], [invariant])[0])
+    ok('a lesser failure excuses no loss in the same history', not run_campaign(True, ['healed', 'lost'])[0])
+    ok('a history that does not run to its end fails a search', not run_campaign(True, [], None)[0])
+
+
+def test_spoiling():
+    """The stand-in for a key no longer opens its ciphertext, or still does."""
+    class Key(THINGS['replicated-key'][0]):
+        def verify(self, result):
+            if not result:
+                raise Failed(1, 'it does not open')
+
+    for opens, expected in (False, ['status', 'lost']), (True, ['status']):
+        life = Life(SimpleNamespace(new_name=str), ['lost'], 1)
+        key = Key(life.team, 'key', 'ann')
+        key.results.append(opens)
+        life.model.things, life.model.begun = [key], [key]
+        life.spoil(Violation('status', key, 'it is shown as degraded'))
+        found = [each['invariant'] for each in life.violations]
+        ok(f'a key is checked for a loss before a wrong status spoils it: {expected}',
+           found == expected and key.state != ACTIVE and life.is_cut_short() == opens, found)
 
 
 def test_waiting():
@@ -179,5 +249,5 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_standing, test_text, test_waiting,
-                                  test_shrinking)], lambda: None)
+play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_standing, test_text, test_drawing,
+                                  test_search, test_spoiling, test_waiting, test_shrinking)], lambda: None)
