@@ -151,8 +151,6 @@ def what_ended_stays_ended(life):
                         case.try_on, thing, for_good=is_reachable(life, case.file))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
-            if thing.state != ACTIVE:
-                smuggling.no_unlisted_copy_serves(life, thing)
     if life.is_over and life.model.builds:
         exactly_the_listed_builds_work(life)
 

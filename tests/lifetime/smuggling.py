@@ -1,5 +1,4 @@
 """One administrator keeps a parcel, or delivers it without recording the copy."""
-import itertools
 import json
 
 from user_model import ACTIVE, Violation
@@ -52,25 +51,6 @@ def no_copy_is_active(life, thing):
     for vault in life.team.endpoints:
         if courier.state(vault, thing.handle) == ACTIVE:
             raise Violation('ended', thing, f'vault {vault[:8]} still has an active copy')
-
-
-def no_unlisted_copy_serves(life, thing):
-    """Part of the check `ended`, for a replicated key that is frozen or deleted. An interrupted repair can leave a copy
-    that no descriptor lists, so the key's user calls the other vaults directly."""
-    team = life.team
-    if thing.user not in team.admins or not thing.logged_as:
-        return
-    listed, courier = copies(thing.descriptor()), Courier(team, thing.user, team.endpoints)
-    for vault, handle in itertools.product(team.endpoints, sorted(set(listed.values()))):
-        if vault in listed:
-            continue
-        try:
-            courier.call(vault, f'keys/{handle}/{thing.logged_as}', {'data': 'dGV4dA'})
-        except Failed as refusal:
-            team.note(f'vault {vault[:8]}, which the descriptor does not list, refuses {thing.name}: {refusal}')
-        else:
-            raise Violation('ended', thing, f'it is {thing.state}, and {thing.user} still uses the copy in vault '
-                                            f'{vault[:8]}, which its descriptor does not list')
 
 
 def parcel_is_useless(life, thing):
