@@ -1,10 +1,10 @@
 """Runs histories in the simulator, and keeps their reports in build/passed, so that a campaign can be resumed."""
-import fcntl
 import glob
 import hashlib
 import json
 import os
 import shutil
+import subprocess
 from typing import NamedTuple
 
 from harness import simulator_launch as launch
@@ -16,6 +16,8 @@ PROGRAMS = 'tools/pleiad*', 'daemons/*/pleiad-*', 'client/libpleiad*', 'integrat
 SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in ('lifetime/*', 'harness/*', 'e2e/scene')]
 SOURCES.append(HERE + '/waiting.tsv')  # A history goes on differently after a known fault.
 INSIDE = '/usr/bin/python3', HERE + '/simulated.py'
+KEEPER = ROOT + '/tests/simulation/keep_deployment.py'
+RESULTS = ROOT + '/build/passed/lifetime'
 LIMIT_S = 6 * 3600
 
 
@@ -48,14 +50,14 @@ class Runner:
         self.simulator, self.programs, self.resumes = build + '/tests/simulation/simulate', programs or build, resumes
         builds = [self.programs, *filter(None, [released])]
         self.built = [f'{self.programs}/{pattern}' for pattern in PROGRAMS] + [build + '/tests/simulation/*simulat*']
-        self.built_at, built = dates(self.built), digest(self.built)
-        self.cache, self.results = f'{build}/tests/lifetime/kept/{built}', f'{ROOT}/build/passed/lifetime/{built}'
+        self.built_at = dates(self.built)
+        self.archive = self.programs + '/tests/kept/deployment.tar'
         self.sources = digest(SOURCES + [f'{each}/{pattern}' for each in builds[1:] for pattern in PROGRAMS])
-        self.folders = {'simulator': os.path.dirname(self.simulator), 'kept': self.cache,
-                        **dict(zip(('build', 'released'), builds)), 'main': ROOT}
+        self.folders = {'simulator': os.path.dirname(self.simulator), **dict(zip(('build', 'released'), builds)),
+                        'main': ROOT}
         self.env = {'PLEIAD': self.programs + '/tools/pleiad', 'RELEASED_PLEIAD': '/mnt/released/tools/pleiad'}
         self.is_scheduled = is_scheduled
-        self.archive = f'{self.cache}/{"un" * (not is_scheduled)}scheduled-{digest([f"{ROOT}/tests/harness/*.py"])}.tar'
+        self.results = None  # the folder of the saved outcomes, which prepare() makes
 
     def simulate(self, *words, **more):
         if not self.is_scheduled:
@@ -66,23 +68,19 @@ class Runner:
                                **more)
 
     def prepare(self, keeps_deployment=True):
-        """Founds the deployment from which all histories start, unless these programs have done that already."""
-        parent = os.path.dirname(self.cache)
-        os.makedirs(self.cache, exist_ok=True)
+        """Brings the kept deployment up to date. Only the outcomes of the last three builds stay saved."""
+        if keeps_deployment and self.is_scheduled:
+            if subprocess.run([KEEPER, self.simulator, self.programs, self.archive]).returncode:
+                raise SystemExit(f'{self.archive} could not be made.')
+            self.env['KEPT_DEPLOYMENT'] = self.archive
+        self.results = f'{RESULTS}/{digest([*self.built, self.archive])}'
         os.makedirs(self.results, exist_ok=True)
-        with open(parent + '.lock', 'w') as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            os.utime(self.cache)
-            for old in sorted(glob.glob(parent + '/*'), key=os.path.getmtime)[:-3]:
-                shutil.rmtree(old)
-                shutil.rmtree(f'{os.path.dirname(self.results)}/{os.path.basename(old)}', ignore_errors=True)
-            if keeps_deployment and not os.path.exists(self.archive):
-                if (run := self.simulate('keep', self.archive, seed=0)).status:
-                    raise SystemExit('The reference deployment does not start:\n' + run.output)
+        os.utime(self.results)
+        for old in sorted(glob.glob(RESULTS + '/*'), key=os.path.getmtime)[:-3]:
+            shutil.rmtree(old, ignore_errors=True)
 
     def run(self, history, detail=launch.EVENTS):
-        kept = [self.archive] * (history.deployment == 'reference')
-        run = self.simulate(str(history), *kept, seed=history.seed, step_us=history.pace, detail=detail)
+        run = self.simulate(str(history), seed=history.seed, step_us=history.pace, detail=detail)
         return Outcome(history, json.loads(run.output.splitlines()[-1]) if run.status == 0 else None, run)
 
     def run_once(self, history, purpose=''):
