@@ -2,9 +2,10 @@
 """Runs the suites of ci/suites.tsv and adds up their results; see ./check.
 
 The suites of one lane run one after another. The rows `check` and `parallel` have a lane each, and run at the same
-time. The tiers `long` and `release` follow in two lanes, of which the first that is free takes the next suite."""
+time. The other tiers follow in two lanes, of which the first that is free takes the next suite."""
 import itertools
 import os
+import re
 import shutil
 import signal
 import sys
@@ -19,7 +20,8 @@ LOGS = ROOT / 'build' / 'log'
 # A lane is named after its TMPDIR in build/, which is short because tests make sockets below it. ./check may keep
 # build/t in memory.
 LATER_LANES = ['t/l', 't/m']
-LANES = {'check': ['t/c'], 'parallel': ['t/p'], 'long': LATER_LANES, 'release': LATER_LANES}
+LANES = {'check': ['t/c'], 'parallel': ['t/p'], **dict.fromkeys(('long', 'release', 'full'), LATER_LANES)}
+QUIET_S = 30  # after which the progress is printed, unless a terminal shows it all the time
 SIZE = 'size() { if [[ $CHECK_FULL ]]; then echo "$2"; else echo "$1"; fi; }; '  # see ci/suites.tsv
 
 
@@ -56,12 +58,20 @@ class Suite:
         shutil.rmtree(temporary, ignore_errors=True)
         return Job(Command(['bash', '-c', SIZE + self.command], ROOT, env, temporary, limit_s, self.log, self.log))
 
+    def progress(self, job: Job) -> str:
+        """Says how long the suite has run, and what its log shows of its build or its tests."""
+        log = self.log.read_bytes()
+        building = re.search(rb'Building: (\d+ of \d+)\n\Z', log[-100:])
+        results = log.count(b'\nok') + log.count(b'\nnot ok')
+        state = f'building {building[1].decode()}' if building else f'{results} results'
+        return f'{self.name} {time.monotonic() - job.start:.0f} s, {state}'
+
     def finish(self, job: Job) -> tuple[str, Counts]:
         """Returns a line for the summary, and the results."""
         outcome, lines = job.outcome(), lines_of(self.log)
         counts = count(self.name, lines)
         if outcome.status and not counts.failed:
-            counts.notes += lines[-30:]
+            counts.notes += [line for line in lines if not line.startswith('Building: ')][-30:]
             counts.fail(f'status {outcome.status}: {self.command}')
         elif outcome.status == 0 and not counts.failed and not counts.is_pass():
             counts.fail('ran no test')
@@ -84,10 +94,19 @@ def free_lane(suite: Suite, waiting: list[Suite], running: list[Suite]) -> str |
     return next((lane for lane in LANES[suite.tier] if all(other.lane != lane for other in running)), None)
 
 
+def show_progress(text: str) -> None:
+    """On a terminal, the next line takes its place."""
+    if sys.stdout.isatty():
+        print(text[:shutil.get_terminal_size().columns - 1], end='\033[K\r', flush=True)
+    else:
+        print('Running: ' + text, flush=True)
+
+
 def results(suites: list[Suite], resume: bool) -> Iterator[tuple[Suite, str, Counts]]:
-    """Runs the suites, and yields each when it is over. A terminal shows what is running meanwhile."""
+    """Runs the suites, and yields each when it is over. Meanwhile it shows the progress of those that run."""
     waiting = list(suites)
     running: dict[Job, Suite] = {}
+    told_at = time.monotonic()
     try:
         while waiting or running:
             for suite in list(waiting):
@@ -98,9 +117,9 @@ def results(suites: list[Suite], resume: bool) -> Iterator[tuple[Suite, str, Cou
                         yield suite, f'{"passed earlier":>20}   {counts}', counts
                     else:
                         running[suite.start(lane, resume)] = suite
-            if sys.stdout.isatty():
-                print(', '.join(f'{suite.name} {time.monotonic() - job.start:.0f} s' for job, suite in running.items()),
-                      end='\033[K\r', flush=True)
+            if running and (sys.stdout.isatty() or time.monotonic() > told_at + QUIET_S):
+                show_progress('; '.join(suite.progress(job) for job, suite in running.items()))
+                told_at = time.monotonic()
             for job in ended(running, 1 if running else 0):
                 suite = running.pop(job)
                 yield suite, *suite.finish(job)
@@ -110,8 +129,10 @@ def results(suites: list[Suite], resume: bool) -> Iterator[tuple[Suite, str, Cou
 
 
 def print_skips(skips: list[tuple[str, str, str]]) -> None:
+    """Prints a line for each reason. Only the log names the tests."""
+    (LOGS / 'skipped.log').write_text(''.join(f'{reason}: {test}\n' for reason, _, test in sorted(skips)))
     for (reason, remedy), group in itertools.groupby(sorted(skips), key=lambda skip: skip[:2]):
-        print(f'Skipped: {reason}; {remedy}'.rstrip('; '), *('    ' + test for _, _, test in group), sep='\n')
+        print(f'Skipped {len(list(group))}: {reason}; {remedy}'.rstrip('; '))
 
 
 def git_status() -> str:

@@ -14,7 +14,7 @@ def table(name: str) -> list[list[str]]:
 
 def environment() -> dict[str, str]:
     """Returns the environment of every suite, which has none of the caller's other settings."""
-    passed_on = 'CHECK_FULL', 'CHECK_SLOW', 'CHECK_WERROR', 'CI', 'PL_SHARED', 'TERM'
+    passed_on = 'CHECK_FULL', 'CHECK_SLOW', 'CI', 'PL_SHARED', 'TERM'
     return {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
             'PYTHONDONTWRITEBYTECODE': '1',
             'GIT_CONFIG_COUNT': '1', 'GIT_CONFIG_KEY_0': 'safe.directory', 'GIT_CONFIG_VALUE_0': '*',
@@ -72,5 +72,6 @@ def count(suite: str, lines: list[str]) -> Counts:
                 counts.fail(f'{line} (not in ci/skips.txt, or its condition does not hold)')
         elif result:
             counts.passed += 1
-        context = [] if result else context + [line]
+        if not line.startswith('Building: '):
+            context = [] if result else context + [line]
     return counts

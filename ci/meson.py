@@ -3,26 +3,12 @@
 
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
     ci/meson.py product CONFIG           the same for all but tests and benchmarks
-    ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; shows its progress
+    ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; warnings do not fail it
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
-    ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
-    ci/meson.py rest                     build, run gcc's share of the long tier
+    ci/meson.py tier TIER sanitize|gcc   build, run this configuration's share of a tier: check, long, release or full
     ci/meson.py promises                 build, run the tests of both compatibility promises
 
-The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
-
-    long, siege   only in the long tier
-    release       only in the release tier
-    plain         in gcc's build, and never under a sanitizer
-    sweep         in gcc's build, and under sanitizers in the long tier
-    promise       in gcc's build with the tests named compat_*, which .ci/run and the long tier run
-    manual        reads the manual, so an edit of the manual voids its recorded pass
-
-Sanitizers triple the cost of starting a process, so the end-to-end suites (e2e, story, client, registry, sim) count
-as `sweep`, except those in ALWAYS_SANITIZED. So does every test that needs the `pleiad` command, which saves building
-the command and its servers twice. Such a test that is also `long` counts as `scenario`. The long tier runs it in gcc's
-build, which has the simulator, and the release tier under sanitizers.
-A test that the sanitizers' build does not define runs in gcc's.
+ci/tiers.py says which tier has a test, and which of the two builds runs it.
 """
 import contextlib
 import fcntl
@@ -38,23 +24,28 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from meson_tests import Test, run_all
 from passes import sources
+from tiers import TIERS, is_sanitized, suites, tier_of, unknown_tests
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # For builds that only tests run: a report needs lines, not variables, and lld links fastest.
 INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=lld -Wl,--threads=1,--build-id=none', '-Db_lundef=false',
                 '-Doptimization=1',
                 '-Dc_args=-gline-tables-only -fno-sanitize-recover=all -fno-omit-frame-pointer']
+STRICT = ['-Dwerror=true', '-Db_pch=true']
 
 CONFIGS = {
-    'gcc': ('gcc', []),
+    # Debug information costs the compiler time, and also each test that measures a program by hashing it.
+    'gcc': (shlex.quote(os.path.join(ROOT, 'ci', 'check-gcc')),
+            ['-Doptimization=1', '-Ddebug=false', '-Db_pch=true', '-Dct_check=true']),
     # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
-    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0']),
-    'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED]),
+    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0', *STRICT]),
+    'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED, *STRICT]),
     'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=0', '-Ddebug=false',
                            '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
                            '-Dc_link_args=-fprofile-instr-generate -fuse-ld=lld']),
     'fuzz': ('clang', ['-Dfuzz=true', *INSTRUMENTED]),
-    **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
+    **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dwerror=true',
+                             '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
        for cc in ('gcc', 'clang') for o in (2, 3)},
 }
 # Without intercept_tls_get_addr=0, the leak check of clang 14 crashes on the thread-local data of a library loaded on use.
@@ -64,9 +55,6 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
 HUGE_PAGES = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216'}  # fewer page faults in compilers
-NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'release', 'siege', 'ct'}, {'plain', 'sweep'}
-END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim'}
-ALWAYS_SANITIZED = {'client_combine', 'registryd', 'witnessd'}
 SANITIZED = ('sanitize', 'fuzz', 'threads')
 
 
@@ -84,28 +72,23 @@ def quiet(command, **more):
     return done.stdout
 
 
-def configure(config, source=ROOT):
-    """The build folder of a configuration; configured anew when that would differ."""
+def configure(config):
+    """Returns the build folder of a configuration, which starts empty again if its compiler or options have changed."""
     cc, options = CONFIGS[config]
-    # Set by ./check; in any other build a new compiler's warning is only a warning. The builds of ci/fuzz.py stay the
-    # same, so that running it by hand does not rebuild them; `sanitize` compiles their files with clang too.
-    if os.environ.get('CHECK_WERROR') and config not in ('fuzz', 'coverage'):
-        options = [*options, '-Dwerror=true']
-        if config == 'gcc':
-            # Debug information costs the compiler time, and also each test that measures a program by hashing it.
-            cc = shlex.quote(os.path.join(source, 'ci', 'check-gcc'))
-            options += ['-Doptimization=1', '-Ddebug=false', '-Dct_check=true']
-    if os.environ.get('CHECK_FULL'):
-        options = [*options, '-Dfull_size=true']
-    out = os.path.join(source, 'build', config)
-    stamp = os.path.join(out, 'configured-as')
+    out = folder(config)
+    stamp, size = Path(out, 'configured-as'), Path(out, 'sized-as')
     wanted = ' '.join([cc] + options)
-    if not os.path.exists(stamp) or open(stamp).read() != wanted:
-        Path(stamp).unlink(missing_ok=True)
+    wanted_size = '-Dfull_size=' + ('true' if os.environ.get('CHECK_FULL') else 'false')
+    if not stamp.exists() or stamp.read_text() != wanted:
+        stamp.unlink(missing_ok=True)
         shutil.rmtree(out, ignore_errors=True)  # meson does not recover from an interrupted setup
-        quiet(['meson', 'setup', out, source, *options], env={**os.environ, 'CC': cc})
-        with open(stamp, 'w') as f:
-            f.write(wanted)
+        quiet(['meson', 'setup', out, ROOT, *options, wanted_size], env={**os.environ, 'CC': cc})
+        size.write_text(wanted_size)
+        stamp.write_text(wanted)
+    elif size.read_text() != wanted_size:  # It changes only the tests' arguments, so the objects stay.
+        size.write_text('')
+        quiet(['meson', 'configure', out, wanted_size])
+        size.write_text(wanted_size)
     return out
 
 
@@ -153,9 +136,35 @@ def link_programs():
             os.symlink(wanted[link], link)
 
 
+def run_ninja(config, *targets):
+    """Shows on standard error a line for each hundredth of the work, and all that the compiler says."""
+    told = 0
+    env = {**os.environ, **HUGE_PAGES, 'NINJA_STATUS': '[%f/%t] '}
+    with locked(config) as out, subprocess.Popen(['ninja', '-C', out, *targets], stdout=subprocess.PIPE, text=True,
+                                                 errors='replace', env=env) as ninja:
+        for line in ninja.stdout:
+            if step := re.match(r'\[(\d+)/(\d+)\] ', line):
+                hundredth = 100 * int(step[1]) // int(step[2])
+                if hundredth != told:
+                    print(f'Building: {step[1]} of {step[2]}', file=sys.stderr)
+                told = hundredth
+            elif not line.startswith(('ninja: Entering', 'ninja: no work')):
+                sys.stderr.write(line)
+    if ninja.returncode:
+        sys.exit(f'not ok - build/{config} does not build')
+
+
+def warnings(config):
+    """Returns what ci/check-gcc has kept of the compiler's output, for the objects that the build still has."""
+    commands = json.loads(Path(folder(config), 'compile_commands.json').read_text())
+    kept = (Path(folder(config), command['output'] + '.warnings') for command in commands)
+    return ''.join(file.read_text(errors='replace') for file in kept if file.exists())
+
+
 def build(config, *targets):
-    with locked(config) as out:
-        quiet(['ninja', '-C', out, *targets], env={**os.environ, **HUGE_PAGES})
+    run_ninja(config, *targets)
+    if said := warnings(config):
+        sys.exit(f'{said}not ok - the compiler has warned in build/{config}')
     if config == 'gcc' and not targets:
         link_programs()
 
@@ -166,34 +175,6 @@ def build_product(config):
     build(config, *(f for f in files if not f.startswith(('tests/', 'bench/'))))
     if config == 'gcc':
         link_programs()
-
-
-def build_aloud(config, *targets):
-    """For somebody who waits: a line for each tenth of the work, and all that the compiler says."""
-    told = 0
-    with locked(config) as out, subprocess.Popen(['ninja', '-C', out, *targets], stdout=subprocess.PIPE, text=True,
-                                                 env={**os.environ, 'NINJA_STATUS': '[%f/%t] '}) as ninja:
-        for line in ninja.stdout:
-            if step := re.match(r'\[(\d+)/(\d+)\] ', line):
-                tenth = 10 * int(step[1]) // int(step[2])
-                if tenth != told:
-                    print(f'Building: {step[1]} of {step[2]}', file=sys.stderr)
-                told = tenth
-            elif not line.startswith(('ninja: Entering', 'ninja: no work')):
-                sys.stderr.write(line)
-    if ninja.returncode:
-        sys.exit(1)
-
-
-def suites(test):
-    names = {s.split(':')[-1] for s in test['suite']}
-    is_costly = (names & END_TO_END and test['name'] not in ALWAYS_SANITIZED or
-                 any(target.endswith('@@pleiad@exe') for target in test['depends']))
-    if test['name'].startswith('compat_'):
-        names.add('promise')
-    if is_costly and not names & {'siege', 'ct'}:
-        names |= {'sweep', 'scenario'} if names & {'long', 'release'} else {'sweep'}
-    return names
 
 
 def reporting(path):
@@ -211,31 +192,10 @@ def test(config, names, wrapper=''):
     return run_tests(config, wanted, wrapper)
 
 
-def share(config):
-    """The tests of the check tier that belong to `config`."""
-    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if not suites(t) & CHECKED_WITH_GCC}
-    elsewhere = NOT_IN_CHECK | ({'promise'} if config == 'gcc' else set())
-    return [t for t in introspect(config, 'tests') if not suites(t) & elsewhere
-            and (t['name'] in sanitized) == (config == 'sanitize')]
-
-
 def spare_malloc():
-    """Filling every allocation adds a quarter to a scenario's time, so only the release tier does it."""
-    os.environ['MALLOC_PERTURB_'] = '0'
-
-
-def rest():
-    """Unless CHECK_FULL is set, a long test that this tier runs under sanitizers runs only there, and a test that has a
-    larger suite of its own in ci/suites.tsv runs only as that."""
-    build('gcc')
-    spare_malloc()
-    done = {t['name'] for t in share('gcc')}
+    """Filling every allocation adds a quarter to a scenario's time, so only CHECK_FULL=1 does it there."""
     if not os.environ.get('CHECK_FULL'):
-        done |= {t['name'] for t in introspect('sanitize', 'tests')
-                 if 'long' in suites(t) and not suites(t) & {'plain', 'scenario'}}
-        done |= {'siege_kill', 'siege_memory'}
-    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done
-                             and not suites(t) & {'ct', 'promise', 'release'}])
+        os.environ['MALLOC_PERTURB_'] = '0'
 
 
 def promises():
@@ -244,12 +204,16 @@ def promises():
     return test('gcc', ['promise'])
 
 
-def check(config):
-    """Runs the tests of the check tier that belong to `config`. Only the long tier compiles every test."""
+def run_tier(tier, config):
+    """Runs the tests of this tier that belong to `config`, and compiles no other tests."""
+    if unknown := unknown_tests(introspect('gcc', 'tests')):
+        sys.exit(f'not ok - ci/tiers.txt names tests that meson does not define: {" ".join(unknown)}')
+    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if is_sanitized(t)}
     if config == 'gcc':
         build_product(config)
         spare_malloc()
-    return run_tests(config, share(config))
+    return run_tests(config, [t for t in introspect(config, 'tests')
+                              if tier_of(t) == tier and (t['name'] in sanitized) == (config == 'sanitize')])
 
 
 def described(config, test, files, wrapper):
@@ -286,14 +250,12 @@ def main(args):
         print(f'ok - {args[1]} builds the product')
     elif args[:1] == ['programs']:
         paths = [*programs().values(), *libraries()]
-        build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in paths), *args[1:])
+        run_ninja('gcc', *(os.path.relpath(path, folder('gcc')) for path in paths), *args[1:])
         link_programs()
     elif len(args) >= 2 and args[0] == 'test' and args[1] in CONFIGS:
         sys.exit(not test(args[1], args[2:]))
-    elif args in (['check', 'sanitize'], ['check', 'gcc']):
-        sys.exit(not check(args[1]))
-    elif args == ['rest']:
-        sys.exit(not rest())
+    elif len(args) == 3 and args[0] == 'tier' and args[1] in TIERS and args[2] in ('sanitize', 'gcc'):
+        sys.exit(not run_tier(*args[1:]))
     elif args == ['promises']:
         sys.exit(not promises())
     else:

@@ -12,6 +12,15 @@ suites_of() {
     awk -F'\t' -v tiers=" $* " '!/^#/ && NF && index(tiers, " " $2 " ") { print $1 }' ci/suites.tsv
 }
 
+# subject_is_unchanged SUITE: whether ci/subjects.tsv gives the suite a subject that is as in the last release.
+subject_is_unchanged() {
+    local paths new git=(git -c safe.directory='*')
+    read -ra paths < <(awk -F'\t' -v suite="$1" '$1 == suite { print $2 }' ci/subjects.tsv) || return 1
+    "${git[@]}" diff --quiet "$(last_release)" -- "${paths[@]}" 2> /dev/null || return 1
+    new=$("${git[@]}" ls-files --others --exclude-standard -- "${paths[@]}") && [[ -z $new ]]
+}
+last_release() { awk -F'\t' '$1 == "RELEASE" { print $2 }' ci/subjects.tsv; }
+
 # Package groups that the named suites need.
 suite_groups() {
     awk -F'\t' -v names=" $* " '!/^#/ && NF && index(names, " " $1 " ") { gsub(",", "\n", $4); print $4 }' ci/suites.tsv
@@ -85,32 +94,64 @@ units_of() {
     done
 }
 
-# Installs what is missing; says what it does, and does nothing when nothing is missing.
-install_groups() {
-    local missing units=() options=() sudo=''
-    require_groups "$@"
-    mapfile -t missing < <(missing_packages "$@")
-    [[ ${#missing[@]} == 0 ]] && return
-    if [[ $(id -u) != 0 ]]; then
-        command -v sudo >/dev/null || { echo "Please install these Debian packages: ${missing[*]}" >&2; exit 1; }
-        sudo='sudo'
-    fi
-    [[ -n ${apt_is_updated-} ]] || $sudo apt-get update -qq >&2 < /dev/null ||
-        { echo "Could not update the package lists to install: ${missing[*]}" >&2; exit 1; }
-    apt_is_updated=1
+# show_progress: on a terminal, shows each line of its input in place of the one before. Elsewhere it prints the latest
+# line every 20 seconds. The time that has passed is shown too, so a silent step still shows progress.
+show_progress() {
+    local line latest='' status start=$SECONDS told=$SECONDS on_terminal=''
+    [[ ! -t 1 || ${TERM-dumb} == dumb ]] || on_terminal=1
+    while :; do
+        status=0
+        IFS= read -r -t 5 line || status=$?
+        [[ $status != 1 ]] || break # the end of the input; a timeout gives more than 128
+        line=${line%$'\r'} line=${line##*$'\r'} # dpkg overwrites its own lines
+        latest=${line:-$latest}
+        if [[ $on_terminal ]]; then
+            printf '\e[K%4d s  %.70s\r' $((SECONDS - start)) "$latest"
+        elif ((SECONDS - told >= 20)); then
+            printf '%4d s  %.110s\n' $((SECONDS - start)) "$latest"
+            told=$SECONDS
+        fi
+    done
+    [[ -z $on_terminal ]] || printf '\e[K'
+}
+
+# logged NAME COMMAND...: shows the command's progress, and keeps its output in build/log/NAME.log. Exits if it fails.
+logged() {
+    local log=$PWD/build/log/$1.log
+    mkdir -p build/log
+    "${@:2}" 2>&1 < /dev/null | tee "$log" | show_progress
+    [[ ${PIPESTATUS[0]} != 0 ]] || return 0
+    { tail -n 20 "$log" && echo "The $1 has failed. Its whole output is in $log."; } >&2
+    exit 1
+}
+
+# apt_install GROUP...: uses $sudo, and must run in a subshell.
+apt_install() {
+    local missing options=()
+    echo 'Updating the package lists'
+    $sudo apt-get update -qq || return
     mapfile -t missing < <(missing_packages "$@") # only the new lists show which optional packages Debian has
-    echo "Installing ${missing[*]}" >&2
     # A machine of continuous integration is discarded afterwards, so dpkg need not sync each file.
     [[ -z ${CI-} ]] || options=(-o Dpkg::Options::=--force-unsafe-io)
-    [[ -d /run/systemd/system ]] && mapfile -t units < <(units_of "${missing[@]}")
-    (
-        set -o pipefail
-        if [[ ${#units[@]} != 0 ]]; then
-            $sudo systemctl -q mask --runtime "${units[@]}"
-            trap '$sudo systemctl -q unmask --runtime "${units[@]}"; $sudo systemctl -q disable "${units[@]}"' EXIT
-        fi
-        $sudo env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -qqy --no-install-recommends "${options[@]}" "${missing[@]}" 2>&1 </dev/null |
-            sed -u '/^(Reading\|^Selecting\|^Preparing\|^Unpacking/d' >&2
-    ) || { echo "Could not install: ${missing[*]}" >&2; exit 1; }
+    units=()
+    [[ ! -d /run/systemd/system ]] || mapfile -t units < <(units_of "${missing[@]}")
+    if [[ ${#units[@]} != 0 ]]; then
+        $sudo systemctl -q mask --runtime "${units[@]}"
+        trap '$sudo systemctl -q unmask --runtime "${units[@]}"; $sudo systemctl -q disable "${units[@]}"' EXIT
+    fi
+    $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "${options[@]}" "${missing[@]}"
+}
+
+# Installs what is missing; says what it does, and does nothing when nothing is missing.
+install_groups() {
+    local missing sudo=''
+    require_groups "$@"
+    mapfile -t missing < <(missing_packages "$@")
+    [[ ${#missing[@]} != 0 ]] || return 0
+    echo "Installing ${missing[*]}" | fold -s -w 112
+    if [[ $(id -u) != 0 ]]; then
+        sudo='sudo' # It asks for a password now, since the progress would overwrite its prompt.
+        { has sudo && sudo true; } || { echo "Please install these Debian packages: ${missing[*]}" >&2; exit 1; }
+    fi
+    logged installation apt_install "$@"
 }

@@ -10,33 +10,12 @@ cd "$(dirname "$0")/.."
 source_dir=$PWD
 . ci/setup.sh
 
-# show_progress: on a terminal, shows each line of its input in place of the one before.
-show_progress() {
-    local line
-    [[ -t 1 && ${TERM-dumb} != dumb ]] || { cat > /dev/null && return; }
-    while IFS= read -r line; do printf '\e[K%.76s\r' "$line"; done
-    printf '\e[K'
-}
-# prepare: installs the packages on Debian, looks for their contents elsewhere, and builds the programs. The output
-# goes to a log.
+# prepare: installs the packages on Debian, looks for their contents elsewhere, and builds the programs.
 prepare() {
-    local log=build/log/demo-setup.log groups=(build demo ${packages:+"$packages"})
-    require_groups "${groups[@]}"
-    mkdir -p build/log
-    if [[ -n $(missing_packages "${groups[@]}") ]]; then
-        echo "Installing Debian packages and building Pleiad, which takes a few minutes. The log is $log."
-    elif [[ ! -e build/bin/pleiad ]]; then
-        echo "Building Pleiad, which takes a few minutes. The log is $log."
-    fi
-    {
-        install_groups "${groups[@]}"
-        # shellcheck disable=SC2086 # a list of words
-        /usr/bin/python3 ci/meson.py programs ${targets-}
-    } 2>&1 | tee "$log" | show_progress
-    if [[ ${PIPESTATUS[0]} != 0 ]]; then
-        { tail -n 20 "$log" && echo "The installation or the build failed. The whole output is in $source_dir/$log."; } >&2
-        exit 1
-    fi
+    install_groups build demo ${packages:+"$packages"}
+    [[ -e build/bin/pleiad ]] || echo "Building Pleiad, which takes a few minutes. The log is build/log/build.log."
+    # shellcheck disable=SC2086 # a list of words
+    logged build /usr/bin/python3 ci/meson.py programs ${targets-}
 }
 [[ -n ${DEMO_BUILD-} ]] || prepare
 build=$(realpath "${DEMO_BUILD:-$source_dir/build/gcc}")

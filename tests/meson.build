@@ -7,7 +7,7 @@ lib_test = static_library('pl_test', 'test.c', 'fixture/authenticator.c', 'fixtu
   'fuzz/any_signature.c', 'kat/vectors.c', 'registry/wire.c', 'simd/sim_test.c', 'unit/api_sample.c', 'unit/entry_world.c',
   'unit/grown_tree.c', 'unit/h2_pair.c', 'unit/tls_pair.c', 'unit/vault_world.c', 'fixture/pause.c',
   c_args: optimised_args, include_directories: test_inc)
-# Suite `sweep`: what tries every call, byte or size. gcc's build runs it in each check, the sanitizers' in the long tier.
+# Suite `sweep`: what tries every call, byte or size. ci/tiers.py says which build runs it.
 subdir('simulation')
 subdir('unit')
 subdir('kat')

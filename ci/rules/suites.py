@@ -2,6 +2,8 @@
 """Suites: ci/suites.tsv is well formed and names only package groups that ci/packages.txt has."""
 from rule import Tap, text
 
+TIERS = 'check', 'parallel', 'long', 'release', 'full'
+
 
 def table(name):
     return [line.split('\t') for line in text(name).splitlines() if line and not line.startswith('#')]
@@ -14,7 +16,7 @@ def main():
     bad = [f'not five or six columns: {row}' for row in rows if len(row) not in (5, 6)]
     bad += [f'{row[0]}: recorded as {row[5]}' for row in rows if row[5:] not in ([], ['each'], ['manual'])]
     bad += [f'{row[0]}: listed twice' for i, row in enumerate(rows) if row[0] in (other[0] for other in rows[:i])]
-    bad += [f'{row[0]}: tier {row[1]}' for row in rows if row[1] not in ('check', 'parallel', 'long', 'release')]
+    bad += [f'{row[0]}: tier {row[1]}' for row in rows if row[1] not in TIERS]
     bad += [f'{row[0]}: no package group {g}' for row in rows for g in row[3].split(',') if g not in groups]
     tap.check('suites.tsv is well formed', bad)
     tap.end()

@@ -27,7 +27,7 @@ client_env = {
 foreach name : ['recover', 'relay', 'restarted', 'split', 'stays', 'strangers']
   test('client_' + name, name in ['stays', 'strangers'] ? unsimulated : simulated,
     args: ['python3', files(name + '.py')], env: client_env,
-    suite: name in ['recover', 'restarted', 'stays'] ? ['client', 'long'] : 'client',
+    suite: 'client',
     depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad],
     protocol: 'tap', timeout: 240)
 endforeach

@@ -18,7 +18,7 @@ foreach kind, commit : {'owner': 'bbe2c74c', 'team': 'bbe2c74c', 'full': '05ffe1
 endforeach
 foreach commit : ['b91f6dae', '3709ba69']
   test('compat_reference_' + commit, find_program('deployments.py'), args: [commit, 'reference'], env: compat_env,
-    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 test('compat_agent_files', simulated, args: files('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)
@@ -65,12 +65,12 @@ test('compat_from_vault', simulated, args: files('from_vault.py'), env: compat_e
 test('compat_backup', simulated, args: files('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup_index', find_program('backup_index.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup_pins', find_program('backup_pins.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 foreach commit : ['bbe2c74c', 'b02bb76a']
   test('compat_shares_' + commit, find_program('shares.py'), args: commit, env: compat_env,
-    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 test('compat_receipts', simulated, args: files('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
@@ -85,7 +85,7 @@ test('compat_threshold', simulated, args: files('threshold_keys.py'), env: compa
 test('compat_threshold_epochs', simulated, args: files('threshold_epochs.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_backup', find_program('threshold_backup.py'), env: compat_env,
-  depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+  depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_team', simulated, args: files('threshold_team.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_frozen_ceremonies', simulated, args: files('frozen_ceremonies.py'), env: compat_env, depends: compat_depends,
@@ -96,7 +96,7 @@ test('compat_other_files', simulated, args: files('other_files.py'), depends: co
 test('compat_post_quantum', simulated, args: files('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,
-  depends: compat_depends, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+  depends: compat_depends, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 test('compat_unfinished', simulated, args: files('unfinished.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 test('compat_small_files', find_program('small_files.py'), env: compat_env + {'AGE_PLUGIN': age_plugin.full_path()},
@@ -111,7 +111,7 @@ test('compat_replies', find_program('replies.py'), env: compat_env, depends: [pl
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 60)
 test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 60)
-test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'long'],
+test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e'],
   protocol: 'tap', timeout: 240)
 test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),
   depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim, locksmithd, keymakerd,

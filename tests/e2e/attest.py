@@ -180,7 +180,7 @@ def folders(group, prefix=""):
 for f in folders(synthetic):
     quote(f, synthetic, "custom-test_root")
 if not os.path.isdir(vectors):
-    check(True, "the published vectors # SKIP ../shared/vectors is not here")
+    check(True, "the published vectors # SKIP no ../shared/vectors")
     print(f"1..{checks}")
     sys.exit(failures > 0)
 for tee in ("sgx", "tdx"):

@@ -303,7 +303,7 @@ def running_vault(work):
 
 
 if not vectors.is_dir():
-    print("1..0 # SKIP ../shared/vectors is not here")
+    print("1..0 # SKIP no ../shared/vectors")
     sys.exit(0)
 server = http.server.HTTPServer(("127.0.0.1", 0), Service)
 threading.Thread(target=server.serve_forever, daemon=True).start()

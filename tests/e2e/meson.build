@@ -19,9 +19,9 @@ foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examp
 endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
 test('luks', simulated, args: files('luks.py'), env: e2e_env + {'LIBPLEIAD': libpleiad.full_path()},
-  depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e', 'long'], protocol: 'tap', timeout: 240,
+  depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e'], protocol: 'tap', timeout: 240,
   priority: 1)
-story_suites = {'own': ['story'], 'policy_set': ['story', 'long', 'plain'], 'profile': ['story', 'long']}
+story_suites = {'own': ['story'], 'policy_set': ['story', 'plain'], 'profile': ['story']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
   test(name, simulated, args: ['bash', files(script)], env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
     suite: story_suites[name], protocol: 'tap', timeout: 180, priority: 1)
@@ -36,15 +36,15 @@ test('decides', simulated, args: files('decides.py'), depends: [pleiad, simd, va
 test('vaultd', find_program('vaultd.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env,
   suite: ['e2e', 'threads'], protocol: 'tap', timeout: 120)
 test('log', simulated, args: files('../ledger/live.py'), depends: [pleiad, simd, vaultd_sim, client_kit],
-  env: vaultd_env, suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
+  env: vaultd_env, suite: ['e2e'], protocol: 'tap', timeout: 180)
 foreach name : ['history', 'hostile', 'tokens']
   test(name, simulated, args: files(name + '.py'), depends: [pleiad, simd, vaultd_sim, registryd, client_kit],
     env: e2e_env + {'KIT': client_kit.full_path(), 'SOURCE': meson.project_source_root()},
-    suite: name == 'tokens' ? 'story' : ['story', 'long'], protocol: 'tap', timeout: 120)
+    suite: 'story', protocol: 'tap', timeout: 120)
 endforeach
 test('liar', find_program('liar.py'), depends: [pleiad, simd, vaultd_sim, vaultd_lying, registryd, client_kit],
   env: e2e_env + {'KIT': client_kit.full_path(), 'LYING': vaultd_lying.full_path(), 'SOURCE': meson.project_source_root()},
-  suite: ['story', 'long'], protocol: 'tap', timeout: 240, priority: 1)
+  suite: ['story'], protocol: 'tap', timeout: 240, priority: 1)
 test('units', bash, args: [files('units.sh'), meson.project_source_root() / 'packaging/systemd',
   vaultd, registryd, witnessd], suite: 'e2e', protocol: 'tap')
 test('audit_cli', find_program('../ledger/audit_cli.py'), depends: [pleiad, make_log, serve_log],
@@ -56,29 +56,29 @@ test('clocks', simulated, args: files('clocks.py'),
 test('astray', simulated, args: files('astray.py'),
   env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd_clock.full_path(), 'SERVE_LOG': serve_log.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: ['story', 'long'],
+  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: ['story'],
   protocol: 'tap', timeout: 180)
 test('away', simulated, args: files('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story'], protocol: 'tap', timeout: 180)
 test('put_away', simulated, args: files('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story'], protocol: 'tap', timeout: 180)
 test('packing', simulated, args: files('packing.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['e2e'], protocol: 'tap', timeout: 180)
 test('witnesses', simulated, args: files('witnesses.py'),
   env: vaultd_env + {'WITNESSD': witnessd.full_path(),
   'SERVE_LOG': serve_log.full_path()}, depends: [pleiad, simd, vaultd_sim, client_kit, witnessd, serve_log],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180, priority: 1)
+  suite: ['story'], protocol: 'tap', timeout: 180, priority: 1)
 test('tiles', find_program('tiles.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd], suite: ['story', 'long'], protocol: 'tap', timeout: 120)
+  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd], suite: ['story'], protocol: 'tap', timeout: 120)
 test('succession', simulated, args: files('succession.py'), env: vaultd_env,
-  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story'], protocol: 'tap', timeout: 180)
 test('tamper', simulated, args: files('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 360)
+  suite: ['story'], protocol: 'tap', timeout: 360)
 test('backup', simulated, args: files('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['story'], protocol: 'tap', timeout: 180)
 test('each_other', simulated, args: files('each_other.py'), env: vaultd_env,
-  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story'], protocol: 'tap', timeout: 180)
 subdir('typed')
 subdir('replicas')
 subdir('import')

@@ -3,8 +3,8 @@ lib_toy = static_library('toy', 'memdisk.c', 'toy.c', c_args: optimised_args,
   include_directories: test_inc, dependencies: [store_dep])
 toy_dep = declare_dependency(link_with: lib_toy, dependencies: [store_dep])
 # The suite `threads` runs under ThreadSanitizer too.
-fault_tests = {'log_damage': ['fault', 'sweep'], 'log_fault': ['sweep', 'long'], 'log_pack': ['sweep'],
-  'log_generation': ['fault'], 'log_tree': ['sweep', 'long'], 'store': ['fault', 'threads']}
+fault_tests = {'log_damage': ['fault', 'sweep'], 'log_fault': ['sweep'], 'log_pack': ['sweep'],
+  'log_generation': ['fault'], 'log_tree': ['sweep'], 'store': ['fault', 'threads']}
 foreach name, suites : fault_tests
   exe = executable('test_' + name, 'test_' + name + '.c', c_args: test_args,
     include_directories: test_inc, link_with: lib_test, dependencies: [toy_dep] + crypto_deps)

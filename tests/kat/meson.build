@@ -13,9 +13,9 @@ foreach name, deps : kat_tests
   exe = executable('kat_' + name, 'test_' + name + '.c',
     c_args: test_args, include_directories: test_inc, link_with: [lib_test] + core_libs,
     dependencies: deps + crypto_deps)
-  test('kat_' + name, exe, suite: name == 'x509' ? ['sweep', 'long'] : 'kat', protocol: 'tap', timeout: 300)
+  test('kat_' + name, exe, suite: 'kat', protocol: 'tap', timeout: 300)
   if name == 'one_byte'
-    test('kat_intel_every_byte', exe, suite: ['kat', 'release'], protocol: 'tap', timeout: 1800,
+    test('kat_intel_every_byte', exe, suite: ['kat'], protocol: 'tap', timeout: 1800,
       env: {'PL_EVERY_BYTE': '1'})
   endif
 endforeach

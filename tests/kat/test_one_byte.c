@@ -88,7 +88,7 @@ TEST(no_changed_byte_gives_other_claims)
 {
     const unsigned before = good;
     if (vector_each("vectors/sgx", "", quote) == 0) {
-        test_skip("../shared/vectors is not here");
+        test_skip("no ../shared/vectors");
         return;
     }
     vector_each("vectors/tdx", "", quote);

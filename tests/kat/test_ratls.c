@@ -112,7 +112,7 @@ TEST(certificates_of_others)
 {
     unsigned n = vector_each("vectors/ratls", "", one);
     if (n == 0)
-        test_skip("../shared/vectors/ratls is not here");
+        test_skip("no ../shared/vectors");
     else
         CHECK(n >= 16);
 }
@@ -134,7 +134,7 @@ TEST(channel_takes_one_form_only)
         struct pl_ratls cert;
         snprintf(path, sizeof(path), "vectors/ratls/%s/cert.der", row[i].name);
         if (!test_shared(path)) {
-            test_skip("../shared/vectors/ratls is not here");
+            test_skip("no ../shared/vectors");
             return;
         }
         pl_err e =

@@ -82,7 +82,7 @@ TEST(sgx_of_real_machines)
 {
     unsigned n = vector_each("vectors/sgx", "", one);
     if (n == 0)
-        test_skip("../shared/vectors/sgx is not here");
+        test_skip("no ../shared/vectors");
     else
         CHECK(n >= 9);
 }
@@ -93,7 +93,7 @@ TEST(tdx_of_real_machines)
 {
     unsigned n = vector_each("vectors/tdx", "", one);
     if (n == 0)
-        test_skip("../shared/vectors/tdx is not here");
+        test_skip("no ../shared/vectors");
     else
         CHECK(n >= 13);
 }

@@ -161,7 +161,7 @@ TEST(a_new_member_of_a_platforms_configuration_is_skipped)
     struct pl_pck pck = {0};
     struct pl_cert leaf;
     if (!path) {
-        test_skip("no vectors");
+        test_skip("no ../shared/vectors");
         return;
     }
     const struct pl_span quote = test_file(path);

@@ -96,7 +96,7 @@ TEST(we_read_what_openssl_reads)
 TEST(we_read_what_openssl_reads_of_real_machines)
 {
     if (vector_each("vectors/sgx", "libsignal phala intel oe", one) == 0)
-        test_skip("../shared/vectors/sgx is not here");
+        test_skip("no ../shared/vectors");
 }
 
 TEST_MAIN()

@@ -6,9 +6,9 @@ test('policy_evaluator', policy_evaluator, suite: 'policy', protocol: 'tap', tim
   args: [policy_driver, '1500'])
 test('policy_changes', find_program('changes.py'), suite: 'policy', protocol: 'tap', timeout: 120,
   args: [policy_driver, '25'])
-test('policy_sequence', find_program('sequence.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
+test('policy_sequence', find_program('sequence.py'), suite: ['policy'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples/full.json', '2'])
-test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
+test('policy_lockout', find_program('lockout.py'), suite: ['policy'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
 test('policy_words', simulated, args: [files('snapshots.py'), pleiad, meson.project_source_root()], suite: 'policy',
   protocol: 'tap')
@@ -16,5 +16,5 @@ test('policy_scenarios', simulated, args: [files('scenarios.py'), pleiad, meson.
   suite: ['policy', 'manual'], protocol: 'tap')
 summary_driver = executable('summary_driver', 'summary_driver.c', include_directories: [test_inc, root_inc],
   dependencies: client_sim_dep)
-test('policy_summaries', find_program('summaries.py'), args: summary_driver, suite: ['policy', 'long'], protocol: 'tap',
+test('policy_summaries', find_program('summaries.py'), args: summary_driver, suite: ['policy'], protocol: 'tap',
   timeout: 120)

@@ -18,13 +18,13 @@ test('registry_constellation', test_constellation, suite: 'registry', protocol: 
   env: simd_env + {'PLEIAD_REGISTRYD': registryd_recorded.full_path(),
                    'PLEIAD_VAULTD_SIM': vaultd_sim.full_path()})
 # What clients make of registries, honest and hostile, over the same daemon with a record.
-test('registry_clients', find_program('clients.py'), suite: ['registry', 'long'], protocol: 'tap', timeout: 120,
+test('registry_clients', find_program('clients.py'), suite: ['registry'], protocol: 'tap', timeout: 120,
   depends: [pleiad, simd, vaultd_sim, client_kit, registryd, registryd_recorded, example_vaults],
   env: {'PLEIAD': pleiad.full_path(), 'EXAMPLE_VAULTS': example_vaults.full_path(), 'SIMD': simd.full_path(), 'KIT': client_kit.full_path(),
         'RECORDED': registryd_recorded.full_path(),
         'EXAMPLES': meson.project_source_root() / 'examples'})
 # The store in etcd. Filling a machine's quota of withdrawn vaults takes a thousand commits.
-foreach name, suites : {'etcd_store': ['registry', 'long', 'promise'], 'etcd_failover': ['registry', 'long']}
+foreach name, suites : {'etcd_store': ['registry', 'promise'], 'etcd_failover': ['registry']}
   test(name, find_program('with_etcd.py'), suite: suites, protocol: 'tap', timeout: 240,
     args: executable('test_' + name, 'test_' + name + '.c', kwargs: registry_test_args,
       link_with: [lib_test] + registryd_libs, dependencies: registryd_deps + [fixture_dep]),

@@ -6,6 +6,6 @@ sims = {'sim': [['node.c', 'model.c'], []],
 foreach name, parts : sims
   test(name, executable('test_' + name, 'test_' + name + '.c', 'frames.c', 'seed.c', parts[0],
     c_args: optimised_args, include_directories: [test_inc, include_directories('../unit')], link_args: parts[1],
-    link_with: [lib_test] + core_libs, dependencies: crypto_deps), suite: ['sim', 'long'],
+    link_with: [lib_test] + core_libs, dependencies: crypto_deps), suite: ['sim'],
     protocol: 'tap', timeout: 7200)
 endforeach

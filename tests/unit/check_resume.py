@@ -11,7 +11,7 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parents[2]
 ENV = {'PATH': os.environ['PATH']}
 RUNNER = ('check', '.ci/run', 'ci/check-gcc', 'ci/check.py', 'ci/counts.py', 'ci/meson.py', 'ci/meson_tests.py',
-          'ci/passes.py', 'ci/setup.sh', 'ci/supervisor.py')
+          'ci/passes.py', 'ci/setup.sh', 'ci/supervisor.py', 'ci/tiers.py')
 # Each suite and test notes that it ran, and then runs build/NAME.action. Git ignores that file, so an outcome can
 # change while the sources stay the same.
 STEP = '''#!/bin/bash
@@ -19,14 +19,17 @@ cd "$(dirname "$0")"
 echo "$1" >> build/ran
 if [ -e "build/$1.action" ]; then . "build/$1.action"; else echo ok; fi
 '''
-PROJECT = '''project('small')
+PROJECT = '''project('small', 'c')
+executable('main', 'main.c', install: true)
 program = custom_target(output: 'program', command: ['touch', '@OUTPUT@'])
 step = find_program('step')
-test('one', step, args: 'one', protocol: 'tap', is_parallel: false, depends: program)
+test('one', step, args: 'one', protocol: 'tap', is_parallel: false, suite: 'plain', depends: program)
 test('two', step, args: 'two', protocol: 'tap', is_parallel: false, timeout: 10)
-test('guide', step, args: 'guide', protocol: 'tap', is_parallel: false, suite: 'manual')
+test('guide', step, args: 'guide', protocol: 'tap', is_parallel: false, suite: ['manual', 'plain'])
 '''
-OPTIONS = "option('ct_check', type: 'boolean')\n"
+OPTIONS = "option('ct_check', type: 'boolean')\noption('full_size', type: 'boolean')\n"
+SKIPS = 'no tool\t! test -e build/tool\nno vectors\t! test -d "$PL_SHARED"\n'
+MAIN = 'int main(void) { return 0; }\n'
 TESTS = ['one', 'two', 'guide']
 results = []
 
@@ -36,9 +39,10 @@ def set_up():
         os.makedirs(folder)
     for name in RUNNER:
         shutil.copy(SOURCE / name, name)
-    for name, text in {'ci/skips.txt': 'no tool\t! test -e build/tool\n', 'ci/packages.txt': '', 'step': STEP,
+    for name, text in {'ci/skips.txt': SKIPS, 'ci/packages.txt': '', 'step': STEP,
                        '.gitignore': '/build\n', 'source': 'one', 'docs/page.1': 'one', 'build/bin/pleiad': 'one',
-                       'meson.build': PROJECT, 'meson_options.txt': OPTIONS}.items():
+                       'ci/subjects.tsv': '', 'ci/tiers.txt': '', 'main.c': MAIN, 'meson.build': PROJECT,
+                       'meson_options.txt': OPTIONS}.items():
         Path(name).write_text(text)
     os.chmod('step', 0o755)
 
@@ -79,7 +83,7 @@ def interruption():
 
 
 def tiers():
-    use_suites(('first', 'check'), ('second', 'long'), ('third', 'release'))
+    use_suites(('first', 'check'), ('second', 'long'), ('third', 'release'), ('fourth', 'full'))
     expect('outside a checkout, every test runs', ['first', 'second'], says='not a git checkout')
     expect('and nothing is recorded', ['first', 'second'])
     subprocess.run(['git', 'init', '-q'], env=ENV, check=True)
@@ -90,6 +94,28 @@ def tiers():
     expect('a named suite runs again', ['third'], command='./check third')
     expect('except with --resume', [], command='./check --resume third')
     expect('--long accepts --resume', [], command='./check --long --resume')
+    expect('CHECK_FULL=1 adds the rest to a release', ['first', 'second', 'third', 'fourth'],
+           command='./check --release', env={'CHECK_FULL': '1'})
+
+
+def subjects():
+    def release(what, steps, **more):
+        shutil.rmtree('build/passed')
+        expect(what, ['first', *steps], command='./check --release', **more)
+
+    use_suites(('first', 'check'), ('machine', 'release'))
+    Path('ci/subjects.tsv').write_text('RELEASE\treleased\nmachine\tdocs\n')
+    release('a suite runs if git lacks the last release', ['machine'])
+    for command in 'add docs', '-c user.name=test -c user.email=test@example.org commit -qm release', 'tag released':
+        subprocess.run(['git', *command.split()], env=ENV, check=True)
+    release('it is left out while its subject is as in that release', [], says='Left out, .*: machine\n')
+    expect('but runs when it is named', ['machine'], command='./check machine')
+    release('and with CHECK_FULL=1', ['machine'], env={'CHECK_FULL': '1'})
+    Path('docs/new').touch()
+    release('a new file changes its subject', ['machine'])
+    os.remove('docs/new')
+    Path('docs/page.1').write_text('edited')
+    release('and so does an edit', ['machine'])
 
 
 def whole_suites():
@@ -101,8 +127,9 @@ def whole_suites():
     Path('tests/fuzz/campaigns.tsv').write_text('more')
     expect("git's index and the fuzzers' totals do not matter", [], says='3 passed, 0 failed')
     expect('a suite fails by its status', ['second'], 1, command='./check second', second='echo ok; exit 1')
-    expect('a failure ends an earlier pass', ['second'], second='echo "ok - it # SKIP no tool"')
-    expect('an earlier skip is reported', [], says='Skipped: no tool')
+    expect('a failure ends an earlier pass', ['second'],
+           second='echo "ok - it # SKIP no tool"; echo "ok - another # SKIP no tool"')
+    expect('earlier skips are reported, in one line', [], says=r'\nSkipped 2: no tool\n.* in all')
     Path('build/tool').touch()
     expect('a suite is repeated once its skipped test can run', ['second'])
     Path('docs/page.1').write_text('two')
@@ -143,6 +170,32 @@ def single_tests():
     expect("a test's pass does not count if a file was added meanwhile", ['two'])
 
 
+def tiers_of_tests():
+    Path('ci/suites.tsv').write_text('tests\tcheck\t9000\tnone\tci/meson.py tier long gcc\teach\n')
+    for what, table, steps, says in [
+            ('a tier has the tests that ci/tiers.txt gives it', 'long one guide\nfull two', ['one', 'guide'], ''),
+            ('a test that does not exist is refused', 'long one three', [], 'does not define: three'),
+            ('so is a test in two tiers', 'long one\nfull one', [], 'one is in two tiers'),
+            ('and an unknown tier', 'longer one', [], 'begins with "longer"')]:
+        Path('ci/tiers.txt').write_text(table)
+        expect(what, steps, int(not steps), says, './check')
+    Path('ci/tiers.txt').write_text('')
+
+
+def one_build():
+    """./demo builds with `ci/meson.py programs`."""
+    Path('ci/suites.tsv').write_text('product\tcheck\t9000\tnone\tci/meson.py product gcc\teach\n')
+    Path('main.c').write_text('static int unused;\n' + MAIN)
+    expect("a compiler's warning does not stop the demo", [], 0, 'unused', 'ci/meson.py programs')
+    built = os.stat('build/gcc/main').st_mtime_ns
+    expect('it fails ./check', [], 1, r'unused(.|\n)*the compiler has warned', './check')
+    expect('also at the full size', [], 1, 'the compiler has warned', './check', {'CHECK_FULL': '1'})
+    ok("both have used the demo's program", os.stat('build/gcc/main').st_mtime_ns == built, built)
+    Path('main.c').write_text(MAIN)
+    expect('./check passes once the warning is fixed', [], command='./check')
+    expect('the demo then compiles nothing', [], 0, r'\A\Z', 'ci/meson.py programs')
+
+
 def processor_time():
     """The daemon works until it has used one second, and holds a pipe open so that the suite waits for it."""
     use_suites(('first', 'check'))
@@ -158,6 +211,13 @@ def continuous_integration():
     expect('.ci/run ends with the total of its parts', every, 0, r'\n4 passed, 0 failed, 0 skipped\n\Z', '.ci/run')
     expect('it goes on after a failure, and fails', every, 1, r'\n3 passed, 1 failed, 0 skipped\n\Z', '.ci/run',
            first='echo "not ok"')
+    use_suites(('first', 'check'), ('vectors', 'check'), *((name, 'long') for name in every[1:]))
+    expect('it hides the vectors at first, and then repeats only what needs them', [*every, 'vectors', 'vectors'], 0,
+           r'1 skipped\n(.|\n)*\n5 passed, 0 failed, 0 skipped\n\Z', '.ci/run', {'PL_SHARED': os.getcwd()},
+           vectors='if [ -d "$PL_SHARED" ]; then echo ok; else echo "ok # SKIP no vectors"; fi')
+    expect('a failure without the vectors counts', [*every, 'vectors', 'vectors'], 1,
+           r'\n5 passed, 1 failed, 0 skipped\n\Z', '.ci/run', {'PL_SHARED': os.getcwd()},
+           vectors='if [ -d "$PL_SHARED" ]; then echo ok; else echo "not ok"; fi')
     use_suites(('first', 'check'), ('promises', 'long'))
     expect('a part that cannot start is a failure', ['first', 'promises'], 1, r'\n2 passed, 1 failed, 0 skipped\n\Z',
            '.ci/run')
@@ -166,7 +226,8 @@ def continuous_integration():
 with tempfile.TemporaryDirectory() as work:
     os.chdir(work)
     set_up()
-    for part in tiers, whole_suites, single_tests, processor_time, continuous_integration:
+    for part in (tiers, subjects, whole_suites, single_tests, tiers_of_tests, one_build, processor_time,
+                 continuous_integration):
         part()
 print(f'1..{len(results)}')
 sys.exit(not all(results))

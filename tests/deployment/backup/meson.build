@@ -1,55 +1,55 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see tests/harness/disaster.py.
-foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'],
-    'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['release']}
+foreach name : ['restore', 'survivor', 'guards',
+    'unrecorded', 'twice', 'newest', 'threshold']
   test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,
     args: files(name + '.py'), env: custody_env + reference_env,
-    suite: ['e2e', 'plain'] + suites,
+    suite: ['e2e', 'plain'],
     depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
 record_names = executable('record_names', 'record_names.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs)
-test('backup_interrupted', simulated, args: files('interrupted.py'), suite: ['e2e', 'plain', 'release'],
+test('backup_interrupted', simulated, args: files('interrupted.py'), suite: ['e2e', 'plain'],
   env: custody_env + reference_env + {'RECORD_NAMES': record_names.full_path()},
   depends: custodian_programs + [record_names], protocol: 'tap', timeout: 900)
 foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
     'frozen']
   test('backup_losses_' + story, simulated, args: [files('losses.py'), story], env: reference_env,
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', 'deleted']
   test('backup_aftermath_' + story, story in ['policy', 'policy_survivor'] ? unsimulated : simulated,
     args: [files('aftermath.py'), story], env: reference_env,
-    suite: ['e2e', 'plain', story == 'policy_survivor' ? 'release' : 'long'], depends: reference_programs,
+    suite: ['e2e', 'plain'], depends: reference_programs,
     protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['participants', 'stale', 'late', 'report', 'pinned', 'lapsed', 'disk', 'disk_survivor', 'creator',
     'creator_survivor', 'distrusted', 'lapsed_leaver', 'stale_disk', 'from_laptops', 'late_versions', 'late_lease']
   test('backup_restrictions_' + story, simulated, args: [files('restrictions.py'), story],
-    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, suite: ['e2e', 'plain', 'long'],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, suite: ['e2e', 'plain'],
     depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 endforeach
 test('backup_contested', simulated, args: files('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
-  suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
-test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e', 'long'],
+  suite: ['e2e', 'plain'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
+test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e'],
   depends: reference_programs, protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
 foreach part : ['vanished', 'ages', 'hours', 'rate', 'full_disk', 'restrictions', 'off_site']
-  test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain', 'long'],
+  test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain'],
     protocol: 'tap', env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach
 foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_survivors', 'outage', 'elsewhere', 'kills',
     'misled', 'false_invitation', 'roots', 'late_split', 'absent']
-  test('restore_' + story, simulated, args: [files('leading.py'), story], suite: ['e2e', 'plain', 'long'],
+  test('restore_' + story, simulated, args: [files('leading.py'), story], suite: ['e2e', 'plain'],
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: reference_programs + [take_backup], protocol: 'tap', timeout: 900)
 endforeach
 foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
     'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
   test('backup_' + name, name == 'keeping' ? unsimulated : simulated, args: [files(run[0]), run[1]],
-    suite: ['e2e', 'plain', name in ['writes', 'load'] ? 'release' : 'long'], protocol: 'tap',
+    suite: ['e2e', 'plain'], protocol: 'tap',
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach

@@ -1,6 +1,6 @@
 # Applications' lists of builds.
-foreach name, suites : {'upgrade': [], 'retirement': ['long'], 'room': ['long'], 'guards': ['long'],
-    'proposals': ['long'], 'lost_annex': ['long']}
+foreach name : ['upgrade', 'retirement', 'room', 'guards',
+    'proposals', 'lost_annex']
   test('build_lists_' + name, simulated, args: [files('lists.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach

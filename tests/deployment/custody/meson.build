@@ -7,11 +7,11 @@ test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 foreach name, run : {
   'repair': ['repair.py', [], []],
-  'repair_long': ['repair.py', ['--long'], ['plain', 'release']],
-  'custody_guards': ['guards.py', [], ['plain', 'long']],
+  'repair_long': ['repair.py', ['--long'], ['plain']],
+  'custody_guards': ['guards.py', [], ['plain']],
   'custody_owners': ['owners.py', [], ['plain']],
-  'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
-  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'release']],
+  'custody_histories': ['histories.py', ['20'], ['plain']],
+  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain']],
 }
   test(name, name == 'repair_long' ? unsimulated : simulated, args: [files(run[0]), run[1]], env: custody_env,
     suite: ['e2e'] + run[2],
@@ -25,9 +25,9 @@ foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing
   test('converge_' + name, name in ['ceremonies', 'passing_over', 'placement'] ? unsimulated : simulated,
     args: [files('converge.py'), name],
     env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},
-    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 600)
 endforeach
 test('converge_patience', simulated, args: files('patience.py'),
   env: reference_env,
-  depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)

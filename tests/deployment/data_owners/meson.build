@@ -2,12 +2,12 @@
 foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable', 'words', 'own_log']
   test('data_owners_' + name, name in ['leftovers', 'deletion_quota'] ? unsimulated : simulated,
     args: [files('owners.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + {'sealed': [], 'words': [], 'leftovers': ['release'], 'deletion_quota': ['release']}.get(name, ['long']),
+    suite: ['e2e', 'plain'],
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors',
     'limited_backups']
   test('data_owners_upkeep_' + name, name == 'destroyed' ? unsimulated : simulated, args: [files('upkeep.py'), name],
-    env: reference_env, depends: reference_programs, suite: ['e2e', 'plain', name == 'destroyed' ? 'release' : 'long'],
+    env: reference_env, depends: reference_programs, suite: ['e2e', 'plain'],
     protocol: 'tap', timeout: 600)
 endforeach

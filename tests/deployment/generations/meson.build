@@ -6,7 +6,6 @@ foreach library : generation_preloads
   preload_paths += library.full_path()
 endforeach
 generations_env = reference_env + {'PRELOADS': ':'.join(preload_paths), 'SOURCE_ROOT': meson.project_source_root()}
-generations_slow = ['load', 'power_cuts', 'kills', 'kills_and_updates', 'full_disk']
 foreach script, scenarios : {
   'changes.py': ['warnings', 'absence', 'witnessed_time', 'expired_collateral', 'ceremony', 'load'],
   'crashes.py': ['power_cut', 'power_cuts', 'kills', 'kills_and_updates', 'full_disk'],
@@ -15,7 +14,7 @@ foreach script, scenarios : {
   foreach name : scenarios
     test('generations_' + name, simulated, args: [files(script), name], env: generations_env, protocol: 'tap',
       timeout: 900, depends: reference_programs + generation_preloads,
-      suite: ['e2e', 'plain', name in generations_slow ? 'release' : 'long'])
+      suite: ['e2e', 'plain'])
   endforeach
 endforeach
 test('generations_paired', executable('test_paired', 'test_paired.c', c_args: test_args, include_directories: test_inc,

@@ -1,8 +1,8 @@
 # What status, drill and repair say of the inventory.
 overwrite_record = executable('overwrite_record', 'overwrite_record.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: core_libs)
-foreach name, suites : {'status': ['long'], 'records': ['long'], 'unfinished': ['long', 'plain'],
-                        'resumed_split': ['long', 'plain']}
+foreach name, suites : {'status': [], 'records': [], 'unfinished': ['plain'],
+                        'resumed_split': ['plain']}
   test('inventory_' + name, simulated, args: files(name + '.py'), suite: ['e2e'] + suites, protocol: 'tap',
     timeout: 300, env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record])
@@ -12,20 +12,20 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
                  ['secrets', 'unrecorded', 'false_successor', 'missed_vault']]
   test('inventory_' + parts[0], parts[0] in ['vouchers', 'races', 'interrupted_reshares'] ? unsimulated : simulated,
     args: [files('generations.py'), parts], protocol: 'tap', timeout: 300,
-    suite: ['e2e', 'long'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
+    suite: ['e2e'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
     depends: reference_programs)
 endforeach
 test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap')
-test('inventory_hosts', find_program('hosts.py'), suite: ['e2e', 'long', 'plain'], protocol: 'tap', timeout: 300,
+test('inventory_hosts', find_program('hosts.py'), suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300,
   env: reference_env, depends: reference_programs)
 foreach part : ['room', 'deleted']
   test('inventory_limits_' + part, simulated, args: [files('limits.py'), part], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 foreach owner : ['team', 'sole']
   test('inventory_issuers_' + owner, simulated, args: [files('issuers.py'), owner],
     env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [vaultd_older, overwrite_record],
-    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

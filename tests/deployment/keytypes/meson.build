@@ -33,14 +33,14 @@ keytypes_with_programs = {
           'AGE_PLUGIN': age_plugin.full_path()},
   'depends': [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, age_plugin],
   'protocol': 'tap', 'timeout': 600}
-test('keytypes_programs', simulated, args: [files('programs.py'), 'p384', 'rsa2048'], suite: ['e2e', 'plain', 'long'],
+test('keytypes_programs', simulated, args: [files('programs.py'), 'p384', 'rsa2048'], suite: ['e2e', 'plain'],
   kwargs: keytypes_with_programs)
 test('keytypes_large_rsa', simulated, args: [files('programs.py'), 'rsa3072', 'rsa4096'],
-  suite: ['e2e', 'plain', 'release'], kwargs: keytypes_with_programs)
-test('keytypes_generation', simulated, args: files('generation.py'), suite: ['e2e', 'long'],
+  suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
+test('keytypes_generation', simulated, args: files('generation.py'), suite: ['e2e'],
   kwargs: keytypes_with_programs)
-test('keytypes_formats', simulated, args: files('formats.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
-test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain', 'long'], kwargs: keytypes_with_programs)
+test('keytypes_formats', simulated, args: files('formats.py'), suite: ['e2e'], kwargs: keytypes_with_programs)
+test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
-test('keytypes_post_quantum', find_program('post_quantum.py'), args: post_quantum_units, suite: ['e2e', 'plain', 'long'],
+test('keytypes_post_quantum', find_program('post_quantum.py'), args: post_quantum_units, suite: ['e2e', 'plain'],
   kwargs: keytypes_with_programs)

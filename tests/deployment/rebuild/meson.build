@@ -6,10 +6,10 @@ foreach script, scenarios : {
   foreach name : scenarios
     test('rebuild_' + name, simulated, args: [files(script), name], protocol: 'tap', timeout: 900,
       env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()}, depends: reference_programs + [vaultd_lying],
-      suite: ['e2e', 'plain', name == 'in_turn' ? 'release' : 'long'])
+      suite: ['e2e', 'plain'])
   endforeach
 endforeach
 foreach name, story : {'providers': [], 'providers_in_turn': ['in_turn'], 'providers_swap': ['swap']}
   test('rebuild_' + name, simulated, args: [files('providers.py'), story], env: reference_env,
-    depends: reference_programs + [enrold], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs + [enrold], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

@@ -4,7 +4,7 @@ records_args = {'c_args': test_args, 'include_directories': test_inc, 'dependenc
 records_model = executable('test_records_model', 'test_model.c', 'abuse.c', 'copies.c', 'linearizable.c', 'world.c',
   kwargs: records_args)
 test('records_model', records_model, suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
-test('records_model_long', records_model, env: {'HISTORIES': full_size ? '1000' : '200'}, suite: ['unit', 'plain', 'long'],
+test('records_model_long', records_model, env: {'HISTORIES': full_size ? '1000' : '200'}, suite: ['unit', 'plain'],
   protocol: 'tap', timeout: 1800)
 test('records_register', executable('test_records_register', 'test_register.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: 'unit', protocol: 'tap', timeout: 120)
@@ -14,7 +14,7 @@ test('records_guarded',
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
 foreach name, run : {'records': [], 'records_long': ['--long']}
   test(name, simulated, args: [files('desks.py'), run], env: custody_env + {'BY_NAME': by_name.full_path()},
-    suite: ['e2e', 'plain', name == 'records_long' ? 'release' : 'long'],
+    suite: ['e2e', 'plain'],
     depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
@@ -22,51 +22,51 @@ test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 
 foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys']
   test('records_' + name, name == 'forgeries' ? unsimulated : simulated, args: files(name + '.py'),
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
-    suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
+    suite: ['e2e', 'plain'],
     depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
 misdescribed = executable('misdescribed', 'misdescribed.c', kwargs: records_args)
 foreach part : ['pending', 'older']
   test('records_provenance_' + part, simulated, args: [files('provenance.py'), part],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'MISDESCRIBED': misdescribed.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record, misdescribed], protocol: 'tap',
+    suite: ['e2e', 'plain'], depends: reference_programs + [overwrite_record, misdescribed], protocol: 'tap',
     timeout: 600)
 endforeach
 foreach part : ['selection', 'missed', 'leases', 'outdated', 'refused']
   test('records_restrictions_' + part, simulated, args: [files('restrictions.py'), part], env: reference_env,
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
-  suite: ['e2e', 'plain', 'release'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
+  suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
 foreach name : ['frozen', 'replaced', 'held', 'audited', 'new_mounts', 'upgrade', 'declared']
   test('kv_rules_' + name, simulated, args: [files('kv_rules.py'), name],
     env: reference_env + {'GUARDED_DESK': guarded_desk.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk, overwrite_record], protocol: 'tap',
+    suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk, overwrite_record], protocol: 'tap',
     timeout: 600)
 endforeach
 sdk_application = executable('sdk_application', 'sdk_application.c', kwargs: records_args)
-foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['release']]}
-  test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), run[0]],
+foreach name, words : {'records_applications': [], 'records_applications_long': ['--long']}
+  test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), words],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'SDK_APPLICATION': sdk_application.full_path()},
-    suite: ['e2e', 'plain'] + run[1],
+    suite: ['e2e', 'plain'],
     depends: reference_programs + [overwrite_record, sdk_application], protocol: 'tap', timeout: 600)
 endforeach
 intruder = executable('intruder', 'intruder.c', kwargs: records_args)
 foreach name : ['intrusion', 'reshares', 'lists']
   test('one_vault_' + name, simulated, args: [files('one_vault.py'), name],
     env: reference_env + {'INTRUDER': intruder.full_path(), 'LYING_VAULT': vaultd_lying.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
 foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'move', 'move_guards', 'move_after_retirement',
                 'move_keeps_retirement', 'move_keeps_other_principals_retired', 'sole_administrator']
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
 test('records_recent', executable('test_records_recent', 'test_recent.c', kwargs: records_args), suite: 'unit',
   protocol: 'tap')
 many_cores = shared_module('many_cores', 'many_cores.c', override_options: ['b_sanitize=none'])
-foreach part, tier : {'listing': ['long'], 'idle_keys': [], 'commands': [], 'repairs': ['long'], 'threads': ['long']}
+foreach part : ['listing', 'idle_keys', 'commands', 'repairs', 'threads']
   test('records_unchanged_' + part, simulated, args: [files('unchanged.py'), part, many_cores.full_path()],
-    env: reference_env, suite: ['e2e', 'plain'] + tier, depends: reference_programs + [many_cores], protocol: 'tap', timeout: 600)
+    env: reference_env, suite: ['e2e', 'plain'], depends: reference_programs + [many_cores], protocol: 'tap', timeout: 600)
 endforeach

@@ -1,6 +1,6 @@
 # A team's rosters and keys, with the real programs.
-foreach name, suites : {'access': ['plain'], 'rosters': ['long'], 'keys': ['plain', 'long'], 'leaver': ['plain', 'long'],
-    'threshold': ['plain', 'release']}
+foreach name, suites : {'access': ['plain'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain'],
+    'threshold': ['plain']}
   test('team_' + name, name == 'threshold' ? unsimulated : simulated, args: files(name + '.py'), env: custody_env,
     suite: ['e2e'] + suites, depends: typed_programs + [pleiad_agent],
     protocol: 'tap', timeout: 600)
@@ -10,67 +10,67 @@ test('team_parcels', simulated, args: files('parcels.py'),
   'SIMD': simd.full_path(), 'REGISTRYD': registryd.full_path()}, suite: ['e2e', 'plain'],
   depends: typed_programs + [vaultd_clock], protocol: 'tap', timeout: 120)
 test('team_events', simulated, args: [files('events.py'), full_size ? '1000' : '100'], env: custody_env,
-  suite: ['e2e', 'plain', 'long'], depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
+  suite: ['e2e', 'plain'], depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
 foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfinished', 'whole_logs', 'auditors',
     'approved']
   test('many_keys_' + name, name in ['commands', 'auditors', 'approved'] ? unsimulated : simulated,
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain', name in ['commands', 'approved'] ? 'release' : 'long'], protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
 foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['frozen_keys', 'policies', 'strict_rules', 'transit_deletions', 'replaced_copies', 'older_team']
   test('reserved_' + name, simulated, args: [files('reserved.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e', 'plain'], depends: pleiad,
   protocol: 'tap', timeout: 300)
-test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e', 'long'],
+test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e'],
   depends: pleiad, protocol: 'tap', timeout: 600)
 foreach name : ['certificates', 'offline_import']
   test('team_' + name, simulated, args: files(name + '.py'), env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
 test('team_founding', simulated, args: files('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 300)
 foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner']
   test('defaults_' + name, simulated, args: [files('defaults.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
-foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_approval': ['long'], 'other_owner': ['long'],
-    'lagging_leaver': ['long'], 'two_steps': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'],
-    'restore': ['long'], 'dry_run': ['long'], 'readmission': ['long']}
+foreach name : ['suspension', 'missed', 'guards', 'old_approval', 'other_owner',
+    'lagging_leaver', 'two_steps', 'costly_lists', 'unrecorded',
+    'restore', 'dry_run', 'readmission']
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
 test('early_configuration', simulated, args: files('early_configuration.py'), env: reference_env,
-  depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
-  depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
-foreach name, suites : {'founding': ['long'], 'replies': [], 'later': ['long'], 'interrupted': ['long']}
+  depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+foreach name : ['founding', 'replies', 'later', 'interrupted']
   test('one_round_' + name, simulated, args: [files('one_round.py'), name],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, depends: reference_programs + [overwrite_record],
-    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['many_keys', 'one_key', 'rosters']
   test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
 foreach name : ['sealed', 'unlockable']
   test('unextractable_' + name, simulated, args: [files('unextractable.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 test('team_examples', simulated, args: files('examples.py'), env: reference_env, depends: reference_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 many_policies = executable('many_policies', 'many_policies.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs)
 foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_holds']
   test('ceilings_' + name, simulated, args: [files('ceilings.py'), name],
     env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'MANY_POLICIES': many_policies.full_path()},
     depends: reference_programs + [vaultd_older, many_policies],
-    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
 test('team_former_keys', simulated, args: files('former_keys.py'), env: reference_env, depends: reference_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)

@@ -11,7 +11,7 @@ static inline json_t *load_vectors(const char *name)
 {
     const char *path = test_shared(name);
     if (!path) {
-        test_skip("../shared/vectors is not here");
+        test_skip("no ../shared/vectors");
         return NULL;
     }
     json_t *root = json_load_file(path, 0, NULL);

@@ -5,7 +5,7 @@ foreach name : ['forms', 'kept', 'offline']
     suite: 'e2e', protocol: 'tap', timeout: 180)
 endforeach
 test('import_pkcs11', simulated, args: ['bash', files('pkcs11.sh')], env: e2e_env, depends: import_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
 test('import_later', bash, args: files('later.sh'),
   env: e2e_env + {'CLOCK_PRELOAD': compat_preload.full_path()},
   depends: import_programs + [compat_preload], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)

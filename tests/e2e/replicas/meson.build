@@ -4,9 +4,9 @@ test('replicas_commands', simulated, args: ['bash', files('commands.sh')], env: 
 test('drill', simulated, args: ['bash', files('drill.sh')], env: e2e_env, depends: typed_programs,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
 test('margin', bash, args: files('margin.sh'), env: e2e_env, depends: typed_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
 test('all_keys', simulated, args: ['bash', files('all_keys.sh')], env: e2e_env, depends: typed_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
 test_failover = executable('test_failover', 'test_failover.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
 test('replicas_failover', simulated, args: ['bash', files('failover.sh')],

@@ -2,7 +2,7 @@
 typed_programs = [pleiad, simd, vaultd_sim, registryd]
 test('typed_commands', simulated, args: ['bash', files('commands.sh')],
   env: e2e_env + {'EXAMPLE_SIGN': example_sign.full_path()}, depends: typed_programs + [example_sign],
-  suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['e2e'], protocol: 'tap', timeout: 180)
 test('typed_policy', simulated, args: ['bash', files('policy.sh')], env: e2e_env, depends: typed_programs,
   suite: 'e2e', protocol: 'tap', timeout: 180)
 test_sdk = executable('test_sdk', 'test_sdk.c', c_args: test_args, include_directories: test_inc,

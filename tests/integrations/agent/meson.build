@@ -1,24 +1,24 @@
 # The agent with the real programs that use it; see tests/harness/agents.py.
 agent_later = executable('pleiad-agent-later', 'later.c', objects: pleiad_agent.extract_all_objects(recursive: false),
   link_with: core_libs, dependencies: agent_dep, link_args: '-Wl,--wrap=time')
-foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],
-                      'agent_growth': ['growth.py', ['long'], full_size ? '10000' : '3000'],
-                      'agent_spreading': ['spreading.py', ['long']]}
+foreach name, more : {'agent': ['agent.py'], 'agent_vault_clients': ['vault_clients.py'],
+                      'agent_growth': ['growth.py', full_size ? '10000' : '3000'],
+                      'agent_spreading': ['spreading.py']}
   test(name, name in ['agent', 'agent_vault_clients'] ? unsimulated : simulated,
-    args: [files(more[0]), more.get(2, [])],
+    args: [files(more[0]), more.get(1, [])],
     env: {'PLEIAD': pleiad.full_path(), 'LATER': agent_later.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [pleiad, pleiad_agent, agent_later, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1],
+    depends: [pleiad, pleiad_agent, agent_later, simd, vaultd_sim, registryd], suite: ['e2e'],
     protocol: 'tap', timeout: 600)
 endforeach
-foreach name, more : {
-  'agent_maintenance': [['--witnesses'], ['long']],
-  'agent_maintenance_long': [['--long'], ['long']],
-  'agent_maintenance_witnessed_long': [['--long', '--witnesses'], ['release']],
+foreach name, words : {
+  'agent_maintenance': ['--witnesses'],
+  'agent_maintenance_long': ['--long'],
+  'agent_maintenance_witnessed_long': ['--long', '--witnesses'],
 }
-  test(name, simulated, args: [files('maintenance.py'), more[0]],
+  test(name, simulated, args: [files('maintenance.py'), words],
     env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd],
-    suite: ['e2e'] + more[1], protocol: 'tap',
+    suite: ['e2e'], protocol: 'tap',
     timeout: 240)
 endforeach
 test('agent_threshold', find_program('threshold.py'),
@@ -26,19 +26,19 @@ test('agent_threshold', find_program('threshold.py'),
     + (get_option('b_sanitize') == 'none' ? {'MODULE': pkcs11_module.full_path()} : {}),
   depends: [pleiad, pleiad_agent, simd, vaultd_sim, vaultd_lying, registryd, pkcs11_module], suite: 'e2e',
   protocol: 'tap', timeout: 240)
-test('agent_fleet', simulated, args: files('fleet.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_fleet', simulated, args: files('fleet.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_idle', simulated, args: files('idle.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_idle', simulated, args: files('idle.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_updating', simulated, args: files('updating.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_updating', simulated, args: files('updating.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_overload', find_program('overload.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_overload', find_program('overload.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_little_memory', find_program('little_memory.py'), env: reference_env + {'VAULTD': vaultd_sim.full_path()},
-  suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_wordless', simulated, args: files('wordless.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+  suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)
+test('agent_wordless', simulated, args: files('wordless.py'), suite: ['e2e', 'plain'], protocol: 'tap',
   timeout: 600, env: reference_env + {'WORDLESS': vaultd_wordless.full_path()},
   depends: reference_programs + [vaultd_wordless])
 test('agent_transit_comparison', find_program('transit_comparison.py'), args: ['1', full_size ? '1000' : '40'],
-  env: reference_env, suite: ['e2e', 'plain', 'long', 'manual'], depends: reference_programs, protocol: 'tap',
+  env: reference_env, suite: ['e2e', 'plain', 'manual'], depends: reference_programs, protocol: 'tap',
   timeout: full_size ? 3600 : 900)

@@ -5,21 +5,21 @@ test('console_owners', simulated, args: files('owners.py'), env: e2e_env, depend
   suite: ['e2e', 'sweep'], protocol: 'tap', timeout: 180)
 foreach name : ['outages', 'roster', 'team']
   test('console_' + name, simulated, args: files(name + '.py'), env: e2e_env,
-    depends: typed_programs + [pleiad_console], suite: ['e2e', 'long'], protocol: 'tap', timeout: 900)
+    depends: typed_programs + [pleiad_console], suite: ['e2e'], protocol: 'tap', timeout: 900)
 endforeach
 test('console_overview', simulated, args: files('overview.py'), env: reference_env,
-  depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+  depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 test('connections', find_program('connections.py'), env: reference_env, depends: reference_programs + [pleiad_console],
-  suite: ['e2e', 'long'], protocol: 'tap', timeout: 300)
+  suite: ['e2e'], protocol: 'tap', timeout: 300)
 test('console_guide', simulated, args: files('guide.py'), env: reference_env,
-  depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+  depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 foreach name : ['shared', 'votes', 'refusals', 'tpms']
   test('console_records_' + name, simulated, args: [files('records.py'), name],
     env: reference_env + {'REQUEST_RECORDS': request_records.full_path()},
-    depends: reference_programs + [pleiad_console, request_records], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    depends: reference_programs + [pleiad_console, request_records], suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 600)
 endforeach
 foreach name : ['promotion', 'retirement', 'own_key', 'literal']
   test('console_builds_' + name, simulated, args: [files('application_builds.py'), name], env: reference_env,
-    depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

@@ -11,7 +11,7 @@ from harness.e2e_callers import SOURCE, env, home, main
 from commands import example, must, owner_policy, run, save
 from harness.e2e_scene import ok, path
 
-VECTOR = os.path.join(SOURCE, "../shared/vectors/sgx/teepot-v3-azure-00606a-swhard")
+VECTOR = os.path.join(os.environ.get("PL_SHARED") or SOURCE + "/../shared", "vectors/sgx/teepot-v3-azure-00606a-swhard")
 KEY = ["--anchor", "anchor.json", "--descriptor", "key"]
 
 

@@ -1,8 +1,8 @@
 # The locksmith against real gpg, an independent sender and simulated hardware; see holders.py.
 test('locksmith_vectors', executable('test_locksmith_vectors', 'test_vectors.c', c_args: test_args,
   include_directories: test_inc, link_with: lib_test, dependencies: locksmith_dep), suite: 'kat', protocol: 'tap')
-foreach name, suites : {'unlock': ['e2e'], 'delivery': ['e2e'], 'guards': ['e2e', 'long'], 'foreign': ['e2e', 'long'],
-                        'keymaker': ['e2e', 'long'], 'residue': ['e2e', 'plain']}
+foreach name, suites : {'unlock': ['e2e'], 'delivery': ['e2e'], 'guards': ['e2e'], 'foreign': ['e2e'],
+                        'keymaker': ['e2e'], 'residue': ['e2e', 'plain']}
   test('locksmith_' + name, name in ['foreign', 'residue'] ? unsimulated : simulated, args: files(name + '.py'),
     env: {'BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_secret, simd, locksmithd, keymakerd, locksmith_oneshot], suite: suites, protocol: 'tap',

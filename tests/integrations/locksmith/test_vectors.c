@@ -11,7 +11,7 @@ static json_t *vector(const char *name)
     static json_t *all;
     const char *path = test_shared("vectors/caution/vectors.json");
     if (!path) {
-        test_skip("../shared/vectors/caution is not here");
+        test_skip("no ../shared/vectors");
         return NULL;
     }
     if (!all)

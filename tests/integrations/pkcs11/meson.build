@@ -2,7 +2,7 @@
 pkcs11_api = executable('test_pkcs11_api', 'api.c', include_directories: test_inc,
   c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_key, lib_base],
   dependencies: [pkcs11_header, openssl, threads])
-foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'long'], 'provider': ['plain', 'long']}
+foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain'], 'provider': ['plain']}
   test('pkcs11_' + part, part == 'api' ? simulated : unsimulated, args: [files('run.py'), part],
     env: {'PLEIAD': pleiad.full_path(), 'MODULE': pkcs11_module.full_path(), 'API': pkcs11_api.full_path(),
           'MODULE_FILE': meson.project_build_root() / 'integrations/pkcs11/pleiad.module',
@@ -12,13 +12,13 @@ foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'lon
 endforeach
 test('pkcs11_threshold', simulated, args: files('threshold.py'),
   env: reference_env + {'MODULE': pkcs11_module.full_path()}, depends: reference_programs + [pkcs11_module],
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 pkcs11_env = reference_env + {'MODULE': pkcs11_module.full_path()}
 foreach name : ['objects', 'padding']
   test('pkcs11_' + name, simulated, args: files(name + '.py'), env: pkcs11_env,
-    depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+    depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 foreach group : ['java', 'nss', 'provider', 'system', 'tls']
   test('pkcs11_jobs_' + group, unsimulated, args: [files('jobs.py'), group], env: pkcs11_env,
-    depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

@@ -1,4 +1,4 @@
-# include/pleiad/sdk.h, its bindings, and the simulator's measurement of interpreters. The suite sdk-long of
+# include/pleiad/sdk.h, its bindings, and the simulator's measurement of interpreters. The suite sdk of
 # ci/suites.tsv runs the stories in Go and Rust. An interpreter cannot load a library that has sanitizers.
 sdk_programs = reference_programs + [libpleiad_sim]
 if get_option('b_sanitize') == 'none'

@@ -10,6 +10,6 @@ test('image_desk', find_program('desk.py'), depends: [pleiad, vaultd, image_init
 foreach name : ['enrolment', 'three_clouds']
   test('image_' + name, find_program(name + '.py'), depends: [pleiad, vaultd, enrold],
     env: tee_env + {'ENROLD': enrold.full_path()},
-    suite: ['e2e', 'long'] + (name == 'three_clouds' ? ['manual'] : []), protocol: 'tap', timeout: 900)
+    suite: ['e2e'] + (name == 'three_clouds' ? ['manual'] : []), protocol: 'tap', timeout: 900)
 endforeach
 test('opentofu_update', find_program('../opentofu/update.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')

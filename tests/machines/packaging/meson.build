@@ -5,4 +5,4 @@ test('services', find_program('services.py'), depends: [pleiad, simd, vaultd_sim
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('hold', find_program('hold.py'), suite: ['e2e', 'plain'], protocol: 'tap',
   env: tee_env)
-test('other_systems', find_program('other_systems.sh'), suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 120)
+test('other_systems', find_program('other_systems.sh'), suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)

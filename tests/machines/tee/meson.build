@@ -24,11 +24,11 @@ test('tee_vault_start', find_program('vault_start.py'),
 test('tee_tpm', find_program('tpm.py'), env: tee_env, depends: [pleiad, vaultd],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('tee_container', find_program('container.py'), env: tee_env, depends: pleiad,
-  suite: ['long', 'plain'], protocol: 'tap', timeout: 240)
+  suite: ['plain'], protocol: 'tap', timeout: 240)
 test('tee_launcher', find_program('launcher.py'), env: tee_env + {'PLEIAD': pleiad_doubled.full_path()},
   depends: pleiad_doubled, suite: ['e2e', 'plain'], protocol: 'tap')
 test('tee_simulated_container', find_program('simulated_container.py'), env: reference_env,
-  depends: reference_programs, suite: ['long', 'plain'], protocol: 'tap', timeout: 120)
+  depends: reference_programs, suite: ['plain'], protocol: 'tap', timeout: 120)
 test('tee_predict', find_program('predict.py'), env: tee_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
 test('tee_manifest', find_program('manifest.py'), env: tee_env, depends: vaultd,
   suite: ['e2e', 'plain', 'manual'], protocol: 'tap')
@@ -48,5 +48,5 @@ if host_machine.cpu_family() == 'x86_64'
     timeout: 240)
   test('tee_gramine_threads', find_program('gramine_threads.py'),
     env: reference_env + {'LIBRARY': libpleiad_sim.full_path()}, depends: reference_programs + [libpleiad_sim],
-    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif

@@ -19,7 +19,7 @@
 #define NEED_VECTORS()                                                                             \
     do {                                                                                           \
         if (!test_shared("vectors")) {                                                             \
-            test_skip("../shared/vectors is not here");                                            \
+            test_skip("no ../shared/vectors");                                                     \
             return;                                                                                \
         }                                                                                          \
     } while (0)

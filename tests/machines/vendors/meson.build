@@ -6,10 +6,10 @@ foreach name : ['cloud', 'nitro', 'snp', 'tpm']
     include_directories: test_inc, link_with: [lib_vendor_tests, lib_test] + core_libs,
     dependencies: [fixture_dep] + crypto_deps)
   test('kat_' + name, exe, suite: 'kat', protocol: 'tap', timeout: 300)
-  test('kat_' + name + '_every_byte', exe, suite: ['kat', 'release'], protocol: 'tap', timeout: 1800,
+  test('kat_' + name + '_every_byte', exe, suite: ['kat'], protocol: 'tap', timeout: 1800,
     env: {'PL_EVERY_BYTE': '1'})
 endforeach
-test('simulated_tees', simulated, args: files('simulated.py'), suite: ['e2e', 'long'], protocol: 'tap', timeout: 240,
+test('simulated_tees', simulated, args: files('simulated.py'), suite: ['e2e'], protocol: 'tap', timeout: 240,
   env: {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd_sim.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
   depends: [pleiad, simd, vaultd_sim, registryd])
 test('vendor_outage', simulated, args: files('outage.py'), suite: 'e2e', protocol: 'tap', timeout: 240,

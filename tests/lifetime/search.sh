@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# The search of the release tier: 150 short histories, and a few long ones of each kind. README.md says which failures
+# block a release. With CHECK_FULL=1, it draws many more, and gives some the clients of the release before.
+cd "$(dirname "$0")/../.." || exit 1
+ci/meson.py build gcc lifetime || exit 1
+status=0
+search() { tests/lifetime/lifetime.py --search --resume "$@" || status=1; }
+
+if [[ -z ${CHECK_FULL-} ]]; then
+    search --seeds 1-150
+    search --seeds 1001-1005 --full --repeat 0
+    search --seeds 2001-2006 --restrictions --repeat 0
+    search --seeds 1-4 --requests --repeat 0
+    search --seeds 3001-3004 --builds --repeat 0
+    search --seeds 4001-4004 --disasters --repeat 0
+else
+    released=$(tests/lifetime/build_release.sh 56b98f55) || exit 1
+    search --seeds 1-1000
+    search --seeds 1001-2000 --full --released "$released"
+    search --seeds 2001-2300 --restrictions --released "$released"
+    search --seeds 1-200 --requests
+    search --seeds 3001-3200 --builds
+    search --seeds 4001-4200 --disasters
+fi
+exit "$status"
