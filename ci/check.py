@@ -80,7 +80,7 @@ class Suite:
         if counts.is_pass() and not self.records_each_test:
             self.record().keep(lines)
             confirm([self.record()])
-        counts.notes += [line for line in lines if line.startswith('Passed earlier: ')]
+        counts.notes += [line for line in lines if line.startswith(('Passed earlier: ', '# Search: '))]
         overrun = f'   (its budget is {self.budget} s)' * (outcome.seconds > self.budget)
         return f'{outcome.seconds:6.1f} s {outcome.processor_seconds:5.0f} s CPU   {counts}{overrun}', counts
 

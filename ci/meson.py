@@ -80,13 +80,14 @@ def configure(config):
     wanted = ' '.join([cc] + options)
     wanted_size = '-Dfull_size=' + ('true' if os.environ.get('CHECK_FULL') else 'false')
     if not stamp.exists() or stamp.read_text() != wanted:
+        print(f'Configuring build/{config}', file=sys.stderr)
         stamp.unlink(missing_ok=True)
         shutil.rmtree(out, ignore_errors=True)  # meson does not recover from an interrupted setup
         quiet(['meson', 'setup', out, ROOT, *options, wanted_size], env={**os.environ, 'CC': cc})
         size.write_text(wanted_size)
         stamp.write_text(wanted)
-    elif size.read_text() != wanted_size:  # It changes only the tests' arguments, so the objects stay.
-        size.write_text('')
+    elif not size.exists() or size.read_text() != wanted_size:  # Only the tests' arguments change.
+        size.unlink(missing_ok=True)
         quiet(['meson', 'configure', out, wanted_size])
         size.write_text(wanted_size)
     return out
@@ -155,15 +156,17 @@ def run_ninja(config, *targets):
 
 
 def warnings(config):
-    """Returns what ci/check-gcc has kept of the compiler's output, for the objects that the build still has."""
-    commands = json.loads(Path(folder(config), 'compile_commands.json').read_text())
-    kept = (Path(folder(config), command['output'] + '.warnings') for command in commands)
-    return ''.join(file.read_text(errors='replace') for file in kept if file.exists())
+    """Maps objects of the build to the compiler's output, if ci/check-gcc has kept any."""
+    objects = (step['output'] for step in json.loads(Path(folder(config), 'compile_commands.json').read_text()))
+    kept = {name: Path(folder(config), name + '.warnings') for name in objects}
+    return {name: file.read_text(errors='replace') for name, file in kept.items() if file.exists() and file.stat().st_size}
 
 
 def build(config, *targets):
     run_ninja(config, *targets)
-    if said := warnings(config):
+    if objects := warnings(config):  # Those that the targets do not need may have been corrected since.
+        run_ninja(config, *objects)
+    if said := ''.join(warnings(config).values()):
         sys.exit(f'{said}not ok - the compiler has warned in build/{config}')
     if config == 'gcc' and not targets:
         link_programs()
@@ -185,7 +188,8 @@ def reporting(path):
 def test(config, names, wrapper=''):
     """Builds what the suites need and runs it. Fails when there is nothing to run."""
     without = {name[1:] for name in names if name[0] == '-'} | ({'plain'} if config in SANITIZED else set())
-    wanted = [t for t in introspect(config, 'tests') if suites(t) & set(names or suites(t) - {'ct'})
+    named = {name for name in names if name[0] != '-'}
+    wanted = [t for t in introspect(config, 'tests') if suites(t) & (named or suites(t) - {'ct'})
               and not suites(t) & without]
     if not names:
         build(config)
@@ -212,8 +216,10 @@ def run_tier(tier, config):
     if config == 'gcc':
         build_product(config)
         spare_malloc()
-    return run_tests(config, [t for t in introspect(config, 'tests')
-                              if tier_of(t) == tier and (t['name'] in sanitized) == (config == 'sanitize')])
+    tests = introspect(config, 'tests')
+    own = [t for t in tests if tier_of(t) == tier and (t['name'] in sanitized) == (config == 'sanitize')]
+    repeated = [t for t in tests if tier_of(t) == 'check' and t['name'] in sanitized]
+    return run_tests(config, own + repeated if (tier, config) == ('release', 'gcc') else own)
 
 
 def described(config, test, files, wrapper):

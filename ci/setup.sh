@@ -17,6 +17,7 @@ subject_is_unchanged() {
     local paths new git=(git -c safe.directory='*')
     read -ra paths < <(awk -F'\t' -v suite="$1" '$1 == suite { print $2 }' ci/subjects.tsv) || return 1
     "${git[@]}" diff --quiet "$(last_release)" -- "${paths[@]}" 2> /dev/null || return 1
+    "${git[@]}" ls-files --error-unmatch -- "${paths[@]}" > /dev/null 2>&1 || return 1 # a path that has moved
     new=$("${git[@]}" ls-files --others --exclude-standard -- "${paths[@]}") && [[ -z $new ]]
 }
 last_release() { awk -F'\t' '$1 == "RELEASE" { print $2 }' ci/subjects.tsv; }
@@ -144,7 +145,8 @@ apt_install() {
 
 # Installs what is missing; says what it does, and does nothing when nothing is missing.
 install_groups() {
-    local missing sudo=''
+    local missing
+    sudo='' # not local, because the trap of apt_install needs it after a failure
     require_groups "$@"
     mapfile -t missing < <(missing_packages "$@")
     [[ ${#missing[@]} != 0 ]] || return 0

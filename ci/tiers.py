@@ -1,6 +1,7 @@
 """Says which tier has a meson test, and which build runs it.
 
-Each test runs once, in the tier that ci/tiers.txt gives it, and under sanitizers. Its meson suites can say otherwise:
+A test runs in the tier that ci/tiers.txt gives it. The first two tiers use sanitizers, and the others gcc's build. The
+release tier repeats the first tier's sanitized tests in gcc's build. A test's meson suites can say otherwise:
 
     plain     It runs in gcc's build, and never under a sanitizer.
     sweep     In the check tier, it runs in gcc's build.
@@ -61,6 +62,6 @@ def tier_of(test: MesonTest) -> str | None:
 
 
 def is_sanitized(test: MesonTest) -> bool:
-    if tier_of(test) == 'check' and 'sweep' in suites(test):
-        return False
-    return not suites(test) & {'plain', 'scenario'}
+    if tier_of(test) == 'check':
+        return not suites(test) & {'plain', 'scenario', 'sweep'}
+    return tier_of(test) == 'long' and not suites(test) & {'plain', 'scenario'}

@@ -3,7 +3,7 @@
 
 The bindings also pass gofmt, go vet, rustfmt and clippy.
 With --quick, as in .ci/run, clang-tidy runs without clang's analyzer. With --deep,
-as in the release tier, only clang-tidy runs, with the analyzer.
+as in the suite lint-long, only clang-tidy runs, with the analyzer.
 """
 import json
 import os

@@ -7,7 +7,7 @@ ct_link_args = {
   'export': ['-Wl,--wrap=pl_gcm_open'],
   'rsa_pkcs1': ['-Wl,--wrap=RSA_private_decrypt,--wrap=BN_bn2binpad'],
 }
-if get_option('debug') # It is slow, so only the four builds of the long tier run it; that of ./check has no `debug`.
+if get_option('debug') # It is slow, so only the builds of the suite ct-compilers run it; that of ./check has no `debug`.
   ct_link_args += {'threshold': [
     '-Wl,--wrap=crypto_scalarmult_ed25519_base_noclamp,--wrap=crypto_scalarmult_ed25519_noclamp',
     '-Wl,--wrap=crypto_core_ed25519_add,--wrap=crypto_core_ed25519_scalar_invert,--wrap=crypto_scalarmult',

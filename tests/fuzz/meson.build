@@ -143,7 +143,7 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']
-# Each check runs only the seeds of these, and the long tier runs the altered copies: those of `slowest_targets` without
+# Each check runs only the seeds of these, and a later tier runs the altered copies: those of `slowest_targets` without
 # sanitizers.
 slowest_targets = ['ceremony', 'request']
 slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'key_file', 'logins',

@@ -6,5 +6,5 @@ cd "$(dirname "$0")/../.."
 tree=$PWD/build/release-$1
 mkdir -p "$tree"
 git archive "$1" | tar -x -C "$tree"
-CHECK_WERROR=1 "$tree/ci/meson.py" programs >&2 # with that, releases since 0.3.0 compile at -O1
+CHECK_WERROR=1 "$tree/ci/meson.py" programs >&2 # with that, 0.3.0 omits debug information
 echo "$tree/build/gcc"

@@ -96,15 +96,21 @@ class Campaign:
         ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults',
            2 * count >= len(self.outcomes))
 
+    def require_answers(self, is_telling):
+        told = [each for each in map(is_telling, self.outcomes) if each is not None]
+        ok(f'{sum(told)} of {len(told)} histories had the answer whose consequences they check',
+           2 * sum(told) >= len(told))
+
     def report_rates(self):
         total = len(self.outcomes)
         for invariant, count in sorted(self.broken.items()):
             verdict = 'That blocks a release.' if invariant in SAFETY else 'That is a fault, but blocks no release.'
-            comment(f'{count} of {total} histories ({count / total:.1%}) broke the invariant "{invariant}". {verdict}')
+            comment(f'Search: {count} of {total} histories ({count / total:.1%}) broke the invariant "{invariant}". '
+                    + verdict)
         if not self.broken:
-            comment(f'None of {total} histories broke an invariant.')
+            comment(f'Search: none of {total} histories broke an invariant.')
         if cut := [each.history.name for each in self.outcomes if each.report['is_cut_short']]:
-            comment('These histories left out steps or checks after such a fault: ' + ', '.join(cut))
+            comment('Search: these histories left out steps or checks after such a fault: ' + ', '.join(cut))
 
     def sum_up(self):
         if self.options.search:

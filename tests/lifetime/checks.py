@@ -58,11 +58,11 @@ def nothing_is_lost_silently(life):
     for thing in life.model.having(LOST):
         must_work('lost', thing, loss_is_named, life, thing)
     while life.is_over and life.excused:
-        survives_known_fault(life, life.excused.pop())
+        survives_lesser_fault(life, life.excused.pop())
 
 
-def survives_known_fault(life, thing):
-    """A change of rights that is known to stay unfinished must still leave the key whole."""
+def survives_lesser_fault(life, thing):
+    """A failure that blocks no release, such as an unfinished change of rights, must still leave the key whole."""
     may_be_gone = any(word.startswith(('delete', 'promote', 'lose-')) for word in thing.past + life.model.past)
     if thing.results and hasattr(thing, 'by_quorum') and not may_be_gone:
         for change in thing.freeze, thing.unfreeze:

@@ -22,6 +22,7 @@ CHECKING = {
     'restrictions': Checking(('lost', 'ended'), heals=True),
     'ended': Checking(('lost', 'ended'), finishes=False),
     'quorum': Checking(('ended', 'quorum')),
+    'policy': Checking(('lost', 'ended', 'quorum')),
     'lost': Checking(('lost',)),
     'order': Checking(('lost', 'order')),
     'log': Checking(('log',)),

@@ -27,9 +27,10 @@ class Life:
 
     def __init__(self, team, checks, seed, allows_failures=True):
         self.seed, self.allows_failures = seed, allows_failures
-        self.excused = []  # the things that a known fault has spoiled
+        self.excused = []  # the things that a known or lesser fault has spoiled, and that must not be lost
         self.team, self.checks, self.model, self.troubles = team, checks, Model(), Troubles(team)
         self.violations, self.covered, self.skipped, self.began, self.labels = [], set(), [], [], Counter()
+        self.failed = []  # the steps that have not succeeded
         self.is_over = self.is_crowded = self.is_resuming = self.is_checking_safety = False
         self.begin(Step(SETUP, 'start'))
 
@@ -86,10 +87,15 @@ class Life:
         self.record(violation)
         is_known = waiting.row_of(self.violations[-1])
         things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
-        if things and violation.invariant not in SAFETY:
+        is_lesser = violation.invariant not in SAFETY
+        if things and is_lesser:
             self.check_safety()
+        self.give_up(things, is_known or is_lesser)
+
+    def give_up(self, things, is_excused):
+        """No later step uses these things. At the end, `lost` tries the excused ones, whatever their state is."""
         for thing in things:
-            if is_known and thing.state != SPOILED:
+            if is_excused and thing.state != SPOILED:
                 self.excused.append(thing)
             thing.state = SPOILED
 
@@ -191,6 +197,7 @@ class Life:
         ends[self.step.event] = control.now()
         if not has_worked:
             past.append(self.step.event + ':failed')
+            self.failed.append(str(self.step))
         if not has_worked and self.is_crowded and event.is_resumed:
             model.unfinished.append((self.step, thing if event.needs else None))
         elif event.is_change:
@@ -215,6 +222,7 @@ class Life:
                 return False
             if event.needs:
                 self.check_safety()
+                self.give_up([self.thing], True)
         except Broken as error:
             self.record(Violation('crash', self.thing, error))
         except Violation as violation:

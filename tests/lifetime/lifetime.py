@@ -20,11 +20,10 @@ class Kind(NamedTuple):
     plans: str  # the module with drawn(seed), and with main_kind(seed) for the fault that is sure to have an effect
     help: str
     released: tuple = ()  # With --released, every so many seeds get this value of the setting `clients`.
-    is_mostly_tolerable: bool = True  # Half of its histories must stay within the tolerated faults.
 
 
 KINDS = {
-    'short': Kind('short_plans', 'that each aim at one invariant, which is the default', is_mostly_tolerable=False),
+    'short': Kind('short_plans', 'that each aim at one invariant, which is the default'),
     'full': Kind('plans', 'in which everybody works at once, with all checks', (10, 'released')),
     'restrictions': Kind('restriction_plans', 'in which a vault misses restrictions', (5, 'mixed')),
     'requests': Kind('request_plans', 'with rival requests and a tamperer'),
@@ -235,7 +234,9 @@ def test():
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
         if fault_kinds := list(dict.fromkeys(filter(None, map(kind_plans.main_kind, options.seeds)))):
             campaign.require_faults(fault_kinds)
-        if KIND.is_mostly_tolerable:
+        if options.kind == 'short':  # Their power cuts exceed the tolerated faults on purpose.
+            campaign.require_answers(kind_plans.is_telling)
+        else:
             campaign.require_tolerance()
     if options.tour == 'all' and len(campaign.outcomes) == len(cases):
         check_pairs(campaign.outcomes)

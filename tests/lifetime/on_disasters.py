@@ -79,7 +79,7 @@ class Restore:
         """Returns the command's output, or None if it was killed and is not repeated."""
         self.commands += 1
         if self.commands > COMMANDS_MAX:
-            raise Violation('healed', None, f'the restore has not ended after {COMMANDS_MAX} commands')
+            raise Violation('lost', None, f'the restore has not ended after {COMMANDS_MAX} commands')
         point = self.dice.choice(list(POINTS))
         if self.kills and self.dice.random() < 0.5:
             nth = self.dice.randint(1, POINTS[point])
@@ -168,7 +168,7 @@ def lead_restore(kills):
     """The step's thing is the administrator who approves."""
     def happen(life, _, leader):
         restore = Restore(life, leader, kills)
-        restore.lead()
+        must_work('lost', None, restore.lead)
         life.troubles.end()
         life.team.learn_vaults(leader)
         must_work('forked', None, nobody_forks_silently, life, leader, (leader, restore.approver))

@@ -411,13 +411,19 @@ def confirm(team, admin):
     return signing.stderr.partition('further losses')[0]
 
 
-def restore(life, _, admin):
-    team, model = life.team, life.model
+def recover(life, admin):
+    """Returns what the second signer of the confirmation has read."""
+    team = life.team
     for custodian in life.dice.sample(CUSTODIANS, 2):
         team.join(custodian, admin)
         team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-    must_work('lost', None, agents_wait, team)
-    shown = confirm(team, admin)
+    agents_wait(team)
+    return confirm(team, admin)
+
+
+def restore(life, _, admin):
+    team, model = life.team, life.model
+    shown = must_work('lost', None, recover, life, admin)
     model.awaits_restore = False
     for thing, (state, saved) in model.backed_up.items():
         if thing.state == SPOILED:

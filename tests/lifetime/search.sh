@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The search of the release tier: 150 short histories, and a few long ones of each kind. README.md says which failures
-# block a release. With CHECK_FULL=1, it draws many more, and gives some the clients of the release before.
+# block a release. With CHECK_FULL=1, it draws many more, and gives some the clients of release 0.3.0.
 cd "$(dirname "$0")/../.." || exit 1
 ci/meson.py build gcc lifetime || exit 1
 status=0

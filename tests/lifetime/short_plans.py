@@ -2,7 +2,7 @@
 
 Consecutive seeds take the rows of AIMS in turn."""
 from event_table import EVENTS
-from history_text import ALONE, SETUP, UNREPAIRED, Fault, History, Step
+from history_text import ALONE, CHECKED, SETUP, UNREPAIRED, Fault, History, Step
 from approved_things import APPROVED_THINGS
 from harness.reference import AGENTS
 from plans import EVERYDAY_KEYS, VAULTS, Drawing
@@ -34,6 +34,7 @@ class ShortDrawing(Drawing):
         self.round = (seed - 1) // len(AIMS)
         self.aim = AIMS[(seed - 1) % len(AIMS)]
         self.main_kind = None  # of a fault that is sure to have an effect
+        self.answered = None  # a step that must succeed, or the history has nothing to check
         self.settings = {}
 
     def in_turn(self, choices):
@@ -54,6 +55,7 @@ class ShortDrawing(Drawing):
     def cut_power_after_answer(self):
         """Slow disks keep the latest step's writes from becoming durable by chance before the power fails."""
         self.pace, self.main_kind = self.dice.choice([50, 200]), 'slow-write'
+        self.answered = self.steps[-1]
         vaults = self.dice.sample(VAULTS, self.in_turn([4, 4, 3, 4, 2, 4, 4]))
         self.arm(*(Fault('slow-write', {'on': vault, 'for': self.between(*SLOW_DISK_MS)}) for vault in vaults))
         self.at_once(self.steps[-1].lane, 'idle')
@@ -81,6 +83,7 @@ class ShortDrawing(Drawing):
         if preparation := RESTRICTIONS[event][1]:
             self.add(SETUP, preparation, kind, 'ann')
         self.add(lane, event, kind, 'ben')
+        self.answered = self.steps[-1]
         return kind
 
     # ---- The aims. Each returns the setting `checks`.
@@ -182,12 +185,13 @@ class ShortDrawing(Drawing):
         if self.dice.random() < 0.5:
             self.add('cy', 'freeze', kind, 'cy')
             self.add('cy', 'unfreeze-alone', kind, 'cy')
+            self.at_once(CHECKED, 'unfreeze', kind, 'ann')  # so that `lost` tries it
         if self.dice.random() < 0.5:
             self.disturb(['kill', 'pause', 'partition'])
-        return 'quorum'
+        return 'policy'
 
     def one_faulty_vault(self):
-        """Every call must succeed. The invariants `refusal` and `available` are checked in every history."""
+        """It aims at `refusal` and `available`, which every history checks."""
         self.create(kind := self.dice.choice(['threshold-signer', 'threshold-cipher']))
         self.at_once('ann', 'use', kind, 'ann')
         self.main_kind = self.in_turn(KINDS)
@@ -238,10 +242,20 @@ AIMS = (
 )
 
 
-def main_kind(seed):
+def finished(seed):
     drawing = ShortDrawing(seed)
     drawing.history()
-    return drawing.main_kind
+    return drawing
+
+
+def main_kind(seed):
+    return finished(seed).main_kind
+
+
+def is_telling(outcome):
+    """Whether the history had the answer whose consequences it checks, or None if it needs no answer."""
+    step = finished(outcome.history.seed).answered
+    return None if step is None else str(step) not in outcome.report['failed'] + outcome.report['skipped']
 
 
 def drawn(seed):

@@ -46,6 +46,8 @@ def live(life, history):
     life.run(history.lane(CHECKED))
     if history.checking.finishes:
         life.finish()
+    elif life.excused:
+        life.check_safety()
     if history.deployment == 'reference':
         healing.every_vault_serves(life, history)
     if control.crashes():
@@ -67,7 +69,7 @@ def main(text):
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
-        'covered': sorted(life.covered), 'skipped': life.skipped, 'began': life.began,
+        'covered': sorted(life.covered), 'skipped': life.skipped, 'failed': life.failed, 'began': life.began,
         'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects,
         'is_cut_short': life.is_cut_short(), 'seconds': control.now()}), flush=True)
     if not control.IS_SIMULATED:

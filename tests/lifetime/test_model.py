@@ -23,7 +23,7 @@ from checks import CHECKS  # noqa: E402
 from history_text import CHECKING, Fault, History  # noqa: E402
 from life import Life  # noqa: E402
 from things import THINGS  # noqa: E402
-from user_model import ACTIVE, Standing, Violation  # noqa: E402
+from user_model import ACTIVE, FROZEN, Standing, Violation  # noqa: E402
 from runner import Outcome  # noqa: E402
 from versions import Versions  # noqa: E402
 
@@ -215,6 +215,16 @@ def test_spoiling():
         found = [each['invariant'] for each in life.violations]
         ok(f'a key is checked for a loss before a wrong status spoils it: {expected}',
            found == expected and key.state != ACTIVE and life.is_cut_short() == opens, found)
+
+        life = Life(SimpleNamespace(new_name=str, admins=['ann']), ['lost'], 1)
+        key = Key(life.team, 'key', 'ann')
+        key.results.append(opens)
+        key.state, key.freeze, key.unfreeze = FROZEN, str, str
+        life.model.things, life.model.begun = [key], [key]
+        life.spoil(Violation('status', key, 'it is shown as degraded'))
+        life.finish()
+        found = [each['invariant'] for each in life.violations]
+        ok(f'a frozen key is checked at the end: {expected}', found == expected, found)
 
 
 def test_waiting():

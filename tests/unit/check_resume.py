@@ -21,6 +21,7 @@ if [ -e "build/$1.action" ]; then . "build/$1.action"; else echo ok; fi
 '''
 PROJECT = '''project('small', 'c')
 executable('main', 'main.c', install: true)
+executable('probe', 'tests/probe.c')
 program = custom_target(output: 'program', command: ['touch', '@OUTPUT@'])
 step = find_program('step')
 test('one', step, args: 'one', protocol: 'tap', is_parallel: false, suite: 'plain', depends: program)
@@ -41,8 +42,8 @@ def set_up():
         shutil.copy(SOURCE / name, name)
     for name, text in {'ci/skips.txt': SKIPS, 'ci/packages.txt': '', 'step': STEP,
                        '.gitignore': '/build\n', 'source': 'one', 'docs/page.1': 'one', 'build/bin/pleiad': 'one',
-                       'ci/subjects.tsv': '', 'ci/tiers.txt': '', 'main.c': MAIN, 'meson.build': PROJECT,
-                       'meson_options.txt': OPTIONS}.items():
+                       'ci/subjects.tsv': '', 'ci/tiers.txt': '', 'main.c': MAIN, 'tests/probe.c': MAIN,
+                       'meson.build': PROJECT, 'meson_options.txt': OPTIONS}.items():
         Path(name).write_text(text)
     os.chmod('step', 0o755)
 
@@ -104,7 +105,7 @@ def subjects():
         expect(what, ['first', *steps], command='./check --release', **more)
 
     use_suites(('first', 'check'), ('machine', 'release'))
-    Path('ci/subjects.tsv').write_text('RELEASE\treleased\nmachine\tdocs\n')
+    Path('ci/subjects.tsv').write_text('RELEASE\treleased\nmachine\tdocs :!docs/*.txt\n')
     release('a suite runs if git lacks the last release', ['machine'])
     for command in 'add docs', '-c user.name=test -c user.email=test@example.org commit -qm release', 'tag released':
         subprocess.run(['git', *command.split()], env=ENV, check=True)
@@ -116,6 +117,8 @@ def subjects():
     os.remove('docs/new')
     Path('docs/page.1').write_text('edited')
     release('and so does an edit', ['machine'])
+    Path('ci/subjects.tsv').write_text('RELEASE\treleased\nmachine\trenamed\n')
+    release('a suite also runs if a path of its subject does not exist', ['machine'])
 
 
 def whole_suites():
@@ -194,6 +197,10 @@ def one_build():
     Path('main.c').write_text(MAIN)
     expect('./check passes once the warning is fixed', [], command='./check')
     expect('the demo then compiles nothing', [], 0, r'\A\Z', 'ci/meson.py programs')
+    Path('tests/probe.c').write_text('static int unused;\n' + MAIN)
+    expect('a warning in a test fails its build', [], 1, 'the compiler has warned', 'ci/meson.py build gcc')
+    Path('tests/probe.c').write_text(MAIN)
+    expect("once it is fixed, it does not fail the product's", [], command='./check')
 
 
 def processor_time():

@@ -1,4 +1,4 @@
-# The verifiers of SEV-SNP, Nitro and TPM evidence. The release tier changes every byte of every vector.
+# The verifiers of SEV-SNP, Nitro and TPM evidence. With CHECK_FULL=1, a release also changes every byte of every vector.
 lib_vendor_tests = static_library('pl_vendor_tests', 'common.c', '../../../tools/attest/evidence_files.c',
   c_args: test_args, include_directories: test_inc)
 foreach name : ['cloud', 'nitro', 'snp', 'tpm']
