@@ -36,7 +36,7 @@ STRICT = ['-Dwerror=true', '-Db_pch=true']
 CONFIGS = {
     # Debug information costs the compiler time, and also each test that measures a program by hashing it.
     'gcc': (shlex.quote(os.path.join(ROOT, 'ci', 'check-gcc')),
-            ['-Doptimization=1', '-Ddebug=false', '-Db_pch=true', '-Dct_check=true']),
+            ['-Doptimization=g', '-Ddebug=false', '-Db_pch=true', '-Dct_check=true']),
     # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
     'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0', *STRICT]),
     'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED, *STRICT]),

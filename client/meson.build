@@ -28,7 +28,7 @@ subdir('logins')
 subdir('requests')
 subdir('sdk')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
-  c_pch: client_pch, include_directories: root_inc,
+  c_pch: pch / 'client.h', include_directories: root_inc,
   link_with: lib_platform, dependencies: [pkcs11_header, libssh_header, inbox_headers])
 client_libs = [lib_client, lib_luks, lib_tlog, lib_trust, lib_policy, lib_threshold, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
   lib_crypto, lib_base]

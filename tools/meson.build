@@ -15,7 +15,7 @@ tool_sources += files('agent/command.c', 'agent/kv_command.c', 'agent/launch.c',
   'console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c', 'secret/commands.c')
 tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
   measure_dep]
-pleiad = executable('pleiad', tool_sources, 'secret/launch.c', c_pch: programs_pch, include_directories: root_inc,
+pleiad = executable('pleiad', tool_sources, 'secret/launch.c', c_pch: pch / 'tools.h', include_directories: root_inc,
   link_with: core_libs + [lib_platform], dependencies: tool_deps, install: true)
 # Commands that need OpenPGP execute this program, which must lie beside it.
 if get_option('locksmith')
@@ -33,7 +33,7 @@ if get_option('agent')
     'console/config.c',
     'move/answer.c', 'move/command.c', 'move/history.c', 'move/keys.c', 'move/refusal.c', 'move/report.c', 'move/run.c', 'move/secrets.c',
     'move/limits.c', 'move/server.c',
-    c_pch: programs_pch, include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
+    c_pch: pch / 'tools.h', include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
 endif
 # And `pleiad console`.
 if get_option('console')

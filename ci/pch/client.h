@@ -1,5 +1,5 @@
-/* What most files of the library and the agent include. The builds of ci/meson.py precompile it.
- * The command cannot use it, since key/key.h and attest/tpm/eventlog.h both define pl_event. */
+/* What most files of the library include. The builds of ci/meson.py precompile it. */
 #include "ci/pch/programs.h"
-#include "client/internal.h"
-#include "policy/policy.h"
+#include "client/hsm/hsm.h"
+#include "client/records/register.h"
+#include "client/vault_list/team.h"

@@ -7,3 +7,4 @@
 #include "ci/pch/core.h"
 #include "platform/platform.h"
 #include "pleiad/pleiad.h"
+#include "pleiad/team.h"

@@ -7,4 +7,4 @@ lib_attest = static_library('pl_attest', intel_sources, nitro_sources, snp_sourc
   'attest.c', 'carrier.c', 'certs.c', 'path.c', 'chain.c', 'claims.c', 'entry.c', 'identity.c', 'issued.c',
   'name.c', 'profile.c', 'ratls.c', 'ratls_make.c', 'roots.c', 'runtime.c', 'session.c',
   'session_state.c', 'x509.c',
-  c_pch: core_pch, include_directories: core_inc)
+  c_pch: pch / 'core.h', include_directories: core_inc)

@@ -12,6 +12,6 @@ lib_vault = static_library('pl_vault',
   'backup_changes.c', 'backup_contents.c', 'backup_rehearse.c',
   'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'holds.c', 'holds_decide.c', 'holds_share.c', 'register_pin.c',
   'rebuild/cards.c', 'rebuild/masks.c', 'rebuild/offers.c', 'rebuild/steps.c', 'rebuild/target.c',
-  c_pch: core_pch, include_directories: core_inc)
+  c_pch: pch / 'core.h', include_directories: core_inc)
 # What libpleiad needs to check a vault's description of a log entry, and the hash table.
 vault_entry_objects = lib_vault.extract_objects('change.c', 'code.c', 'guarded_votes.c', 'history.c', 'map.c', 'register_caller.c', 'source.c')

@@ -11,5 +11,5 @@ lib_agent = static_library('pl_agent',
   'kv_restore.c', 'transit_hmac.c',
   'membership.c', 'mount_paths.c', 'rules.c',
   'labels_file.c', 'new_keys.c', 'restrictions.c', 'session_keys.c',
-  c_pch: client_pch, include_directories: root_inc, dependencies: agent_deps)
+  c_pch: pch / 'agent.h', include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon, lib_key_types, lib_secp256k1], dependencies: agent_deps + [client_sim_dep])

@@ -6,7 +6,7 @@ openapi = custom_target('openapi', input: meson.project_source_root() / 'docs/op
   output: 'openapi.c', command: [find_program('embed.py'), '@INPUT@', '@OUTPUT@', 'vaultd_openapi'])
 vaultd_sources += 'backup.c'
 vaultd_sources += ['countersign.c', 'generation.c', 'health.c', 'holds.c', 'lines.c', 'routes.c']
-lib_vaultd = static_library('pl_vaultd', vaultd_sources, openapi, c_pch: programs_pch, include_directories: root_inc,
+lib_vaultd = static_library('pl_vaultd', vaultd_sources, openapi, c_pch: pch / 'programs.h', include_directories: root_inc,
   dependencies: threads)
 vaultd_deps = crypto_deps + [net_dep, store_dep, platform_dep, threads]
 vaultd_libs = [lib_vaultd, lib_daemon, lib_trust] + core_libs

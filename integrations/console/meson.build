@@ -13,7 +13,7 @@ lib_console = static_library('pl_console', console_assets,
   'access.c', 'changes.c', 'check.c', 'consent.c', 'expiries.c', 'grants.c', 'handles.c', 'http.c', 'inbox.c', 'keys.c', 'listen.c',
   'obstacles.c', 'overview.c', 'owners.c', 'passkeys.c', 'plans.c', 'policies.c', 'requests.c', 'review.c', 'roster.c',
   'run.c', 'state.c', 'summary.c', 'team.c', 'unfinished.c', 'util.c', 'waiting.c',
-  c_pch: client_pch, include_directories: root_inc, dependencies: console_deps)
+  c_pch: pch / 'programs.h', include_directories: root_inc, dependencies: console_deps)
 console_dep = declare_dependency(link_with: [lib_console, lib_daemon], dependencies: console_deps + [client_sim_dep])
 if get_option('locksmith') # for custodians' signatures; roster.c refers to the function weakly
   console_dep = declare_dependency(link_args: '-Wl,--undefined=pl_ls_custodian_verify',

@@ -5,7 +5,7 @@ lib_locksmith = static_library('pl_locksmith',
   'derive.c', 'derived_key.c', 'env.c', 'generate.c', 'holders.c', 'json.c',
   'packets.c', 'pcrs.c', 'pgp_cert.c', 'pgp_message.c', 'primitives.c', 'reply.c', 'secrets.c', 'shardfile.c',
   'shares.c', 'socket.c', 'util.c', 'wire.c',
-  c_pch: programs_pch, include_directories: root_inc, dependencies: [librnp, jansson] + crypto_deps)
+  c_pch: pch / 'programs.h', include_directories: root_inc, dependencies: [librnp, jansson] + crypto_deps)
 # With the simulator's back end after the hardware ones: the holder, not the daemon, decides which evidence counts.
 locksmith_dep = declare_dependency(link_with: [lib_locksmith, lib_attest, lib_crypto, lib_platform, lib_base],
   dependencies: [librnp, jansson, net_dep, tee_sim_dep] + crypto_deps)
