@@ -77,6 +77,8 @@ class Suite:
             counts.fail('ran no test')
         for problem in outcome.problems:
             counts.fail(problem)
+        if counts.failed:
+            counts.notes.append(f'The whole output is in {self.log.relative_to(ROOT)}.')
         if counts.is_pass() and not self.records_each_test:
             self.record().keep(lines)
             confirm([self.record()])

@@ -159,7 +159,7 @@ def warnings(config):
     """Maps objects of the build to the compiler's output, if ci/check-gcc has kept any."""
     objects = (step['output'] for step in json.loads(Path(folder(config), 'compile_commands.json').read_text()))
     kept = {name: Path(folder(config), name + '.warnings') for name in objects}
-    return {name: file.read_text(errors='replace') for name, file in kept.items() if file.exists() and file.stat().st_size}
+    return {name: said for name, file in kept.items() if file.exists() and (said := file.read_text(errors='replace'))}
 
 
 def build(config, *targets):

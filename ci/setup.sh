@@ -150,10 +150,13 @@ install_groups() {
     require_groups "$@"
     mapfile -t missing < <(missing_packages "$@")
     [[ ${#missing[@]} != 0 ]] || return 0
-    echo "Installing ${missing[*]}" | fold -s -w 112
     if [[ $(id -u) != 0 ]]; then
         sudo='sudo' # It asks for a password now, since the progress would overwrite its prompt.
-        { has sudo && sudo true; } || { echo "Please install these Debian packages: ${missing[*]}" >&2; exit 1; }
+        if ! has sudo || ! sudo true; then
+            echo "Packages are missing, and only root can install them. Have root run: apt-get install ${missing[*]}" >&2
+            exit 1
+        fi
     fi
+    echo "Installing ${missing[*]}" | fold -s -w 112
     logged installation apt_install "$@"
 }

@@ -98,7 +98,7 @@ class Campaign:
 
     def require_answers(self, is_telling):
         told = [each for each in map(is_telling, self.outcomes) if each is not None]
-        ok(f'{sum(told)} of {len(told)} histories had the answer whose consequences they check',
+        ok(f'the restriction or the step before the power cut has succeeded in {sum(told)} of {len(told)} histories',
            2 * sum(told) >= len(told))
 
     def report_rates(self):
