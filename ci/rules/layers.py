@@ -38,6 +38,7 @@ SEES = {
     'examples': {'include', 'integrations'},
     'tests': None,  # everything
     'bench': None,
+    'ci': None,  # the precompiled headers
 }
 
 # Core is pure: of the C library it sees bytes, numbers and memory.
