@@ -80,6 +80,11 @@ def update(azure):
     ok("the key still signs, and has a member at Azure", "azure has 1" in said, said)
 
 
+def providers_in(said):
+    """The first word of each row `provider`. The warning about uncounted shares has that word too, in a sentence."""
+    return re.findall(r"^provider +(\w+)", said, re.M)
+
+
 def second_signer(add, new):
     """Ben's folder asks the vaults itself, so the requester's claim does not decide what it shows."""
     run(f'! "$PLEIAD" {add.removeprefix("pleiad")} --force --yes --out request.json;'
@@ -91,7 +96,7 @@ def second_signer(add, new):
     fingerprint = event(read(new.log), "enrolment")["fingerprint"]
     said = run(f"pleiad approval sign request.json --dir ben --tpm {fingerprint} --force --yes > /dev/null")
     ok("the second signer sees both, whatever the request claims",
-       re.findall(r"provider +(\w+)", said) == ["aws", "WARNING"] and "aws will host a majority" in said, said)
+       providers_in(said) == ["aws", "WARNING"] and "aws will host a majority" in said, said)
     stop(new.vault.process)
     said = run("pleiad approval show request.json --dir ben")
     ok("a vault that does not answer is shown as not verified", "provider   NOT VERIFIED for the vault" in said, said)
@@ -99,7 +104,7 @@ def second_signer(add, new):
     new.start_vault()
     new.vault.ready()
     said = run("pleiad approval show request.json --dir ben")
-    ok("so is another vault at its address", re.findall(r"provider +(\w+)", said) == ["NOT"], said)
+    ok("so is another vault at its address", providers_in(said) == ["NOT"], said)
     said = run("pleiad approval show request.json --dir nowhere")
     ok("and every vault, without a team's folder", "NOT VERIFIED for any vault" in said, said)
 
