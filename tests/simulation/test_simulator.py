@@ -2,9 +2,12 @@
 """Tests the simulator itself with small programs: that runs repeat, and that each fault does what it says."""
 import json
 import os
+import re
 import shutil
 import sys
+from unittest import mock
 
+import keep_deployment
 from harness import simulator_launch as launch
 from harness.e2e_scene import ok, path, play
 
@@ -84,7 +87,23 @@ def test_endings():
         ok(name, run.status == status and text in run.output, run.status, run.output)
 
 
+def test_kept_deployment():
+    """The shell stands for the command. A package keeps the dates of its files, and so does this update of libc."""
+    os.makedirs(path('build/tools'))
+    shutil.copy('/bin/sh', path('build/tools/pleiad'))
+    with open('/proc/self/maps') as maps:
+        libc = re.search(r'/\S*/libc\.so\.6', maps.read())[0]
+    shutil.copy2(libc, path('libc.so.6'))
+    shutil.copy2(libc, path('update'))
+    with mock.patch.dict(os.environ, LD_LIBRARY_PATH=path()):
+        before = keep_deployment.inputs(SIMULATOR, path('build'))
+        ok('the kept deployment stays current', keep_deployment.inputs(SIMULATOR, path('build')) == before)
+        os.replace(path('update'), path('libc.so.6'))
+        ok('until a library is updated', keep_deployment.inputs(SIMULATOR, path('build')) != before, before)
+
+
 def test():
+    test_kept_deployment()
     if reason := launch.obstacle(SIMULATOR):
         ok('the simulator # SKIP ' + reason, True)
         return
