@@ -8,7 +8,7 @@ search() { tests/lifetime/lifetime.py --search --resume "$@" || status=1; }
 
 if [[ -z ${CHECK_FULL-} ]]; then
     search --seeds 1-150
-    search --seeds 1001-1005 --full --repeat 0
+    search --seeds 1001-1022 --full --repeat 0 # twice for each kind of fault, once with an even seed
     search --seeds 2001-2006 --restrictions --repeat 0
     search --seeds 1-4 --requests --repeat 0
     search --seeds 3001-3004 --builds --repeat 0
