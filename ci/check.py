@@ -12,7 +12,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-from counts import ROOT, Counts, count, environment, table
+from counts import PARALLEL, PROGRESS, ROOT, TIERS, Counts, count, environment, table, without_progress
 from passes import SOURCES, Record, confirm, git, sources
 from supervisor import SLOW, Command, Job, ended, lines_of
 
@@ -20,7 +20,7 @@ LOGS = ROOT / 'build' / 'log'
 # A lane is named after its TMPDIR in build/, which is short because tests make sockets below it. ./check may keep
 # build/t in memory.
 LATER_LANES = ['t/l', 't/m']
-LANES = {'check': ['t/c'], 'parallel': ['t/p'], **dict.fromkeys(('long', 'release', 'full'), LATER_LANES)}
+LANES = {TIERS[0]: ['t/c'], PARALLEL: ['t/p'], **dict.fromkeys(TIERS[1:], LATER_LANES)}
 QUIET_S = 30  # after which the progress is printed, unless a terminal shows it all the time
 SIZE = 'size() { if [[ $CHECK_FULL ]]; then echo "$2"; else echo "$1"; fi; }; '  # see ci/suites.tsv
 
@@ -61,7 +61,7 @@ class Suite:
     def progress(self, job: Job) -> str:
         """Says how long the suite has run, and what its log shows of its build or its tests."""
         log = self.log.read_bytes()
-        building = re.search(rb'Building: (\d+ of \d+)\n\Z', log[-100:])
+        building = re.search(PROGRESS.encode() + rb'(\d+ of \d+)\n\Z', log[-100:])
         results = log.count(b'\nok') + log.count(b'\nnot ok')
         state = f'building {building[1].decode()}' if building else f'{results} results'
         return f'{self.name} {time.monotonic() - job.start:.0f} s, {state}'
@@ -71,7 +71,7 @@ class Suite:
         outcome, lines = job.outcome(), lines_of(self.log)
         counts = count(self.name, lines)
         if outcome.status and not counts.failed:
-            counts.notes += [line for line in lines if not line.startswith('Building: ')][-30:]
+            counts.notes += without_progress(lines)[-30:]
             counts.fail(f'status {outcome.status}: {self.command}')
         elif outcome.status == 0 and not counts.failed and not counts.is_pass():
             counts.fail('ran no test')

@@ -5,6 +5,9 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
+TIERS = 'check', 'long', 'release', 'full'
+PARALLEL = 'parallel'  # in ci/suites.tsv, the second lane of the first tier
+PROGRESS = 'Building: '  # begins the lines in which a build counts its steps
 
 
 def table(name: str) -> list[list[str]]:
@@ -52,11 +55,15 @@ class Counts:
         return f'{self.passed} passed, {self.failed} failed, {len(self.skips)} skipped'
 
 
+def without_progress(lines: list[str]) -> list[str]:
+    return [line for line in lines if not line.startswith(PROGRESS)]
+
+
 def count(suite: str, lines: list[str]) -> Counts:
     """Counts TAP, and keeps the diagnostics that precede and follow a failure."""
     counts, failed = Counts(), False
     context: list[str] = []
-    for line in lines + ['']:
+    for line in without_progress(lines) + ['']:
         result = re.match(r'(not )?ok\b(?:[\s\d-]*(.*?)\s*# SKIP\s*(.*))?', line)
         if failed and not line.startswith('#'):
             counts.notes += context[:30]
@@ -72,6 +79,5 @@ def count(suite: str, lines: list[str]) -> Counts:
                 counts.fail(f'{line} (not in ci/skips.txt, or its condition does not hold)')
         elif result:
             counts.passed += 1
-        if not line.startswith('Building: '):
-            context = [] if result else context + [line]
+        context = [] if result else context + [line]
     return counts

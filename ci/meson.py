@@ -22,9 +22,10 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from counts import PROGRESS, TIERS
 from meson_tests import Test, run_all
 from passes import sources
-from tiers import TIERS, is_sanitized, suites, tier_of, unknown_tests
+from tiers import is_sanitized, suites, tier_of, unknown_tests
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # For builds that only tests run: a report needs lines, not variables, and lld links fastest.
@@ -147,7 +148,7 @@ def run_ninja(config, *targets):
             if step := re.match(r'\[(\d+)/(\d+)\] ', line):
                 hundredth = 100 * int(step[1]) // int(step[2])
                 if hundredth != told:
-                    print(f'Building: {step[1]} of {step[2]}', file=sys.stderr)
+                    print(f'{PROGRESS}{step[1]} of {step[2]}', file=sys.stderr)
                 told = hundredth
             elif not line.startswith(('ninja: Entering', 'ninja: no work')):
                 sys.stderr.write(line)

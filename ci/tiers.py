@@ -16,9 +16,8 @@ A test that the sanitizers' build does not define also runs in gcc's."""
 import functools
 from typing import Any
 
-from counts import table
+from counts import TIERS, table
 
-TIERS = 'check', 'long', 'release', 'full'
 LABELS = *TIERS[1:], 'sample'  # of ci/tiers.txt
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim', 'siege'}
 ALWAYS_SANITIZED = {'client_combine', 'registryd', 'witnessd'}

@@ -10,7 +10,7 @@ from things import Signer, Thing
 @dataclass
 class Approval:
     options: tuple  # that present it
-    presentations: int = 0
+    presenters: int = 0  # the commands that present it now
     signatures: int = 0
 
 
@@ -50,15 +50,17 @@ def approve_use(life, thing, admin):
 
 
 def present(life, thing, admin):
-    """An approval is valid for one signature. It must yield that one, unless another command presents it too."""
+    """An approval is valid for one signature. Of the commands that present it first, one must get that."""
     approval = thing.approval
-    approval.presentations += 1
+    approval.presenters += 1
     try:
         signature = thing.sign(approval.options)
     except Failed:
-        if approval.presentations == 1:
+        if approval.presenters == 1 and not approval.signatures:
             raise
         return
+    finally:
+        approval.presenters -= 1
     thing.check_signature(thing.results[0], signature)
     approval.signatures += 1
     if approval.signatures > 1:

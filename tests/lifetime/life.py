@@ -123,10 +123,14 @@ class Life:
                                         self.thing, failure):
             self.record(violation)
 
+    def has_check(self, name):
+        """After a lesser violation, every history looks for a loss."""
+        return name in self.checks or (name == 'lost' and (self.is_checking_safety or bool(self.excused)))
+
     def check(self, *names):
         """A check that finds a broken thing goes on with the others."""
         for name in names:
-            while name in self.checks and not self.model.is_spoiled:
+            while self.has_check(name) and not self.model.is_spoiled:
                 self.roll(name)
                 try:
                     CHECKS[name](self)
@@ -220,8 +224,8 @@ class Life:
             self.judge(failure)
             if self.is_crowded:
                 return False
+            self.check_safety()
             if event.needs:
-                self.check_safety()
                 self.give_up([self.thing], True)
         except Broken as error:
             self.record(Violation('crash', self.thing, error))

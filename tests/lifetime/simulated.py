@@ -49,7 +49,7 @@ def live(life, history):
     elif life.excused:
         life.check_safety()
     if history.deployment == 'reference':
-        healing.every_vault_serves(life, history)
+        healing.every_vault_serves(life)
     if control.crashes():
         life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
     return is_tolerable

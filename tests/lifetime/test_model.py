@@ -8,10 +8,12 @@ from unittest import mock
 os.environ['PLEIAD'] = '/nonexistent'
 from harness.reference import Failed, ok, play  # noqa: E402
 
+import approved_things  # noqa: E402
 import build_plans  # noqa: E402
 import campaign  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
+import on_disasters  # noqa: E402
 import on_hosts  # noqa: E402
 import plans  # noqa: E402
 import restriction_plans  # noqa: E402
@@ -20,7 +22,7 @@ import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from checks import CHECKS  # noqa: E402
-from history_text import CHECKING, Fault, History  # noqa: E402
+from history_text import CHECKED, CHECKING, Fault, History, Step  # noqa: E402
 from life import Life  # noqa: E402
 from things import THINGS  # noqa: E402
 from user_model import ACTIVE, FROZEN, Standing, Violation  # noqa: E402
@@ -206,25 +208,63 @@ def test_spoiling():
             if not result:
                 raise Failed(1, 'it does not open')
 
-    for opens, expected in (False, ['status', 'lost']), (True, ['status']):
-        life = Life(SimpleNamespace(new_name=str), ['lost'], 1)
+    def with_key(opens):
+        """The history itself does not ask for the check `lost`."""
+        life = Life(SimpleNamespace(new_name=str, admins=['ann']), [], 1)
         key = Key(life.team, 'key', 'ann')
         key.results.append(opens)
         life.model.things, life.model.begun = [key], [key]
+        return life, key
+
+    def refuse(*_):
+        raise Failed(1, 'the vaults refuse')
+
+    for opens, expected in (False, ['status', 'lost']), (True, ['status']):
+        life, key = with_key(opens)
         life.spoil(Violation('status', key, 'it is shown as degraded'))
         found = [each['invariant'] for each in life.violations]
         ok(f'a key is checked for a loss before a wrong status spoils it: {expected}',
            found == expected and key.state != ACTIVE and life.is_cut_short() == opens, found)
 
-        life = Life(SimpleNamespace(new_name=str, admins=['ann']), ['lost'], 1)
-        key = Key(life.team, 'key', 'ann')
-        key.results.append(opens)
+        life, key = with_key(opens)
         key.state, key.freeze, key.unfreeze = FROZEN, str, str
-        life.model.things, life.model.begun = [key], [key]
         life.spoil(Violation('status', key, 'it is shown as degraded'))
         life.finish()
         found = [each['invariant'] for each in life.violations]
         ok(f'a frozen key is checked at the end: {expected}', found == expected, found)
+
+        life, key = with_key(opens)
+        life.begin(Step(CHECKED, 'replace'))
+        life.happen(SimpleNamespace(happen=refuse, needs=None, is_shared=False))
+        found = [each['invariant'] for each in life.violations]
+        ok(f'a key is checked after a change of the team has failed: {found}', found == ['refusal', *expected[1:]])
+
+    life, _ = with_key(True)
+    with mock.patch.object(on_disasters, 'Restore', lambda *_: SimpleNamespace(lead=refuse)):
+        life.happen(SimpleNamespace(happen=on_disasters.lead_restore(False), needs=None, is_shared=False))
+    ok('a restore that fails is a loss', [each['invariant'] for each in life.violations] == ['lost'], life.violations)
+
+
+def test_presenting():
+    """The second command begins and ends while the first one runs."""
+    for answers, is_allowed in ((True, False), True), ((False, True), True), ((False, False), False):
+        waiting_answers = list(answers)
+
+        def sign(options):
+            is_signed = waiting_answers.pop()
+            if waiting_answers:
+                approved_things.present(None, key, 'ann')
+            if not is_signed:
+                raise Failed(1, 'the approval is spent')
+
+        key = SimpleNamespace(approval=approved_things.Approval(()), sign=sign, results=[1],
+                              check_signature=lambda *_: None)
+        try:
+            approved_things.present(None, key, 'ann')
+            has_passed = True
+        except Failed:
+            has_passed = False
+        ok(f'rival presentations that sign {answers} are allowed: {is_allowed}', has_passed == is_allowed)
 
 
 def test_waiting():
@@ -260,4 +300,5 @@ def test_shrinking():
 
 
 play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_standing, test_text, test_drawing,
-                                  test_search, test_spoiling, test_waiting, test_shrinking)], lambda: None)
+                                  test_search, test_spoiling, test_presenting, test_waiting, test_shrinking)],
+     lambda: None)
