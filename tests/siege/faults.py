@@ -5,6 +5,7 @@ acknowledged is there after the next start on a disk that works.
     faults.py [CASES] [--seed N]      10 unless said otherwise"""
 import errno
 import glob
+import itertools
 import os
 import random
 import signal
@@ -38,23 +39,37 @@ def orders(cases, chance):
 
 # What is sealed once -> (bytes, where the salt of its key is)
 ONCE = {b"PLROOT01": (240, 24), b"PLSNAP01": (144, 40)}
+HEAD = 60  # bytes that give a frame's length
+STARTS = itertools.count()
 
 
 def sealed_twice(wrote):
     """(how many of each, of these with another content than one before under the same key and nonce): a frame's key
     is made of its epoch's salt, and its nonce is its sequence; a root's and a snapshot's of a salt of their own."""
-    data, at, known, bad, count = open(wrote, "rb").read(), 0, {}, 0, {b"PLFRAME1": 0, **dict.fromkeys(ONCE, 0)}
-    while (kind := data[at:at + 8]) in count:
-        n, salt = ONCE.get(kind, (int.from_bytes(data[at + 56:at + 60], "big"), 60))
-        key = kind, data[at + salt:at + salt + 32], data[at + 48:at + 56] if kind == b"PLFRAME1" else b""
-        bad += known.setdefault(key, hash(data[at:at + n])) != hash(data[at:at + n])
-        count[kind] += 1
-        at += n
-    return (list(count.values()) if at == len(data) else [0]), bad
+    known, bad, count = {}, 0, {b"PLFRAME1": 0, **dict.fromkeys(ONCE, 0)}
+    for name in glob.glob(wrote + ".*"):
+        data, at = open(name, "rb").read(), 0
+        while len(data) - at >= HEAD:
+            if (kind := data[at:at + 8]) not in count:
+                return [0], bad
+            n, salt = ONCE.get(kind, (int.from_bytes(data[at + 56:at + 60], "big"), 60))
+            if at + n > len(data):  # A kill has cut this note short, before the vault could write the bytes.
+                break
+            key = kind, data[at + salt:at + salt + 32], data[at + 48:at + 56] if kind == b"PLFRAME1" else b""
+            bad += known.setdefault(key, hash(data[at:at + n])) != hash(data[at:at + n])
+            count[kind] += 1
+            at += n
+    return list(count.values()), bad
+
+
+def start(world, *args, **env):
+    """Each start notes its writes in a file of its own, since a kill can cut the last note short."""
+    os.environ["PL_WROTE"] = world.path(f"wrote.{next(STARTS)}")
+    return world.vault("vault", *args, **env)
 
 
 def one(world, siege, order, tap, seen):
-    vault = world.vault("vault", PL_FAULT=order)
+    vault = start(world, PL_FAULT=order)
     if vault.port:
         loads = [Load(vault.port, a, siege.chance) for a in siege.accounts]
         for load in loads:
@@ -71,19 +86,19 @@ def one(world, siege, order, tap, seen):
         seen["refused"] += 1
         told = any(code in vault.text() for code in ('"STORE_IO"', '"STORE_FULL"', '"LOG_LOCKED"'))
         bad = [] if told and vault.p.wait() == 1 else [f"ended with {vault.p.wait()}", vault.text()]
-    again = world.vault("vault")
+    again = start(world)
     bad += siege.check(again) if again.port else [again.text()]
     again.end(signal.SIGKILL)
     return tap.ok(not bad, f"{order}: nothing is lost, and the next start is as ever", *bad[:6])
 
 
-def snapshots(world, siege, wrote):
+def snapshots(world, siege):
     """A life in which some are written; they are looked for once a second."""
-    vault = world.vault("vault", "--snapshot-every", "16")
+    vault = start(world, "--snapshot-every", "16")
     loads = [Load(vault.port, a, siege.chance) for a in siege.accounts]
     for load in loads:
         load.start()
-    until(lambda: open(wrote, "rb").read().count(b"PLSNAP01") > 2)
+    until(lambda: open(os.environ["PL_WROTE"], "rb").read().count(b"PLSNAP01") > 2)
     vault.end(signal.SIGKILL)
     for load in loads:
         load.join()
@@ -97,12 +112,11 @@ def main():
     with World(vaultd=os.environ["FAULTY"]) as world:
         siege = Siege(world, tap, chance)
         siege.accounts = [Account(world.caller()) for _ in range(CALLERS)]
-        os.environ["PL_WROTE"] = world.path("wrote")
-        first = world.vault("vault")
+        first = start(world)
         siege.check(first)
         first.end()
         good = all([one(world, siege, order, tap, seen) for order in orders(cases, chance)])
-        snapshots(world, siege, world.path("wrote"))
+        snapshots(world, siege)
         count, twice = sealed_twice(world.path("wrote"))
         tap.ok(sum(count) > 20 * cases and all(count) and not twice,
                f"{count} frames, roots and snapshots, none with two contents under one key and nonce", twice)
