@@ -213,10 +213,15 @@ def false_stage(team):
     forge(team, text, 'forged', altered(text, k=3))
     ok('a false threshold does not make shares look harmless', item(team, 'forged')['verdict'] == 'lost')
     forge(team, text, 'forged', text)
-    holder = json.loads(text)['descriptor']['vaults'][0]['vault_id']
-    done = replacement(team, holder)
+    refusals = []
+    for vault in json.loads(text)['descriptor']['vaults']:  # Any two of them have activated their shares.
+        done = replacement(team, vault['vault_id'])
+        if done.returncode:
+            refusals.append(said(done))
+        else:
+            os.remove('replacement')
     ok('a removal protects shares that are called discarded',
-       done.returncode and 'forged would be lost' in said(done), said(done))
+       len(refusals) == 2 and all('forged would be lost' in each for each in refusals), refusals)
     ok('they need a backup', item(team, 'forged')['not_backed_up'])
     done = team.at('ann', 'key', 'freeze', '--key', '*', '--yes')
     ok('and a freeze of everything reaches them', item(team, 'forged')['margin'] == -2, said(done))
