@@ -300,7 +300,7 @@ static pl_err take_receipt(struct pl_vc *vc, struct pl_api_in *in)
     struct split *s = split_of(vc);
     struct candidate *c = &s->c[index_of(vc)];
     struct pl_api_receipt m;
-    if (s->phase == CARDS)
+    if (s->phase == CARDS || s->phase == LATE_CARDS)
         return pl_first_cards_take(s, c->share, in->body);
     PL_TRY(pl_api_read_receipt(&m, in));
     PL_REQUIRE(memcmp(m.handle, c->handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
@@ -453,17 +453,40 @@ static pl_err after_find(struct split *s)
     return begin_create(s, n);
 }
 
-static pl_err after_create(struct split *s)
+static pl_err begin_undo(struct split *s)
 {
-    if (chosen_failed(s)) { /* one that failed for good is out; the others begin anew */
-        s->phase = UNDO;
-        ask_chosen(s, "DELETE", "");
-        return PL_OK;
-    }
+    s->phase = UNDO; /* one that failed for good is out; the others begin anew */
+    ask_chosen(s, "DELETE", "");
+    return PL_OK;
+}
+
+static pl_err begin_activate(struct split *s)
+{
     PL_TRY(write_descriptor(s));
     s->phase = ACTIVATE;
     ask_chosen(s, "POST", "/activate");
     return PL_OK;
+}
+
+/* The vaults refuse cards if the policy has a further owner, and the secret then has none. */
+static pl_err after_cards(struct split *s)
+{
+    phase_deadline(s);
+    s->w.fan.tolerates_refusals = !chosen_failed(s) && !s->w.fan.refusals && pl_first_cards_ask(s);
+    if (s->w.fan.tolerates_refusals)
+        return PL_OK;
+    return chosen_failed(s) ? begin_undo(s) : begin_activate(s);
+}
+
+static pl_err after_create(struct split *s)
+{
+    if (chosen_failed(s))
+        return begin_undo(s);
+    if (!pl_cards_are_possible(s->o.anchor, s->s.n) || !pl_first_cards_come_early(s))
+        return begin_activate(s);
+    s->w.fan.refusals = 0;
+    pl_first_cards_begin(s, CARDS);
+    return after_cards(s);
 }
 
 size_t pl_split_least(const struct pl_split_order *o, size_t n)
@@ -471,7 +494,7 @@ size_t pl_split_least(const struct pl_split_order *o, size_t n)
     return o->min_vaults && !o->vendors && o->min_vaults < n ? o->min_vaults : n;
 }
 
-static pl_err after_cards(struct split *s)
+static pl_err after_late_cards(struct split *s)
 {
     phase_deadline(s);
     if (chosen_failed(s) || !pl_first_cards_ask(s))
@@ -501,9 +524,9 @@ static pl_err after_activate(struct split *s)
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : commit(s));
     pl_shareholders_warn(s->w.app, &s->chosen);
-    if (pl_cards_are_possible(s->o.anchor, s->s.n)) {
-        pl_first_cards_begin(s);
-        return after_cards(s);
+    if (pl_cards_are_possible(s->o.anchor, s->s.n) && !pl_first_cards_come_early(s)) {
+        pl_first_cards_begin(s, LATE_CARDS);
+        return after_late_cards(s);
     }
     pl_work_result(&s->w, PL_OK);
     return PL_OK;
@@ -527,7 +550,8 @@ static bool step(struct pl_work *w)
                                                         [CREATE] = after_create,
                                                         [ACTIVATE] = after_activate,
                                                         [UNDO] = after_undo,
-                                                        [CARDS] = after_cards};
+                                                        [CARDS] = after_cards,
+                                                        [LATE_CARDS] = after_late_cards};
     struct split *s = (struct split *)(void *)w;
     pl_fan_step(&w->fan);
     if (s->phase == FIND || chosen_settled(s)) {
@@ -777,12 +801,12 @@ pl_err pl_split_finish(struct pl_work *w, struct pl_report *report)
 {
     struct split *s = (struct split *)(void *)w;
     pl_work_result(w, PL_FAIL(NET_CANCELLED));
-    pl_err e = s->phase == CARDS ? PL_OK : w->result;
+    pl_err e = s->phase == LATE_CARDS ? PL_OK : w->result;
     /* Nothing is prepared anywhere and no descriptor was written: nothing to resume. */
     if (e != PL_OK && s->phase == FIND && s->journal.fd >= 0 && pl_split_forget(&s->files) != PL_OK)
         pl_app_say(w->app, s->files.journal, "could not be removed");
     if (report)
-        *report = s->phase == CARDS ? s->stored : w->report;
+        *report = s->phase == LATE_CARDS ? s->stored : w->report;
     w->end(w);
     return e;
 }

@@ -395,7 +395,13 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     pl_err e = read_body(vc, r->body, take_problem);
     if (again(vc, e) || busy(vc, r, e) || expired(vc, e))
         return;
-    pl_vc_fail(vc, e);
+    if (!vc->fan->tolerates_refusals || pl_err_outlook(e) != PL_OUTLOOK_FINAL) {
+        pl_vc_fail(vc, e);
+        return;
+    }
+    vc->fan->refusals++;
+    vc->seen->detail[0] = '\0';
+    pl_vc_done(vc);
 }
 
 /* ---- the link ---- */

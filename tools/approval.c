@@ -12,6 +12,7 @@
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/later.h"
 #include "tools/console/send.h"
 #include "tools/constellation/providers.h"
 #include "tools/document.h"
@@ -321,14 +322,17 @@ static int sign(struct tool *t)
     if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
-    const int code =
+    int code =
         e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
+    if (code < 0)
+        code = tool_check_overtaken(t, &a, 1, t->args[0]);
+    if (code < 0 && !agreed(t))
+        code = tool_use_fail(t, t->args[0], PL_FAIL(APPROVAL_REFUSED));
+    if (code < 0)
+        code = tool_settle_later_holds(t, a);
     if (code >= 0)
         return code;
-    if (!agreed(t))
-        e = PL_FAIL(APPROVAL_REFUSED);
-    if (e == PL_OK)
-        e = (stick ? add_tap : token ? add_token : add_mine)(t, a);
+    e = (stick ? add_tap : token ? add_token : add_mine)(t, a);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
     tool_team_say_next(t, a);
@@ -595,7 +599,7 @@ static const struct tool_opt sign_opts[] = {
      .help = "approve with an ID token issued for the nonce from `pleiad approval nonce`"},
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "sign although that could lose pins, expose a secret or undo a freeze"},
+     .help = "sign although that could lose pins, expose a secret or end a restriction"},
     TOOL_TPM_OPT,
     TOOL_DETAILS_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},

@@ -8,10 +8,14 @@ extern const struct tool_opt tool_policy_new_opts[];
 int tool_policy_new_run(struct tool *t);
 
 struct tool_team;
-/* What `pleiad policy new KIND --client GROUP` writes once the team has that group, and with
+struct tool_client {
+    const char *kind; /* "group" or "member" */
+    const char *name;
+};
+/* What `pleiad policy new KIND --client NAME` writes once the team has that client, and with
  * `has_auditors` the group `auditors` too. Returns -1, or the exit code of an error that it has
  * reported. Free *out in any case. */
-int tool_policy_for_group(struct tool *t, struct pl_wr *out, const struct tool_team *team,
-                          const char *kind, const char *group, bool has_auditors);
+int tool_policy_for_client(struct tool *t, struct pl_wr *out, const struct tool_team *team,
+                           const char *kind, struct tool_client client, bool has_auditors);
 
 #endif

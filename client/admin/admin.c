@@ -1,4 +1,5 @@
 /* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
+#include "client/admin/overtaken.h"
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
 #include "client/shares/given.h"
@@ -422,6 +423,8 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
+    PL_TRY(pl_admin_check_approvals(admin, borrowed ? borrowed : admin->hsm, c.options.approval,
+                                    c.options.approvals));
     c.approved = *key;
     c.approved.approval = c.options.approval;
     c.approved.approvals = c.options.approvals;

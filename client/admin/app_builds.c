@@ -1,6 +1,7 @@
 /* Finding an application's literal builds in its templates and keys, and planning to replace those
  * of a key by a reference. */
 #include "client/admin/admin.h"
+#include "client/vault_list/agents.h"
 #include "client/holds/holds.h"
 #include "client/inventory/origin.h"
 #include "client/records/template.h"
@@ -15,10 +16,9 @@ _Static_assert((int)PL_TEMPLATES_MAX == (int)PL_LIMIT_APPROVED_POLICIES, "a list
 
 /* ---- Templates ------------------------------------------------------------------------------- */
 
-static bool is_of_application(const char *name)
+static bool is_of_application(const struct pl_roster *roster, const char *name)
 {
-    return strcmp(name, PL_ANNEX_POLICY) != 0 && strcmp(name, PL_POLICY_TRANSIT) != 0 &&
-           strcmp(name, PL_POLICY_KV) != 0;
+    return strcmp(name, PL_ANNEX_POLICY) != 0 && !pl_roster_is_agents_policy(roster, name);
 }
 
 void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm)
@@ -28,7 +28,7 @@ void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm)
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     for (size_t i = 0; roster && i < roster->approved.n; i++) {
         const struct pl_api_team_policy *approved = &roster->approved.v[i];
-        if (!is_of_application(approved->name))
+        if (!is_of_application(roster, approved->name))
             continue;
         struct pl_template *template = &out->at[out->n++];
         (void)snprintf(template->name, sizeof(template->name), "%s", approved->name);

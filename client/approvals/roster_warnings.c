@@ -90,6 +90,35 @@ pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *cha
     return keep_withdrawn(a, folder);
 }
 
+/* ---- Later holds ----------------------------------------------------------------------------- */
+
+bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *request)
+{
+    const struct pl_span all = pl_wr_span(&request->later_holds);
+    if (later->end >= all.n)
+        return false;
+    struct pl_rd in = pl_rd(pl_span_sub(all, later->end, all.n - later->end));
+    later->text = (const char *)pl_rd_vec(&in, all.n).p;
+    const struct pl_span hold = pl_rd_vec(&in, all.n);
+    later->hold = (struct pl_bytes){hold.p, hold.n};
+    later->end = all.n - pl_rd_left(&in);
+    return !in.bad;
+}
+
+size_t pl_later_holds(const struct pl_approval *request)
+{
+    size_t n = 0;
+    for (struct pl_later_hold later = {0}; pl_later_hold_next(&later, request);)
+        n++;
+    return n;
+}
+
+static void warn_of_later_holds(struct pl_wr *w, const struct pl_approval *request)
+{
+    for (struct pl_later_hold later = {0}; pl_later_hold_next(&later, request);)
+        pl_display_line(w, "WARNING: %s, and this request ENDS THAT.", later.text);
+}
+
 /* ---- Administrators who take no part in a restore -------------------------------------------- */
 
 static void warn_of_absent(struct pl_wr *w, const struct pl_roster_request *r,
@@ -124,5 +153,6 @@ void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, co
         pl_wr_str(out, out->n ? "\n" : "");
         pl_wr_bytes(out, pl_wr_span(&request->readmissions));
     }
+    warn_of_later_holds(out, request);
     warn_of_absent(out, &request->content->roster, reader);
 }

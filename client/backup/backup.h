@@ -70,6 +70,10 @@ struct pl_backup_reader {
 PL_CHECKED pl_err pl_backup_reader_open(struct pl_backup_reader *out,
                                         const struct pl_backup_set *set,
                                         const uint8_t vault_id[static 32]);
+/* The same for any team and roster. It needs only the set's `path` and `crypto`. */
+PL_CHECKED pl_err pl_backup_reader_open_any(struct pl_backup_reader *out,
+                                            const struct pl_backup_set *set,
+                                            const uint8_t vault_id[static 32]);
 /* Reads the next page, while r->chain is not complete. */
 PL_CHECKED pl_err pl_backup_reader_next(struct pl_backup_reader *r);
 /* Reads the rest of the file, and sets the event's date and numbers. */
@@ -89,6 +93,8 @@ PL_CHECKED pl_err pl_backup_list(struct pl_backup_list *out, const char *folder)
 PL_CHECKED pl_err pl_backup_list_path(char out[static PL_HSM_PATH_SIZE],
                                       const struct pl_backup_list *list, size_t i);
 void pl_backup_list_free(struct pl_backup_list *list);
+/* order.c: puts a list that is sorted by name into the order that the vaults have signed. */
+PL_CHECKED pl_err pl_backup_list_sort(struct pl_backup_list *list);
 
 /* Copies the caller's order. CALL_ARGUMENT. */
 PL_CHECKED pl_err pl_backup_order_read(struct pl_backup_order *out,

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NOT_ITS_BACKUP "it is not a backup of the vault that it names"
+
 enum { LINE_BYTES = PL_PAGE_BYTES + 4 };
 
 /* ---- The manifest ---------------------------------------------------------------------------- */
@@ -130,8 +132,8 @@ static pl_err unreadable(const struct pl_backup_reader *r)
                          : fault(r, PL_FAIL(BACKUP_DAMAGED), "it is not what the vault signed");
 }
 
-pl_err pl_backup_reader_open(struct pl_backup_reader *out, const struct pl_backup_set *set,
-                             const uint8_t vault_id[static 32])
+pl_err pl_backup_reader_open_any(struct pl_backup_reader *out, const struct pl_backup_set *set,
+                                 const uint8_t vault_id[static 32])
 {
     const struct pl_parts *parts = &out->parts;
     out->set = set;
@@ -146,8 +148,18 @@ pl_err pl_backup_reader_open(struct pl_backup_reader *out, const struct pl_backu
     PL_TRY(read_line(out));
     if (pl_parts_load(&out->parts, set->crypto, pl_without_bom(out->line)) != PL_OK)
         return unreadable(out);
-    if (memcmp(parts->m.vault_id, vault_id, 32) != 0 || !pl_parts_are_backup(parts, set->m.team))
-        return fault(out, PL_FAIL(BACKUP_MIXED), "it is not a backup of the vault that it names");
+    if (memcmp(parts->m.vault_id, vault_id, 32) != 0)
+        return fault(out, PL_FAIL(BACKUP_MIXED), NOT_ITS_BACKUP);
+    return PL_OK;
+}
+
+pl_err pl_backup_reader_open(struct pl_backup_reader *out, const struct pl_backup_set *set,
+                             const uint8_t vault_id[static 32])
+{
+    const struct pl_parts *parts = &out->parts;
+    PL_TRY(pl_backup_reader_open_any(out, set, vault_id));
+    if (!pl_parts_are_backup(parts, set->m.team))
+        return fault(out, PL_FAIL(BACKUP_MIXED), NOT_ITS_BACKUP);
     if (set->roster && (!pl_chain_has_basis(&set->list->chain, parts->m.basis) ||
                         !pl_parts_fit_custodians(parts, set->roster)))
         return fault(out, PL_FAIL(BACKUP_MIXED), "it was made under another roster");
@@ -227,7 +239,7 @@ static int is_backup(const struct dirent *entry)
                    entry->d_name, 0) == 0;
 }
 
-static int newest_first(const struct dirent **a, const struct dirent **b)
+static int last_name_first(const struct dirent **a, const struct dirent **b)
 {
     return strcmp((*b)->d_name, (*a)->d_name);
 }
@@ -248,9 +260,11 @@ pl_err pl_backup_list(struct pl_backup_list *out, const char *folder)
     out->n = n > 0 || pl_hsm_has_file(folder, PL_MANIFEST_FILE);
     if (out->n)
         return PL_OK;
-    n = scandir(folder, &out->entry, is_backup, newest_first);
+    n = scandir(folder, &out->entry, is_backup, last_name_first);
     out->n = n > 0 ? (size_t)n : 0;
-    return n > 0 ? PL_OK : pl_hsm_explain(PL_FAIL(FILE_MISSING), "%s has no backup", folder);
+    if (n <= 0)
+        return pl_hsm_explain(PL_FAIL(FILE_MISSING), "%s has no backup", folder);
+    return pl_backup_list_sort(out);
 }
 
 pl_err pl_backup_list_path(char out[static PL_HSM_PATH_SIZE], const struct pl_backup_list *list,

@@ -125,7 +125,8 @@ pl_err pl_backup_confirm(const char *folder, const char *backup, bool confirmed)
     return move_durably(next, path);
 }
 
-/* A new backup sorts after the others, unless their clock was far ahead. */
+/* For people and for older programs, a new name sorts after the others unless those are far ahead.
+ */
 pl_err pl_backup_name(char out[static PL_HSM_PATH_SIZE], const char *folder, int64_t date_s)
 {
     struct pl_backup_folder f PL_CLEANUP(pl_backup_folder_free) = {0};
@@ -192,21 +193,15 @@ static pl_err describe(struct pl_good_backup *out, const struct pl_backup_set *s
     return PL_OK;
 }
 
-/* A backup that a wrong clock has dated ahead must not hide all later ones. */
-static bool is_ahead(int64_t date_s, int64_t now_s) { return date_s > now_s + NAME_LEAD_S; }
-
 pl_err pl_backup_newest(struct pl_good_backup *out, const char *folder)
 {
     struct pl_backup_folder f PL_CLEANUP(pl_backup_folder_free) = {0};
-    int64_t now_s;
     pl_hsm_enter();
     PL_REQUIRE(folder && *folder, CALL_ARGUMENT);
-    PL_TRY(pl_clock_wall(&now_s));
     PL_TRY(pl_backup_folder_read(&f, folder));
     for (size_t i = 0; i < f.list.n; i++) {
         struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-        if (pl_backup_open_graded(&set, &f, i) == PL_GRADE_GOOD && !is_ahead(set.m.date, now_s) &&
-            describe(out, &set) == PL_OK)
+        if (pl_backup_open_graded(&set, &f, i) == PL_GRADE_GOOD && describe(out, &set) == PL_OK)
             return PL_OK;
         pl_hsm_enter();
     }

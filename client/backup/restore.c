@@ -323,7 +323,8 @@ static pl_err explain_failure(const struct restoring *r)
                                           "successor serves");
     const bool has_older = r->custodian && *r->set.path &&
                            pl_backup_find_whole(whole, r->set.path, r->roster->team) &&
-                           strcmp(whole, r->set.path) < 0;
+                           strcmp(whole, r->set.path) != 0 &&
+                           !pl_backup_is_later(whole, r->set.path);
     if (has_older && r->targets)
         return pl_hsm_explain(
             r->failure,

@@ -557,9 +557,7 @@ static struct pl_action release(const struct pl_plan *p, struct pl_copy *holder)
 static struct pl_action replace_shares(const struct pl_plan *p)
 {
     unsigned active = 0, possible = 0, places = 0;
-    struct pl_action a = pl_plan_rebuild_share(p);
-    if (a.kind)
-        return a;
+    struct pl_action a = nothing;
     PL_EACH_COPY(c, p) {
         places += pl_copy_takes_share(c);
         if (!is_holder(c) || c->gone)
@@ -605,9 +603,12 @@ static struct pl_action plan_copies(const struct pl_plan *p)
     const bool lacks = by == PL_BY_REPLICATION
                            ? pl_plan_staying(p) < p->copies
                            : p->resharing || pl_plan_member_is_stuck(p) || pl_plan_lacks_member(p);
-    if (!(p->goals & PL_GOAL_COPIES) || pl_plan_is_being_removed(p) || conflict(p, true).obstacle ||
+    if (!(p->goals & PL_GOAL_COPIES) || pl_plan_is_being_removed(p) ||
         pl_plan_find(p, PL_ROLE_INCOMING))
         return nothing;
+    const struct pl_action completion = p->owner ? pl_plan_complete_shares(p) : nothing;
+    if (completion.kind || conflict(p, true).obstacle)
+        return completion;
     if (!lacks && !holder)
         return tidy_profiles(p);
     if (!p->owner)

@@ -4,7 +4,8 @@
  * The plan keeps these invariants:
  *
  *  - A copy is made only from a holder that has every recorded change. The others agree with it,
- *    unless they are recorded as having missed one.
+ *    unless they are recorded as having missed one. A rebuilt share instead gets the most
+ *    restrictive state of all holders.
  *  - A change is finished only where it is recorded as due, and only while a holder that has
  *    confirmed it shows that it was not undone. Without one, a copy is frozen at most.
  *  - A deletion, policy or version is never inferred from one copy.
@@ -55,7 +56,7 @@ enum pl_action_kind {
     PL_DO_RELEASE,  /* take a holder out of the descriptor */
     PL_DO_RESHARE,
     PL_DO_REBUILD,  /* the other holders give a successor the share that `other` had */
-    PL_DO_ACTIVATE, /* a member that an interrupted creation has left prepared */
+    PL_DO_ACTIVATE, /* a member or share that an interrupted creation has left prepared */
     PL_DO_DROP,     /* such a member, if it cannot be activated; a reshare then replaces it */
     PL_DO_KINDS,
 };
@@ -138,7 +139,7 @@ struct pl_plan {
     /* The command. */
     unsigned goals;
     bool owner;
-    bool maintains;        /* the caller is a maintainer, which can neither freeze nor retire */
+    bool maintains;        /* the caller is a maintainer, which cannot freeze */
     bool insists;          /* a person has asked for exactly this, so one vault's word is enough */
     bool changes_state;    /* this command is the one that changes the state */
     bool sets_min_version; /* likewise */

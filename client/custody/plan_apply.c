@@ -225,9 +225,10 @@ static void apply_reshare(struct pl_plan *p)
 
 static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *lost)
 {
+    target->state = PL_COPY_ACTIVE;
     PL_EACH_COPY(c, p)
-        if (pl_copy_stays(c))
-            target->state = c->state;
+        if (pl_copy_stays(c) && c->state != PL_COPY_ACTIVE)
+            target->state = PL_COPY_FROZEN;
     apply_adoption(p, target, lost);
 }
 

@@ -133,17 +133,32 @@ bool pl_plan_has_gap(const struct pl_plan *p)
     return p->is_value && absent && possible >= p->needed;
 }
 
-/* The share takes its state and policy from the holders, so they must have every recorded change.
- */
-struct pl_action pl_plan_rebuild_share(const struct pl_plan *p)
+/* A rebuilt share is frozen if any holder's is, so the holders' states may differ. The vaults
+ * require them to have one policy. */
+static bool can_rebuild(const struct pl_plan *p)
 {
-    unsigned live = 0;
+    const struct pl_copy *first = NULL;
+    unsigned live = 0, frozen = 0;
     PL_EACH_COPY(c, p) {
-        if (pl_copy_stays(c) && (!pl_copy_is_live(c) || !pl_plan_is_current(p, c)))
-            return nothing;
-        live += pl_copy_stays(c);
+        if (!pl_copy_stays(c))
+            continue;
+        first = first ? first : c;
+        if (!pl_copy_is_live(c) || differ(c->policy, first->policy))
+            return false;
+        live++;
+        frozen += c->state == PL_COPY_FROZEN;
     }
-    if (!p->rebuilds || p->resharing || live < p->needed)
+    return live >= p->needed && (frozen || !pl_plan_is_stopped(p));
+}
+
+struct pl_action pl_plan_complete_shares(const struct pl_plan *p)
+{
+    if (!p->rebuilds || p->resharing)
+        return nothing;
+    PL_EACH_COPY(c, p)
+        if (pl_copy_stays(c) && c->prepared && pl_plan_may_activate(p, c))
+            return act(PL_DO_ACTIVATE, c, NULL);
+    if (!can_rebuild(p))
         return nothing;
     PL_EACH_COPY(c, p) {
         if (!c->successor || c->state != PL_COPY_ABSENT || has_failed(c, PL_DO_REBUILD))

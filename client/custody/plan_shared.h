@@ -105,8 +105,8 @@ static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
 /* The next action for a former copy that still serves, and therefore counts against the policy's
  * limit of replicas; or nothing. */
 struct pl_action pl_plan_stop_counted(const struct pl_plan *p);
-/* PL_DO_REBUILD for a lost share of a split secret, or nothing. */
-struct pl_action pl_plan_rebuild_share(const struct pl_plan *p);
+/* For a split secret: the action that rebuilds a lost share or activates a prepared one, if any. */
+struct pl_action pl_plan_complete_shares(const struct pl_plan *p);
 /* The action for a copy that lacks the recorded `min_version`. */
 struct pl_action pl_plan_retire_versions(const struct pl_plan *p, struct pl_copy *c);
 

@@ -24,6 +24,7 @@ struct pl_hold_set {
     size_t lapses;
     /* After an exchange, for each vault of the roster: why it may lack a hold, or else NULL. */
     pl_err undelivered[PL_VAULTS_MAX];
+    size_t answered; /* the vaults that have answered in that exchange */
 };
 void pl_hold_set_free(struct pl_hold_set *set);
 const struct pl_hold *pl_hold_set_find(const struct pl_hold_set *set,
@@ -68,6 +69,15 @@ PL_CHECKED pl_err pl_hsm_spread_holds(struct pl_hsm *hsm);
 void pl_hold_set_keep(const struct pl_hold_set *set, const char *folder);
 /* The folder is only a cache, so one that cannot be written is no error. `folder` may be NULL. */
 void pl_hold_keep(const char *folder, const struct pl_hold *hold);
+
+/* ---- members.c ------------------------------------------------------------------------------- */
+
+/* The earliest hold that suspends this member of the set's roster, or NULL. Every program that lets
+ * a member act without asking a vault asks this. */
+const struct pl_hold *pl_hold_set_suspension(const struct pl_hold_set *set, const char *member);
+/* A clause such as "cy suspended agent1 at TIME". Returns `out`. */
+const char *pl_hold_describe(char out[static PL_HOLD_TEXT_SIZE], const struct pl_hold *hold,
+                             const struct pl_roster *roster);
 
 /* ---- retirements.c --------------------------------------------------------------------------- */
 

@@ -349,8 +349,11 @@ pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources 
     for (const int64_t end_ms = pl_clock_mono_ms() + EXCHANGE_MS;
          asked && pl_clock_mono_ms() < end_ms;)
         PL_TRY(run_pass(&asked, x));
-    for (size_t i = 0; i < from.vaults->vaults.n; i++)
+    set->answered = 0;
+    for (size_t i = 0; i < from.vaults->vaults.n; i++) {
         note_delivery(set, &x->side[i], from.vaults->vaults.v[i].vault_id);
+        set->answered += x->side[i].answered && x->side[i].error == PL_OK;
+    }
     return PL_OK;
 }
 

@@ -165,27 +165,37 @@ static void advise_on_records(struct advisor *a)
         advise(a, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
 }
 
+/* It names only the worst consequence. Without a vault that serves, the annex may be unknown. */
+static void advise_on_protections(struct advisor *a, const struct pl_roster *roster)
+{
+    const struct pl_roster *with_holds = a->report->holds.roster;
+    struct pl_problem p = {.status = PL_HEALTH_OK};
+    const char *consequence = NULL;
+    if (!pl_roster_has_annex(roster))
+        consequence = "one administrator, or a former quorum, can get around this team's quorum";
+    else if (!with_holds && a->report->summary.serving)
+        consequence = "nobody can be suspended, and one agent can destroy a key at once";
+    else if (with_holds && !pl_roster_is_strict(with_holds))
+        consequence = "one agent can destroy a key at once";
+    if (!consequence)
+        return;
+    say(&p, "pleiad team upgrade", "the team lacks protections, so %s%s", consequence,
+        with_holds ? "" : "; first update all vaults to this release");
+    add(a, NULL, p);
+}
+
 static void advise_on_roster(struct advisor *a)
 {
     const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
     if (!roster || !roster->m.vaults.n)
         return;
-    if (!pl_roster_has_annex(roster))
-        advise(
-            a, PL_HEALTH_OK, NULL,
-            "one administrator, or a former quorum, can get around this team's quorum; update all "
-            "vaults to this release, and then upgrade the team",
-            "pleiad team upgrade");
-    else if (a->report->holds_unknown && a->report->summary.serving)
+    if (pl_roster_has_annex(roster) && a->report->holds_unknown && a->report->summary.serving)
         advise(a, PL_HEALTH_DEGRADED, NULL,
                "the team's suspensions and retirements could not be read, so they are missing "
                "here; run this command again",
                "");
-    else if (!a->report->holds.roster && a->report->summary.serving)
-        advise(a, PL_HEALTH_OK, NULL,
-               "nobody can be suspended, and a vault that misses a freeze serves again when it "
-               "returns; update all vaults to this release, and then upgrade the team",
-               "pleiad team upgrade");
+    else
+        advise_on_protections(a, roster);
     for (size_t i = 0; i < roster->m.custodians.n; i++)
         if (!roster->m.custodians.v[i].has_signature)
             advise(a, PL_HEALTH_OK,
@@ -332,6 +342,11 @@ static void advise_on_backups(struct advisor *a)
             add(a, h->entry[i]->key.name, h->entry[i]->dated_ahead ? ahead : p);
 }
 
+static void advise_repair(void *advisor, const char *name, const char *text)
+{
+    advise(advisor, PL_HEALTH_DEGRADED, name, text, REPAIR);
+}
+
 static void advise_on_leftovers(struct advisor *a)
 {
     const struct pl_inventory_summary *s = &a->report->summary;
@@ -341,6 +356,7 @@ static void advise_on_leftovers(struct advisor *a)
         "%zu unaccounted %s, perhaps of a disk or an application's key%s", s->unaccounted,
         s->unaccounted == 1 ? "copy" : "copies",
         s->stale ? "; a vault has left since, so other copies may be missing" : "");
+    pl_deletions_each_restored(a->report, advise_repair, a);
     if (s->unaccounted)
         add(a, NULL, p);
     for (const struct pl_health_entry *e = a->report->splitting; e; e = e->next)

@@ -40,9 +40,8 @@ static bool is_awaited(const struct pl_health *h, const struct pl_roster_member 
 {
     const struct pl_roster *roster = h->restore.roster;
     const size_t at = (size_t)(who - roster->member);
-    for (size_t i = 0; i < h->holds.n; i++)
-        if (pl_hold_member(h->holds.at[i], roster) == who)
-            return false;
+    if (pl_hold_set_suspension(&h->holds, who->name))
+        return false;
     return !h->restore.followed[at] && pl_member_must_follow(roster, at) &&
            pl_roster_in_group(roster, who, pl_span_str(group_of(h)->name));
 }

@@ -9,14 +9,14 @@
 
 enum {
     DATE_CHARACTERS = 10,
-    ID_DIGITS = 8,
     SLACK_S = 86400, /* for the clocks of an agent and of the vaults */
 };
 
 struct pl_deletion {
     struct pl_deletion *next;
     const char *memo;           /* the name of its record */
-    struct pl_health_entry *of; /* NULL: the memo has been removed. It is no item of the report. */
+    /* It is no item of the report. NULL: the memo has been removed, or its key is tracked. */
+    struct pl_health_entry *of;
     struct pl_span transit;     /* the agent's file, which names the keys of versions from Vault */
     int64_t deleted_s;
 };
@@ -54,6 +54,15 @@ void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bu
     d->deleted_s = e ? (int64_t)(files->version & UINT32_MAX) : 0;
 }
 
+void pl_deletions_omit_tracked(struct pl_health *h)
+{
+    for (struct pl_deletion *d = h->deletions; d; d = d->next)
+        for (size_t i = 0; d->of && i < h->entries; i++)
+            if (h->entry[i]->has_lost_name &&
+                pl_kinship(&h->entry[i]->lineage, &d->of->lineage) == PL_KIN_SAME)
+                d->of = NULL;
+}
+
 static struct pl_held *copy_at(const struct pl_health *h, const struct pl_health_vault *v,
                                const uint8_t handle[static PL_HANDLE_BYTES])
 {
@@ -76,6 +85,19 @@ static bool is_pending(const struct pl_health *h, const struct pl_deletion *d)
     return false;
 }
 
+/* Whether the key was restored by a program that has recorded neither its name nor a label. */
+static bool has_unaccounted_copy(const struct pl_health *h, const struct pl_deletion *d)
+{
+    if (!d->of)
+        return false;
+    PL_EACH_HOLDER(c, d->of) {
+        const struct pl_held *held = copy_at(h, c->vault, c->holder.handle);
+        if (held && held->live && !held->explained)
+            return true;
+    }
+    return false;
+}
+
 static bool is_ambiguous(const struct pl_health *h, const struct pl_deletion *d)
 {
     for (const struct pl_deletion *other = h->deletions; other; other = other->next)
@@ -91,11 +113,7 @@ static bool is_ambiguous(const struct pl_health *h, const struct pl_deletion *d)
 /* NAME.deleted-ID, which tells keys of one name apart. */
 static void write_full_name(struct pl_wr *out, const struct pl_deletion *d)
 {
-    char id[ID_DIGITS + 1];
-    pl_hex(id, pl_span(d->of->lineage.id, ID_DIGITS / 2));
-    pl_wr_str(out, d->of->key.name);
-    pl_wr_str(out, ".deleted-");
-    pl_wr_str(out, id);
+    pl_tracked_deleted_label(out, d->of->key.name, d->of->lineage.id);
 }
 
 /* The name that `pleiad key restore` takes for it. */
@@ -143,7 +161,20 @@ struct pl_bytes pl_inventory_next_deleted(char out_name[static PL_DELETED_NAME_S
     return d->of->key.descriptor;
 }
 
-/* A key that was restored while its name was taken has no other record. */
+pl_err pl_deletions_track_restored(size_t *out_keys, struct pl_hsm *hsm, const struct pl_health *h,
+                                   bool dry_run)
+{
+    *out_keys = 0;
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
+        if (!has_unaccounted_copy(h, d) || pl_tracked_verify(hsm, d->of->key.descriptor) != PL_OK)
+            continue;
+        if (!dry_run)
+            PL_TRY(pl_deleted_track(hsm, pl_span_of(d->of->key.descriptor)));
+        ++*out_keys;
+    }
+    return PL_OK;
+}
+
 static bool may_exist(const struct pl_health *h, const struct pl_deletion *d)
 {
     PL_EACH_HOLDER(c, d->of)
@@ -321,6 +352,19 @@ static void warn_of_nameless(struct pl_health *h, pl_health_warning *warn, void 
                             "%zu deleted %s no record, and will be destroyed within seven days; a "
                             "folder that knew such a key has its descriptor in keys/",
                             n, n == 1 ? "key has" : "keys have"));
+}
+
+void pl_deletions_each_restored(struct pl_health *h, pl_health_warning *found, void *arg)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
+        char full[PL_DELETED_NAME_SIZE] = "";
+        struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
+        if (!has_unaccounted_copy(h, d))
+            continue;
+        write_full_name(&w, d);
+        found(arg, pl_health_text(h, "%s", full),
+              "it was deleted and then restored, and the team does not track it yet");
+    }
 }
 
 void pl_health_deletions(struct pl_health *h, pl_health_warning *warn, void *arg)

@@ -2,7 +2,6 @@
  * each of these, so they are warnings, which do not change the status. */
 #include "client/inventory/builds.h"
 #include "client/vault_list/team.h"
-#include "vault/policy_voucher.h"
 
 #include <string.h>
 #include <time.h>
@@ -70,15 +69,6 @@ static void warn_of_old_material(struct pl_health *h, pl_health_warning *warn, v
                             when));
 }
 
-static bool has_applications_secret(const struct pl_health *h)
-{
-    for (size_t i = 0; i < h->entries; i++)
-        if (h->entry[i]->key.item_class != PL_ITEM_KEY &&
-            pl_maker_is_application(h->entry[i]->maker))
-            return true;
-    return false;
-}
-
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
@@ -91,12 +81,6 @@ void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg
              "`pleiad team add --role admin --quorum 2 NAME=KEY`");
     if (pl_roster_has_annex(roster))
         warn_of_old_material(h, warn, arg);
-    /* A team without holds is already advised to upgrade. */
-    if (h->holds.roster && pl_roster_trusts_one_voucher(h->holds.roster) &&
-        has_applications_secret(h))
-        warn(arg, NULL,
-             "one faulty vault's voucher lets an intruder create a secret in an application's "
-             "name; `pleiad team upgrade` ends that");
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
         if (v->host_readable)

@@ -150,6 +150,8 @@ struct pl_health_entry {
     const char *undone;       /* what a restore has undone, and the remedy; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
+    bool has_lost_name;       /* see pl_tracked_has_lost_name() */
+    bool is_abandoned_key;    /* see pl_tracked_is_abandoned_key() */
     bool outlasts;            /* it is tracked, and its later shares are all lost or deleted */
     bool is_outlasted;        /* it has ended, and frozen earlier shares remain */
     bool reshared;            /* it is tracked, and so are later shares of it */
@@ -164,7 +166,7 @@ struct pl_health_entry {
     bool fresh;               /* its copies may be newer than the vaults' answers */
     bool changing;            /* its record was leased or rewritten during the inventory */
     bool in_progress;         /* and a rotation or ceremony has reached only some copies */
-    bool overlaps;            /* it might be deleted, but another item has one of its handles */
+    bool overlaps;            /* it might be deleted or repaired, but another item has its handle */
     bool ended;               /* it was deleted on request */
     bool unfinished;          /* its wanted state has something that is still due */
     bool has_former;          /* a former copy of it is not deleted */
@@ -389,6 +391,7 @@ struct pl_problem {
 /* Of an item without parts, or of a part. False if it has no problem beyond a vault that is down.
  */
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e);
+bool pl_entry_differs_in_policy(const struct pl_health_entry *e);
 PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
@@ -425,6 +428,12 @@ const uint8_t *pl_entry_origin(const struct pl_health_entry *e);
 bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_health_entry *b);
 /* For two generations of one secret: whether the user of `later` has no need of `e`. */
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later);
+/* Whether only its user can replace its descriptor, as a new replica or a reshare requires. The
+ * team can replace that of a typed key that has lost its name. */
+static inline bool pl_entry_is_users(const struct pl_health_entry *e)
+{
+    return e->key.outside && (!e->has_lost_name || e->overlaps || e->kind == PL_KIND_SPLIT);
+}
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
 /* Whether its record says that its first split is unfinished or discarded. One member can claim

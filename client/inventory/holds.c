@@ -85,23 +85,20 @@ const char *pl_inventory_held_back(const struct pl_health *h)
 static void say_suspended(struct pl_problem *p, const struct pl_hold *hold,
                           const struct pl_roster *roster)
 {
-    const struct pl_roster_member *signer = pl_hold_signer(hold, roster);
     const struct pl_roster_member *member = pl_hold_member(hold, roster);
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, hold->m.date);
+    char text[PL_HOLD_TEXT_SIZE];
+    pl_hold_describe(text, hold, roster);
     p->status = member ? PL_HEALTH_DEGRADED : PL_HEALTH_UNAVAILABLE;
-    const char *by = signer ? signer->name : "a former administrator";
     /* It has no command, since resuming would let a thief back in. */
     if (member)
         snprintf(p->text, sizeof(p->text),
-                 "%s suspended %s at %s; after a theft, have the quorum remove that member or "
-                 "replace their key, and after a false alarm run `pleiad team resume %s`",
-                 by, member->name, date, member->name);
+                 "%s; after a theft, have the quorum remove that member or replace their key, and "
+                 "after a false alarm run `pleiad team resume %s`",
+                 text, member->name);
     else
         snprintf(p->text, sizeof(p->text),
-                 "%s suspended all keys and secrets at %s; once any thief is removed, have the "
-                 "quorum run `pleiad team resume --all`",
-                 by, date);
+                 "%s; once any thief is removed, have the quorum run `pleiad team resume --all`",
+                 text);
 }
 
 /* Whether an earlier hold of the set suspends the same, and so has been reported. */

@@ -195,8 +195,10 @@ const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entr
     if (e->earlier) /* a deletion would take the earlier shares along */
         return "; then `pleiad repair --give-up --key NAME` gives up the lost shares";
     return pl_tally(e).possible
-               ? ", and otherwise the quorum deletes the rest with `pleiad key delete --key NAME`"
-               : ", and otherwise `pleiad repair --give-up --key NAME` gives it up";
+               ? " for `pleiad restore BACKUPS`, and otherwise the quorum deletes the rest with "
+                 "`pleiad key delete --key NAME`"
+               : " for `pleiad restore BACKUPS`, and otherwise `pleiad repair --give-up --key "
+                 "NAME` gives it up";
 }
 
 static pl_err say_lost(const struct suspect *s)

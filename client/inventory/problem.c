@@ -102,7 +102,7 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
         say_frozen(p, e, what);
     else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)
         say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
-    else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)
+    else if (pl_entry_is_users(e) || e->key.item_class == PL_ITEM_DISK)
         say_outside(p, e, what);
     else if (reader && strcmp(reader, PL_MAKER_APPLICATION) == 0)
         say(p, "", "%s; its application must reshare it with `pleiad key reshare`", what);
@@ -195,7 +195,7 @@ static void say_deleted_in_part(struct pl_problem *p, const struct pl_health_ent
         (void)snprintf(p->command, sizeof(p->command), "pleiad key delete --key NAME");
 }
 
-static bool differs_in_policy(const struct pl_health_entry *e)
+bool pl_entry_differs_in_policy(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
         PL_EACH_HOLDER(other, e)
@@ -215,7 +215,7 @@ static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e
                       "repair cannot tell which was meant");
     else if (pl_tally(e).deleted)
         say_deleted_in_part(p, e);
-    else if (differs_in_policy(e))
+    else if (pl_entry_differs_in_policy(e))
         say_repeat(p, "the key's policy differs between its vaults; repeat the command that "
                       "changed it, or choose its policy with `pleiad policy set`");
     return *p->text != '\0';
@@ -224,7 +224,7 @@ static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e
 /* A repair activates a member that is still prepared, and replaces one that has lapsed. */
 static bool is_missing_member(const struct pl_health_entry *e, const struct pl_copy_health *c)
 {
-    return e->key.threshold && e->key.maker && !e->key.outside && c->holder.absent;
+    return e->key.threshold && e->key.maker && !pl_entry_is_users(e) && c->holder.absent;
 }
 
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
@@ -356,6 +356,14 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
             e->replaced ? "" : "; unless a clone needs them, run `pleiad key freeze --key NAME`");
 }
 
+static void say_abandoned(struct pl_problem *p)
+{
+    p->status = PL_HEALTH_OK;
+    say(p, "pleiad key delete --key NAME",
+        "its record says that its creation was given up; if nothing uses it, have the quorum "
+        "delete it");
+}
+
 /* Adds a possible cause to the problem of a missing share that no repair rebuilds. */
 static void add_unfinished_split(struct pl_problem *p, const struct pl_health_entry *e)
 {
@@ -382,7 +390,9 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         return true;
     if (e->kv_key && say_if_key_stopped(out, e->kv_key))
         return true;
-    if (e->key.former)
+    if (e->is_abandoned_key)
+        say_abandoned(out);
+    else if (e->key.former)
         say_former(out, e);
     else if (out->status == PL_HEALTH_OK && e->in_progress)
         say(out, REPAIR,

@@ -165,6 +165,11 @@ static void place_generation(struct pl_health *h, struct kin kin, struct pl_heal
         mark_former(h, e);
 }
 
+bool pl_inventory_is_users(const struct pl_key_health *item)
+{
+    return pl_entry_is_users((const struct pl_health_entry *)item);
+}
+
 const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
 {
     const struct pl_health_entry *e = (const void *)item;
@@ -230,14 +235,33 @@ static bool has_copy(const struct pl_health_entry *item, const struct pl_copy_he
     return false;
 }
 
-/* Deleting a tracked item would also delete the copies that it has in common with another. */
+/* Deleting or repairing a tracked item would also change the copies that it has in common with
+ * another. */
 static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entry *e)
 {
-    if (!e->label || !pl_entry_is_unfinished_split(e))
+    if (!e->label || !(pl_entry_is_unfinished_split(e) || e->has_lost_name))
         return;
     PL_EACH_HOLDER(c, e)
         for (size_t i = 0; i < h->entries; i++)
             e->overlaps |= h->entry[i] != e && has_copy(h->entry[i], c);
+}
+
+static bool has_shown_copy(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->presence >= PL_HIDDEN)
+            return true;
+    return false;
+}
+
+/* A key that has lost its name can be restored only while the team keeps its descriptor. */
+static bool is_obsolete(const struct pl_health_entry *e)
+{
+    if (!e->key.outside || (e->has_lost_name && pl_tally(e).deleted))
+        return false;
+    if (e->is_abandoned_key && !has_shown_copy(e))
+        return true;
+    return e->ended || (e->key.former && e->key.verdict == PL_VERDICT_LOST);
 }
 
 void pl_health_arrange(struct pl_health *h)
@@ -252,7 +276,7 @@ void pl_health_arrange(struct pl_health *h)
     }
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
-        if (!e->key.outside || !(e->ended || (e->key.former && e->key.verdict == PL_VERDICT_LOST)))
+        if (!is_obsolete(e))
             continue;
         h->entry[i] = h->entry[--h->entries];
         e->next = h->obsolete;

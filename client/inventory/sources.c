@@ -52,10 +52,10 @@ static pl_err find_or_add(struct pl_named **out, struct pl_sources *s, const cha
 
 /* ---- Mentions -------------------------------------------------------------------------------- */
 
-static void mention(struct pl_sources *s, const struct pl_named *by,
+static void mention(struct pl_sources *s, const struct pl_named *by, const struct pl_descriptor *of,
                     const uint8_t handle[static 16])
 {
-    struct pl_mention m = {.by = by};
+    struct pl_mention m = {.by = by, .of = pl_descent_of(of)};
     memcpy(m.handle, handle, sizeof(m.handle));
     pl_wr_bytes(&s->mentions, pl_span(&m, sizeof(m)));
 }
@@ -64,14 +64,16 @@ static void mention_holders(struct pl_sources *s, const struct pl_named *by,
                             const struct pl_descriptor *d)
 {
     for (size_t i = 0; i < d->m.vaults.n; i++)
-        mention(s, by, d->m.vaults.v[i].handle);
+        mention(s, by, d, d->m.vaults.v[i].handle);
 }
 
-static void mention_wanted(struct pl_sources *s, struct pl_named *by, const struct pl_api_wanted *m)
+/* All copies of a typed key have one handle, so a wanted state cannot claim another key's. */
+static void mention_wanted(struct pl_sources *s, struct pl_named *by, const struct pl_descriptor *d,
+                           const struct pl_api_wanted *m)
 {
     by->needs_spares |= m->moves;
-    for (size_t i = 0; i < m->formers.n; i++)
-        mention(s, by, m->formers.v[i].handle);
+    for (size_t i = 0; d->type == PL_KEY_RAW_SHARE && i < m->formers.n; i++)
+        mention(s, by, d, m->formers.v[i].handle);
 }
 
 static bool is_former_or_unfinished(enum pl_store_kind kind)
@@ -124,6 +126,8 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         (*out)->key.name = (*out)->label =
             pl_health_text(s->report, "%.*s", (int)t.label.n, (const char *)t.label.p);
         (*out)->history = t.history;
+        (*out)->has_lost_name = pl_tracked_has_lost_name(t.label, &d);
+        (*out)->is_abandoned_key = pl_tracked_is_abandoned_key(&t);
         (*out)->key.descriptor = (struct pl_bytes){
             pl_health_copy(s->report, t.descriptor.p, t.descriptor.n), t.descriptor.n};
     }
@@ -192,7 +196,7 @@ pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, con
         struct pl_named *named = pl_sources_find(s, name);
         named->needs_spares |= pl_store_has(path, PL_STORE_HAND_OVER);
         mention_holders(s, named, &d);
-        mention_wanted(s, named, &w.m);
+        mention_wanted(s, named, &d, &w.m);
     }
     return PL_OK;
 }
@@ -246,9 +250,6 @@ static void note_unfinished_splits(const struct pl_sources *s, struct pl_named *
 
 static void mention_bundle(struct pl_sources *s, struct pl_named *named, const struct pl_bundle *b)
 {
-    struct pl_bundled_wanted w PL_CLEANUP(pl_bundled_wanted_free) = {0};
-    if (pl_bundle_wanted(&w, b))
-        mention_wanted(s, named, &w.m);
     for (const struct pl_bundled *f = b->file; f < b->file + b->n; f++)
         if (is_former_or_unfinished(pl_store_kind_of(f->suffix)))
             mention_text(s, named, pl_wr_span(&f->bytes));
@@ -270,6 +271,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_bundled_wanted w PL_CLEANUP(pl_bundled_wanted_free) = {0};
+    struct pl_bundled_wanted claimed PL_CLEANUP(pl_bundled_wanted_free) = {0};
     struct pl_health *h = s->report;
     const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
     const pl_err e = read_named(&d, pl_wr_span(&key->bytes), named->name);
@@ -285,6 +287,8 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
         s->is_live && (pl_lease_runs(&b->lease, time(NULL)) || named->writes != b->version);
     entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
     mention_holders(s, named, &d);
+    if (pl_bundle_wanted(&claimed, b))
+        mention_wanted(s, named, &d, &claimed.m);
     if (pl_bundle_file(b, PL_STORE_NEXT))
         pl_health_note_transfer(h, entry);
     if (!v->vouched && !pl_register_is_maker(&s->reader->reg.by, v->maker))
@@ -364,6 +368,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->guarded = *v->policy != '\0';
     named->recorded = NULL;
     named->path = NULL;
+    named->is_leased = false;
     named->removed = v->removed;
     if (v->removed)
         pl_deletions_take(s->report, v->name, NULL);
@@ -372,10 +377,6 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
         return take_path(s, named, v);
     if (pl_tracked_parse(&tracked, v->payload)) {
-        if (pl_tracked_is_abandoned_key(&tracked)) { /* it explains copies, but is no item */
-            mention_text(s, named, tracked.descriptor);
-            return PL_OK;
-        }
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
         PL_ASSERT(named->recorded);
         named->recorded->fresh = s->rereading && tracked.history.stage == PL_SPLIT_IN_USE;
@@ -384,6 +385,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     PL_TRY(pl_bundle_parse(&b, s->report->crypto, v->payload));
     if (!b.version && !b.n)
         return damaged(&named->recorded, s->report, v->name, "record", PL_FAIL(RECORD_ALTERED));
+    named->is_leased = pl_lease_runs(&b.lease, time(NULL));
     mention_bundle(s, named, &b);
     note_unfinished_splits(s, named, &b);
     pl_deletions_take(s->report, v->name, &b);

@@ -14,6 +14,7 @@ struct pl_named {
     struct pl_health_entry *local;    /* from the folder's, unless that is of the same key */
     bool removed;                     /* the record says that the name is free */
     bool needs_spares; /* its key may depend on copies that its descriptor does not name */
+    bool is_leased;    /* a command is working on its record */
     bool is_splitting; /* its record has no key, but lists unfinished splits */
     uint8_t sha256[PL_SHA256_BYTES]; /* of the record's descriptor */
     uint64_t writes;                 /* of the record, before the vaults were asked */
@@ -37,6 +38,7 @@ struct pl_named {
 /* A handle that some descriptor or wanted state of a name mentions. */
 struct pl_mention {
     uint8_t handle[16];
+    struct pl_descent of; /* the key to which it is said to belong */
     const struct pl_named *by;
 };
 

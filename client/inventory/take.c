@@ -6,6 +6,7 @@
  *     have just confirmed its copies to its writer, so they need not be in the answers of step 2.
  *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
  * both times had to have its record in between, so it is unaccounted. */
+#include "client/inventory/deletions.h"
 #include "client/inventory/owners.h"
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
@@ -75,6 +76,7 @@ pl_err pl_sources_add_items(struct pl_sources *s)
     for (struct pl_named *named = s->names; named; named = named->next)
         PL_TRY(named->path ? pl_secret_add(s, named) : PL_OK);
     pl_health_arrange(s->report);
+    pl_deletions_omit_tracked(s->report);
     return PL_OK;
 }
 
@@ -113,32 +115,48 @@ static pl_err note_unfinished_split(struct pl_health *h, const char *name)
     return PL_OK;
 }
 
-static pl_err explain_spare_copy(struct pl_health *h, struct pl_held *held,
-                                 const struct pl_named *by)
+static bool is_mentioned_key(const struct pl_health_entry *e, const struct pl_mention *m)
 {
-    const bool is_spare = held->live && !held->explained;
-    held->explained = true;
-    if (is_spare && by->recorded)
-        by->recorded->has_former = true;
-    return is_spare && by->is_splitting ? note_unfinished_split(h, by->name) : PL_OK;
+    return e && pl_kinship(&e->lineage, &m->of) != PL_KIN_NONE;
 }
 
-/* A former or unfinished copy is spare only while its key does not depend on it. */
+/* A former or unfinished copy belongs to the item of its own key, unless that key may depend on it.
+ * The copies of a creation that is still running are about to have an item. */
+static bool belongs_to_item(const struct pl_mention *m)
+{
+    const struct pl_named *by = m->by;
+    if (by->needs_spares || is_lost(by->recorded) || is_lost(by->local))
+        return false;
+    return is_mentioned_key(by->recorded, m) || is_mentioned_key(by->local, m) ||
+           (by->is_leased && !by->recorded);
+}
+
+static pl_err explain_spare_copy(struct pl_health *h, struct pl_held *held,
+                                 const struct pl_mention *m)
+{
+    const bool is_spare = held->live && !held->explained;
+    if (belongs_to_item(m)) {
+        held->explained = true;
+        if (is_spare && m->by->recorded)
+            m->by->recorded->has_former = true;
+    }
+    if (is_spare && m->by->is_splitting)
+        return note_unfinished_split(h, m->by->name);
+    return PL_OK;
+}
+
 static pl_err explain_spare_copies(const struct pl_sources *s)
 {
     struct pl_health *h = s->report;
     const struct pl_mention *m = (const void *)s->mentions.p;
-    for (size_t n = s->mentions.n / sizeof(*m); n > 0; n--, m++) {
-        if (m->by->needs_spares || is_lost(m->by->recorded) || is_lost(m->by->local))
-            continue;
+    for (size_t n = s->mentions.n / sizeof(*m); n > 0; n--, m++)
         for (size_t i = 0; i < h->vaults; i++) {
             struct pl_held *held = NULL;
             if (h->vault[i]->shown.unaccounted)
                 PL_TRY(pl_held_find(&held, h, h->vault[i], m->handle));
             if (held)
-                PL_TRY(explain_spare_copy(h, held, m->by));
+                PL_TRY(explain_spare_copy(h, held, m));
         }
-    }
     return PL_OK;
 }
 

@@ -1,8 +1,10 @@
 /* Calls in flight: starting them, and waiting for them. */
+#include "client/admin/overtaken.h"
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
 #include "client/inventory/lost.h"
 #include "client/threshold/joint.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -284,6 +286,15 @@ static struct pl_hsm_result *await_following(struct pl_hsm_key *key, const struc
     return await_encoded(key, e);
 }
 
+static pl_err check_approvals(struct pl_hsm_key *key, const struct pl_hsm_options *options)
+{
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    const struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
+    if (!key->hsm->anchor->team || pl_admin_open_as(&admin, key->hsm, &order, key->path) != PL_OK)
+        return PL_OK; /* a data owner's key has no descriptor, and no administrator restricts it */
+    return pl_admin_check_approvals(admin, key->hsm, options->approval, options->approvals);
+}
+
 static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
                   struct pl_hsm_result **out)
 {
@@ -292,6 +303,8 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
+    if (e.op == PL_HSM_ROTATE && e.options.min_version && e.options.approvals)
+        PL_TRY(check_approvals(key, &e.options));
     if (e.op == PL_HSM_ROTATE &&
         (e.options.fresh || pl_custody_rotates(key, e.options.min_version)))
         return pl_custody_rotate(key, &e.options, out);

@@ -2,6 +2,7 @@
  * mount's settings. Reading those therefore refreshes it, and a released agent that reads them gets
  * an error before it can write in the old format. */
 #include "client/kv/wrapped.h"
+#include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -169,8 +170,10 @@ pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path, enum pl
 
 static bool prefers_new_mounts(const struct pl_hsm *hsm)
 {
-    return pl_hsm_prefers_threshold(hsm) ||
-           pl_roster_has_group(pl_anchor_roster(hsm->anchor), PL_LIT(PL_GROUP_AGENTS));
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
+    return pl_hsm_prefers_threshold(hsm) || pl_roster_has_group(roster, PL_LIT(PL_GROUP_AGENTS)) ||
+           (self && pl_roster_is_agent(roster, self));
 }
 
 static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)

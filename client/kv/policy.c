@@ -1,5 +1,6 @@
 /* Finding the text of a KV policy, of which the roster has only the digest. */
 #include "client/kv/wrapped.h"
+#include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 
@@ -122,6 +123,14 @@ static bool may_use(struct pl_kv *kv, const struct pl_listing *l,
     return false;
 }
 
+/* Agents with keys of their own share mounts with the others, but no secret. */
+static bool are_of_other_agents(const struct pl_kv *kv, const char *one, const char *other)
+{
+    const struct pl_roster *roster = pl_anchor_roster(kv->hsm->anchor);
+    return pl_roster_is_agents_policy(roster, one) && pl_roster_is_agents_policy(roster, other) &&
+           (pl_roster_policy_agent(roster, one) || pl_roster_policy_agent(roster, other));
+}
+
 /* The roster does not say whom its other policies name, but the secrets under them leave traces. */
 static pl_err require_no_rival(struct pl_kv *kv, const char *mount, const char *usual)
 {
@@ -135,7 +144,8 @@ static pl_err require_no_rival(struct pl_kv *kv, const char *mount, const char *
         return pl_register_few(reg, r.listing.error, "a listing needs a majority");
     for (size_t i = 0; i < roster->approved.n; i++) {
         const struct pl_api_team_policy *other = &roster->approved.v[i];
-        if (strcmp(other->name, usual) == 0 || strcmp(other->name, PL_ANNEX_POLICY) == 0)
+        if (strcmp(other->name, usual) == 0 || strcmp(other->name, PL_ANNEX_POLICY) == 0 ||
+            are_of_other_agents(kv, other->name, usual))
             continue;
         if (r.has_old_values)
             return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
@@ -171,7 +181,8 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
     const char *name = found == 1 ? usable_as(kv, pl_span_str(text)) : NULL;
     pl_hsm_enter();
     PL_REQUIRE(found || writes_mount || !e->mount.state, RECORD_WRITER);
-    if (name && e->mount.state && strcmp(name, e->policy) != 0)
+    if (name && e->mount.state && strcmp(name, e->policy) != 0 &&
+        !are_of_other_agents(kv, name, e->policy))
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "the mount has the policy %s, which is not your usual one; give the "
                               "approved policy's file",

@@ -73,6 +73,7 @@ struct pl_logins {
     unsigned version;      /* of the document */
     struct login_listener listener;
     struct pl_wr agents;       /* a vec with the SubjectPublicKeyInfo of each */
+    struct pl_wr suspended;    /* likewise, each followed by a vec that names its suspension */
     const struct pl_priv *key; /* of this agent */
     struct pl_pub pub;
     struct pl_locked random_key; /* holds `key` if there is no team */

@@ -1,4 +1,5 @@
 /* Logins documents in a roster's annex or its supplement: changing them, and opening one. */
+#include "client/holds/holds.h"
 #include "client/identity/signing_key.h"
 #include "client/logins/logins.h"
 #include "client/team/documents.h"
@@ -7,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { SUSPENDED_BYTES = PL_ROSTER_BYTES + PL_ROSTER_MEMBERS * PL_HOLD_TEXT_SIZE };
 
 struct pl_bytes pl_team_logins(const struct pl_team *team, const char *name)
 {
@@ -81,20 +84,34 @@ static bool is_agent(const struct pl_logins *l, const struct pl_roster *r,
     return who && !who->admin_bit && pl_roster_in_group(r, who, pl_span_str(group));
 }
 
-static pl_err list_agents(struct pl_wr *out, const struct pl_logins *l, const struct pl_roster *r)
+/* Without the vaults, it goes by the suspensions that the folder has seen. */
+static pl_err list_agents(struct pl_wr *out, struct pl_wr *out_suspended, const struct pl_logins *l,
+                          const struct pl_team *team)
 {
-    for (size_t i = 0; i < r->m.members.n; i++)
-        if (r->m.members.v[i].has_key && is_agent(l, r, &r->member[i]))
-            pl_wr_vec(out, r->m.members.v[i].key);
+    const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    const pl_err e = pl_team_read_holds(team);
+    char text[PL_HOLD_TEXT_SIZE];
+    PL_TRY(pl_err_code(e) == PL_E_ROSTER_UNCONFIRMED ? PL_OK : e);
+    for (size_t i = 0; i < r->m.members.n; i++) {
+        if (!r->m.members.v[i].has_key || !is_agent(l, r, &r->member[i]))
+            continue;
+        const struct pl_hold *hold = pl_hold_set_suspension(team->holds, r->member[i].name);
+        pl_wr_vec(hold ? out_suspended : out, r->m.members.v[i].key);
+        if (hold)
+            pl_wr_vec(out_suspended,
+                      pl_span_str(pl_hold_describe(text, hold, team->holds->roster)));
+    }
+    PL_TRY(pl_wr_end(out_suspended));
     return pl_wr_end(out);
 }
 
 bool pl_logins_current(const struct pl_logins *l, const struct pl_team *team)
 {
     struct pl_wr agents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_wr suspended PL_CLEANUP(pl_wr_free) = pl_wr_heap(SUSPENDED_BYTES);
     return memcmp(l->team, team->info.id, sizeof(l->team)) == 0 &&
            pl_span_eq(pl_wr_span(&l->approved), pl_span_of(pl_team_logins(team, l->name))) &&
-           list_agents(&agents, l, pl_anchor_roster(team->anchor)) == PL_OK &&
+           list_agents(&agents, &suspended, l, team) == PL_OK &&
            pl_span_eq(pl_wr_span(&agents), pl_wr_span(&l->agents));
 }
 
@@ -170,7 +187,7 @@ static pl_err open_approved(struct pl_logins *l, const struct pl_team *team, con
     snprintf(l->name, sizeof(l->name), "%s", name);
     l->key = pl_signing_priv(key);
     PL_TRY(pl_any_public(l->crypto, &l->pub, l->key));
-    return list_agents(&l->agents, l, r);
+    return list_agents(&l->agents, &l->suspended, l, team);
 }
 
 pl_err pl_logins_open(struct pl_logins **out, const struct pl_team *team, const char *name,
@@ -184,6 +201,7 @@ pl_err pl_logins_open(struct pl_logins **out, const struct pl_team *team, const 
     l->approved = pl_wr_heap(PL_SUPPLEMENT_BYTES);
     l->document = pl_wr_heap(PL_SUPPLEMENT_BYTES);
     l->agents = pl_wr_heap(PL_ROSTER_BYTES);
+    l->suspended = pl_wr_heap(SUSPENDED_BYTES);
     pl_err e = pl_crypto_new(&l->crypto);
     if (e == PL_OK)
         e = team ? open_approved(l, team, name, key) : open_alone(l);
@@ -206,6 +224,7 @@ void pl_logins_close(struct pl_logins *l)
     }
     pl_locked_unmap(&l->random_key);
     pl_wr_free(&l->agents);
+    pl_wr_free(&l->suspended);
     pl_wr_free(&l->approved);
     pl_wr_free(&l->document);
     pl_crypto_free(l->crypto);

@@ -137,6 +137,18 @@ static bool is_agents_key(const struct pl_logins *l, struct pl_span spki)
     return false;
 }
 
+static pl_err check_unsuspended(const struct pl_logins *l, struct pl_span spki)
+{
+    for (struct pl_rd r = pl_rd(pl_wr_span(&l->suspended)); !r.bad && pl_rd_left(&r);) {
+        const struct pl_span key = pl_rd_vec(&r, l->suspended.n);
+        const struct pl_span text = pl_rd_vec(&r, l->suspended.n);
+        if (pl_span_eq(key, spki))
+            return LOGIN_REFUSED("%.*s, and that agent has signed the token; log in at another",
+                                 (int)text.n, (const char *)text.p);
+    }
+    return PL_OK;
+}
+
 static pl_err check_ancestor(const struct pl_logins *l, const uint8_t ancestor[static 32])
 {
     uint8_t digest[32];
@@ -145,7 +157,7 @@ static pl_err check_ancestor(const struct pl_logins *l, const uint8_t ancestor[s
         if (memcmp(digest, ancestor, sizeof(digest)) == 0)
             return PL_OK;
     }
-    return LOGIN_REFUSED("an agent that signed an ancestor of the token was removed");
+    return LOGIN_REFUSED("an agent that signed an ancestor of the token was removed or suspended");
 }
 
 static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_span bytes)
@@ -168,6 +180,7 @@ static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_
     t->issued_s = (int64_t)issued_s;
     t->expires_s = (int64_t)expires_s;
     const struct pl_span message = signed_text(room, l, pl_span(bytes.p, bytes.n - signature.n));
+    PL_TRY(check_unsuspended(l, spki));
     if (!is_agents_key(l, spki) || pl_pub_from_spki(&pub, spki) != PL_OK ||
         pl_pub_verify(l->crypto, &pub, message, signature.p) != PL_OK)
         return LOGIN_REFUSED("no agent of these logins has signed the token");

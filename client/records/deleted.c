@@ -111,13 +111,44 @@ static pl_err take_name(struct memo *m, struct pl_span descriptor)
     PL_TRY(pl_register_read_until(&m->reg, &cell, 0));
     if (pl_is_same_key(pl_payload_file(cell.value.payload, PL_STORE_KEY), descriptor))
         return PL_OK;
-    if (!cell.value.removed || cell.pins.state != PL_PINS_NONE)
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "another key is now called %s", cell.name);
+    PL_REQUIRE(cell.value.removed && cell.pins.state == PL_PINS_NONE, NAME_TAKEN);
     PL_TRY(write_named(&payload, m, descriptor));
     next.payload = pl_wr_span(&payload);
     memcpy(next.maker, m->cell.value.maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     return pl_register_swap_until(&m->reg, &cell, &next, 0);
+}
+
+/* A record that exists already may have a later descriptor, and stays as it is. */
+static pl_err set_tracked(struct memo *m, bool is_tracked)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    char room[PL_TRACKED_LABEL_MAX];
+    struct pl_wr label = pl_wr_fixed(room, sizeof(room));
+    struct pl_tracked t;
+    pl_tracked_name(cell.name, &m->d);
+    PL_TRY(pl_tracked_read(&t, &m->reg, &cell));
+    if (is_tracked == (t.label.n > 0))
+        return PL_OK;
+    pl_tracked_deleted_label(&label, m->d.m.name, pl_wanted_id(&m->d));
+    t = (struct pl_tracked){.label = pl_wr_span(&label), .descriptor = pl_wr_span(&m->d.copy)};
+    return pl_tracked_write(&m->reg, &cell, is_tracked ? &t : NULL);
+}
+
+pl_err pl_deleted_track(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct memo m PL_CLEANUP(memo_free) = {0};
+    PL_TRY(read_memo_of(&m, hsm, descriptor));
+    return set_tracked(&m, true);
+}
+
+static pl_err explain_taken(pl_err e, const struct pl_descriptor *d)
+{
+    char label[PL_TRACKED_LABEL_MAX + 1] = "";
+    struct pl_wr w = pl_wr_fixed(label, sizeof(label) - 1);
+    pl_tracked_deleted_label(&w, d->m.name, pl_wanted_id(d));
+    return pl_hsm_explain(e, "another key is now called %s, so this one stays %s", d->m.name,
+                          label);
 }
 
 pl_err pl_deleted_give_back(bool *out_named, struct pl_hsm *hsm, struct pl_span descriptor)
@@ -127,7 +158,13 @@ pl_err pl_deleted_give_back(bool *out_named, struct pl_hsm *hsm, struct pl_span 
     PL_TRY(read_memo_of(&m, hsm, descriptor));
     if (!pl_is_same_key(pl_deleted_descriptor(m.cell.name, &m.files), descriptor))
         return PL_OK;
-    PL_TRY(take_name(&m, descriptor));
+    const pl_err e = take_name(&m, descriptor);
+    if (pl_err_code(e) == PL_E_NAME_TAKEN) {
+        PL_TRY(set_tracked(&m, true));
+        return explain_taken(e, &m.d);
+    }
+    PL_TRY(e);
+    PL_TRY(set_tracked(&m, false));
     *out_named = true;
     (void)!pl_memo_store(&m.reg, &m.cell, (struct pl_span){0}); /* it is harmless if it stays */
     return PL_OK;

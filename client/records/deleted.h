@@ -13,7 +13,10 @@
 struct pl_span pl_deleted_descriptor(const char *name, const struct pl_bundle *b);
 /* Writes the memo of a key that has its files in the folder. */
 PL_CHECKED pl_err pl_deleted_keep(struct pl_hsm *hsm, struct pl_span descriptor);
-/* Makes the memo of this key, if there is one, the record of its name again. NAME_TAKEN. */
+/* Tracks a key that was restored as NAME.deleted-ID, unless it is tracked already. */
+PL_CHECKED pl_err pl_deleted_track(struct pl_hsm *hsm, struct pl_span descriptor);
+/* Makes the memo of this key, if there is one, the record of its name again. If another key has
+ * that name, it tracks this one and returns NAME_TAKEN. */
 PL_CHECKED pl_err pl_deleted_give_back(bool *out_named, struct pl_hsm *hsm,
                                        struct pl_span descriptor);
 /* Removes the memo with this name, if it is one. */

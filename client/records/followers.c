@@ -1,4 +1,5 @@
 #include "client/records/followers.h"
+#include "client/vault_list/agents.h"
 #include "client/records/losses.h"
 #include "client/vault_list/team.h"
 
@@ -45,8 +46,7 @@ bool pl_restore_group_covers(const struct pl_api_team_group *group, struct pl_cr
 bool pl_member_must_follow(const struct pl_roster *roster, size_t i)
 {
     const struct pl_roster_member *who = &roster->member[i];
-    const bool is_agent =
-        pl_member_creates(who) && pl_roster_in_group(roster, who, PL_LIT(PL_GROUP_AGENTS));
+    const bool is_agent = pl_member_creates(who) && pl_roster_is_agent(roster, who);
     return roster->m.members.v[i].key.n && (who->admin_bit || who->maintains || is_agent);
 }
 

@@ -2,7 +2,7 @@
 #ifndef PL_CLIENT_RECORDS_LOSSES_H
 #define PL_CLIENT_RECORDS_LOSSES_H
 
-#include "client/records/register.h"
+#include "client/records/tracked.h"
 #include "pleiad/restore.h"
 
 /* The kinds of a loss_item. */
@@ -11,10 +11,7 @@
 #define PL_LOSS_REVERTED  "reverted" /* a KV secret has the backup's values in place of these */
 #define PL_LOSS_REMOVED   "removed"  /* the backup has it, but the team's records no longer do */
 #define PL_LOSS_OWNERS    "owners"   /* `last` keys of an application's data owners remain */
-#define PL_LOSS_RENAMED   "renamed"  /* another key has its name; it is tracked with this suffix: */
-#define PL_RENAMED_SUFFIX "@restored"
-/* Of a key that has given its name back to a restored one. */
-#define PL_DISPLACED_SUFFIX "@displaced"
+#define PL_LOSS_RENAMED   "renamed"  /* another key has its name, so it is tracked */
 
 enum { PL_LOSSES_BYTES = 64 * 1024, PL_LOSSES_ITEMS = 1024 };
 

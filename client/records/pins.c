@@ -170,6 +170,7 @@ static void locate(struct pl_pin_order *out, const struct pl_register *reg,
             if (memcmp(reg->vault_id[i], holder->vault_id, PL_ID_BYTES) == 0 ||
                 (moved && memcmp(reg->vault_id[i], successor.vault_id, PL_ID_BYTES) == 0)) {
                 out->vaults |= UINT64_C(1) << i;
+                out->moved |= (uint64_t)moved << i;
                 out->awaiting |= (uint64_t)awaits << i;
                 memcpy(out->handle[i], holder->handle, HANDLE_BYTES);
             }
@@ -181,7 +182,7 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_span text = pl_payload_file(payload, PL_STORE_KEY);
-    out->vaults = out->awaiting = 0;
+    out->vaults = out->moved = out->awaiting = 0;
     if (text.n && pl_transit_is_complete(payload) && pl_descriptor_read(&d, NULL, text) == PL_OK)
         locate(out, reg, &d);
 }

@@ -24,6 +24,7 @@ struct pl_shown_pin {
 /* The copy that each vault should have of a value's key. */
 struct pl_pin_order {
     uint64_t vaults;
+    uint64_t moved; /* of those, the successors */
     /* Of those, the successors without a confirmed restore. The repair that gives them a copy of a
      * typed key also writes the record, and so pins it. */
     uint64_t awaiting;

@@ -547,21 +547,30 @@ static uint64_t pinnable_vaults(const struct pl_sync *r)
     return pins->vacant | (has_pinned ? pins->lifted : 0);
 }
 
-bool pl_sync_needs_pins(const struct pl_sync *r)
+bool pl_sync_needs_pins(const struct pl_sync *r, uint64_t holding)
 {
     struct pl_pin_order order;
-    const uint64_t pinnable = pinnable_vaults(r);
+    const uint64_t pinnable = pinnable_vaults(r) & holding;
     if (r->overruled || !pinnable || pl_sync_is_leased(r) || is_being_removed(r))
         return r->overruled;
     pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
     return (order.vaults & pinnable) != 0;
 }
 
-pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
+static uint64_t vaults_of(const struct pl_register *reg, struct pl_span ids)
+{
+    uint64_t vaults = 0;
+    for (size_t i = 0; i < reg->n; i++)
+        for (size_t at = 0; at < ids.n; at += PL_ID_BYTES)
+            vaults |= (uint64_t)(memcmp(reg->vault_id[i], ids.p + at, PL_ID_BYTES) == 0) << i;
+    return vaults;
+}
+
+pl_err pl_sync_spread(bool *out_written, struct pl_sync *r, struct pl_span holding)
 {
     const bool may_write = r && r->pulled && !r->held && pl_sync_is_writable(r);
-    *out_written =
-        may_write && (pl_sync_needs_pins(r) || (pl_sync_has_own_lease(r) && pl_sync_is_unsent(r)));
+    *out_written = may_write && (pl_sync_needs_pins(r, vaults_of(&r->reg, holding)) ||
+                                 (pl_sync_has_own_lease(r) && pl_sync_is_unsent(r)));
     if (*out_written)
         return pl_sync_keep(r);
     *out_written = may_write && !r->cell.value.removed &&

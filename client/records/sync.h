@@ -79,8 +79,9 @@ PL_CHECKED pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile mea
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
 /* After a pull: writes the record to all vaults if one that answers lacks it or its pin, or if
- * an interrupted command of this desk has not sent its files. */
-PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r);
+ * an interrupted command of this desk has not sent its files. `holding` has the ids of the vaults
+ * that have a copy, since no other takes a pin. */
+PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r, struct pl_span holding);
 /* Frees the name, and sets its files aside. STATE if a vault still has the key. */
 PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);
 

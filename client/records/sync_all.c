@@ -161,11 +161,22 @@ static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *list
            (pl_listed_is_doubted(listed) || (listed->to_pin & s->listing.vaults & ~listed->pinned));
 }
 
+/* Only a vault that has a copy takes a pin. A repair of the keys finds out which have one, and so
+ * adds the pins that are missing at only some vaults. */
+static uint64_t presumed_holders(const struct pass *s, const struct pl_sync *r)
+{
+    struct pl_pin_order order;
+    if (!s->order->values)
+        return UINT64_MAX;
+    pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
+    return r->cell.pins.state == PL_PINS_NONE ? ~order.moved : 0;
+}
+
 static pl_err upload(struct pass *s, struct pl_sync *r)
 {
     /* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
     const bool may_pin = r->reg.by.awaiting ? r->pins_restored : !s->order->confirms_restore;
-    const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r);
+    const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r, presumed_holders(s, r));
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(pl_sync_keep(r));

@@ -86,6 +86,29 @@ bool pl_tracked_is_abandoned_key(const struct pl_tracked *t)
            pl_descriptor_read(&d, NULL, t->descriptor) == PL_OK && d.type != PL_KEY_RAW_SHARE;
 }
 
+void pl_tracked_deleted_label(struct pl_wr *out, const char *name,
+                              const uint8_t id[static PL_TRACKED_ID])
+{
+    char digits[9];
+    pl_hex(digits, pl_span(id, 4));
+    pl_wr_str(out, name);
+    pl_wr_str(out, PL_DELETED_INFIX);
+    pl_wr_str(out, digits);
+}
+
+bool pl_tracked_has_lost_name(struct pl_span label, const struct pl_descriptor *d)
+{
+    char room[PL_TRACKED_LABEL_MAX];
+    struct pl_wr deleted = pl_wr_fixed(room, sizeof(room));
+    const size_t n = strlen(d->m.name);
+    if (label.n <= n || memcmp(label.p, d->m.name, n) != 0)
+        return false;
+    const struct pl_span suffix = pl_span_sub(label, n, label.n - n);
+    pl_tracked_deleted_label(&deleted, d->m.name, pl_wanted_id(d));
+    return pl_span_is(suffix, PL_RENAMED_SUFFIX) || pl_span_is(suffix, PL_DISPLACED_SUFFIX) ||
+           pl_span_eq(label, pl_wr_span(&deleted));
+}
+
 pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t)
 {
     pl_memo_begin(out, KIND);

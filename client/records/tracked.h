@@ -4,11 +4,16 @@
  *     32 zeros, vec "tracked", vec label, vec descriptor [, u8 stage, origin, replaces, be64 time]
  *
  * That starts like a bundle with an unknown file, which every release takes for an empty one. No
- * repair therefore reshares the secret, or deletes its copies. */
+ * repair therefore reshares the secret, or deletes its copies, unless the key has lost its name. */
 #ifndef PL_CLIENT_RECORDS_TRACKED_H
 #define PL_CLIENT_RECORDS_TRACKED_H
 
 #include "client/records/register.h"
+
+/* A key whose name another key has is tracked under that name and one of these. */
+#define PL_RENAMED_SUFFIX   "@restored"  /* it has come back from a backup */
+#define PL_DISPLACED_SUFFIX "@displaced" /* it has given the name back to a key from a backup */
+#define PL_DELETED_INFIX    ".deleted-"  /* it was deleted and restored; 8 digits of its id follow */
 
 enum { PL_TRACKED_LABEL_MAX = 255, PL_TRACKED_ID = 16 };
 
@@ -37,6 +42,12 @@ void pl_tracked_name(char out[static PL_HSM_NAME_MAX + 1], const struct pl_descr
 bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text);
 /* Whether it is a typed key that was given up during its creation, and so has never been used. */
 bool pl_tracked_is_abandoned_key(const struct pl_tracked *t);
+/* Whether the label shows that the key has lost its name. No user then keeps its descriptor, so a
+ * repair may replace the one in the record. */
+bool pl_tracked_has_lost_name(struct pl_span label, const struct pl_descriptor *d);
+/* Appends NAME.deleted-ID. */
+void pl_tracked_deleted_label(struct pl_wr *out, const char *name,
+                              const uint8_t id[static PL_TRACKED_ID]);
 bool pl_tracked_may_become(const struct pl_tracked *t, enum pl_split_stage stage);
 PL_CHECKED pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t);
 

@@ -40,4 +40,9 @@ void pl_job_report_failure(struct job *j, const char *what, pl_err e);
 /* Reports everything that the custody loop has left. */
 void pl_job_report_left(struct job *j, struct pl_custody *c);
 
+/* repair.c. Opens and settles a key, and waits for vaults that are restarting. It leaves the key
+ * open, with whatever the last attempt has left. */
+PL_CHECKED pl_err pl_job_settle(struct job *j, const struct pl_custody_order *order);
+void pl_job_exchange_cards(struct job *j, const struct pl_descriptor *d);
+
 #endif

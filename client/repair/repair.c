@@ -8,7 +8,7 @@
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
-#include "client/repair/job.h"
+#include "client/repair/tracked.h"
 #include "client/split.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
@@ -111,8 +111,14 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
 
 static pl_err spread_record(struct job *j, struct pl_custody *c)
 {
+    uint8_t room[PL_VAULTS_MAX * PL_ID_BYTES];
+    struct pl_wr holding = pl_wr_fixed(room, sizeof(room));
     bool written;
-    PL_TRY(pl_sync_spread(&written, c->record));
+    PL_EACH_COPY(copy, &c->plan)
+        if ((copy->role == PL_ROLE_HOLDER || copy->successor) && !copy->gone &&
+            (pl_copy_is_live(copy) || (copy->state == PL_COPY_HIDDEN && !copy->prepared)))
+            pl_wr_bytes(&holding, PL_ARR(copy->vault_id));
+    PL_TRY(pl_sync_spread(&written, c->record, pl_wr_span(&holding)));
     if (written)
         pl_job_report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
     return PL_OK;
@@ -152,7 +158,7 @@ static const struct pl_health_entry *find_part(const struct job *j, const struct
 }
 
 /* A repair of one key has no inventory, and so cannot tell whether this is needed or possible. */
-static void exchange_cards(struct job *j, const struct pl_descriptor *d)
+void pl_job_exchange_cards(struct job *j, const struct pl_descriptor *d)
 {
     const struct repair *r = j->repair;
     const struct pl_health_entry *part = find_part(j, d);
@@ -191,8 +197,8 @@ static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_cust
     if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
         return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
     PL_TRY(e);
-    PL_TRY(spread_record(j, c));
     PL_TRY(pl_custody_survey_current(c));
+    PL_TRY(spread_record(j, c));
     const struct pl_health_entry *part = find_part(j, &c->stored.d);
     if (part && j->repair->maintains && j->repair->inventory->holds.roster)
         PL_TRY(pl_custody_recall(c, part));
@@ -224,8 +230,7 @@ static int64_t start_of_waiting(struct repair *r, pl_err e, int64_t own_ms)
     return atomic_compare_exchange_strong(&r->troubled_ms, &first_ms, own_ms) ? own_ms : first_ms;
 }
 
-/* Leaves the key open, with whatever the last attempt has left. */
-static pl_err settle_patiently(struct job *j, const struct pl_custody_order *order)
+pl_err pl_job_settle(struct job *j, const struct pl_custody_order *order)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     struct pl_hsm *hsm = j->repair->run.hsm;
@@ -269,9 +274,9 @@ static pl_err repair_key(struct job *j, const char *key)
     PL_TRY(finish_creation(&exists, j, key));
     if (!exists)
         return PL_OK;
-    PL_TRY(settle_patiently(j, &order));
+    PL_TRY(pl_job_settle(j, &order));
     if (!pl_is_removal(c->plan.state))
-        exchange_cards(j, &c->stored.d);
+        pl_job_exchange_cards(j, &c->stored.d);
     /* Any other descriptor may be outdated, and the further copy the only one in use. */
     PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
     if (awaits_restore(j->repair)) {
@@ -454,7 +459,7 @@ static bool repair_records(struct repair *r)
 
 static bool needs_repair(const struct pl_health_entry *e)
 {
-    return !e->ended && !e->superseded &&
+    return !e->ended && !e->superseded && !e->is_abandoned_key &&
            (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
 }
 
@@ -479,102 +484,6 @@ static size_t review(struct repair *r, bool outside, bool reports)
         pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
     }
     return found;
-}
-
-/* The descriptor stays as it is, so its user need not take part. */
-static void repair_tracked(struct repair *r, struct pl_health_entry *e)
-{
-    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    if (pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) != PL_OK)
-        return;
-    exchange_cards(&j, &d);
-    bool lacks_copy = false;
-    PL_EACH_HOLDER(c, e) {
-        struct pl_copy at = {0};
-        lacks_copy |= c->presence == PL_ABSENT && !pl_entry_rebuilds(e, c);
-        if (!pl_entry_rebuilds(e, c))
-            continue;
-        memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
-        pl_hsm_enter();
-        const pl_err result =
-            r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
-        if (result == PL_OK)
-            pl_job_on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
-        else
-            pl_job_report_failure(&j, "cannot rebuild a share: ", result);
-    }
-    e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
-}
-
-static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
-{
-    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
-    const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
-    if (result == PL_OK)
-        pl_job_report(&j, PL_REPAIR_ACTION, "freeze", NULL,
-                      !e->replaced
-                          ? "finish a freeze that has missed a vault"
-                          : "freeze the shares from before a reshare; after the next backup, "
-                            "`pleiad key delete --key '*@*'` requests their deletion",
-                      NULL);
-    else
-        pl_job_report_failure(&j, "", result);
-    e->superseded = true; /* nothing else is repaired or reported */
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
-}
-
-static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
-{
-    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
-    const struct pl_custody_order order = {.text = pl_span_of(e->key.descriptor),
-                                           .mode = PL_CUSTODY_READING,
-                                           .goals = PL_GOAL_POLICY | PL_GOAL_VERSIONS,
-                                           .as = PL_AS_OWNER,
-                                           .acted = pl_job_on_action,
-                                           .arg = &j,
-                                           .dry_run = r->order.dry_run};
-    const pl_err result = pl_custody_recall_tracked(&j.custody, &r->run, &order, e);
-    if (result == PL_OK)
-        pl_job_report_left(&j, &j.custody);
-    else
-        pl_job_report_failure(&j, "", result);
-    pl_custody_close(&j.custody);
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
-}
-
-/* Returns how many needed it. */
-static size_t repair_all_tracked(struct repair *r)
-{
-    size_t n = 0;
-    for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
-        struct pl_health_entry *e = r->inventory->entry[i];
-        if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
-            freeze_tracked(r, e);
-        else if (r->is_admin && e->key.outside && pl_entry_missed_restriction(e))
-            finish_restriction(r, e);
-        else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
-            repair_tracked(r, e);
-        else
-            continue;
-        n++;
-    }
-    return n;
-}
-
-/* An entry that this caller cannot remove is left for an administrator's repair. One that is
- * outlasted stays, because the earlier shares would get its name without it. */
-static void untrack_deleted(struct repair *r)
-{
-    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
-        struct job j = {.repair = r, .event.key = e->key.name};
-        if ((e->ended || !pl_tally(e).possible) && !e->is_outlasted &&
-            !pl_entry_may_be_prepared(e) &&
-            (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
-            pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
-                          "stop tracking copies that are deleted", NULL);
-    }
 }
 
 static void report_keys(struct job *j, const char *action, const char *doing, size_t keys)
@@ -644,13 +553,14 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
         pl_store_remove_temporary(&r->run.files);
     if (!r->inventory || awaits_restore(r))
         return PL_OK;
-    if (!r->left && !r->order.dry_run && review(r, false, false)) {
+    const bool verifies = !r->left && !r->order.dry_run && review(r, false, false);
+    if (pl_repair_track_restored(r) || verifies)
         PL_TRY(take_inventory(r));
+    if (verifies)
         (void)review(r, false, true);
-    }
-    each->total += repair_all_tracked(r);
+    each->total += pl_repair_tracked(r);
     each->total += review(r, true, true);
-    untrack_deleted(r);
+    pl_repair_untrack_deleted(r);
     if (!r->order.dry_run)
         pl_deletions_expire(r->run.hsm, r->inventory);
     for (size_t i = 0; i < r->inventory->entries; i++)

@@ -1,5 +1,6 @@
 /* The keys of a waiting request: what has become of them, and making their change. */
 #include "client/requests/request.h"
+#include "client/admin/overtaken.h"
 #include "client/admin/profiles.h"
 #include "client/custody/custody.h"
 #include "client/records/refuted.h"
@@ -129,53 +130,13 @@ static pl_err read_policies(struct findings *f, const struct pl_approval *item,
     return PL_OK;
 }
 
-struct restriction {
-    uint64_t vaults;
-    bool deletes;
-};
-
-static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
-{
-    struct restriction *found = arg;
-    const enum pl_op op =
-        entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
-    if (op != PL_OP_FREEZE && op != PL_OP_DELETE)
-        return true;
-    found->vaults |= UINT64_C(1) << entry->vault;
-    found->deletes = op == PL_OP_DELETE;
-    return false;
-}
-
-static bool find_mark(uint64_t *out, const struct pl_waiting *w, const uint8_t *vault_id)
-{
-    char id[2 * PL_ID_BYTES + 1];
-    struct pl_json j;
-    pl_hex(id, pl_span(vault_id, PL_ID_BYTES));
-    pl_json_init(&j, pl_json_member(w->manifest.marks, id));
-    return pl_json_u53(&j, PL_U53_MAX, out);
-}
-
-/* Freezing a frozen key changes nothing that a description shows, so this reads the key's log. A
- * policy that keeps the log from the caller leaves the question to the signers. */
+/* An active copy has not been frozen since, but its minimum version may have changed. */
 static pl_err check_unrestricted(const struct findings *f, const struct pl_waiting *w,
-                                 struct pl_admin *key)
+                                 const struct pl_approval *item, struct pl_admin *key)
 {
-    struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
-    struct restriction found = {0};
-    uint64_t read = f->answered & ~f->inactive, mark;
-    PL_TRY(pl_audit_open(&reader, key, NULL));
-    for (size_t v = 0; v < key->info.vaults; v++) {
-        if (!(f->inactive >> v & 1) || !find_mark(&mark, w, key->info.vault[v].place.vault_id))
-            continue;
-        PL_TRY(pl_audit_seek(reader, v, mark, 0, NULL));
-        if (pl_audit_read(reader, v, note_restriction, &found) == PL_OK || found.vaults >> v & 1)
-            read |= UINT64_C(1) << v;
-    }
-    pl_hsm_enter();
-    if (is_shown(found.vaults, read))
-        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "was %s after the request was made",
-                              found.deletes ? "deleted" : "frozen");
-    return PL_OK;
+    const uint64_t vaults = pl_approval_sets_min_version(item) ? f->answered : f->inactive;
+    const struct pl_log_question q = {vaults, f->answered & ~vaults, w->manifest.marks};
+    return vaults ? pl_admin_check_since_marks(key, item, q) : PL_OK;
 }
 
 /* A restriction looks for further copies by each handle of the descriptor. The requester may have
@@ -242,10 +203,7 @@ static pl_err name_key(pl_err e, const struct pl_admin *key)
                               "the vaults do not show you the key %s, so you cannot approve it "
                               "here; its requester can give you a file with --out",
                               name);
-    if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
-        return e;
-    return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command", name,
-                          pl_hsm_detail());
+    return pl_overtaken_name_key(e, key->info.name);
 }
 
 /* A given secret also needs its name. */
@@ -270,8 +228,8 @@ pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
 {
     struct findings f = {0};
     pl_err e = find_item_progress(out_done, &f, w, i, key);
-    if (e == PL_OK && !*out_done && f.inactive && !pl_op_row(op_of(w->item[i]))->narrows)
-        e = check_unrestricted(&f, w, key);
+    if (e == PL_OK && !*out_done && !pl_op_row(op_of(w->item[i]))->narrows)
+        e = check_unrestricted(&f, w, w->item[i], key);
     return name_key(e, key);
 }
 
@@ -306,6 +264,7 @@ static pl_err apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
         PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1, .resume = true);
     const struct state_change *change = state_change_of(w->item[i]);
     PL_REQUIRE(pl_op_is_portable(op_of(w->item[i])), APPROVAL_OP);
+    key->examined = true;
     if (change)
         return pl_admin_change(key, change->change, &options);
     const pl_err e = plan(w, i, key);

@@ -1,9 +1,9 @@
 /* Making a waiting request, and what its items say. */
 #include "client/requests/request.h"
+#include "client/admin/overtaken.h"
 #include "client/store/store.h"
 #include "client/identity/signing_key.h"
 #include "client/team/team.h"
-#include "pleiad/changes.h"
 #include "pleiad/inbox.h"
 #include "private/cleanup.h"
 
@@ -11,10 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    RENEWABLE_S = 7 * 86400, /* for so long, a colleague can take over an expired request */
-    MARKS_BYTES = 8192,
-};
+enum { RENEWABLE_S = 7 * 86400 }; /* for so long, a colleague can take over an expired request */
 
 pl_err pl_waiting_new(struct pl_waiting **out)
 {
@@ -264,23 +261,12 @@ bool pl_waiting_is_same(const struct pl_waiting *a, const struct pl_waiting *b)
 
 /* ---- Signing the list ------------------------------------------------------------------------ */
 
-/* A vault that does not answer gets no mark, and is later not asked what has happened since. */
 static pl_err write_marks(struct pl_wr *out, const struct pl_waiting *w, struct pl_hsm *hsm)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(MARKS_BYTES);
-    struct pl_changes *changes PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*changes));
-    struct pl_jw j = pl_jw(&text);
-    char id[2 * PL_ID_BYTES + 1];
-    PL_REQUIRE(changes, NO_MEMORY);
-    PL_TRY(count_keys(w) ? pl_hsm_changes(changes, hsm) : PL_OK);
-    pl_jw_open(&j, '{');
-    for (size_t i = 0; i < changes->vaults; i++) {
-        pl_hex(id, PL_ARR(changes->vault[i].vault_id));
-        if (changes->vault[i].starts)
-            pl_jw_put_u64(&j, id, changes->vault[i].changed);
-    }
-    pl_jw_close(&j, '}');
-    PL_TRY(pl_wr_end(&text));
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LOG_MARKS_BYTES);
+    if (!count_keys(w))
+        return pl_jcs(out, PL_LIT("{}"));
+    PL_TRY(pl_log_marks_write(&text, hsm));
     return pl_jcs(out, pl_wr_span(&text));
 }
 

@@ -2,6 +2,7 @@
 #include "client/sdk/manage.h"
 #include "pleiad/access.h"
 #include "pleiad/inventory.h"
+#include "private/overtaken.h"
 
 #include <string.h>
 
@@ -85,6 +86,7 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
             PL_FAIL(APPROVAL_FILE),
             "`seen` is not this request's statement_sha256; read it with approval.show");
     PL_TRY(check_pins(a, c->hsm));
+    PL_TRY(pl_approval_check_overtaken(a, c->hsm));
     PL_TRY(pl_manage_signer(&key, c));
     PL_TRY(pl_approval_sign(a, key));
     put_approval(c, a);

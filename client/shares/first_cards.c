@@ -1,11 +1,19 @@
-/* The exchange of cards that ends a team's split. Only here can somebody check each card's x. */
+/* The exchange of cards in a team's split. Only here can somebody check each card's x. */
 #include "client/shares/splitting.h"
 
 #include <string.h>
 
 enum { EVIDENCE = 1, OFFERS, STORE };
 
-void pl_first_cards_begin(struct split *s)
+bool pl_first_cards_come_early(const struct split *s)
+{
+    for (size_t i = 0; i < s->w.fan.n; i++)
+        if (s->c[i].chosen && !pl_features_have(s->w.fan.vc[i].features, PL_FEATURE_EARLY_CARDS))
+            return false;
+    return true;
+}
+
+void pl_first_cards_begin(struct split *s, enum phase phase)
 {
     struct pl_split_terms *terms = &s->cards.terms;
     *terms = (struct pl_split_terms){.generation = s->resplit.generation, .k = s->s.k, .n = s->s.n};
@@ -17,7 +25,8 @@ void pl_first_cards_begin(struct split *s)
         if (s->c[i].chosen)
             memcpy(terms->origin[s->c[i].share], s->w.fan.vc[i].place.vault_id, PL_ID_BYTES);
     s->stored = s->w.report;
-    s->phase = CARDS;
+    s->phase = phase;
+    s->card_rounds = 0;
 }
 
 bool pl_first_cards_ask(struct split *s)

@@ -6,7 +6,7 @@
 #include "client/place.h"
 #include "client/split.h"
 
-enum phase { FIND = 0, CREATE, ACTIVATE, UNDO, CARDS };
+enum phase { FIND = 0, CREATE, CARDS, ACTIVATE, UNDO, LATE_CARDS };
 
 /* A vault that could take a share. */
 struct candidate {
@@ -39,12 +39,14 @@ struct split {
     pl_err undo_why;
     struct pl_share_relay cards;
     unsigned card_rounds;    /* that have begun */
-    struct pl_report stored; /* the report before the exchange of cards */
+    struct pl_report stored; /* the report before a late exchange of cards */
 };
 
-/* A team's split ends with the exchange of cards, over its own connections. The secret is stored by
- * then, so a failure only leaves the exchange to a repair. */
-void pl_first_cards_begin(struct split *s);
+/* The holders of a team's secret exchange cards over the split's own connections. They do so before
+ * the activation, so that a share can be rebuilt as soon as the secret exists. Vaults of release
+ * 0.4.0 can only do so afterwards, when a failure leaves the exchange to a repair. */
+bool pl_first_cards_come_early(const struct split *s);
+void pl_first_cards_begin(struct split *s, enum phase phase);
 /* Once all vaults have answered: sends the next requests. False if there are none. */
 bool pl_first_cards_ask(struct split *s);
 PL_CHECKED pl_err pl_first_cards_take(struct split *s, unsigned position, struct pl_span answer);

@@ -1,6 +1,7 @@
 /* The texts of the agents' approved policies, in a folder and in the memos of templates. Anybody
  * may have written either, so a text counts only if it has the digest that a roster names. */
 #include "private/agent_policies.h"
+#include "client/vault_list/agents.h"
 #include "client/approvals/approval.h"
 #include "client/records/template.h"
 #include "client/team/team.h"
@@ -10,8 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char *const names[] = {PL_POLICY_TRANSIT, PL_POLICY_KV};
-enum { NAMES = sizeof(names) / sizeof(*names), TEXT_BYTES = 2 * PL_POLICY_BYTES };
+enum { TEXT_BYTES = 2 * PL_POLICY_BYTES };
 
 /* NULL if the roster approves no such policy. */
 static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
@@ -20,6 +20,19 @@ static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
         if (strcmp(r->approved.v[i].name, name) == 0)
             return r->approved.v[i].sha256;
     return NULL;
+}
+
+/* The name of approved policy i if it is the first of that name, and is for agents; or NULL. */
+static const char *agents_policy_at(const struct pl_roster *r, size_t i)
+{
+    const struct pl_api_team_policy *p = &r->approved.v[i];
+    const bool counts = pl_roster_is_agents_policy(r, p->name) && digest_in(r, p->name) == p->sha256;
+    return counts ? p->name : NULL;
+}
+
+bool pl_team_has_own_policies(const struct pl_team *team, const char *member)
+{
+    return pl_roster_has_own_policies(pl_anchor_roster(team->anchor), member);
 }
 
 /* ---- The folder ------------------------------------------------------------------------------ */
@@ -99,11 +112,12 @@ pl_err pl_repair_agent_policies(struct pl_hsm *hsm)
     if (!self || !self->admin_bit)
         return PL_OK;
     PL_TRY(pl_crypto_new(&c));
-    for (size_t i = 0; i < NAMES; i++) {
+    for (size_t i = 0; i < roster->approved.n; i++) {
         struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-        const uint8_t *digest = digest_in(roster, names[i]);
-        if (digest && read_copy(&text, c, hsm->folder, digest))
-            PL_TRY(store(hsm, names[i], digest, pl_wr_span(&text)));
+        const char *name = agents_policy_at(roster, i);
+        const uint8_t *digest = roster->approved.v[i].sha256;
+        if (name && read_copy(&text, c, hsm->folder, digest))
+            PL_TRY(store(hsm, name, digest, pl_wr_span(&text)));
     }
     return PL_OK;
 }
@@ -149,10 +163,15 @@ pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approv
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     char detail[PL_DETAIL_SIZE] = "";
     pl_err failure = PL_OK;
-    for (size_t i = 0; i < NAMES; i++) {
+    const struct pl_roster *roster =
+        request ? request->content->roster.next : pl_anchor_roster(team->anchor);
+    for (size_t i = 0; roster && i < roster->approved.n; i++) {
+        const char *name = agents_policy_at(roster, i);
+        if (!name)
+            continue;
         pl_hsm_enter();
-        const pl_err e = request ? share_requested(&hsm, team, names[i], &request->content->roster)
-                                 : share_approved(&hsm, team, names[i]);
+        const pl_err e = request ? share_requested(&hsm, team, name, &request->content->roster)
+                                 : share_approved(&hsm, team, name);
         if (e != PL_OK) {
             failure = e;
             (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
@@ -171,8 +190,10 @@ pl_err pl_hsm_check_member(const struct pl_hsm *hsm)
 
 /* The copy lets an agent start while the vaults are down. A folder that cannot be written is no
  * error. */
-pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hsm_result **out)
+pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *kind, struct pl_hsm_result **out)
 {
+    char own[2 * PL_POLICY_NAME + 2];
+    const char *name = kind;
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = {0};
@@ -180,7 +201,13 @@ pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hs
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    const uint8_t *digest = digest_in(pl_anchor_roster(reg.anchor), name);
+    const struct pl_roster *roster = pl_anchor_roster(reg.anchor);
+    const struct pl_roster_member *self = pl_anchor_member(reg.anchor, hsm->app);
+    if (self && pl_roster_has_own_policies(roster, self->name)) {
+        (void)snprintf(own, sizeof(own), PL_OWN_POLICY, kind, self->name);
+        name = own;
+    }
+    const uint8_t *digest = digest_in(roster, name);
     if (!digest)
         return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
                               "the team has not approved a policy named %s; it approves one when "

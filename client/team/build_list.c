@@ -111,6 +111,7 @@ static pl_err add_proposals(struct pl_builds *all, struct pl_hsm *hsm, const cha
         struct pl_build b = build_of(&p->id, PL_BUILD_STAGED, p->profile, p->by);
         b.date_s = p->date_s;
         b.was_retired = pl_hold_set_retirement(&all->holds, &p->id) != NULL;
+        b.by_suspended = pl_hold_set_suspension(&all->holds, b.by) != NULL;
         b.claims = pl_bytes_of(pl_json_member(p->staged, "claims"));
         pl_json_init(&j, pl_json_member(p->staged, "note"));
         if (!pl_json_str(&j, b.note, sizeof(b.note), 1, NULL))
@@ -166,6 +167,8 @@ static void put_build(struct pl_jw *j, const struct pl_build *b)
     pl_jw_put_text(j, "application", b->application);
     if (*b->by)
         pl_jw_put_text(j, "by", b->by);
+    if (b->by_suspended)
+        pl_jw_put_bool(j, "by_suspended", true);
     if (b->claims.n)
         pl_jw_put_raw(j, "claims", pl_span_of(b->claims));
     if (b->date_s)

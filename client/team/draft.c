@@ -390,14 +390,14 @@ struct pl_spans pl_team_draft_documents(const struct pl_team *team)
     return (struct pl_spans){team->draft->document, team->draft->documents};
 }
 
-/* Unless it is `required`, a team whose vaults cannot take this annex goes on without it. */
-static pl_err upgrade(struct pl_team *team, const char *annex, bool required)
+/* Unless it is `required`, a team whose vaults cannot take an annex goes on without one. */
+static pl_err upgrade(struct pl_team *team, bool required)
 {
     if (team->info.upgraded || team->draft->annex.n)
         return PL_OK;
-    pl_err e = pl_team_supports_annex(team, &team->draft->m, annex, true);
+    pl_err e = pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_EMPTY, true);
     if (e == PL_OK)
-        e = pl_team_draft_set_annex(team, pl_span_str(annex));
+        e = pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
     if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
         return e;
     pl_hsm_enter();
@@ -590,7 +590,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_TRY(change_restore(team, &c));
-    PL_TRY(c.upgrade ? upgrade(team, PL_ANNEX_EMPTY, true) : PL_OK);
+    PL_TRY(c.upgrade ? upgrade(team, true) : PL_OK);
     d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
@@ -669,8 +669,10 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     /* An adopted owner's vaults have keys already, whose names an upgrade shows first. A vault
      * whose rival roster has the annex would refuse one without. */
     const bool is_new = now->m.vaults.n == 0 && !now->m.has_adopted;
-    PL_TRY(is_new ? upgrade(team, PL_ANNEX_FIRST, false) : PL_OK);
-    PL_TRY(is_new || rivals->has_annex ? upgrade(team, PL_ANNEX_EMPTY, false) : PL_OK);
+    if (is_new)
+        PL_TRY(pl_draft_protect_new_team(team));
+    if (is_new || rivals->has_annex)
+        PL_TRY(upgrade(team, false));
     PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
     PL_TRY(pl_team_begin_lists(team));
     PL_TRY(load_draft(next, team, d->m));

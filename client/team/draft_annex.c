@@ -2,6 +2,7 @@
  * used only for what does not fit without one, because older programs refuse it. */
 #include "client/change.h"
 #include "client/team/draft.h"
+#include "private/holds.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -66,6 +67,39 @@ static pl_err set_supplement(struct pl_team *team, enum pl_annex_part part, stru
     PL_TRY(pl_wr_end(&value));
     d->supplement[part] = text.n ? pl_draft_keep(d, text) : text;
     return set_member(team, pl_supplement_member(part), pl_wr_span(&value));
+}
+
+/* ---- Holds and the strict rules -------------------------------------------------------------- */
+
+static pl_err add_protections(struct pl_team *team)
+{
+    if (!pl_team_draft_annex(team).n)
+        PL_TRY(pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY)));
+    if (!pl_json_member(pl_team_draft_annex(team), "holds").n)
+        PL_TRY(set_member(team, "holds", PL_LIT("{}")));
+    return set_member(team, "strict", PL_LIT("true"));
+}
+
+pl_err pl_team_upgrade_fully(struct pl_team *team)
+{
+    pl_hsm_enter();
+    PL_TRY(pl_team_require_annex(team));
+    const bool takes_holds = pl_json_member(pl_team_draft_annex(team), "holds").n > 0;
+    PL_TRY(pl_team_supports_annex(team, &pl_anchor_roster(team->anchor)->m, PL_ANNEX_FIRST,
+                                  !takes_holds));
+    return add_protections(team);
+}
+
+pl_err pl_draft_protect_new_team(struct pl_team *team)
+{
+    const pl_err e = pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, false);
+    if (pl_err_code(e) == PL_E_TEAM_CHANGE) { /* it has no vaults yet, or an older one */
+        pl_hsm_enter();
+        return PL_OK;
+    }
+    PL_TRY(e);
+    PL_TRY(pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, true));
+    return add_protections(team);
 }
 
 /* ---- Approved policies ----------------------------------------------------------------------- */

@@ -1,4 +1,5 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
+#include "client/holds/holds.h"
 #include "client/team/state.h"
 #include "platform/input/input.h"
 #include "private/founding.h"
@@ -186,7 +187,8 @@ pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder
     pl_hsm_enter();
     PL_REQUIRE(team, NO_MEMORY);
     team->app = app;
-    const pl_err e = open_team(team, folder);
+    team->holds = calloc(1, sizeof(*team->holds));
+    const pl_err e = team->holds ? open_team(team, folder) : PL_FAIL(NO_MEMORY);
     if (e == PL_OK)
         *out = team;
     else
@@ -199,6 +201,9 @@ void pl_team_close(struct pl_team *team)
     if (!team)
         return;
     pl_roster_draft_free(&team->draft);
+    if (team->holds)
+        pl_hold_set_free(team->holds);
+    free(team->holds);
     pl_anchor_free(team->anchor);
     free(team);
 }

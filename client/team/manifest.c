@@ -326,21 +326,6 @@ pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const cha
     return PL_OK;
 }
 
-pl_err pl_team_upgrade_fully(struct pl_team *team)
-{
-    struct pl_wr with_holds PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_ANNEX_BYTES);
-    struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_ANNEX_BYTES);
-    pl_hsm_enter();
-    PL_TRY(pl_team_require_annex(team));
-    const struct pl_span was = pl_team_draft_annex(team), manifest = pl_json_member(was, "holds");
-    PL_TRY(pl_team_supports_annex(team, &pl_anchor_roster(team->anchor)->m, PL_ANNEX_FIRST,
-                                  !manifest.n));
-    PL_TRY(pl_json_with(&with_holds, was.n ? was : PL_LIT(PL_ANNEX_EMPTY), "holds",
-                        manifest.n ? manifest : PL_LIT("{}")));
-    PL_TRY(pl_json_with(&annex, pl_wr_span(&with_holds), "strict", PL_LIT("true")));
-    return pl_team_draft_set_annex(team, pl_wr_span(&annex));
-}
-
 pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_team *team, const char *backup)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
@@ -352,4 +337,20 @@ pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_team *team, c
     PL_TRY(pl_hold_set_read(out, from.app->crypto, backup));
     pl_hold_set_keep(out, backup ? from.folder : NULL);
     return out->n || now->manifest.kept.n ? pl_hold_set_exchange(out, from) : PL_OK;
+}
+
+pl_err pl_team_read_holds(const struct pl_team *team)
+{
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    struct pl_document_sources from = pl_team_sources(team);
+    struct pl_hold_set *set = team->holds;
+    from.deadline_ms = LISTS_MS;
+    if (!set->roster || set->roster->m.serial != now->m.serial) {
+        pl_hold_set_free(set);
+        PL_TRY(pl_hold_set_open(set, from, now));
+        PL_TRY(team->info.confirmed ? pl_hold_set_exchange(set, from) : PL_OK);
+    }
+    /* A suspension has succeeded only if most vaults have it. */
+    PL_REQUIRE(!set->roster || 2 * set->answered >= now->m.vaults.n, ROSTER_UNCONFIRMED);
+    return PL_OK;
 }

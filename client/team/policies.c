@@ -1,6 +1,7 @@
 /* The approved policies of a team's next roster. A name can have several, of which the last is the
  * newest. */
 #include "client/approvals/approval.h"
+#include "client/vault_list/agents.h"
 #include "client/records/template.h"
 #include "client/team/documents.h"
 #include "policy/annex.h"
@@ -127,7 +128,7 @@ static bool is_template(struct pl_crypto *c, const struct pl_roster *r, struct p
     for (size_t i = 0; i < r->approved.n; i++) {
         const struct pl_api_team_policy *entry = &r->approved.v[i];
         if (memcmp(entry->sha256, digest, sizeof(digest)) == 0 &&
-            strcmp(entry->name, PL_POLICY_TRANSIT) != 0 && strcmp(entry->name, PL_POLICY_KV) != 0)
+            !pl_roster_is_agents_policy(r, entry->name))
             return true;
     }
     return false;

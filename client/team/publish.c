@@ -5,6 +5,7 @@
 #include "client/approvals/roster_request.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
+#include "private/roster_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -230,6 +231,8 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
     d->team = team;
     PL_TRY(explain_fork(pl_team_list_extend(&list, team->anchor->list, next)));
+    if (request)
+        PL_TRY(pl_team_find_later_holds(NULL, team, request));
     /* After a total loss, only this roster names the authority of the vaults that must log it. */
     pl_app_learn_authorities(team->app, next);
     PL_TRY(pl_team_check_peers(team, next));
@@ -282,5 +285,8 @@ pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
     /* After a loss of vaults, a signer's folder may be the only one that has a hold. */
     if (request->content->roster.next && pl_anchor_roster(team->anchor)->m.lost.n)
         PL_TRY(give_signers_holds(team, &request->content->roster));
+    pl_wr_free(&request->later_holds);
+    request->later_holds = pl_wr_heap(PL_LATER_HOLDS_BYTES);
+    PL_TRY(pl_team_find_later_holds(&request->later_holds, team, request));
     return show_config(team, request);
 }

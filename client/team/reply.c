@@ -6,6 +6,7 @@
  * of which only a custodian's has the first two members. A maintainer's may also have
  * "auditor":B64U, which is its second key. */
 #include "attest/carrier.h"
+#include "client/vault_list/agents.h"
 #include "client/approvals/roster_request.h"
 #include "client/custodians/custodian.h"
 #include "client/identity/signing_key.h"
@@ -157,8 +158,7 @@ static const char *role_of(const struct pl_roster *r, const struct pl_roster_mem
 {
     if (who->maintains)
         return PL_ROLE_MAINTAINER;
-    const bool is_agent = !who->admin_bit && pl_roster_in_group(r, who, PL_LIT(PL_GROUP_AGENTS));
-    return is_agent ? PL_REPLY_AGENT : pl_api_role_word(who->role);
+    return pl_roster_is_agent(r, who) ? PL_REPLY_AGENT : pl_api_role_word(who->role);
 }
 
 static bool names_group(const struct pl_roster *r, const char *name)

@@ -23,6 +23,7 @@ struct pl_team {
     struct pl_team_info info;
     struct pl_roster_draft *draft; /* NULL: nothing was changed */
     struct pl_resumption resumed;
+    struct pl_hold_set *holds; /* empty until pl_team_read_holds() */
 };
 void pl_roster_draft_free(struct pl_roster_draft **d);
 /* Replaces *r, which may be NULL, by the draft under the present serial. */
@@ -62,6 +63,11 @@ PL_CHECKED pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *docume
 struct pl_hold_set;
 PL_CHECKED pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_team *team,
                                      const char *backup);
+/* later_holds.c: appends two vecs for each hold that the request ends or bypasses without saying
+ * so: its description with a NUL, and its text. `out` may be NULL. CHANGE_OVERTAKEN if a later
+ * suspension forbids the request. */
+PL_CHECKED pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
+                                           const struct pl_approval *request);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

@@ -465,7 +465,8 @@ bool pl_facts_exceed_role(const struct pl_facts *f)
                             PL_OP_BIT(PL_OP_READ_POLICY) | PL_OP_BIT(PL_OP_REPLICATE) |
                             PL_OP_BIT(PL_OP_ACTIVATE);
     const uint64_t receiving = PL_OP_BIT(PL_OP_CREATE) | PL_OP_BIT(PL_OP_RECEIVE);
-    const uint64_t restoring = PL_OP_BIT(PL_OP_HAND_OVER) | PL_OP_BIT(PL_OP_ROTATE);
+    const uint64_t restoring =
+        PL_OP_BIT(PL_OP_HAND_OVER) | PL_OP_BIT(PL_OP_ROTATE) | PL_OP_BIT(PL_OP_UPDATE_POLICY);
     const uint64_t allowed = always | (f->received ? receiving : 0) | (f->restores ? restoring : 0);
     return f->maintainer && (f->beyond_transfer || !(allowed & PL_OP_BIT(f->op)));
 }

@@ -333,7 +333,8 @@ struct pl_facts {
     /* replicate, hand_over: `vault_profiles` decides, even if `transfer` is listed */
     bool beyond_transfer;
     bool maintainer; /* the connection is that of a team's maintainer */
-    /* hand_over, rotate: the request only gives a vault what the key's other holders have */
+    /* hand_over, rotate, update_policy: the request only gives a vault what the key's other holders
+     * have, or what a hold asks of its copy */
     bool restores;
     bool received; /* create, receive: the key comes from another vault, which asked the quorum */
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but

@@ -196,6 +196,7 @@ pl_err pl_backup_collect(struct pl_backup_call *call, struct pl_vault *v)
     call->roster = pl_vault_roster(v);
     PL_REQUIRE(call->peer->has_key && pl_roster_by_key(call->roster, call->peer->spki_sha256),
                DENIED);
+    PL_REQUIRE(!pl_peer_is_suspended(v, call->peer), SUSPENDED);
     PL_REQUIRE(pl_config_unlocks(v->config, &v->self), BACKUP_SEALED);
     PL_REQUIRE(call->roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
     /* Under the mutex, the generation is that of this roster and its custodians. */

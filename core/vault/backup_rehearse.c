@@ -25,6 +25,7 @@ pl_err pl_rehearsal_begin(struct pl_rehearsal *call, const struct pl_vault *v,
     const struct pl_roster *roster = pl_chain_head(&v->rosters);
     const struct pl_own_generation *g = pl_generation_newest(call->env->keys);
     PL_REQUIRE(pl_roster_by_key(roster, call->peer->spki_sha256), DENIED);
+    PL_REQUIRE(!pl_peer_is_suspended(v, call->peer), SUSPENDED);
     memcpy(call->team, roster->team, sizeof(call->team));
     call->log_secret = g ? g->secret : call->log_secret;
     call->state.batch = pl_wr_heap(BATCH_BYTES);

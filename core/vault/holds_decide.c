@@ -99,6 +99,11 @@ static const struct pl_roster_member *find_suspended(const struct pl_vault *v, c
     return who;
 }
 
+bool pl_peer_is_suspended(const struct pl_vault *v, const struct pl_peer *peer)
+{
+    return peer->has_key && find_suspended(v, peer->spki_sha256);
+}
+
 static pl_err refuse(struct pl_turn *t, pl_err e, const char *start, const char *end)
 {
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
@@ -133,6 +138,24 @@ bool pl_turn_is_repairers(const struct pl_turn *t)
     const struct pl_roster_member *who =
         t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
     return t->facts.admins > 0 || (who && (who->admin_bit || who->maintains));
+}
+
+static bool has_result(const struct pl_turn *t, const struct pl_api_hold *m)
+{
+    if (m->subject == PL_API_HOLD_POLICY)
+        return t->asked == PL_OP_UPDATE_POLICY && t->next && t->facts.narrows &&
+               memcmp(t->next->common, m->policy, sizeof(m->policy)) == 0;
+    return m->subject == PL_API_HOLD_MIN_VERSION && t->asked == PL_OP_ROTATE &&
+           t->version == m->min_version;
+}
+
+bool pl_turn_obeys_hold(const struct pl_vault *v, const struct pl_turn *t)
+{
+    const struct holds *h = &v->holds;
+    for (size_t i = 0; t->record && i < h->n; i++)
+        if (has_result(t, &h->at[i]->hold->m) && pl_obeyed_applies(h->at[i], t->record))
+            return true;
+    return false;
 }
 
 /* With another owner, a copy is out of the reach of holds. */
@@ -289,9 +312,7 @@ pl_err pl_holds_check_record(const struct pl_vault *v, const struct pl_register_
 {
     const bool changes_secret = call->m.has_id && call->op != PL_REGISTER_PREPARE &&
                                 (call->op == PL_REGISTER_DROP || !call->rights.copies);
-    PL_REQUIRE(!v->holds.members || !call->peer->has_key ||
-                   !find_suspended(v, call->peer->spki_sha256),
-               SUSPENDED);
+    PL_REQUIRE(!pl_peer_is_suspended(v, call->peer), SUSPENDED);
     if (call->op < PL_REGISTER_PREPARE || (call->by.admin && !changes_secret))
         return PL_OK;
     PL_REQUIRE(!v->holds.everything, SUSPENDED);

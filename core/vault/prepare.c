@@ -460,18 +460,20 @@ static pl_err check_words(const struct pl_turn *t)
     return PL_OK;
 }
 
-/* The members of a threshold key are activated one by one. Those who repair a team's keys may
- * finish that, because the creator may never return. They may also drop a prepared member that has
- * missed a change, which would otherwise lapse within the hour. */
+/* The members of a threshold key and the shares of a secret are activated one by one. Those who
+ * repair a team's keys may finish that, because the creator may never return. They may also drop a
+ * prepared member that has missed a change, which would otherwise lapse within the hour. */
 static bool completes_creation(const struct pl_turn *t)
 {
     const bool drops = t->asked == PL_OP_DELETE && t->only_prepared;
     if ((t->asked != PL_OP_ACTIVATE && !drops) || !t->roster || !t->peer.has_key)
         return false;
     const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
-    return member && (member->admin_bit || member->maintains) && t->record &&
-           t->record->state == PL_STATE_PREPARED && t->record->birth.typed.threshold &&
-           pl_record_is_authoritys(t->record);
+    const struct record *r = t->record;
+    if (!member || !(member->admin_bit || member->maintains) || !r || r->state != PL_STATE_PREPARED)
+        return false;
+    const bool is_part = r->birth.typed.threshold || (!drops && pl_record_cards(r).n);
+    return is_part && pl_record_is_authoritys(r);
 }
 
 /* Whoever made a prepared key may finish or drop it: the same connection key, or the app or client

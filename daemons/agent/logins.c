@@ -3,6 +3,7 @@
 #include "daemons/agent/logins.h"
 #include "platform/marks.h"
 #include "private/cleanup.h"
+#include "private/holds.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -146,6 +147,7 @@ static pl_err check_roster(void)
     const struct pl_team_info *info = pl_team_about(team);
     PL_REQUIRE(info->confirmed && info->serial >= follower.serial, ROSTER_UNCONFIRMED);
     follower.serial = info->serial;
+    PL_TRY(agent_sdk(pl_team_read_holds(team)));
     const pl_err e = current && pl_logins_current(current->logins, team) ? PL_OK : adopt(team);
     valid_until_ms = e == PL_OK ? began_ms + UNCONFIRMED_MAX_MS : 0;
     return e;

@@ -44,7 +44,8 @@ struct pl_logins;
 PL_API_CHECKED pl_err pl_logins_open(struct pl_logins **out, const struct pl_team *team,
                                      const char *name, const struct pl_signing_key *key);
 PL_API void pl_logins_close(struct pl_logins *logins); /* NULL is allowed */
-/* Whether this team's roster still has the same document and agents. */
+/* Whether this team's roster still has the same document and agents. A suspended agent counts as
+ * none, so the first call with a pl_team asks its vaults, as pl_logins_open() does. */
 PL_API bool pl_logins_current(const struct pl_logins *logins, const struct pl_team *team);
 
 /* Returns a token for a role's name and a JWT, or for a role id and a secret id. The name "" means

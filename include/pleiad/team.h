@@ -173,14 +173,18 @@ PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
  * passkeys. A request for a roster cannot be signed before this, because the file could show a
  * false difference: ROSTER_STALE, ROSTER_FORK or ROSTER_TEAM unless it replaces this roster.
  * If a new administrator must see a configuration that the request lacks, it asks the vaults and
- * writes the display again. Also call pl_custodian_verify_request() before signing. */
+ * writes the display again. If the request changes credentials or roles, it asks them for later
+ * restrictions: CHANGE_OVERTAKEN if the request would bypass a suspension, and
+ * pl_approvals_summary() names each restriction that ends with its signer.
+ * Also call pl_custodian_verify_request() before signing. */
 PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
 /* How many more administrators must sign a request for a roster, at least. *out_who, unless it is
  * NULL, becomes their possible names, valid until a signature is added. */
 PL_API unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
 /* Sends the roster to the vaults, and saves it once most of the old ones have logged it. Vaults
  * that it declares lost do not count, and if all are, the new ones do. With NULL it sends the
- * present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*. */
+ * present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*, and
+ * CHANGE_OVERTAKEN as in pl_team_check(). */
 PL_API_CHECKED pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
                                     struct pl_report *report);
 

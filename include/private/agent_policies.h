@@ -8,6 +8,11 @@
 /* Their names in the roster. */
 #define PL_POLICY_TRANSIT "transit"
 #define PL_POLICY_KV      "kv"
+/* The format for those of an agent with keys of its own, from one of the above and its name. */
+#define PL_OWN_POLICY "%s.%s"
+
+/* Whether the team has approved both for this member, who may have left. */
+bool pl_team_has_own_policies(const struct pl_team *team, const char *member);
 
 /* Puts those that a request for a roster carries into the folder, and into the records if the team
  * has vaults. Otherwise the next repair from this folder does the latter. With NULL it takes those
@@ -16,8 +21,8 @@ pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approv
 
 /* TEAM_MEMBER unless the newest roster lists the caller. */
 pl_err pl_hsm_check_member(const struct pl_hsm *hsm);
-/* The policy that the roster approves under this name, from the folder or else from the records.
- * It has the roster's digest. NAME_UNKNOWN, RECORD_*. */
-pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hsm_result **out);
+/* The caller's own policy of this kind, or else the shared one, from the folder or from the
+ * records. It has the roster's digest. NAME_UNKNOWN, RECORD_*. */
+pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *kind, struct pl_hsm_result **out);
 
 #endif

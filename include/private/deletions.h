@@ -34,7 +34,8 @@ typedef void pl_unrestorable_callback(void *arg, const char *name, bool is_avoid
 void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *leaving, size_t n,
                                     pl_unrestorable_callback *found, void *arg);
 /* After a restore: gives the key of a memo its name and its files back. Any other key needs
- * nothing. NAME_TAKEN if another key has that name now. */
+ * nothing. If another key has that name now, it tracks this one as NAME.deleted-ID and returns
+ * NAME_TAKEN. */
 pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_admin *restored);
 
 #endif

@@ -16,6 +16,15 @@ pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member);
 /* Its checks alone. */
 pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member);
 
+enum { PL_HOLD_TEXT_SIZE = 256 };
+/* Asks the vaults whether this member is suspended. If so, it returns `out`, which then says who
+ * did that and when, and otherwise NULL. */
+const char *pl_hsm_suspension(char out[static PL_HOLD_TEXT_SIZE], struct pl_hsm *hsm,
+                              const char *member);
+/* Reads the team's holds, once for each roster of the handle. ROSTER_UNCONFIRMED if too few vaults
+ * have answered to show every suspension. */
+pl_err pl_team_read_holds(const struct pl_team *team);
+
 enum pl_resume_scope { PL_RESUME_MEMBER = 1, PL_RESUME_ALL, PL_RESUME_KEYS };
 /* Has the next roster end the suspension of a member, that of everything, or the holds on keys.
  * pl_team_request() makes no request if there is no such hold. TEAM_CHANGE. */

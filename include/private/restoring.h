@@ -27,6 +27,13 @@ pl_err pl_backup_learn(const char *folder, const struct pl_backup_order *order,
 
 /* Whether the roster has replaced lost vaults, and confirms no restore of them. */
 bool pl_restore_is_due(const struct pl_team *team);
+/* For a team whose vaults have their quorum: finds the newest backup in `folder` that brings back
+ * an item which was lost with a replaced vault. `out` is "" if nothing is lost, and the error is
+ * BACKUP_SUCCESSOR if no backup helps. */
+pl_err pl_restore_find_lost(char out[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
+                            const char *folder);
+/* Whether the vaults' signatures show that this backup was taken after the other one. */
+bool pl_backup_is_later(const char *backup, const char *than);
 /* Whether this backup has a lost vault whose successor has a confirmed restore of another one. */
 bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup);
 /* Whether the roster confirms a restore of this backup, or of one in this folder of backups. */

@@ -10,9 +10,27 @@ struct pl_wr;
 
 enum { PL_ROSTER_WARNINGS_BYTES = 1 << 20 };
 
-/* Appends a line for each warning. Readmitted keys are known only after pl_team_check(). `reader`
- * is the digest of the key of somebody who is about to sign, or NULL. */
+/* Appends a line for each warning. Readmitted keys and later holds are known only after
+ * pl_team_check(). `reader` is the digest of the key of somebody who is about to sign, or NULL. */
 void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request,
                         const uint8_t *reader);
+
+/* A hold that the request ends or bypasses although its display does not say so. pl_team_check()
+ * finds them, and the next such call ends the validity of these pointers. */
+enum { PL_LATER_HOLDS_BYTES = 128 << 20 };
+struct pl_later_hold {
+    const char *text; /* who restricted what, and when */
+    struct pl_bytes hold;
+    size_t end; /* private */
+};
+/* Advances *later, which is zeroed at first. False after the last one. */
+bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *request);
+size_t pl_later_holds(const struct pl_approval *request);
+/* Signs the hold again as the member of `hsm`, so that it outlasts the request. TEAM_ROLE unless
+ * that key stays an administrator's; TEAM_CHANGE, HOLD_FEW, HOLD_LIMIT. */
+pl_err pl_later_hold_keep(struct pl_hsm *hsm, const struct pl_approval *request,
+                          const struct pl_later_hold *later);
+/* Notes that the reader has agreed to end it, so that the next check omits it. */
+pl_err pl_later_hold_accept(struct pl_approval *request, const struct pl_later_hold *later);
 
 #endif

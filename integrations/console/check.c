@@ -191,12 +191,26 @@ pl_err request_check_signable(struct console *c, const char *id)
     if (is_roster_request(request) && roster_lists_new_tpm(request))
         return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                               ROSTER_NEW_TPM "; download it, and run `pleiad approve FILE`");
+    PL_TRY(approval_check_overtaken(c, request));
     return approval_check_pins(c, request);
+}
+
+/* The summary of a request for a roster names the later restrictions that it ends. */
+static void summarise_again(struct console *c, const char *id, json_t *record)
+{
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const char *file = text_of(record, "file");
+    json_t *text =
+        pl_approval_open(&request, file, strlen(file)) == PL_OK ? roster_text(c, request) : NULL;
+    if (text && json_object_set_new(record, "text", text) == 0)
+        inbox_set_check(c, id, json_null(), record);
 }
 
 struct reply request_check(const struct call *call)
 {
     json_auto_t *record = inbox_get(call->console, call->subject);
+    if (is_roster_record(record) && strcmp(text_of(record, "state"), "waiting") == 0)
+        summarise_again(call->console, call->subject, record);
     if (is_due(record)) {
         find_key_again(call->console, record);
         json_t *check = check_record(call->console, record);

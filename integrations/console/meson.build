@@ -10,7 +10,7 @@ console_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: 
   dependency('libqrencode')]
 lib_console = static_library('pl_console', console_assets,
   'builds.c', 'tracked.c',
-  'access.c', 'changes.c', 'check.c', 'consent.c', 'expiries.c', 'grants.c', 'handles.c', 'http.c', 'inbox.c', 'keys.c', 'listen.c',
+  'access.c', 'changes.c', 'check.c', 'consent.c', 'expiries.c', 'grants.c', 'handles.c', 'http.c', 'inbox.c', 'keys.c', 'later.c', 'listen.c',
   'obstacles.c', 'overview.c', 'owners.c', 'passkeys.c', 'plans.c', 'policies.c', 'requests.c', 'review.c', 'roster.c',
   'run.c', 'state.c', 'summary.c', 'team.c', 'unfinished.c', 'util.c', 'waiting.c',
   c_pch: pch / 'programs.h', include_directories: root_inc, dependencies: console_deps)

@@ -4,6 +4,7 @@
 #include "policy/params.h"
 #include "private/summary.h"
 #include "tools/approval/names.h"
+#include "tools/cli/later.h"
 #include "tools/cli/pins.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
@@ -156,6 +157,8 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
     int code = read_and_show(&f, t, folder, stderr);
     if (code < 0)
         code = tool_check_signers_pins(t, f.request, f.keys);
+    if (code < 0)
+        code = tool_check_overtaken(t, f.request, f.keys, folder);
     if (code < 0 && f.keys < f.n)
         code = tool_approval_present(t, f.request[f.keys], TOOL_ROSTER_REQUEST);
     if (code >= 0)
@@ -163,6 +166,9 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
     (void)snprintf(question, sizeof(question), "Approve these %zu requests?", f.n);
     if (!tool_agreed(t, question))
         return tool_fail(t, folder, PL_FAIL(APPROVAL_REFUSED));
+    code = f.keys < f.n ? tool_settle_later_holds(t, f.request[f.keys]) : -1;
+    if (code >= 0)
+        return code;
     *f.path = '\0';
     const pl_err e = sign_all(&f, t, out ? out : folder, key_name);
     tool_progress_end(t);

@@ -1,3 +1,4 @@
+#include "private/roster_warnings.h"
 #include "tools/approve/attend.h"
 #include "private/explain.h"
 #include "tools/approve/approve.h"
@@ -17,7 +18,8 @@ static pl_err attend(const char **out_done, struct tool_requests *r, struct pl_w
     if (info->keys && (tool_requests_examine(r, w) != PL_OK || !tool_requests_are_done(r)))
         return PL_OK;
     const struct pl_approval *roster = pl_waiting_roster(w);
-    if (roster && !info->in_force && pl_team_missing(roster, NULL))
+    /* Only a person decides whether a later restriction ends. */
+    if (roster && !info->in_force && (pl_team_missing(roster, NULL) || pl_later_holds(roster)))
         return PL_OK;
     if (roster && approve_complete_roster(r, w) >= 0)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the approved request %s is still unfinished",

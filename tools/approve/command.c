@@ -3,9 +3,11 @@
 #include "private/builds.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/holds.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
+#include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"
@@ -308,16 +310,29 @@ static void compare_with_records(const struct review *v, const struct pl_approva
         tool_note(r->t, "it is unknown whether the build is still staged [%s]", pl_error_name(e));
 }
 
+/* The vaults refuse a suspended member's request about a key, but not one about the team. */
+static void warn_of_requester(const struct review *v)
+{
+    char text[PL_HOLD_TEXT_SIZE];
+    const char *requester = pl_waiting_about(v->w)->requester;
+    if (*requester && v->r->keys.hsm && pl_hsm_suspension(text, v->r->keys.hsm, requester))
+        tool_note(v->r->t, "warning: %s, so A THIEF MAY HAVE MADE THIS REQUEST", text);
+}
+
 static int sign_and_pass_on(const struct review *v)
 {
     struct pl_approval *roster = pl_waiting_roster(v->w);
     int code = present(v, v->w);
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
-    if (code < 0 && roster && !v->r->restore)
+    if (code < 0 && roster && !v->r->restore) {
         compare_with_records(v, roster);
+        warn_of_requester(v);
+    }
     if (code < 0)
         code = ask(v, "Approve this request?");
+    if (code < 0 && roster)
+        code = tool_settle_later_holds(v->r->t, roster);
     if (code >= 0)
         return code;
     const pl_err e = sign(v);
@@ -575,7 +590,7 @@ static const struct tool_opt approve_opts[] = {
     TOOL_CERTIFICATES_OPT,
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "approve although that could lose keys or pins, expose a secret or undo a freeze"},
+     .help = "approve although that could lose keys or pins, expose a secret or end a restriction"},
     {.name = "accept-unaccounted",
      .arg = TOOL_FLAG,
      .help = "remove a vault although it holds copies that no descriptor explains"},

@@ -18,8 +18,12 @@ static pl_err change_key(struct tool_each *e, struct tool_each_key *key, struct 
     const struct pl_waiting *w = *(const struct pl_waiting **)request;
     bool named;
     PL_TRY(tool_note_unsearched(e->t, pl_waiting_apply(w, key->item - 1, admin)));
-    if (strcmp(pl_waiting_about(w)->op, "restore") == 0)
-        PL_TRY(pl_hsm_regain_name(&named, e->hsm, admin));
+    if (strcmp(pl_waiting_about(w)->op, "restore") != 0)
+        return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
+    const pl_err renamed = pl_hsm_regain_name(&named, e->hsm, admin);
+    if (pl_err_code(renamed) == PL_E_NAME_TAKEN)
+        return tool_each_set(e, key, TOOL_KEY_CHANGED, pl_hsm_detail());
+    PL_TRY(renamed);
     return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
 }
 

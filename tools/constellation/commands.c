@@ -5,6 +5,7 @@
 #include "tools/constellation/ssh.h"
 #include "tools/constellation/tpms.h"
 #include "tools/custodian/custodian.h"
+#include "tools/team/founding.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -505,6 +506,7 @@ static const struct tool_opt add_opts[] = {
 };
 const struct tool_opt tool_found_opts[] = {
     SSH_OPT,
+    TOOL_OWN_KEYS_OPT,
     {.name = "measurement",
      .arg = TOOL_TEXT,
      .meta = "HEX",

@@ -228,8 +228,9 @@ static void name_lost(struct survey *s)
                       c->team.team ? ", unless a backup has it" : "");
         else if (j.loses && s->lost <= NAMED_MAX)
             tool_note(c->t, "%s would be lost%s", item->name,
-                      item->outside ? "; give it new copies where it is used, and track it again"
-                                    : "");
+                      pl_inventory_is_users(item)
+                          ? "; give it new copies where it is used, and track it again"
+                          : "");
         else if (!j.loses && j.affected && j.verdict == PL_VERDICT_UNKNOWN &&
                  s->doubts++ < NAMED_MAX)
             tool_note(c->t, "it is unknown whether %s keeps enough copies", item->name);

@@ -140,7 +140,7 @@ static pl_err read_backups(struct confirmation *c, const char *backup)
         return pl_hsm_keep_holds_of(c->hsm, backup);
     (void)snprintf(path, sizeof(path), "%s/..", backup);
     if (pl_backup_index_read(&newest, c->hsm, path) == PL_OK) {
-        const bool is_newer = newest->date_s > c->index->date_s;
+        const bool is_newer = pl_backup_is_later(newest->path, backup);
         pl_backup_index_free(is_newer ? c->index : newest);
         c->index = is_newer ? newest : c->index;
     }

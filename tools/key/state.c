@@ -257,10 +257,10 @@ static int show(const struct tool_changing *k)
 }
 
 /* Only a caller whom the key's policy names is given the reason for a denial. */
-static bool is_denied_for_a_reason(const struct pl_report *r)
+static bool is_denied(const struct pl_report *r, bool has_reason)
 {
     for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
-        if (v->why && pl_err_code(v->why) == PL_E_DENIED && *v->detail)
+        if (v->why && pl_err_code(v->why) == PL_E_DENIED && (*v->detail != 0) == has_reason)
             return true;
     return false;
 }
@@ -275,9 +275,9 @@ static int print(const struct tool_changing *k)
     if (conclude(&e, t, j))
         return TOOL_REFUSED;
     const int code = tool_seats_done(t, j, e);
-    if (destroys && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
+    if (destroys && code == TOOL_REFUSED && is_denied(&j->report, false))
         tool_note(t, "a vault also denies this if it has already destroyed the key");
-    if (is_denied_for_a_reason(&j->report) && !tool_text(t, "approval") && !k->key->item)
+    if (is_denied(&j->report, true) && !tool_text(t, "approval") && !k->key->item)
         tool_note(t, "if others must approve this, write the request with --out FOLDER");
     return code;
 }

@@ -46,23 +46,34 @@ static bool mark_as_own(struct maintainer *m)
     return maintain_outcome(m, STEP_BACKUP, e, own.path);
 }
 
-static void find_newest(struct maintainer *m)
-{
-    const struct pl_good_backup known = m->good;
-    if (pl_backup_newest(&m->good, m->folder) != PL_OK)
-        m->good = (struct pl_good_backup){0};
-    if (strcmp(m->good.path, known.path) >= 0)
-        return;
-    (void)maintain_outcome(m, STEP_VERIFY, PL_FAIL(BACKUP_DAMAGED), known.path);
-    m->backup.wanted = m->verify.wanted = true;
-}
-
 static uint64_t saved_size(const struct pl_good_backup *good, const uint8_t *vault_id)
 {
     for (size_t i = 0; i < good->vaults; i++)
         if (memcmp(good->vault[i].vault_id, vault_id, PL_ID_BYTES) == 0)
             return good->vault[i].log_size;
     return 0;
+}
+
+/* The known backup may be gone, so this compares what was read of it. */
+static bool is_before(const struct pl_good_backup *good, const struct pl_good_backup *known)
+{
+    size_t smaller = 0;
+    for (size_t i = 0; i < known->vaults; i++)
+        smaller += saved_size(good, known->vault[i].vault_id) < known->vault[i].log_size;
+    if (good->roster_serial != known->roster_serial)
+        return good->roster_serial < known->roster_serial;
+    return 2 * smaller > known->vaults;
+}
+
+static void find_newest(struct maintainer *m)
+{
+    const struct pl_good_backup known = m->good;
+    if (pl_backup_newest(&m->good, m->folder) != PL_OK)
+        m->good = (struct pl_good_backup){0};
+    if (!is_before(&m->good, &known))
+        return;
+    (void)maintain_outcome(m, STEP_VERIFY, PL_FAIL(BACKUP_DAMAGED), known.path);
+    m->backup.wanted = m->verify.wanted = true;
 }
 
 bool maintain_backup_is_due(struct maintainer *m)

@@ -46,7 +46,7 @@ struct draft {
     const struct purpose *purpose;
     struct pl_wr text;
     struct tool_team team;    /* open if the folder is a team's */
-    const char *client_group; /* if set, it is the only principal, and no option is read */
+    struct tool_client client; /* if it has a name, it is the only principal; no option is read */
     bool drafts_auditors;     /* the next roster adds the group `auditors` */
     const char *application;  /* whose list of builds is the only app; NULL: those of --app */
     char approvals[128];      /* the member that asks for approvals; empty without approvers */
@@ -77,9 +77,9 @@ static const char *nth_value(const struct draft *d, const struct group *g, unsig
 {
     if (g == &apps && d->application)
         return i == 0 ? d->application : NULL;
-    if (!d->client_group)
+    if (!d->client.name)
         return tool_nth(d->t, g->option, i);
-    return g == &clients && i == 0 ? d->client_group : NULL;
+    return g == &clients && i == 0 ? d->client.name : NULL;
 }
 
 static unsigned count(const struct draft *d, const struct group *g)
@@ -168,8 +168,8 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
         return PL_OK;
     }
     const char *kind = d->team.team ? tool_team_kind(&d->team, m->path) : NULL;
-    if (d->client_group)
-        kind = "group";
+    if (d->client.name)
+        kind = d->client.kind;
     if (kind) {
         put(d, "{ \"kind\": \"team\", \"%s\": \"%s\", \"team\": \"%064d\" }", kind, m->path, 0);
         return PL_OK;
@@ -506,14 +506,14 @@ static const struct purpose *find_purpose(const char *word)
     return NULL;
 }
 
-int tool_policy_for_group(struct tool *t, struct pl_wr *out, const struct tool_team *team,
-                          const char *kind, const char *group, bool has_auditors)
+int tool_policy_for_client(struct tool *t, struct pl_wr *out, const struct tool_team *team,
+                           const char *kind, struct tool_client client, bool has_auditors)
 {
     struct draft d = {.t = t,
                       .purpose = find_purpose(kind),
                       .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES),
                       .team = *team,
-                      .client_group = group,
+                      .client = client,
                       .drafts_auditors = has_auditors};
     PL_ASSERT(d.purpose);
     const int code = write_policy(&d);

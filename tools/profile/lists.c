@@ -214,6 +214,8 @@ static void show_proposal(FILE *f, const struct pl_build *b)
         return;
     pl_time_format(when, b->date_s);
     (void)fprintf(f, "%s staged %s at %s.\n", b->by, b->name, when);
+    if (b->by_suspended)
+        (void)fprintf(f, "WARNING: %s IS SUSPENDED, so a thief may have staged it.\n", b->by);
     if (*b->note) {
         (void)fputs("Their note, which nobody has verified: ", f);
         tool_put(f, b->note);

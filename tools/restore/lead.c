@@ -2,12 +2,15 @@
  * vaults show to be done, and ends at the first one that needs another person:
  *
  *  1. Verify the backup, and take the newest roster that any source has.
- *  2. Replace the lost vaults. The quorum approves that.
+ *  2. Replace the lost vaults, unless the others have their quorum. The quorum approves that.
  *  3. Send the pages, once the custodians have sent their parts.
  *  4. Confirm the restore. The quorum approves that too.
  *  5. Repair the keys. */
+#include "platform/failure.h"
 #include "pleiad/restore.h"
 #include "pleiad/vault_list.h"
+#include "private/cleanup.h"
+#include "private/explain.h"
 #include "private/restoring.h"
 #include "tools/approve/approve.h"
 #include "tools/constellation/backup.h"
@@ -27,7 +30,8 @@ struct lead {
     struct pl_backup_source source;
     struct pl_restore_plan plan;
     struct pl_wr parts; /* plan.backup */
-    unsigned missing;   /* custodians */
+    char for_lost[PL_HSM_PATH_SIZE]; /* the backup for vaults that have kept their quorum */
+    unsigned missing;                /* custodians */
     bool was_confirmed; /* before this run came to that step */
 };
 
@@ -269,8 +273,9 @@ static int replace_lost(struct lead *l, struct constellation *c)
 static int refuse_needless(const struct lead *l)
 {
     return tool_fail_with(l->t, l->h.dir, PL_FAIL(BACKUP_SUCCESSOR),
-                          "the team's vaults have their quorum, so nothing was restored; "
-                          "replace a lost one with `pleiad constellation add --replace`");
+                          "the team's vaults have their quorum and no key is lost, so nothing was "
+                          "restored; replace a dead vault with `pleiad constellation add "
+                          "--replace`");
 }
 
 static int bring_up_vaults(struct lead *l)
@@ -289,7 +294,7 @@ static int bring_up_vaults(struct lead *l)
     if (c->quorum_lost)
         return replace_lost(l, c);
     if (!tool_roster_field(&c->team, "lost").n && !pl_restore_is_due(c->team.team))
-        return refuse_needless(l);
+        return -1;
     /* A colleague may have been interrupted while the vaults were starting. */
     for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         m->skipped = m->unseen && l->order.force;
@@ -359,13 +364,35 @@ static int check_unused(const struct lead *l, const struct tool_team *team)
     return !is_used || strcmp(l->source.path, l->order.folder) == 0 ? TOOL_REFUSED : -1;
 }
 
+/* Vaults that have kept their quorum need a restore only for items that were lost all the same. */
+static int find_lost(struct lead *l, const struct tool_team *team)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    pl_err e = tool_member_hsm(&hsm, l->t);
+    if (e == PL_OK)
+        e = pl_restore_find_lost(l->for_lost, hsm, l->order.folder);
+    if (*l->for_lost)
+        l->order.folder = l->for_lost;
+    /* A confirmed restore may have left items lost, and must still be finished. */
+    const struct pl_failure failure = *pl_failure_last();
+    if (e == PL_OK || pl_restore_has_used(team->team, l->order.folder) ||
+        pl_restore_has_passed_over(team->team, l->source.path))
+        return -1;
+    pl_failure_restore(&failure);
+    return tool_use_fail(l->t, l->order.folder, e);
+}
+
 static int restore_keys(struct lead *l)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     int code = tool_team_begin(l->t, &team);
     if (code >= 0)
         return code;
-    if (pl_restore_is_due(team.team)) {
+    const bool is_due = pl_restore_is_due(team.team);
+    code = is_due ? -1 : find_lost(l, &team);
+    if (code >= 0)
+        return code;
+    if (is_due || *l->for_lost) {
         code = upload(l, &team);
         return code < 0 ? confirm(l) : code;
     }

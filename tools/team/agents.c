@@ -14,7 +14,11 @@
 
 #define CLIENTS "agents"
 
-enum { NAME_SIZE = 128, POLICY_MAX = 256 * 1024 };
+enum {
+    NAME_SIZE = 128,
+    POLICY_MAX = 256 * 1024,
+    OWN_NAME_MAX = PL_POLICY_NAME - sizeof(PL_POLICY_TRANSIT), /* its policies are named after it */
+};
 
 /* The entry with this name in one of the roster's lists, or an empty span. */
 struct pl_span tool_team_find(const struct tool_team *team, const char *list, const char *name)
@@ -46,33 +50,22 @@ pl_err tool_team_draft_agent(struct pl_team *team, const char *name, struct pl_b
     return pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = PL_GROUP_AGENTS));
 }
 
-static int add_agent(struct tool *t, struct tool_team *team, const char *argument)
-{
-    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
-    char name[NAME_SIZE];
-    const char *key = strchr(argument, '=');
-    size_t n = 0;
-    if (!key)
-        return tool_usage(t,
-                          "%s: write NAME=FILE, with the public key that `pleiad join` made on "
-                          "the agent's machine",
-                          argument);
-    snprintf(name, sizeof(name), "%.*s", (int)(key - argument), argument);
-    if (tool_team_kind(team, name) && !is_agent(team, name))
-        return tool_usage(t, "%s is already a member or a group; give the agent a new name", name);
-    pl_err e = pl_public_key_read(spki, &n, key + 1);
-    if (e != PL_OK)
-        return tool_use_fail(t, key + 1, e);
-    e = tool_team_draft_agent(team->team, name, (struct pl_bytes){spki, n});
-    return e == PL_OK ? -1 : tool_use_fail(t, name, e);
-}
+/* ---- Their policies -------------------------------------------------------------------------- */
 
-static int write_policy(struct tool *t, const struct tool_team *team, const char *kind,
-                        const char *path, bool auditors)
+/* `agent` is NULL for a policy that all agents share. */
+struct wanted_policy {
+    const char *kind, *agent;
+    bool auditors;
+};
+
+static int write_policy(struct tool *t, const struct tool_team *team, struct wanted_policy p,
+                        const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char folder[PATH_MAX];
-    const int code = tool_policy_for_group(t, &text, team, kind, CLIENTS, auditors);
+    const struct tool_client client =
+        p.agent ? (struct tool_client){"member", p.agent} : (struct tool_client){"group", CLIENTS};
+    const int code = tool_policy_for_client(t, &text, team, p.kind, client, p.auditors);
     if (code >= 0)
         return code;
     tool_path(folder, &team->h, "policies");
@@ -83,24 +76,35 @@ static int write_policy(struct tool *t, const struct tool_team *team, const char
 }
 
 /* Running agents depend on a policy that is approved already, so it is never replaced. */
-static int add_policy(struct tool *t, struct tool_team *team, const char *kind, bool auditors)
+static int add_policy(struct tool *t, struct tool_team *team, struct wanted_policy p)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char path[PATH_MAX];
-    if (pl_team_versions_of(team->team, kind)) {
-        tool_note(t, "the approved policy %s stays as it is", kind);
+    char name[2 * NAME_SIZE], path[PATH_MAX];
+    if (p.agent)
+        (void)snprintf(name, sizeof(name), PL_OWN_POLICY, p.kind, p.agent);
+    else
+        (void)snprintf(name, sizeof(name), "%s", p.kind);
+    if (pl_team_versions_of(team->team, name)) {
+        tool_note(t, "the approved policy %s stays as it is", name);
         return -1;
     }
-    tool_path(path, &team->h, "policies/%s.json", kind);
-    const int code = tool_exists(path) ? -1 : write_policy(t, team, kind, path, auditors);
+    tool_path(path, &team->h, "policies/%s.json", name);
+    const int code = tool_exists(path) ? -1 : write_policy(t, team, p, path);
     if (code >= 0)
         return code;
     pl_err e = tool_document_read(&text, path, POLICY_MAX);
     if (e != PL_OK)
         return tool_fail(t, path, e);
     e = pl_team_change(team->team,
-                       &PL_TEAM_CHANGE(.policy_name = kind, .policy = {text.p, text.n}));
+                       &PL_TEAM_CHANGE(.policy_name = name, .policy = {text.p, text.n}));
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
+}
+
+static int add_policies(struct tool *t, struct tool_team *team, const char *agent, bool auditors)
+{
+    const int code = add_policy(t, team, (struct wanted_policy){PL_POLICY_TRANSIT, agent, auditors});
+    return code < 0 ? add_policy(t, team, (struct wanted_policy){PL_POLICY_KV, agent, auditors})
+                    : code;
 }
 
 void tool_team_share_policies(const struct tool *t, const struct tool_team *team,
@@ -118,11 +122,69 @@ void tool_team_share_policies(const struct tool *t, const struct tool_team *team
                   pl_error_message(why, pl_hsm_detail()));
 }
 
-int tool_team_draft_agent_policies(struct tool *t, struct tool_team *team, bool auditors)
+/* ---- Adding agents --------------------------------------------------------------------------- */
+
+/* The other agents could go on using whatever a shared agent has made so far. */
+static int check_own_keys(struct tool *t, const struct tool_team *team, const char *name)
 {
-    tool_team_share_policies(t, team, NULL);
-    const int code = add_policy(t, team, PL_POLICY_TRANSIT, auditors);
-    return code < 0 ? add_policy(t, team, PL_POLICY_KV, auditors) : code;
+    if (is_agent(team, name))
+        return tool_usage(t,
+                          "%s already shares its keys with the other agents; give an agent with "
+                          "keys of its own a new name",
+                          name);
+    if (strlen(name) > OWN_NAME_MAX)
+        return tool_usage(t, "%s: with --own-keys, a name has at most %d characters", name,
+                          OWN_NAME_MAX);
+    return -1;
+}
+
+int tool_agents_add(struct tool_agents *a, const char *name, struct pl_bytes key)
+{
+    struct tool *t = a->t;
+    struct pl_team *team = a->team->team;
+    const bool was_apart = pl_team_has_own_policies(team, name) && !is_agent(a->team, name);
+    if (!was_apart && !tool_flag(t, "own-keys")) {
+        const pl_err e = tool_team_draft_agent(team, name, key);
+        a->has_shared = true;
+        return e == PL_OK ? -1 : tool_use_fail(t, name, e);
+    }
+    const int code = check_own_keys(t, a->team, name);
+    if (code >= 0)
+        return code;
+    const pl_err e =
+        pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key));
+    a->has_own = true;
+    return e == PL_OK ? add_policies(t, a->team, name, a->auditors) : tool_use_fail(t, name, e);
+}
+
+int tool_agents_finish(const struct tool_agents *a)
+{
+    if (!a->has_shared && !a->has_own)
+        return tool_flag(a->t, "own-keys") ? tool_usage(a->t, TOOL_OWN_KEYS_USAGE) : -1;
+    tool_team_share_policies(a->t, a->team, NULL);
+    return a->has_shared ? add_policies(a->t, a->team, NULL, a->auditors) : -1;
+}
+
+static int add_argument(struct tool_agents *a, const char *argument)
+{
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    char name[NAME_SIZE];
+    struct tool *t = a->t;
+    const char *key = strchr(argument, '=');
+    size_t n = 0;
+    if (!key)
+        return tool_usage(t,
+                          "%s: write NAME=FILE, with the public key that `pleiad join` made on "
+                          "the agent's machine",
+                          argument);
+    snprintf(name, sizeof(name), "%.*s", (int)(key - argument), argument);
+    if (tool_team_kind(a->team, name) && !is_agent(a->team, name) &&
+        !pl_team_has_own_policies(a->team->team, name))
+        return tool_usage(t, "%s is already a member or a group; give the agent a new name", name);
+    const pl_err e = pl_public_key_read(spki, &n, key + 1);
+    if (e != PL_OK)
+        return tool_use_fail(t, key + 1, e);
+    return tool_agents_add(a, name, (struct pl_bytes){spki, n});
 }
 
 int tool_team_check_agents(struct tool *t, const struct tool_team *team)
@@ -137,15 +199,16 @@ int tool_team_check_agents(struct tool *t, const struct tool_team *team)
 int tool_team_agents(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct tool_agents agents = {.t = t, .team = &team};
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
     if (code < 0)
         code = tool_team_check_agents(t, &team);
     for (unsigned i = 0; code < 0 && i < t->n_args; i++)
-        code = add_agent(t, &team, t->args[i]);
+        code = add_argument(&agents, t->args[i]);
     if (code < 0)
-        code = tool_team_draft_agent_policies(t, &team, false);
+        code = tool_agents_finish(&agents);
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);

@@ -220,6 +220,8 @@ static int add(struct tool *t)
         return tool_usage(t, "give --to or --out, not both");
     if (replies)
         return tool_team_add_replies(t);
+    if (tool_flag(t, "own-keys"))
+        return tool_usage(t, TOOL_OWN_KEYS_USAGE "; for a public key, use `pleiad team agents`");
     if (tool_text(t, "logins"))
         return add_logins(t);
     if (t->n_args > 1 && (tool_text(t, "policy") || tool_text(t, "passkey")))
@@ -396,6 +398,7 @@ static const struct tool_opt add_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "instead, approve these roles of workloads, for `pleiad agent --logins NAME`"},
+    TOOL_OWN_KEYS_OPT,
     CHANGE_OPTS,
     {0},
 };
@@ -427,6 +430,9 @@ static const struct tool_opt custodians_opts[] = {
 static const struct tool_opt request_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
                                                TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
                                                TOOL_HOME_OPT,          {0}};
+static const struct tool_opt agents_opts[] = {
+    TOOL_OWN_KEYS_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT,
+    TOOL_CONSOLE_OPTS, TOOL_HOME_OPT,          {0}};
 static const struct tool_opt suspend_opts[] = {
     {.name = "all", .arg = TOOL_FLAG, .help = "stop every use of the team's keys and secrets"},
     TOOL_HOME_OPT,
@@ -448,7 +454,9 @@ static const struct tool_opt resume_opts[] = {
     {0},
 };
 static const struct tool_opt apply_opts[] = {
-    {.name = "force", .arg = TOOL_FLAG, .help = "remove vaults although that loses keys"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "apply it although that loses keys or ends a later restriction"},
     {.name = "accept-unaccounted",
      .arg = TOOL_FLAG,
      .help = "remove a vault although it holds copies that no descriptor explains"},
@@ -529,7 +537,7 @@ const struct tool_cmd tool_team[] = {
     {"add", "add members, or change their key, role or groups", "NAME[=KEY]... | REPLY...", 1, 64,
      add_opts, "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
     {"agents", "add agents, each with its own key, and approve their policies", "NAME=KEY...", 1,
-     64, request_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
+     64, agents_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
      remove_},
     {"suspend", "as one administrator, stop members or all keys at once", "[NAME...]", 0, 64,

@@ -56,7 +56,24 @@ void tool_reply_print(FILE *f, const struct pl_reply *reply);
 
 /* Refuses a team that cannot have agents. */
 int tool_team_check_agents(struct tool *t, const struct tool_team *team);
-/* Adds the policies that agents need to the draft, unless the team has approved them. */
-int tool_team_draft_agent_policies(struct tool *t, struct tool_team *team, bool auditors);
+
+#define TOOL_OWN_KEYS_USAGE "--own-keys is for the reply of an agent"
+#define TOOL_OWN_KEYS_OPT                                                                          \
+    {                                                                                              \
+        .name = "own-keys", .arg = TOOL_FLAG,                                                      \
+        .help = "give each agent keys and secrets that no other agent can use or delete"           \
+    }
+
+/* The agents that one command adds to its draft. The caller sets the first three members. */
+struct tool_agents {
+    struct tool *t;
+    struct tool_team *team;
+    bool auditors; /* the draft has the group of that name */
+    bool has_shared, has_own;
+};
+/* An agent has keys of its own with --own-keys, or if it has had them before. */
+int tool_agents_add(struct tool_agents *a, const char *name, struct pl_bytes key);
+/* Adds the shared policies, if an agent needs them and the team has not approved them. */
+int tool_agents_finish(const struct tool_agents *a);
 
 #endif

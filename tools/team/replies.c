@@ -146,10 +146,9 @@ static pl_err draft_one(struct pl_team *team, const struct pl_reply *reply)
     if (r->auditor)
         PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = r->auditor, .key = r->auditor_key,
                                                     .group = PL_AUDITORS)));
-    if (has_role(r, PL_REPLY_CUSTODIAN) || pl_team_member(team, r->key_sha256))
+    if (has_role(r, PL_REPLY_CUSTODIAN) || has_role(r, PL_REPLY_AGENT) ||
+        pl_team_member(team, r->key_sha256))
         return PL_OK;
-    if (has_role(r, PL_REPLY_AGENT))
-        return tool_team_draft_agent(team, r->name, r->key);
     return pl_team_change(team, &PL_TEAM_CHANGE(.member = r->name, .role = r->role, .key = r->key));
 }
 
@@ -176,13 +175,19 @@ static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all
 int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct tool_team *team,
                        bool auditors)
 {
-    for (size_t i = 0; i < all->n; i++) {
+    struct tool_agents agents = {.t = t, .team = team, .auditors = auditors};
+    int code = -1;
+    for (size_t i = 0; code < 0 && i < all->n; i++) {
+        const struct pl_reply_info *r = pl_reply_about(all->reply[i]);
         const pl_err e = draft_one(team->team, all->reply[i]);
         if (e != PL_OK)
             return tool_use_fail(t, all->path[i], e);
+        if (has_role(r, PL_REPLY_AGENT))
+            code = tool_agents_add(&agents, r->name, r->key);
     }
-    const int code = draft_custodian_quorum(t, all, team->team);
-    return code < 0 && all->agents ? tool_team_draft_agent_policies(t, team, auditors) : code;
+    if (code < 0)
+        code = draft_custodian_quorum(t, all, team->team);
+    return code < 0 ? tool_agents_finish(&agents) : code;
 }
 
 void tool_note_unchanged_key(const struct tool *t, const struct tool_team *team, const char *name,

@@ -9,6 +9,7 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
+#include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
@@ -407,7 +408,9 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
 int tool_team_enact(struct tool *t, struct tool_team *team, struct pl_approval *request)
 {
     const bool is_next = pl_team_check(team->team, request) == PL_OK;
-    const int code = is_next ? tool_check_losses(t, team, request) : -1;
+    int code = is_next ? tool_check_losses(t, team, request) : -1;
+    if (code < 0 && is_next && pl_later_holds(request))
+        code = tool_settle_later_holds(t, request);
     if (code >= 0)
         return code;
     const pl_err e = tool_keep_configs(&team->h, request);

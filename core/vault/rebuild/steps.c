@@ -169,7 +169,8 @@ pl_err pl_prepare_rebuild(struct pl_turn *t, const struct pl_env *env)
     if (!pl_cards_apply(t, r))
         return pl_rebuild_refuse(t, PL_FAIL(SHARE_CARDS), NULL,
                                  "its only owner must be an upgraded team");
-    PL_REQUIRE(pl_record_is_held(r) && !r->birth.awaits_confirmation, STATE);
+    const bool is_first_exchange = t->creator && !t->rebuild->m.has_lost;
+    PL_REQUIRE((pl_record_is_held(r) || is_first_exchange) && !r->birth.awaits_confirmation, STATE);
     t->rebuild->frozen = pl_record_state(r, t->since) == PL_STATE_FROZEN;
     const size_t mark = pl_arena_mark(env->secrets);
     const pl_err e = prepare_step(t, env);

@@ -1,0 +1,178 @@
+/* Whether a key was restricted after a request was made that would undo that. Freezing a frozen key
+ * changes nothing that a description shows, so this reads the key's log. A policy that keeps the
+ * log from the caller leaves the question to the signers. */
+#include "client/admin/overtaken.h"
+#include "client/approvals/approval.h"
+#include "client/vault_list/team.h"
+#include "pleiad/changes.h"
+#include "private/cleanup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { FIRST_WINDOW = 256 }; /* entries of a vault's log */
+
+struct search {
+    bool of_versions; /* the request sets a minimum version */
+    int64_t after_s;  /* 0: every entry that is read is later than the request */
+    uint64_t vaults;  /* that show a restriction */
+    char text[128];
+};
+
+/* A rotation that adds no version sets the minimum version. */
+static const char *restriction_in(const struct search *s, const struct pl_audit_entry *entry)
+{
+    const enum pl_op op =
+        entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
+    if (!s->of_versions)
+        return op == PL_OP_FREEZE ? "was frozen" : op == PL_OP_DELETE ? "was deleted" : NULL;
+    const bool adds = pl_json_member(pl_span_of(entry->json), "version").n > 0;
+    return op == PL_OP_ROTATE && !adds ? "got another minimum version" : NULL;
+}
+
+static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
+{
+    struct search *s = arg;
+    const char *restriction = restriction_in(s, entry);
+    if (!restriction || (s->after_s && entry->earliest_s <= s->after_s))
+        return true;
+    s->vaults |= UINT64_C(1) << entry->vault;
+    (void)snprintf(s->text, sizeof(s->text), "%s%s%.32s", restriction, entry->member ? " by " : "",
+                   entry->member ? entry->member : "");
+    return false;
+}
+
+static bool note_date(void *out_s, const struct pl_audit_entry *entry)
+{
+    *(int64_t *)out_s = entry->earliest_s;
+    return false;
+}
+
+/* A position in the log from which on it has all the key's entries that are later than `date_s`. */
+static uint64_t find_start(struct pl_audit_reader *reader, size_t vault, uint64_t log_size,
+                           int64_t date_s)
+{
+    for (uint64_t window = FIRST_WINDOW; window < log_size; window *= 4) {
+        int64_t first_s = INT64_MAX;
+        if (pl_audit_seek(reader, vault, log_size - window, 0, NULL) == PL_OK)
+            (void)!pl_audit_read(reader, vault, note_date, &first_s);
+        if (first_s <= date_s)
+            return log_size - window;
+    }
+    return 0;
+}
+
+static bool find_mark(uint64_t *out, struct pl_span marks, const uint8_t *vault_id)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    struct pl_json j;
+    pl_hex(id, pl_span(vault_id, PL_ID_BYTES));
+    pl_json_init(&j, pl_json_member(marks, id));
+    return pl_json_u53(&j, PL_U53_MAX, out);
+}
+
+static pl_err search_logs(struct search *s, struct pl_admin *key, struct pl_log_question q)
+{
+    struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
+    uint64_t read = q.unrestricted, start;
+    PL_TRY(pl_audit_open(&reader, key, NULL));
+    for (size_t v = 0; v < key->info.vaults; v++) {
+        if (!(q.vaults >> v & 1) || !find_mark(&start, q.marks, key->info.vault[v].place.vault_id))
+            continue;
+        if (s->after_s)
+            start = find_start(reader, v, start, s->after_s);
+        PL_TRY(pl_audit_seek(reader, v, start, 0, NULL));
+        if (pl_audit_read(reader, v, note_restriction, s) == PL_OK || s->vaults >> v & 1)
+            read |= UINT64_C(1) << v;
+    }
+    pl_hsm_enter();
+    /* One vault may lie, or may only now have been repaired, so it takes half of them. */
+    if (s->vaults && 2 * __builtin_popcountll(s->vaults) >= __builtin_popcountll(read))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "%s after the request was made", s->text);
+    return PL_OK;
+}
+
+bool pl_approval_sets_min_version(const struct pl_approval *a)
+{
+    const struct pl_act *act = &a->content->file.at[0].act;
+    return pl_approval_about(a)->targets && act->op == PL_OP_ROTATE && *act->params.summary;
+}
+
+pl_err pl_admin_check_since_marks(struct pl_admin *key, const struct pl_approval *request,
+                                  struct pl_log_question q)
+{
+    return search_logs(&(struct search){.of_versions = pl_approval_sets_min_version(request)}, key,
+                       q);
+}
+
+pl_err pl_log_marks_write(struct pl_wr *out, struct pl_hsm *hsm)
+{
+    struct pl_changes *changes PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*changes));
+    struct pl_jw j = pl_jw(out);
+    char id[2 * PL_ID_BYTES + 1];
+    PL_REQUIRE(changes, NO_MEMORY);
+    PL_TRY(pl_hsm_changes(changes, hsm));
+    pl_jw_open(&j, '{');
+    for (size_t i = 0; i < changes->vaults; i++) {
+        pl_hex(id, PL_ARR(changes->vault[i].vault_id));
+        if (changes->vault[i].starts)
+            pl_jw_put_u64(&j, id, changes->vault[i].changed);
+    }
+    pl_jw_close(&j, '}');
+    return pl_wr_end(out);
+}
+
+pl_err pl_overtaken_name_key(pl_err e, const char *key)
+{
+    char shown[PL_HSM_NAME_MAX + 1];
+    if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
+        return e;
+    return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command",
+                          pl_team_key_name(shown, key), pl_hsm_detail());
+}
+
+bool pl_approval_undoes_restriction(const struct pl_approval *a)
+{
+    const enum pl_op op = a->content->file.statement.op;
+    return pl_approval_about(a)->targets &&
+           (op == PL_OP_UNFREEZE || op == PL_OP_RESTORE || pl_approval_sets_min_version(a));
+}
+
+/* A file has no marks, so its date stands in for them. Only members learn the logs' sizes. */
+static pl_err check_since_date(struct pl_admin *key, struct pl_hsm *hsm,
+                               const struct pl_approval *request)
+{
+    struct pl_wr ends PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LOG_MARKS_BYTES);
+    struct search s = {.of_versions = pl_approval_sets_min_version(request),
+                       .after_s = pl_approval_about(request)->issued_s};
+    const bool is_member = pl_log_marks_write(&ends, hsm) == PL_OK;
+    pl_hsm_enter();
+    if (!is_member)
+        return PL_OK;
+    const struct pl_log_question q = {.vaults = UINT64_MAX, .marks = pl_wr_span(&ends)};
+    return pl_overtaken_name_key(search_logs(&s, key, q), key->info.name);
+}
+
+pl_err pl_admin_check_approvals(struct pl_admin *key, struct pl_hsm *hsm,
+                                const struct pl_bytes *approval, size_t n)
+{
+    for (size_t i = 0; key->key.anchor->team && !key->examined && i < n; i++) {
+        struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
+        /* The call that presents a damaged file says what is wrong with it. */
+        if (pl_approval_open(&a, approval[i].p, approval[i].n) == PL_OK && pl_approval_undoes_restriction(a))
+            PL_TRY(check_since_date(key, hsm, a));
+    }
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+pl_err pl_approval_check_overtaken(const struct pl_approval *request, struct pl_hsm *hsm)
+{
+    struct pl_admin *key PL_CLEANUP(pl_admin_cleanup) = NULL;
+    const char *name = pl_approval_about(request)->known_key;
+    const bool can_ask = hsm->anchor->team && pl_approval_undoes_restriction(request) && *name &&
+                         pl_admin_open(&key, hsm, name) == PL_OK;
+    pl_hsm_enter();
+    return can_ask ? check_since_date(key, hsm, request) : PL_OK;
+}

@@ -1,0 +1,220 @@
+#include "client/repair/tracked.h"
+#include "client/custody/generations.h"
+#include "client/custody/recall.h"
+#include "client/inventory/deletions.h"
+#include "client/shares/rebuild.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* The descriptor stays as it is, so its user need not take part. */
+static void rebuild_shares(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) != PL_OK)
+        return;
+    pl_job_exchange_cards(&j, &d);
+    bool lacks_copy = false;
+    PL_EACH_HOLDER(c, e) {
+        struct pl_copy at = {0};
+        lacks_copy |= c->presence == PL_ABSENT && !pl_entry_rebuilds(e, c);
+        if (!pl_entry_rebuilds(e, c))
+            continue;
+        memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
+        pl_hsm_enter();
+        const pl_err result =
+            r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
+        if (result == PL_OK)
+            pl_job_on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
+        else
+            pl_job_report_failure(&j, "cannot rebuild a share: ", result);
+    }
+    e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
+    if (result == PL_OK)
+        pl_job_report(&j, PL_REPAIR_ACTION, "freeze", NULL,
+                      !e->replaced
+                          ? "finish a freeze that has missed a vault"
+                          : "freeze the shares from before a reshare; after the next backup, "
+                            "`pleiad key delete --key '*@*'` requests their deletion",
+                      NULL);
+    else
+        pl_job_report_failure(&j, "", result);
+    e->superseded = true; /* nothing else is repaired or reported */
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const struct pl_custody_order order = {.text = pl_span_of(e->key.descriptor),
+                                           .mode = PL_CUSTODY_READING,
+                                           .goals = PL_GOAL_POLICY | PL_GOAL_VERSIONS,
+                                           .as = PL_AS_OWNER,
+                                           .acted = pl_job_on_action,
+                                           .arg = &j,
+                                           .dry_run = r->order.dry_run};
+    const pl_err result = pl_custody_recall_tracked(&j.custody, &r->run, &order, e);
+    if (result == PL_OK)
+        pl_job_report_left(&j, &j.custody);
+    else
+        pl_job_report_failure(&j, "", result);
+    pl_custody_close(&j.custody);
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+/* ---- Keys that have lost their names --------------------------------------------------------- */
+
+/* The descriptor in a tracked record, as the slot of the custody loop. */
+struct recorded {
+    struct pl_descriptor_slot slot;
+    struct pl_hsm *hsm;
+    const char *name; /* of the record */
+    struct pl_wr text;
+};
+
+static void recorded_free(struct recorded *r) { pl_wr_free(&r->text); }
+
+static pl_err remember(struct recorded *r, struct pl_span descriptor)
+{
+    r->text.n = 0;
+    pl_wr_bytes(&r->text, descriptor);
+    r->slot.descriptor = r->text.p;
+    r->slot.descriptor_bytes = r->text.n;
+    return pl_wr_end(&r->text);
+}
+
+static pl_err save_descriptor(void *arg, const void *descriptor, size_t bytes)
+{
+    struct recorded *r = arg;
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_span next = pl_span(descriptor, bytes);
+    struct pl_tracked t;
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", r->name);
+    PL_TRY(pl_register_open(&reg, r->hsm, 0));
+    PL_TRY(pl_tracked_read(&t, &reg, &cell));
+    if (!pl_span_eq(t.descriptor, pl_wr_span(&r->text)) && !pl_span_eq(t.descriptor, next))
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY), "another repair has changed its record");
+    t.descriptor = next;
+    PL_TRY(pl_tracked_write(&reg, &cell, &t));
+    return remember(r, next);
+}
+
+/* The loop keeps its lock and its notes beside `path`. It finds the copies of an interrupted run
+ * without those notes, which another folder's changes would make outdated. */
+static pl_err settle_nameless(struct job *j, struct recorded *record)
+{
+    const struct repair *r = j->repair;
+    char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    const struct pl_custody_order order = {.key = path,
+                                           .slot = &record->slot,
+                                           .mode = r->order.dry_run ? PL_CUSTODY_READING
+                                                                    : PL_CUSTODY_PATIENT,
+                                           .goals = PL_GOAL_ALL,
+                                           .searches = true,
+                                           .as = PL_AS_OWNER,
+                                           .acted = pl_job_on_action,
+                                           .arg = j,
+                                           .dry_run = r->order.dry_run};
+    PL_TRY(remember(record, pl_span_of(j->item->key.descriptor)));
+    PL_TRY(pl_hsm_join(directory, r->run.hsm->folder, "/repairs/"));
+    PL_TRY(pl_hsm_join(path, directory, record->name));
+    if (!r->order.dry_run)
+        (void)mkdir(directory, 0700);
+    PL_TRY(pl_job_settle(j, &order));
+    pl_job_report_left(j, &j->custody);
+    if (r->order.dry_run)
+        return PL_OK;
+    PL_TRY(pl_custody_remove_files(&j->custody, true));
+    return pl_store_has(path, PL_STORE_WANTED) ? pl_store_remove(path, PL_STORE_WANTED) : PL_OK;
+}
+
+static bool needs_copies(const struct pl_health_entry *e)
+{
+    return !e->ended && e->key.verdict != PL_VERDICT_LOST && (e->lacks_copy || e->key.repairable);
+}
+
+static void repair_nameless(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    struct recorded record PL_CLEANUP(recorded_free) = {
+        .slot = {.save = save_descriptor, .arg = &record},
+        .hsm = r->run.hsm,
+        .name = e->source,
+        .text = pl_wr_heap(PL_DESCRIPTOR_MAX)};
+    const pl_err result = settle_nameless(&j, &record);
+    if (result != PL_OK)
+        pl_job_report_failure(&j, "", result);
+    pl_custody_close(&j.custody);
+    pl_run_end(&j.renewed);
+    e->lacks_copy = false; /* whatever is left has been reported */
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+bool pl_repair_track_restored(struct repair *r)
+{
+    struct job j = {.repair = r, .event.key = "(records)"};
+    size_t keys = 0;
+    if (!r->maintains)
+        return false;
+    const pl_err e = pl_deletions_track_restored(&keys, r->run.hsm, r->inventory, r->order.dry_run);
+    if (keys)
+        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
+                      "track the keys that were deleted and then restored", NULL);
+    if (e != PL_OK) {
+        pl_job_report_failure(&j, "cannot track a restored key: ", e);
+        r->left++;
+    }
+    return keys > 0 && !r->order.dry_run;
+}
+
+/* ---- All tracked items ----------------------------------------------------------------------- */
+
+/* A maintainer cannot freeze, but finishes a change of policy that a hold asks for. */
+static bool may_finish(const struct repair *r, const struct pl_health_entry *e)
+{
+    return r->is_admin || pl_entry_differs_in_policy(e);
+}
+
+size_t pl_repair_tracked(struct repair *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
+        struct pl_health_entry *e = r->inventory->entry[i];
+        if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
+            freeze_tracked(r, e);
+        else if (e->key.outside && pl_entry_missed_restriction(e) && may_finish(r, e))
+            finish_restriction(r, e);
+        else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+            rebuild_shares(r, e);
+        else if (e->key.outside && !pl_entry_is_users(e) && needs_copies(e))
+            repair_nameless(r, e);
+        else
+            continue;
+        n++;
+    }
+    return n;
+}
+
+/* An entry that this caller cannot remove is left for an administrator's repair. One that is
+ * outlasted stays, because the earlier shares would get its name without it. */
+void pl_repair_untrack_deleted(struct repair *r)
+{
+    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
+        struct job j = {.repair = r, .event.key = e->key.name};
+        if ((e->ended || !pl_tally(e).possible) && !e->is_outlasted &&
+            !pl_entry_may_be_prepared(e) &&
+            (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
+            pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
+                          "stop tracking copies that are deleted", NULL);
+    }
+}
