@@ -279,7 +279,7 @@ struct pl_fan {
     bool by_client_key;             /* connections are made with app->own_key */
     bool inspects;                  /* see PL_AS_INSPECTOR */
     bool accepts_unlisted;          /* see PL_AS_SURVEYOR */
-    bool tolerates_refusals;        /* a final refusal is only counted, and its vault is done */
+    bool tolerates_refusals;        /* a refusal is only counted, and its vault is done */
     unsigned refusals;
     const struct pl_fan_events *events;
     void *user;

@@ -468,7 +468,7 @@ static pl_err begin_activate(struct split *s)
     return PL_OK;
 }
 
-/* The vaults refuse cards if the policy has a further owner, and the secret then has none. */
+/* A vault that refuses cards, as under a policy with a further owner, leaves them to a repair. */
 static pl_err after_cards(struct split *s)
 {
     phase_deadline(s);

@@ -395,7 +395,7 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     pl_err e = read_body(vc, r->body, take_problem);
     if (again(vc, e) || busy(vc, r, e) || expired(vc, e))
         return;
-    if (!vc->fan->tolerates_refusals || pl_err_outlook(e) != PL_OUTLOOK_FINAL) {
+    if (!vc->fan->tolerates_refusals) {
         pl_vc_fail(vc, e);
         return;
     }

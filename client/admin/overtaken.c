@@ -31,11 +31,17 @@ static const char *restriction_in(const struct search *s, const struct pl_audit_
     return op == PL_OP_ROTATE && !adds ? "got another minimum version" : NULL;
 }
 
+/* The vault's own clock is the middle of the entry's interval. */
+static int64_t date_of(const struct pl_audit_entry *entry)
+{
+    return entry->when_s ? entry->when_s : entry->earliest_s;
+}
+
 static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
 {
     struct search *s = arg;
     const char *restriction = restriction_in(s, entry);
-    if (!restriction || (s->after_s && entry->earliest_s <= s->after_s))
+    if (!restriction || (s->after_s && date_of(entry) <= s->after_s))
         return true;
     s->vaults |= UINT64_C(1) << entry->vault;
     (void)snprintf(s->text, sizeof(s->text), "%s%s%.32s", restriction, entry->member ? " by " : "",
@@ -45,7 +51,7 @@ static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
 
 static bool note_date(void *out_s, const struct pl_audit_entry *entry)
 {
-    *(int64_t *)out_s = entry->earliest_s;
+    *(int64_t *)out_s = date_of(entry);
     return false;
 }
 
@@ -72,24 +78,46 @@ static bool find_mark(uint64_t *out, struct pl_span marks, const uint8_t *vault_
     return pl_json_u53(&j, PL_U53_MAX, out);
 }
 
-static pl_err search_logs(struct search *s, struct pl_admin *key, struct pl_log_question q)
+/* A minimum version undoes nothing at a vault whose own is no higher. */
+static pl_err omit_unaffected(struct pl_log_question *q, struct pl_admin *key,
+                              const struct pl_approval *request)
+{
+    const uint32_t wanted = pl_approval_ends_versions_below(request);
+    PL_TRY(pl_admin_ask(key, &(struct pl_ask){.method = "GET", .rest = ""}, NULL));
+    for (size_t v = 0; v < key->info.vaults; v++) {
+        struct pl_json j;
+        uint64_t present;
+        pl_json_init(&j, pl_json_member(pl_span(key->answer[v].body, key->answer[v].n), "min_version"));
+        if (pl_json_u53(&j, PL_U53_MAX, &present) && (present == 1 || present <= wanted)) {
+            q->vaults &= ~(UINT64_C(1) << v);
+            q->unrestricted |= UINT64_C(1) << v;
+        }
+    }
+    return PL_OK;
+}
+
+/* With `after_s`, the marks are the ends of the logs. */
+static pl_err search_logs(struct pl_admin *key, const struct pl_approval *request,
+                          struct pl_log_question q, int64_t after_s)
 {
     struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
+    struct search s = {.of_versions = pl_approval_sets_min_version(request), .after_s = after_s};
+    PL_TRY(s.of_versions ? omit_unaffected(&q, key, request) : PL_OK);
     uint64_t read = q.unrestricted, start;
     PL_TRY(pl_audit_open(&reader, key, NULL));
     for (size_t v = 0; v < key->info.vaults; v++) {
         if (!(q.vaults >> v & 1) || !find_mark(&start, q.marks, key->info.vault[v].place.vault_id))
             continue;
-        if (s->after_s)
-            start = find_start(reader, v, start, s->after_s);
+        if (s.after_s)
+            start = find_start(reader, v, start, s.after_s);
         PL_TRY(pl_audit_seek(reader, v, start, 0, NULL));
-        if (pl_audit_read(reader, v, note_restriction, s) == PL_OK || s->vaults >> v & 1)
+        if (pl_audit_read(reader, v, note_restriction, &s) == PL_OK || s.vaults >> v & 1)
             read |= UINT64_C(1) << v;
     }
     pl_hsm_enter();
     /* One vault may lie, or may only now have been repaired, so it takes half of them. */
-    if (s->vaults && 2 * __builtin_popcountll(s->vaults) >= __builtin_popcountll(read))
-        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "%s after the request was made", s->text);
+    if (s.vaults && 2 * __builtin_popcountll(s.vaults) >= __builtin_popcountll(read))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "%s after the request was made", s.text);
     return PL_OK;
 }
 
@@ -102,8 +130,7 @@ bool pl_approval_sets_min_version(const struct pl_approval *a)
 pl_err pl_admin_check_since_marks(struct pl_admin *key, const struct pl_approval *request,
                                   struct pl_log_question q)
 {
-    return search_logs(&(struct search){.of_versions = pl_approval_sets_min_version(request)}, key,
-                       q);
+    return search_logs(key, request, q, 0);
 }
 
 pl_err pl_log_marks_write(struct pl_wr *out, struct pl_hsm *hsm)
@@ -144,14 +171,13 @@ static pl_err check_since_date(struct pl_admin *key, struct pl_hsm *hsm,
                                const struct pl_approval *request)
 {
     struct pl_wr ends PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LOG_MARKS_BYTES);
-    struct search s = {.of_versions = pl_approval_sets_min_version(request),
-                       .after_s = pl_approval_about(request)->issued_s};
+    const int64_t date_s = pl_approval_about(request)->issued_s;
     const bool is_member = pl_log_marks_write(&ends, hsm) == PL_OK;
     pl_hsm_enter();
     if (!is_member)
         return PL_OK;
     const struct pl_log_question q = {.vaults = UINT64_MAX, .marks = pl_wr_span(&ends)};
-    return pl_overtaken_name_key(search_logs(&s, key, q), key->info.name);
+    return pl_overtaken_name_key(search_logs(key, request, q, date_s), key->info.name);
 }
 
 pl_err pl_admin_check_approvals(struct pl_admin *key, struct pl_hsm *hsm,

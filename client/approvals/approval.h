@@ -27,6 +27,9 @@ struct pl_approval {
 
 /* pl_team_check() for a roster. */
 PL_CHECKED pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *roster);
+/* The version below which the request makes a key unusable: UINT32_MAX for all versions, and 0 for
+ * none. */
+uint32_t pl_approval_ends_versions_below(const struct pl_approval *a);
 /* After pl_approval_use_roster(), finds the keys that the request readmits, and has the folder
  * remember those that it withdraws. */
 PL_CHECKED pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *chain,

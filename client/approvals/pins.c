@@ -32,9 +32,8 @@ static bool ends_pins(const struct pl_approval *a)
     return false;
 }
 
-/* The version below which the request makes a key unusable: UINT32_MAX for all versions, and 0 for
- * none. A statement has only the digest of a minimum version, so each possible one is tried. */
-static uint32_t ends_versions_below(const struct pl_approval *a)
+/* A statement has only the digest of a minimum version, so each possible one is tried. */
+uint32_t pl_approval_ends_versions_below(const struct pl_approval *a)
 {
     const struct pl_act *act = &a->content->file.at[0].act;
     if (act->op == PL_OP_DELETE || act->op == PL_OP_DESTROY)
@@ -53,7 +52,7 @@ static uint32_t ends_versions_below(const struct pl_approval *a)
 
 bool pl_approval_ends_pins(const struct pl_approval *a)
 {
-    return ends_pins(a) || ends_versions_below(a) > 0;
+    return ends_pins(a) || pl_approval_ends_versions_below(a) > 0;
 }
 
 /* Whether the request names this copy's handle, and with `at_vault` also its vault. */
@@ -175,7 +174,7 @@ pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_healt
 {
     pl_hsm_enter();
     const bool checks_names = !a || ends_pins(a);
-    const uint32_t below = a ? ends_versions_below(a) : 0;
+    const uint32_t below = a ? pl_approval_ends_versions_below(a) : 0;
     for (size_t i = 0; checks_names && i < inventory->entries; i++)
         PL_TRY(check_name(a, inventory, inventory->entry[i]));
     for (size_t i = 0; below && i < inventory->entries; i++)

@@ -1,6 +1,7 @@
 #include "private/roster_warnings.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
+#include "client/vault_list/agents.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -90,6 +91,19 @@ pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *cha
     return keep_withdrawn(a, folder);
 }
 
+/* The policies of an agent with keys of its own outlast it, and name it only by its name. */
+static void warn_of_heirs(struct pl_wr *w, const struct pl_roster_request *r)
+{
+    for (size_t i = 0; r->current && i < r->next->m.members.n; i++) {
+        const char *name = r->next->member[i].name;
+        if (!pl_roster_named(r->current, pl_span_str(name)) &&
+            pl_roster_has_own_policies(r->current, name))
+            pl_display_line(w,
+                            "WARNING: %s gets ALL KEYS AND SECRETS of the former agent of that name.",
+                            name);
+    }
+}
+
 /* ---- Later holds ----------------------------------------------------------------------------- */
 
 bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *request)
@@ -153,6 +167,7 @@ void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, co
         pl_wr_str(out, out->n ? "\n" : "");
         pl_wr_bytes(out, pl_wr_span(&request->readmissions));
     }
+    warn_of_heirs(out, &request->content->roster);
     warn_of_later_holds(out, request);
     warn_of_absent(out, &request->content->roster, reader);
 }

@@ -5,13 +5,15 @@
 #include "private/cleanup.h"
 #include "private/restoring.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-/* A copy that a restore has frozen shows that the restore has begun, and is to be finished. */
-static bool needs_backup(const struct pl_health_entry *e)
+/* A copy that an unconfirmed restore has frozen shows that this restore is to be finished. */
+static bool needs_backup(const struct pl_roster *roster, const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (strcmp(c->holder.frozen_by, "restore") == 0)
+        if (strcmp(c->holder.frozen_by, "restore") == 0 &&
+            !pl_roster_restored(roster, c->vault->place.vault_id))
             return true;
     return e->key.verdict == PL_VERDICT_LOST && !e->ended && !e->key.former;
 }
@@ -32,36 +34,68 @@ static bool has_lost_holder(const char *backup, const struct pl_roster *roster,
     return false;
 }
 
-static bool index_has(const struct pl_index *index, const struct pl_health_entry *item)
+/* A key is known by its id, because another one may have had its name. */
+static bool ledger_has(struct pl_span ledger, const struct pl_health_entry *item,
+                       const struct pl_health_entry *part)
 {
-    for (size_t i = 0; i < index->shown.items; i++)
-        if (strcmp(index->item[i].record, item->source) == 0)
-            return index->item[i].lack == PL_LACK_NONE;
+    struct pl_saved_material m;
+    for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);)
+        if (item->key.is_path ? strcmp(m.name, item->key.name) == 0 && m.newest >= part->value_version
+                              : memcmp(m.subject, item->lineage.id, sizeof(m.subject)) == 0)
+            return true;
     return false;
 }
 
-static bool brings_back(const char *backup, const struct pl_health *h, struct pl_hsm *hsm)
+/* Sets has[i] for each lost item i that the backup brings back. Returns whether there is one. */
+static bool find_items(bool *has, const char *backup, const struct pl_health *h)
 {
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_index *index PL_CLEANUP(pl_index_free) = NULL;
-    /* A backup without a readable index may have the item. */
-    const bool is_indexed =
-        pl_backup_open(&set, backup) == PL_OK && pl_index_open(&index, &set, hsm) == PL_OK;
-    for (size_t i = 0; i < h->entries; i++)
+    struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_index_head head;
+    bool has_any = false;
+    /* A backup without a readable ledger may have any item. */
+    const bool has_ledger = pl_backup_open(&set, backup) == PL_OK &&
+                            pl_sealed_read(&ledger, &head, PL_SEALED_LEDGER, &set, h->hsm) == PL_OK;
+    for (size_t i = 0; i < h->entries; i++) {
+        has[i] = false;
         PL_EACH_PART(e, h->entry[i])
-            if (needs_backup(e) && has_lost_holder(backup, pl_anchor_roster(hsm->anchor), e) &&
-                (!is_indexed || (h->entry[i]->source && index_has(index, h->entry[i]))))
-                return true;
-    return false;
+            has[i] |= needs_backup(roster, e) && has_lost_holder(backup, roster, e) &&
+                      (!has_ledger || ledger_has(pl_wr_span(&ledger), h->entry[i], e));
+        has_any |= has[i];
+    }
+    return has_any;
 }
 
 static const char *find_needy(const struct pl_health *h)
 {
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
-            if (needs_backup(e))
+            if (needs_backup(pl_anchor_roster(h->hsm->anchor), e))
                 return h->entry[i]->key.name;
     return NULL;
+}
+
+/* Takes the newest backup that has a lost item, unless an older one has another. */
+static pl_err choose(char out[static PL_HSM_PATH_SIZE], const struct pl_backup_list *list,
+                     const struct pl_health *h)
+{
+    bool *chosen PL_CLEANUP(pl_heap_cleanup) = calloc(2 * h->entries, sizeof(*chosen));
+    char path[PL_HSM_PATH_SIZE];
+    PL_REQUIRE(chosen, NO_MEMORY);
+    for (size_t at = 0; at < list->n; at++) {
+        bool *has = *out ? chosen + h->entries : chosen;
+        PL_TRY(pl_backup_list_path(path, list, at));
+        if (find_items(has, path, h) && !*out)
+            memcpy(out, path, sizeof(path));
+        for (size_t i = 0; i < h->entries; i++)
+            if (has[i] && !chosen[i])
+                return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                      "%s is newer, but only %s has %s, and a vault restores only "
+                                      "one backup; name one of them",
+                                      out, path, PL_NAME_SHOWN(h->entry[i]->key.name));
+    }
+    return PL_OK;
 }
 
 pl_err pl_restore_find_lost(char out[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
@@ -75,12 +109,11 @@ pl_err pl_restore_find_lost(char out[static PL_HSM_PATH_SIZE], struct pl_hsm *hs
     if (!lost)
         return PL_OK;
     PL_TRY(pl_backup_list(&list, folder));
-    for (size_t i = 0; i < list.n; i++) {
-        PL_TRY(pl_backup_list_path(out, &list, i));
-        if (brings_back(out, h, hsm))
-            return PL_OK;
-    }
-    *out = '\0';
+    const pl_err e = choose(out, &list, h);
+    if (e != PL_OK)
+        *out = '\0';
+    if (e != PL_OK || *out)
+        return e;
     return pl_hsm_explain(PL_FAIL(BACKUP_SUCCESSOR),
                           "%s is lost, but no backup there has it for a vault that can still take "
                           "a restore; name a backup from before the loss",

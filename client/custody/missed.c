@@ -101,8 +101,7 @@ static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bo
 
 bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
-    const bool is_away =
-        copy->state == PL_COPY_UNKNOWN || (copy->prepared && pl_plan_has_members(&c->plan));
+    const bool is_away = copy->state == PL_COPY_UNKNOWN || copy->prepared;
     if ((!is_away && !copy->pending) || !can_hold(c))
         return false;
     note_handles(c, copy->vault_id, frozen);

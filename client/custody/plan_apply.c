@@ -229,6 +229,8 @@ static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struc
     PL_EACH_COPY(c, p)
         if (pl_copy_stays(c) && c->state != PL_COPY_ACTIVE)
             target->state = PL_COPY_FROZEN;
+    /* It has the state of a holder that has missed the unfreeze, which nobody has undone. */
+    target->state_due = p->state == PL_HSM_UNFREEZE && target->state == PL_COPY_FROZEN;
     apply_adoption(p, target, lost);
 }
 

@@ -109,6 +109,11 @@ static pl_err save_descriptor(void *arg, const void *descriptor, size_t bytes)
     return remember(r, next);
 }
 
+static pl_err remove_notes(const char *path)
+{
+    return pl_store_has(path, PL_STORE_WANTED) ? pl_store_remove(path, PL_STORE_WANTED) : PL_OK;
+}
+
 /* The loop keeps its lock and its notes beside `path`. It finds the copies of an interrupted run
  * without those notes, which another folder's changes would make outdated. */
 static pl_err settle_nameless(struct job *j, struct recorded *record)
@@ -128,14 +133,16 @@ static pl_err settle_nameless(struct job *j, struct recorded *record)
     PL_TRY(remember(record, pl_span_of(j->item->key.descriptor)));
     PL_TRY(pl_hsm_join(directory, r->run.hsm->folder, "/repairs/"));
     PL_TRY(pl_hsm_join(path, directory, record->name));
-    if (!r->order.dry_run)
+    if (!r->order.dry_run) {
         (void)mkdir(directory, 0700);
+        PL_TRY(remove_notes(path));
+    }
     PL_TRY(pl_job_settle(j, &order));
     pl_job_report_left(j, &j->custody);
     if (r->order.dry_run)
         return PL_OK;
     PL_TRY(pl_custody_remove_files(&j->custody, true));
-    return pl_store_has(path, PL_STORE_WANTED) ? pl_store_remove(path, PL_STORE_WANTED) : PL_OK;
+    return remove_notes(path);
 }
 
 static bool needs_copies(const struct pl_health_entry *e)

@@ -159,6 +159,18 @@ static pl_err begin(struct review *r, const struct pl_team *team, const struct p
     return pl_hold_set_exchange(&r->set, from);
 }
 
+/* A hold has succeeded only if most vaults have it. Lost vaults can tell nobody of theirs. */
+static pl_err check_answered(const struct review *r)
+{
+    const bool declares_loss = r->next->m.lost.n > r->now->m.lost.n;
+    if (declares_loss || pl_roster_awaits_restore(r->now) ||
+        2 * r->set.answered >= r->now->m.vaults.n)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(ROSTER_UNCONFIRMED),
+                          "too few vaults have said whether this request would end a later "
+                          "suspension, so nothing was changed; repeat the command");
+}
+
 static bool is_accepted(const struct pl_approval *request, const struct pl_hold *hold)
 {
     return pl_ids_have(pl_wr_span(&request->accepted_holds), hold->id);
@@ -174,6 +186,7 @@ pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
         memcmp(r.now->sha256, team->info.roster_sha256, sizeof(r.now->sha256)) != 0)
         return PL_OK;
     PL_TRY(begin(&r, team, request));
+    PL_TRY(out ? PL_OK : check_answered(&r));
     for (size_t i = 0; i < r.set.n; i++) {
         const struct pl_hold *hold = r.set.at[i];
         if (!loses_effect(&r, hold) || is_displayed(&r, hold) || is_accepted(request, hold) ||

@@ -472,7 +472,7 @@ static bool completes_creation(const struct pl_turn *t)
     const struct record *r = t->record;
     if (!member || !(member->admin_bit || member->maintains) || !r || r->state != PL_STATE_PREPARED)
         return false;
-    const bool is_part = r->birth.typed.threshold || (!drops && pl_record_cards(r).n);
+    const bool is_part = r->birth.typed.threshold || (!drops && pl_is_share_of_first_split(r));
     return is_part && pl_record_is_authoritys(r);
 }
 

@@ -138,13 +138,15 @@ pl_err pl_check_time(const struct pl_turn *t, const struct pl_policy *p)
 /* Who could not unfreeze a key must not rewrite what keeps it frozen, nor may he by what was agreed
  * to before the freeze. An owner may still take away; others may not, or they could outrun their
  * own removal with ever new versions. An administrator may take away, since it is the roster that
- * removes one. A restored key is stale, so only the roster counts there. */
+ * removes one, and a maintainer may carry out their hold. A restored key is stale, so only the
+ * roster counts there. */
 static pl_err check_frozen(const struct pl_turn *t)
 {
     const struct pl_policy *p = t->policy->policy;
     const bool owner = (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER)) != 0;
     const bool stale = pl_record_stale(t->record, t->since);
-    const bool admin = t->facts.admins > 0 && pl_policy_team_owner(p, t->roster->team);
+    const bool is_admins = t->facts.admins > 0 || (t->facts.maintainer && t->facts.restores);
+    const bool admin = is_admins && pl_policy_team_owner(p, t->roster->team);
     if (t->record->state != PL_STATE_FROZEN || (t->facts.narrows && (admin || (owner && !stale))))
         return PL_OK;
     PL_REQUIRE(!stale || pl_policy_accepts(p, &t->facts) == PL_TRUE, STATE);

@@ -180,7 +180,8 @@ pl_err approval_check_pins(struct console *c, struct pl_approval *request)
     return e == PL_OK ? pl_approval_check_pins(request, inventory) : e;
 }
 
-pl_err request_check_signable(struct console *c, const char *id)
+pl_err request_check_signable(struct console *c, const char *id,
+                              const struct pl_passkey_assertion *assertion)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     json_auto_t *record = inbox_get(c, id);
@@ -191,7 +192,7 @@ pl_err request_check_signable(struct console *c, const char *id)
     if (is_roster_request(request) && roster_lists_new_tpm(request))
         return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                               ROSTER_NEW_TPM "; download it, and run `pleiad approve FILE`");
-    PL_TRY(approval_check_overtaken(c, request));
+    PL_TRY(approval_check_overtaken(c, request, assertion));
     return approval_check_pins(c, request);
 }
 

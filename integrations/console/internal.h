@@ -160,12 +160,15 @@ size_t target_position(const struct pl_descriptor_info *key,
 /* check.c. These ask the vaults. */
 PL_CHECKED pl_err approval_check_pins(struct console *c, struct pl_approval *request);
 /* Whether a passkey may sign this request of the inbox. */
-PL_CHECKED pl_err request_check_signable(struct console *c, const char *id);
+PL_CHECKED pl_err request_check_signable(struct console *c, const char *id,
+                                         const struct pl_passkey_assertion *assertion);
 /* later.c. After pl_team_check(): APPROVAL_OP if the request ends a later restriction of which the
  * signer may not know. */
-PL_CHECKED pl_err approval_check_later_holds(const struct pl_approval *request);
+PL_CHECKED pl_err approval_check_later_holds(const struct pl_approval *request,
+                                             const struct pl_passkey_assertion *verified);
 /* That, or CHANGE_OVERTAKEN, for a request of the inbox. */
-PL_CHECKED pl_err approval_check_overtaken(struct console *c, struct pl_approval *request);
+PL_CHECKED pl_err approval_check_overtaken(struct console *c, struct pl_approval *request,
+                                           const struct pl_passkey_assertion *assertion);
 /* Whether the key's vaults serve the policies that the request has. */
 bool request_is_genuine(struct pl_admin *admin, const struct pl_approval *request);
 handler request_check;

@@ -100,7 +100,7 @@ struct reply request_approve(const struct call *call)
     struct assertion a;
     if (!assertion_read(&a, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
-    const pl_err e = request_check_signable(call->console, call->subject);
+    const pl_err e = request_check_signable(call->console, call->subject, &a.parts);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_APPROVAL_OP
                    ? reply_refuse(422, pl_error_name(e), "%s", pl_hsm_detail())

@@ -229,7 +229,6 @@ pl_err review_sign(const struct review *v, size_t i, const struct pl_passkey_ass
     PL_TRY(item == pl_waiting_roster(v->w) ? PL_OK : check_key(&done, v, i));
     PL_TRY(check_current(v));
     PL_TRY(approval_check_pins(v->console, item));
-    PL_TRY(approval_check_later_holds(item));
     const size_t before = pl_waiting_missing_at(v->w, i);
     PL_TRY(pl_approval_add_passkey(item, assertion));
     if (pl_waiting_missing_at(v->w, i) >= before)
@@ -237,6 +236,7 @@ pl_err review_sign(const struct review *v, size_t i, const struct pl_passkey_ass
                               "this passkey's signature does not count towards the request, so "
                               "nothing was stored; a requester counts already, and each person "
                               "counts once");
+    PL_TRY(approval_check_later_holds(item, assertion));
     PL_TRY(writes_records(v) && is_for_colleagues(v) ? store(v) : PL_OK);
     return keep_last_signature(v, i);
 }

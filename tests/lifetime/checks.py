@@ -286,6 +286,14 @@ def verdicts(status):
     return {item['name']: item['verdict'] for item in status['items']}
 
 
+def everything_is_judged(life):
+    """A thing that the status does not show would be in no repair, and in no guard against its loss."""
+    shown = verdicts(life.team.status(life.admin()))
+    for thing in life.model.having(ACTIVE, FROZEN):
+        if thing.label not in shown and not thing.is_in_doubt and not life.model.having(LOST):
+            raise Violation('judged', thing, f'it is {thing.state}, and the status shows only {", ".join(shown)}')
+
+
 def expected_verdicts(model, thing):
     if model.missing():
         return 'ok', 'degraded', 'unavailable'
@@ -378,6 +386,7 @@ CHECKS = {
     'ended': what_ended_stays_ended,
     'quorum': one_person_is_no_quorum,
     'status': status_is_true,
+    'judged': everything_is_judged,
     'order': shared_names_are_linearizable,
     'log': logs.logs_are_whole,
     'healed': advice_works,

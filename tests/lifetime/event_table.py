@@ -12,6 +12,7 @@ import on_people
 import on_requests
 import on_restrictions
 import on_things
+import on_upkeep
 import renting
 import smuggling
 from listed_things import ALL_THINGS
@@ -213,6 +214,9 @@ EVENTS = {
     'burn-laptop': of_all(on_disasters.burn_laptop, is_toured=False),
     'lead-restore': of_all(on_disasters.lead_restore(0), is_toured=False),
     'lead-killed-restore': of_all(on_disasters.lead_restore(on_disasters.KILLS_MAX), is_toured=False),
+
+    'delete-and-restore': change_of_rights(on_upkeep.delete_and_restore, 'lose_name', can_omit=True, is_toured=False),
+    'lose-to-maintainer': of_all(on_upkeep.lose_to_maintainer, spare(1), is_toured=False),
 
     'measure-builds': of_list(on_builds.measure),
     'stage-build': of_list(on_builds.stage),

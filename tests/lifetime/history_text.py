@@ -18,7 +18,8 @@ class Checking(NamedTuple):
 
 
 CHECKING = {
-    'all': Checking(('lost', 'ended', 'quorum', 'status', 'order', 'log', 'healed'), heals=True),
+    'all': Checking(('lost', 'ended', 'quorum', 'status', 'judged', 'order', 'log', 'healed'), heals=True),
+    'upkeep': Checking(('lost', 'ended', 'judged')),
     'restrictions': Checking(('lost', 'ended'), heals=True),
     'ended': Checking(('lost', 'ended'), finishes=False),
     'quorum': Checking(('ended', 'quorum')),

@@ -28,6 +28,7 @@ KINDS = {
     'restrictions': Kind('restriction_plans', 'in which a vault misses restrictions', (5, 'mixed')),
     'requests': Kind('request_plans', 'with rival requests and a tamperer'),
     'builds': Kind('build_plans', 'in which a list of builds changes'),
+    'upkeep': Kind('upkeep_plans', 'in which deleted keys return, and only the maintainer repairs'),
     'disasters': Kind('disaster_plans', 'that end with a restore'),
 }
 

@@ -4,6 +4,7 @@ import os
 
 from harness.reference import Build, write
 from approved_things import APPROVED_THINGS
+from restored_things import RESTORED_THINGS
 from things import THINGS, ApplicationKey, Disk, Secret, Thing
 
 APPLICATION = 'shop'
@@ -92,4 +93,4 @@ LISTED_THINGS = {
     'listed-disk': (ListedDisk, ''),
     'given-secret': (GivenSecret, ''),
 }
-ALL_THINGS = {**THINGS, **LISTED_THINGS, **APPROVED_THINGS}
+ALL_THINGS = {**THINGS, **LISTED_THINGS, **APPROVED_THINGS, **RESTORED_THINGS}

@@ -10,6 +10,7 @@ lifetime_runs = {
   'lifetime_requests': ['--requests', '--seeds', '2', '--repeat', '0'],
   'lifetime_builds': ['--builds', '--seeds', '1', '--repeat', '0'],
   'lifetime_disasters': ['--disasters', '--seeds', '3', '--repeat', '0'],
+  'lifetime_upkeep': ['--upkeep', '--seeds', '1-4', '--repeat', '0'],
   'lifetime_scenarios': [meson.current_source_dir() / 'scenarios', '--resume'],
   'lifetime_tours': ['--tour', 'all', '--resume'],
 }

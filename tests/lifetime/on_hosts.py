@@ -297,16 +297,9 @@ def beyond_repair(model):
             ('missed' in thing.past and (thing.state == DELETED or thing.repetition))}
 
 
-def needs_its_user(life, line):
-    """A secret that was split while a vault failed may not be prepared for a rebuilding. Its user then repairs it."""
-    return (life.is_crowded and 'it must be repaired where it is used' in line['text'] and
-            any('create' in thing.ends for thing in life.model.begun if thing.label == line['key']))
-
-
 def needs_its_creator(life, line):
-    """Only its own machine can finish a split, and only the quorum can delete a discarded one. A split that
-    stopped before its exchange of cards needs a reader to replace a share."""
-    causes = 'its split has not finished', 'a discarded split', 'that needs the right to read it'
+    """Only its own machine can finish a split, and only the quorum can delete a discarded one."""
+    causes = 'its split has not finished', 'a discarded split'
     return ((life.is_crowded or life.is_resuming) and life.names_unfinished(line['key']) and
             any(words in line['text'] for words in causes))
 
@@ -330,8 +323,7 @@ def repair(life, _, admin):
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
     unexpected = [line for line in left if not (line['key'].split('@')[0] in beyond_repair(model) or
-                                                needs_its_creator(life, line) or
-                                                needs_its_user(life, line) or needs_quorum(life, line))]
+                                                needs_its_creator(life, line) or needs_quorum(life, line))]
     if done.returncode and (unexpected or not left):
         # An expected line makes the exit status final, so the other lines are judged by their own errors.
         is_temporary = unexpected != left and all(line['error'] in TEMPORARY_ERRORS for line in unexpected)

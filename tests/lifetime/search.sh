@@ -13,6 +13,7 @@ if [[ -z ${CHECK_FULL-} ]]; then
     search --seeds 1-4 --requests --repeat 0
     search --seeds 3001-3004 --builds --repeat 0
     search --seeds 4001-4004 --disasters --repeat 0
+    search --seeds 5001-5011 --upkeep --repeat 0
 else
     released=$(tests/lifetime/build_release.sh 56b98f55) || exit 1
     search --seeds 1-1000
@@ -21,5 +22,6 @@ else
     search --seeds 1-200 --requests
     search --seeds 3001-3200 --builds
     search --seeds 4001-4200 --disasters
+    search --seeds 5001-5200 --upkeep
 fi
 exit "$status"

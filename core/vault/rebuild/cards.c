@@ -92,6 +92,13 @@ struct pl_span pl_record_cards(const struct record *r)
     return found ? v.pub : PL_LIT("");
 }
 
+bool pl_is_share_of_first_split(const struct record *r)
+{
+    struct cards c;
+    return pl_record_cards(r).n && pl_cards_read(&c, pl_record_cards(r)) == PL_OK &&
+           c.split.generation == 0;
+}
+
 pl_err pl_cards_seal(struct pl_turn *t, const struct pl_env *env, const struct cards *c,
                      struct pl_span share)
 {

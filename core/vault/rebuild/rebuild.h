@@ -56,6 +56,8 @@ bool pl_is_team_share(const struct record *r);
 const struct record *pl_oldest_share(const struct pl_vault *v, const uint8_t commitment[static 32]);
 /* Empty if it has none. */
 struct pl_span pl_record_cards(const struct record *r);
+/* Whether its cards show that it comes from no reshare. */
+bool pl_is_share_of_first_split(const struct record *r);
 /* Sets `cards`, `machines` and `rebuildable`. */
 void pl_cards_describe(struct pl_api_holding *out, const struct pl_turn *t,
                        const struct pl_env *env, const struct record *r);
