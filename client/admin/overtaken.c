@@ -20,15 +20,18 @@ struct search {
     char text[128];
 };
 
-/* A rotation that adds no version sets the minimum version. */
 static const char *restriction_in(const struct search *s, const struct pl_audit_entry *entry)
 {
     const enum pl_op op =
         entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
-    if (!s->of_versions)
-        return op == PL_OP_FREEZE ? "was frozen" : op == PL_OP_DELETE ? "was deleted" : NULL;
+    if (op == PL_OP_FREEZE || op == PL_OP_DELETE)
+        return op == PL_OP_FREEZE ? "was frozen" : "was deleted";
+    if (op == PL_OP_UPDATE_POLICY || op == PL_OP_RETIRE)
+        return "was given another policy";
+    /* A rotation that adds no version sets the minimum version. */
     const bool adds = pl_json_member(pl_span_of(entry->json), "version").n > 0;
-    return op == PL_OP_ROTATE && !adds ? "got another minimum version" : NULL;
+    return s->of_versions && op == PL_OP_ROTATE && !adds ? "was given another minimum version"
+                                                         : NULL;
 }
 
 /* The vault's own clock is the middle of the entry's interval. */
@@ -159,11 +162,34 @@ pl_err pl_overtaken_name_key(pl_err e, const char *key)
                           pl_team_key_name(shown, key), pl_hsm_detail());
 }
 
+/* The vaults themselves refuse such a request once the key is frozen or has another policy. */
+static bool changes_policy(const struct pl_approval *a)
+{
+    const enum pl_op op = a->content->file.statement.op;
+    return op == PL_OP_UPDATE_POLICY || op == PL_OP_PROMOTE;
+}
+
 bool pl_approval_undoes_restriction(const struct pl_approval *a)
 {
     const enum pl_op op = a->content->file.statement.op;
-    return pl_approval_about(a)->targets &&
-           (op == PL_OP_UNFREEZE || op == PL_OP_RESTORE || pl_approval_sets_min_version(a));
+    return pl_approval_about(a)->targets && (op == PL_OP_UNFREEZE || op == PL_OP_RESTORE ||
+                                             pl_approval_sets_min_version(a) || changes_policy(a));
+}
+
+/* The vaults at which the key is not active, or has another policy than the request expects. */
+static uint64_t find_refusing(struct pl_admin *key, const struct pl_approval *request)
+{
+    const struct pl_approval_target *target;
+    uint64_t vaults = 0;
+    (void)!pl_admin_status(key); /* the report has each vault's result */
+    for (size_t v = 0; v < key->report.vaults; v++)
+        for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++) {
+            const struct pl_report_vault *row = &key->report.vault[v];
+            if (!row->why && memcmp(row->vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
+                (strcmp(row->state, "active") != 0 || row->policy_version != target->policy_version))
+                vaults |= UINT64_C(1) << v;
+        }
+    return vaults;
 }
 
 /* A file has no marks, so its date stands in for them. Only members learn the logs' sizes. */
@@ -176,7 +202,9 @@ static pl_err check_since_date(struct pl_admin *key, struct pl_hsm *hsm,
     pl_hsm_enter();
     if (!is_member)
         return PL_OK;
-    const struct pl_log_question q = {.vaults = UINT64_MAX, .marks = pl_wr_span(&ends)};
+    const uint64_t vaults = changes_policy(request) ? find_refusing(key, request) : UINT64_MAX;
+    const uint64_t all = UINT64_MAX >> (64 - key->info.vaults);
+    const struct pl_log_question q = {vaults, all & ~vaults, pl_wr_span(&ends)};
     return pl_overtaken_name_key(search_logs(key, request, q, date_s), key->info.name);
 }
 
@@ -186,7 +214,8 @@ pl_err pl_admin_check_approvals(struct pl_admin *key, struct pl_hsm *hsm,
     for (size_t i = 0; key->key.anchor->team && !key->examined && i < n; i++) {
         struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
         /* The call that presents a damaged file says what is wrong with it. */
-        if (pl_approval_open(&a, approval[i].p, approval[i].n) == PL_OK && pl_approval_undoes_restriction(a))
+        if (pl_approval_open(&a, approval[i].p, approval[i].n) == PL_OK &&
+            pl_approval_undoes_restriction(a) && !changes_policy(a))
             PL_TRY(check_since_date(key, hsm, a));
     }
     pl_hsm_enter();

@@ -9,6 +9,7 @@
 #include "client/backup/instance.h"
 #include "platform/lock.h"
 #include "private/team_state.h"
+#include "private/holds.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -372,12 +373,22 @@ static pl_err store(struct taking *t)
     return pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
 }
 
+/* The vaults give a suspended member the same answer as a stranger. */
+static pl_err explain_denial(struct pl_hsm *hsm)
+{
+    char text[PL_HOLD_TEXT_SIZE];
+    const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
+    if (self && pl_hsm_suspension(text, hsm, self->name))
+        return pl_hsm_explain(PL_FAIL(SUSPENDED), "%s, so this member takes no backup", text);
+    return PL_FAIL(TEAM_MEMBER);
+}
+
 static pl_err conclude(struct taking *t)
 {
     const struct pl_backup_draft *d = &t->d;
     char detail[PL_DETAIL_SIZE];
     if (!d->vaults && pl_err_code(d->file[0].event.error) == PL_E_DENIED)
-        return PL_FAIL(TEAM_MEMBER);
+        return explain_denial(d->hsm);
     const pl_err e = d->vaults ? store(t) : PL_OK;
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     for (size_t i = 0; i < d->roster->m.vaults.n; i++)

@@ -134,9 +134,22 @@ static pl_err read_policies(struct findings *f, const struct pl_approval *item,
 static pl_err check_unrestricted(const struct findings *f, const struct pl_waiting *w,
                                  const struct pl_approval *item, struct pl_admin *key)
 {
-    const uint64_t vaults = pl_approval_sets_min_version(item) ? f->answered : f->inactive;
+    const uint64_t vaults =
+        (pl_approval_sets_min_version(item) ? f->answered : f->inactive) & ~f->done;
     const struct pl_log_question q = {vaults, f->answered & ~vaults, w->manifest.marks};
     return vaults ? pl_admin_check_since_marks(key, item, q) : PL_OK;
+}
+
+/* The logs say who has changed the policy, if the caller may read them. */
+static pl_err refuse_changed(const struct findings *f, const struct pl_waiting *w,
+                             const struct pl_approval *item, struct pl_admin *key)
+{
+    const struct pl_log_question q = {.vaults = f->changed, .marks = w->manifest.marks};
+    const pl_err e = pl_admin_check_since_marks(key, item, q);
+    if (pl_err_code(e) == PL_E_CHANGE_OVERTAKEN)
+        return e;
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                          "has got another policy since the request was made");
 }
 
 /* A restriction looks for further copies by each handle of the descriptor. The requester may have
@@ -169,8 +182,8 @@ static bool removal_omits_copy(const struct pl_approval *item, const struct pl_a
     return false;
 }
 
-static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_approval *item,
-                            struct pl_admin *key)
+static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_waiting *w,
+                            const struct pl_approval *item, struct pl_admin *key)
 {
     *out_done = false;
     PL_TRY(read_states(f, item, key));
@@ -187,8 +200,7 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
                               "has a copy that the request does not name");
     *out_done = f->done == f->named;
     if (!*out_done && is_shown(f->changed, f->answered))
-        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
-                              "has got another policy since the request was made");
+        return refuse_changed(f, w, item, key);
     if (*out_done && op_of(item) == PL_OP_UNFREEZE && key->hsm && key->path)
         return pl_custody_note_unfreeze(key->hsm, &key->key, key->path);
     return PL_OK;
@@ -211,7 +223,7 @@ static pl_err find_item_progress(bool *out_done, struct findings *f, const struc
                                  size_t i, struct pl_admin *key)
 {
     bool named = true;
-    PL_TRY(find_progress(out_done, f, w->item[i], key));
+    PL_TRY(find_progress(out_done, f, w, w->item[i], key));
     PL_TRY(i == 0 && pl_waiting_is_gift(w) ? pl_gift_examine(&named, w, key) : PL_OK);
     *out_done = *out_done && named;
     return PL_OK;

@@ -4,11 +4,11 @@
 
 #include "pleiad/approval.h"
 
-/* Whether it unfreezes or restores a key, or sets its minimum version. */
+/* Whether it unfreezes or restores a key, or sets its minimum version or its policy. */
 bool pl_approval_undoes_restriction(const struct pl_approval *a);
-/* After pl_approval_resolve_key(): CHANGE_OVERTAKEN if the request would undo a freeze, a deletion
- * or a minimum version that is later than its date. The detail names that, and who made it. It
- * succeeds if the key is not known, or if its vaults do not show the caller its log. */
+/* After pl_approval_resolve_key(): CHANGE_OVERTAKEN if the request would undo a freeze, a deletion,
+ * a policy or a minimum version that is later than its date. The detail names that, and who made
+ * it. It succeeds if the key is not known, or if its vaults do not show the caller its log. */
 pl_err pl_approval_check_overtaken(const struct pl_approval *request, struct pl_hsm *hsm);
 
 #endif

@@ -10,6 +10,7 @@ import re
 import shutil
 import sys
 
+from harness import simulator_control as control
 from harness.agents import events
 from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
@@ -432,6 +433,57 @@ def late_split():
     turn('approve', team.lead('ann'))
     team.finish('ann')
     ok('but not after a restore, so that their vaults stay', team.status()['unaccounted'] == 4, team.status())
+
+
+def dated_ahead():
+    """The maintainer's clock is ten days ahead during the first of two backups."""
+    if not control.IS_SIMULATED:
+        return ok('a wrong clock # SKIP that needs the simulator', True)
+    team = Disaster()
+    control.arm('clock-skew on=ahead for=60000 by=864000000')
+    team.does('maintainer', 'constellation', 'backup', 'backups', env=control.on_node('ahead'))
+    control.end_faults()
+    first, = glob.glob('backups/2*')
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=later')
+    ok('the older backup has the later name', team.back_up() == first and len(glob.glob('backups/2*')) == 2)
+    team.lose()
+    turn('approve', team.lead('ann'))
+    team.finish('ann')
+    works('and so is the later key', team.at('ann', 'sign', '--key=later', input='text'))
+
+
+def lost_keys():
+    """Two keys that had one replica each are lost, one after the other, while the vaults keep their quorum."""
+    team = Disaster()
+    hosts = list(vaults().items())
+
+    def create(name, vault):
+        team.does('ann', 'key', 'create', '--type=p256', '--name', name, '--replicas=1', '--vault', vault)
+
+    def replace(vault, host):
+        stop(vault)
+        team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', str(host['number']))
+        team.at('ann', 'repair', '--all')
+
+    shutil.copytree(team.back_up(), 'earlier/' + os.path.basename(max(glob.glob('backups/2*'))))
+    for name, (vault, _) in zip(('one', 'other'), hosts):
+        create(name, vault)
+    both = team.back_up()
+    refused('nothing is restored while nothing is lost', team.lead('ann'))
+    replace(*hosts[0])
+    team.back_up()
+    replace(*hosts[1])
+    ok('the status names the command', 'pleiad restore BACKUPS' in team.at('ann', 'status').stdout)
+    refused('a backup without the keys is refused', team.lead('ann', backups='earlier'), 'no backup there has it')
+    refused('the newest backup does not hide one that has more', team.lead('ann'), f'only {both} has one')
+    turn('open', team.lead('ann', backups=both))
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[1]))
+    turn('approve', team.lead('ann', backups=both))
+    works('a colleague confirms the restore', team.approve())
+    for name in 'one', 'other':
+        works(f'the key {name} signs again', team.at('ann', 'sign', '--key', name, input='text'))
+    team.check_keys()
 
 
 play(globals()[sys.argv[1]], end)

@@ -13,20 +13,20 @@ INTRUDER, LYING_VAULT = (os.path.abspath(os.environ[name]) for name in ('INTRUDE
 from harness import held_team, holds, lying  # noqa: E402
 from harness.desks import b64u, unb64u  # noqa: E402
 from harness.listed_app import ListedApp  # noqa: E402
-from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, end, ok, play, policy, read, refused,  # noqa: E402
-                               said, works, write)
+from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, TeamWithoutStrictRules, end, ok,  # noqa: E402
+                               play, policy, read, refused, said, works, write)
 
 EVIL = Build('evil')
 VOUCH = os.path.abspath('vouch')
 PLANTED = 'shares OK\nrecord OK\n'
-WARNING = "one faulty vault's voucher"
+WARNING = 'the team lacks protections'
 
 
 def canonical(document):
     return json.dumps(document, separators=(',', ':'), sort_keys=True)
 
 
-class Team(held_team.Team):
+class Team(TeamWithoutStrictRules, held_team.Team):
     def set_up(self):
         os.environ.update(lying.listen(), PL_VOUCH=VOUCH)
         super().set_up()
@@ -38,7 +38,7 @@ class Team(held_team.Team):
 
     def invent_policy(self):
         """Gives the intruder a policy that no share has, and under which the application would read its secret."""
-        builds = self.profile(EVIL, INTRUDER), self.profile(APP, PLEIAD), self.profile(self.new_name('other'), PLEIAD)
+        builds = self.profile(EVIL, INTRUDER), self.profile(APP, self.program), self.profile(self.new_name('other'), PLEIAD)
         self.policy = self.does('ann', 'policy', 'new', 'secret', *(f'--app={build}' for build in builds))
         self.policy = self.intrude().strip()
 
@@ -129,9 +129,9 @@ def is_refused(team, what, name, *vouchers, generation=1):
 def intrusion(team):
     team.split('db')
     voucher = team.false_voucher()
-    ok('status says that one voucher suffices', WARNING in team.advice(), team.advice())
+    ok('status says that the team lacks the strict rules', WARNING in team.advice(), team.advice())
     outcome = team.intrude('secret/db', '1', voucher)
-    ok('it does, as released libraries need', outcome == PLANTED, outcome)
+    ok('one voucher suffices, as released libraries need', outcome == PLANTED, outcome)
     done = recover_despite_lifts(team, 'db')
     ok("but one vault's lift leaves the name with its secret", done.stdout == 'genuine', said(done))
 
@@ -189,7 +189,6 @@ def lists(team):
     """The team lacks the strict rules."""
     app = ListedApp(team, kinds=['secret'])
     voucher = team.false_voucher('shop-secret')
-    ok('a template with a reference ends the warning', WARNING not in team.advice(), team.advice())
     is_refused(team, 'one voucher gives nothing before the first build is listed', 'shop-secret/db', voucher)
     app.promote(1)
     works('a listed build stores a secret', app.store(1, 'db', 'genuine'))

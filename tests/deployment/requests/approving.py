@@ -261,7 +261,6 @@ def three():
 def requesters_turn():
     """Only the requester can present the approvals of a rotation."""
     team = Reference()
-    team.does('ann', 'team', 'upgrade', *team.quorum())
     create(team, 'one', 'other')
     for key in 'one', 'other':
         team.does('ann', 'key', 'rotate', '--key', key)

@@ -18,3 +18,14 @@ foreach name : ['giving', 'refusals', 'planting', 'replacing',
     depends: reference_programs + [descriptor_records, vaultd_lying],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
+
+# The table of every kind of request against every kind of later restriction, by rows.
+foreach route : ['waiting', 'files']
+  foreach name : ['new_agent_key', 'new_admin_key', 'removal', 'new_member', 'resumption', 'promotion', 'unfreeze',
+      'undeletion', 'widening', 'lowering']
+    test('later_@0@_@1@'.format(route, name), simulated, args: [files('later_restrictions.py'), route, name],
+      env: reference_env, depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
+  endforeach
+endforeach
+test('later_choices', simulated, args: [files('later_restrictions.py'), 'choices'], env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)

@@ -7,7 +7,8 @@ import sys
 import time
 
 from harness.desks import paused
-from harness.reference import OlderTeam, Reference, b64, constellation, end, ok, play, policy, read, said, until, write
+from harness.reference import (OlderTeam, Reference, TeamWithoutStrictRules, b64, constellation, end, ok, play, policy,
+                               read, said, until, write)
 from harness.vault_keys import RECORDED, accepts
 from harness.waiting import CODE, approve
 
@@ -15,9 +16,6 @@ SILENCE_S = 15  # for so long, an agent may take a vault that did not answer to 
 
 
 class Team(Reference):
-    def make_strict(self):
-        self.does('ann', 'team', 'upgrade', *self.quorum())
-
     def create(self, name, kind='aes256_gcm'):
         """A key that the agents may delete, destroy and rotate."""
         self.does('agent1', 'key', 'create', '--type', kind, '--name', name, '--policy', policy('transit'))
@@ -151,7 +149,7 @@ def strict_rules(team):
         team.does('ann', 'key', 'rotate', '--key', name, '--min-version', '2')
     done = team.at('agent2', 'key', 'rotate', '--key', 'shared', '--min-version', '1')
     ok('before the upgrade, an agent lowers a minimum version', done.returncode == 0, said(done))
-    team.make_strict()
+    team.upgrade()
     for name in 'shared', 'whole':
         ok(f'Transit retires a version of the {name} key',
            agent.put(f'keys/{name}/config', min_decryption_version=2)[0] == 200, read(agent.log))
@@ -190,7 +188,6 @@ def strict_rules(team):
 
 
 def transit_deletions(team):
-    team.make_strict()
     made, one, two = json.loads(read(RECORDED)), team.agent(), team.agent('agent2')
 
     def delete(name):
@@ -253,7 +250,6 @@ def transit_deletions(team):
 
 def replaced_copies(team):
     """With four replicas in four vaults, a former copy is in the way of a new one."""
-    team.make_strict()
     team.create_for_ann('wide', 'p256')
     document = team.policy_of('wide')
     document['lifecycle']['replicas'] = 4
@@ -296,7 +292,11 @@ class Older(OlderTeam, Team):
     pass
 
 
+class WithoutStrictRules(TeamWithoutStrictRules, Team):
+    pass
+
+
 SCENARIOS = frozen_keys, policies, strict_rules, transit_deletions, replaced_copies, older_team
 scenario, = (each for each in SCENARIOS if each.__name__ == sys.argv[1])
 options = ('--spare', '1') if scenario is strict_rules else ()
-play(lambda: scenario((Older if scenario is older_team else Team)(*options)), end)
+play(lambda: scenario({older_team: Older, strict_rules: WithoutStrictRules}.get(scenario, Team)(*options)), end)
