@@ -10,7 +10,6 @@ import re
 import shutil
 import sys
 
-from harness import simulator_control as control
 from harness.agents import events
 from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
@@ -436,14 +435,10 @@ def late_split():
 
 
 def dated_ahead():
-    """The maintainer's clock is ten days ahead during the first of two backups."""
-    if not control.IS_SIMULATED:
-        return ok('a wrong clock # SKIP that needs the simulator', True)
+    """The first of two backups is named as if the site's clock had been years ahead."""
     team = Disaster()
-    control.arm('clock-skew on=ahead for=60000 by=864000000')
-    team.does('maintainer', 'constellation', 'backup', 'backups', env=control.on_node('ahead'))
-    control.end_faults()
-    first, = glob.glob('backups/2*')
+    older = team.back_up()
+    os.rename(older, first := 'backups/29' + os.path.basename(older)[2:])
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=later')
     ok('the older backup has the later name', team.back_up() == first and len(glob.glob('backups/2*')) == 2)
     team.lose()

@@ -182,7 +182,7 @@ class Case:
         self.team.does('cy', *command)
         self.team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
         time.sleep(15)
-        yield lambda: self.team.at('ann', 'wrap', '--key', self.key, input='text').returncode == 1
+        yield lambda: re.search('it is frozen|missed a freeze', self.team.at('ann', 'wrap', '--key', self.key).stderr)
 
     def reset(self):
         """Ends the suspension, and gives Cy the laptop that the request has made theirs."""
