@@ -5,6 +5,7 @@
 #include "client/approvals/approval.h"
 #include "client/vault_list/team.h"
 #include "pleiad/changes.h"
+#include "policy/change.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>
@@ -86,7 +87,9 @@ static pl_err omit_unaffected(struct pl_log_question *q, struct pl_admin *key,
                               const struct pl_approval *request)
 {
     const uint32_t wanted = pl_approval_ends_versions_below(request);
-    PL_TRY(pl_admin_ask(key, &(struct pl_ask){.method = "GET", .rest = ""}, NULL));
+    const struct pl_ask ask = {.method = "GET", .rest = ""};
+    PL_TRY(pl_admin_begin(key));
+    PL_TRY(pl_admin_leave(key, pl_admin_ask(key, &ask, NULL)));
     for (size_t v = 0; v < key->info.vaults; v++) {
         struct pl_json j;
         uint64_t present;
@@ -162,18 +165,38 @@ pl_err pl_overtaken_name_key(pl_err e, const char *key)
                           pl_team_key_name(shown, key), pl_hsm_detail());
 }
 
+static bool narrows_at(struct pl_crypto *c, const struct pl_approval_target *target)
+{
+    struct pl_policy *was PL_CLEANUP(pl_policy_cleanup) = NULL;
+    struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;
+    return target->next.n && pl_policy_load(&was, c, pl_span_of(target->policy), NULL) == PL_OK &&
+           pl_policy_load(&next, c, pl_span_of(target->next), NULL) == PL_OK &&
+           pl_policy_change(was, next, NULL, NULL).narrows;
+}
+
+bool pl_approval_narrows(const struct pl_approval *a)
+{
+    const struct pl_approval_target *target;
+    if (pl_op_row(a->content->file.statement.op)->narrows)
+        return true;
+    for (size_t i = 0; (target = pl_approval_target_at(a, i)); i++)
+        if (!narrows_at(a->crypto, target))
+            return false;
+    return true;
+}
+
 /* The vaults themselves refuse such a request once the key is frozen or has another policy. */
-static bool changes_policy(const struct pl_approval *a)
+static bool widens_policy(const struct pl_approval *a)
 {
     const enum pl_op op = a->content->file.statement.op;
-    return op == PL_OP_UPDATE_POLICY || op == PL_OP_PROMOTE;
+    return (op == PL_OP_UPDATE_POLICY || op == PL_OP_PROMOTE) && !pl_approval_narrows(a);
 }
 
 bool pl_approval_undoes_restriction(const struct pl_approval *a)
 {
     const enum pl_op op = a->content->file.statement.op;
     return pl_approval_about(a)->targets && (op == PL_OP_UNFREEZE || op == PL_OP_RESTORE ||
-                                             pl_approval_sets_min_version(a) || changes_policy(a));
+                                             pl_approval_sets_min_version(a) || widens_policy(a));
 }
 
 /* The vaults at which the key is not active, or has another policy than the request expects. */
@@ -202,7 +225,7 @@ static pl_err check_since_date(struct pl_admin *key, struct pl_hsm *hsm,
     pl_hsm_enter();
     if (!is_member)
         return PL_OK;
-    const uint64_t vaults = changes_policy(request) ? find_refusing(key, request) : UINT64_MAX;
+    const uint64_t vaults = widens_policy(request) ? find_refusing(key, request) : UINT64_MAX;
     const uint64_t all = UINT64_MAX >> (64 - key->info.vaults);
     const struct pl_log_question q = {vaults, all & ~vaults, pl_wr_span(&ends)};
     return pl_overtaken_name_key(search_logs(key, request, q, date_s), key->info.name);
@@ -215,7 +238,7 @@ pl_err pl_admin_check_approvals(struct pl_admin *key, struct pl_hsm *hsm,
         struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
         /* The call that presents a damaged file says what is wrong with it. */
         if (pl_approval_open(&a, approval[i].p, approval[i].n) == PL_OK &&
-            pl_approval_undoes_restriction(a) && !changes_policy(a))
+            pl_approval_undoes_restriction(a) && !widens_policy(a))
             PL_TRY(check_since_date(key, hsm, a));
     }
     pl_hsm_enter();

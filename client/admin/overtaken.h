@@ -18,6 +18,8 @@ struct pl_log_question {
     uint64_t unrestricted; /* that are known to have had no restriction */
     struct pl_span marks;
 };
+/* No restriction overtakes such a request, or a thief could block their removal by freezing. */
+bool pl_approval_narrows(const struct pl_approval *a);
 bool pl_approval_sets_min_version(const struct pl_approval *a);
 /* CHANGE_OVERTAKEN if a restriction follows the marks. Its detail lacks the key's name. */
 PL_CHECKED pl_err pl_admin_check_since_marks(struct pl_admin *key,

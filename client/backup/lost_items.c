@@ -34,37 +34,45 @@ static bool has_lost_holder(const char *backup, const struct pl_roster *roster,
     return false;
 }
 
-/* A key is known by its id, because another one may have had its name. */
-static bool ledger_has(struct pl_span ledger, const struct pl_health_entry *item,
-                       const struct pl_health_entry *part)
+/* Another key or secret may have had the item's name. */
+static bool ledger_has(struct pl_span ledger, const struct pl_health *h,
+                       const struct pl_health_entry *item, const struct pl_health_entry *part)
 {
     struct pl_saved_material m;
+    uint8_t subject[sizeof(m.subject)];
+    memcpy(subject, item->lineage.id, sizeof(subject));
+    if (item->key.is_path &&
+        pl_saved_secret_subject(subject, h->crypto, item->key.name, item->created_us) != PL_OK)
+        return false;
     for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);)
-        if (item->key.is_path ? strcmp(m.name, item->key.name) == 0 && m.newest >= part->value_version
-                              : memcmp(m.subject, item->lineage.id, sizeof(m.subject)) == 0)
+        if (memcmp(m.subject, subject, sizeof(subject)) == 0 && m.newest >= part->value_version)
             return true;
     return false;
 }
 
-/* Sets has[i] for each lost item i that the backup brings back. Returns whether there is one. */
-static bool find_items(bool *has, const char *backup, const struct pl_health *h)
+/* Sets has[i] for each lost item i that the backup brings back. PL_UNKNOWN: it has a lost holder's
+ * file, but no readable ledger. */
+static enum pl_tri find_items(bool *has, const char *backup, const struct pl_health *h)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
     struct pl_index_head head;
-    bool has_any = false;
-    /* A backup without a readable ledger may have any item. */
+    enum pl_tri found = PL_FALSE;
     const bool has_ledger = pl_backup_open(&set, backup) == PL_OK &&
                             pl_sealed_read(&ledger, &head, PL_SEALED_LEDGER, &set, h->hsm) == PL_OK;
     for (size_t i = 0; i < h->entries; i++) {
         has[i] = false;
-        PL_EACH_PART(e, h->entry[i])
-            has[i] |= needs_backup(roster, e) && has_lost_holder(backup, roster, e) &&
-                      (!has_ledger || ledger_has(pl_wr_span(&ledger), h->entry[i], e));
-        has_any |= has[i];
+        PL_EACH_PART(e, h->entry[i]) {
+            if (!needs_backup(roster, e) || !has_lost_holder(backup, roster, e))
+                continue;
+            if (!has_ledger)
+                return PL_UNKNOWN;
+            has[i] |= ledger_has(pl_wr_span(&ledger), h, h->entry[i], e);
+        }
+        found = has[i] ? PL_TRUE : found;
     }
-    return has_any;
+    return found;
 }
 
 static const char *find_needy(const struct pl_health *h)
@@ -76,25 +84,30 @@ static const char *find_needy(const struct pl_health *h)
     return NULL;
 }
 
-/* Takes the newest backup that has a lost item, unless an older one has another. */
+/* Takes the newest backup that has a lost item, unless an older one has another. If none is known
+ * to have one, it takes the newest that may. */
 static pl_err choose(char out[static PL_HSM_PATH_SIZE], const struct pl_backup_list *list,
                      const struct pl_health *h)
 {
     bool *chosen PL_CLEANUP(pl_heap_cleanup) = calloc(2 * h->entries, sizeof(*chosen));
-    char path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE], unknown[PL_HSM_PATH_SIZE] = "";
     PL_REQUIRE(chosen, NO_MEMORY);
     for (size_t at = 0; at < list->n; at++) {
         bool *has = *out ? chosen + h->entries : chosen;
         PL_TRY(pl_backup_list_path(path, list, at));
-        if (find_items(has, path, h) && !*out)
-            memcpy(out, path, sizeof(path));
-        for (size_t i = 0; i < h->entries; i++)
+        const enum pl_tri found = find_items(has, path, h);
+        char *first = found == PL_TRUE ? out : unknown;
+        if (found != PL_FALSE && !*first)
+            memcpy(first, path, sizeof(path));
+        for (size_t i = 0; found == PL_TRUE && i < h->entries; i++)
             if (has[i] && !chosen[i])
                 return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                                       "%s is newer, but only %s has %s, and a vault restores only "
                                       "one backup; name one of them",
                                       out, path, PL_NAME_SHOWN(h->entry[i]->key.name));
     }
+    if (!*out)
+        memcpy(out, unknown, sizeof(unknown));
     return PL_OK;
 }
 

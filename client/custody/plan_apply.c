@@ -225,12 +225,15 @@ static void apply_reshare(struct pl_plan *p)
 
 static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *lost)
 {
+    /* It has missed an unfreeze too if it is frozen only because of holders that have. */
+    bool has_missed = p->state == PL_HSM_UNFREEZE;
     target->state = PL_COPY_ACTIVE;
     PL_EACH_COPY(c, p)
-        if (pl_copy_stays(c) && c->state != PL_COPY_ACTIVE)
+        if (pl_copy_stays(c) && c->state != PL_COPY_ACTIVE) {
             target->state = PL_COPY_FROZEN;
-    /* It has the state of a holder that has missed the unfreeze, which nobody has undone. */
-    target->state_due = p->state == PL_HSM_UNFREEZE && target->state == PL_COPY_FROZEN;
+            has_missed &= c->state_due;
+        }
+    target->state_due = has_missed && target->state == PL_COPY_FROZEN;
     apply_adoption(p, target, lost);
 }
 

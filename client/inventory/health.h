@@ -149,6 +149,7 @@ struct pl_health_entry {
     const char *lost_because; /* of a KV value without holders; may be NULL */
     const char *undone;       /* what a restore has undone, and the remedy; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
+    uint64_t created_us;      /* of a KV secret; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
     bool has_lost_name;       /* see pl_tracked_has_lost_name() */
     bool is_abandoned_key;    /* see pl_tracked_is_abandoned_key() */

@@ -293,23 +293,31 @@ struct gaps {
     uint32_t last; /* the highest version among them; UINT32_MAX if that is not known */
 };
 
+pl_err pl_saved_secret_subject(uint8_t out[static 16], struct pl_crypto *c, const char *path,
+                               uint64_t created_us)
+{
+    uint8_t digest[PL_SHA256_BYTES], created[8];
+    struct pl_wr w = pl_wr_fixed(created, sizeof(created));
+    pl_wr_be64(&w, created_us);
+    PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(created), pl_span_str(path)}, 2));
+    memcpy(out, digest, 16);
+    return PL_OK;
+}
+
 /* A secret with gaps differs from the same one without them. If its newest value is among them, it
  * takes the place of no earlier state. */
 static pl_err report_secret(struct pl_crypto *c, const struct pl_named *path, struct gaps gaps,
                             const struct pl_saved_order *order)
 {
     struct pl_saved_material m = {.name = path->path};
-    uint8_t digest[PL_SHA256_BYTES], counted[4], created[8];
+    uint8_t digest[PL_SHA256_BYTES], counted[4];
     struct pl_wr w = pl_wr_fixed(counted, sizeof(counted));
     PL_EACH_SLOT(slot, &path->slots)
         m.newest = slot->version > gaps.last ? path->version : m.newest;
     pl_wr_be32(&w, gaps.parts);
     PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(path->values), PL_ARR(counted)}, 2));
     memcpy(m.values, digest, sizeof(m.values));
-    w = pl_wr_fixed(created, sizeof(created));
-    pl_wr_be64(&w, path->created_us);
-    PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(created), pl_span_str(path->path)}, 2));
-    memcpy(m.subject, digest, sizeof(m.subject));
+    PL_TRY(pl_saved_secret_subject(m.subject, c, path->path, path->created_us));
     order->material(order->arg, &m);
     return PL_OK;
 }

@@ -27,6 +27,9 @@ struct pl_saved_material {
     uint32_t oldest, newest; /* the usable versions; 0: there are none, or they are not known */
 };
 
+PL_CHECKED pl_err pl_saved_secret_subject(uint8_t out[static 16], struct pl_crypto *c,
+                                          const char *path, uint64_t created_us);
+
 struct pl_saved_order {
     uint64_t vaults;      /* that the backup has */
     bool awaits_reshares; /* a ceremony that has not advanced still counts as running */

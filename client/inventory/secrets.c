@@ -95,6 +95,7 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
     item->key.custody = parts->key.custody;
     item->key.item_class = PL_ITEM_SECRET;
     item->key.is_path = true;
+    item->created_us = path->created_us;
     item->key.repairable = repairable;
     item->key.not_backed_up = not_backed_up;
     pl_entry_conclude(h, item);

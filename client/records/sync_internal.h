@@ -85,7 +85,7 @@ PL_CHECKED pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_syn
                                      const struct pl_bundle *local);
 /* Gives the folder's wanted state what `other` knows beyond it. */
 PL_CHECKED pl_err pl_sync_take_later(struct pl_sync *r, const struct pl_bundle *other);
-/* Whether a restore has taken the name from this key, which is tracked instead. */
+/* Whether a restore or a deletion has taken the name from this key, which is tracked instead. */
 bool pl_sync_is_displaced(const struct pl_sync *r, struct pl_span descriptor);
 
 /* ---- sync_trust.c ---------------------------------------------------------------------------- */

@@ -28,12 +28,15 @@ bool pl_sync_is_displaced(const struct pl_sync *r, struct pl_span descriptor)
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     struct pl_tracked tracked;
-    if (r->cell.pins.state != PL_PINS_AGREE || !pl_sync_predates_restore(r) ||
-        pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
+    if (r->cell.pins.state != PL_PINS_AGREE || pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
         return false;
     pl_tracked_name(cell.name, &d);
-    return pl_register_read(&r->reg, &cell) == PL_OK &&
-           pl_tracked_parse(&tracked, cell.value.payload);
+    if (pl_register_read(&r->reg, &cell) != PL_OK ||
+        !pl_tracked_parse(&tracked, cell.value.payload))
+        return false;
+    /* A holder that answers would still show its pin if the key had never been deleted. */
+    return pl_sync_predates_restore(r) || (pl_tracked_has_lost_name(tracked.label, &d) &&
+                                           pl_key_is_gone(r, descriptor) == PL_FALSE);
 }
 
 /* ---- Two wanted states ----------------------------------------------------------------------- */

@@ -1,4 +1,5 @@
 #include "client/records/tracked.h"
+#include "private/deletions.h"
 #include "client/records/wanted.h"
 
 #include <stdio.h>

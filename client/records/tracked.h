@@ -13,7 +13,6 @@
 /* A key whose name another key has is tracked under that name and one of these. */
 #define PL_RENAMED_SUFFIX   "@restored"  /* it has come back from a backup */
 #define PL_DISPLACED_SUFFIX "@displaced" /* it has given the name back to a key from a backup */
-#define PL_DELETED_INFIX    ".deleted-"  /* it was deleted and restored; 8 digits of its id follow */
 
 enum { PL_TRACKED_LABEL_MAX = 255, PL_TRACKED_ID = 16 };
 

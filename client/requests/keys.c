@@ -240,7 +240,7 @@ pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
 {
     struct findings f = {0};
     pl_err e = find_item_progress(out_done, &f, w, i, key);
-    if (e == PL_OK && !*out_done && !pl_op_row(op_of(w->item[i]))->narrows)
+    if (e == PL_OK && !*out_done && !pl_approval_narrows(w->item[i]))
         e = check_unrestricted(&f, w, w->item[i], key);
     return name_key(e, key);
 }

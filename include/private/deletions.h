@@ -8,6 +8,8 @@
 
 /* Follows a restored key's name in those of the keys that hold its older versions. */
 #define TRANSIT_OLDER_INFIX ".vault-v"
+/* Stands between a deleted key's name and 8 digits of its id, if another key has that name. */
+#define PL_DELETED_INFIX ".deleted-"
 
 /* Deletes every copy that is not deleted yet, and then writes the memo. It fails if it misses a
  * copy, and may be repeated. The key keeps its name until pl_hsm_key_forget(). */

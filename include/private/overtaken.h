@@ -4,7 +4,7 @@
 
 #include "pleiad/approval.h"
 
-/* Whether it unfreezes or restores a key, or sets its minimum version or its policy. */
+/* Whether it unfreezes or restores a key, sets its minimum version or widens its policy. */
 bool pl_approval_undoes_restriction(const struct pl_approval *a);
 /* After pl_approval_resolve_key(): CHANGE_OVERTAKEN if the request would undo a freeze, a deletion,
  * a policy or a minimum version that is later than its date. The detail names that, and who made

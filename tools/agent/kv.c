@@ -227,9 +227,13 @@ static pl_err write_value(struct command *c, struct pl_span value, const uint64_
 static pl_err print_written(const struct command *c)
 {
     const struct pl_span written = c->x.data.n ? pl_wr_span(&c->x.data) : PL_LIT("{}");
+    json_auto_t *about = json_loadb((const char *)written.p, written.n, 0, NULL);
+    const char *end = json_string_value(json_object_get(about, "deletion_time"));
+    if (end && *end)
+        tool_note(c->t, "warning: this version will be deleted at %s, because the secret or its "
+                        "mount has delete_version_after", end);
     if (c->t->json)
         return tool_json(c->t, written);
-    json_auto_t *about = json_loadb((const char *)written.p, written.n, 0, NULL);
     const long long version = json_integer_value(json_object_get(about, "version"));
     tool_put(stdout, c->x.path);
     if (version)
@@ -318,6 +322,11 @@ static pl_err restore(struct command *c)
     PL_TRY(write_value(c, agent_result_span(found.value), versioned ? &current : NULL));
     tool_note(c->t, "the value is that of version %u in %s",
               (unsigned)pl_hsm_result_version(found.value), found.backup);
+    if (live.exists && saved.created_us == live.created_us &&
+        pl_hsm_result_version(found.value) == current &&
+        kv_version_is_readable(kv_version_find(&live, live.current)))
+        tool_note(c->t, "warning: the secret had that value already; if it was removed and written "
+                        "again, give --from a backup from before that");
     return print_written(c);
 }
 

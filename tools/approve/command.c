@@ -310,7 +310,6 @@ static void compare_with_records(const struct review *v, const struct pl_approva
         tool_note(r->t, "it is unknown whether the build is still staged [%s]", pl_error_name(e));
 }
 
-/* The vaults refuse a suspended member's request about a key, but not one about the team. */
 static void warn_of_requester(const struct review *v)
 {
     char text[PL_HOLD_TEXT_SIZE];
@@ -325,10 +324,10 @@ static int sign_and_pass_on(const struct review *v)
     int code = present(v, v->w);
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
-    if (code < 0 && roster && !v->r->restore) {
+    if (code < 0 && roster && !v->r->restore)
         compare_with_records(v, roster);
+    if (code < 0 && !v->r->restore)
         warn_of_requester(v);
-    }
     if (code < 0)
         code = ask(v, "Approve this request?");
     if (code < 0 && roster)

@@ -179,6 +179,13 @@ static unsigned read_states(struct pl_admin *admin)
     return states;
 }
 
+/* A key that was restored while another had its name gets that name once it is free. */
+static bool lacks_name(const struct tool_changing *k)
+{
+    return *(const enum pl_hsm_change *)k->arg == PL_HSM_RESTORE && k->key->has_it &&
+           k->key->health && strstr(k->key->health->name, PL_DELETED_INFIX);
+}
+
 static pl_err sort(const struct tool_changing *k)
 {
     const enum pl_hsm_change change = *(const enum pl_hsm_change *)k->arg;
@@ -191,6 +198,8 @@ static pl_err sort(const struct tool_changing *k)
      * not name, and an interrupted command may have missed those. */
     const bool resends =
         change == PL_HSM_FREEZE || (change == PL_HSM_DELETE && tool_text(k->each->t, "approval"));
+    if (lacks_name(k))
+        return tool_change_set(k, TOOL_KEY_PLANNED, "Give them their names back, if those are free.");
     if (k->key->has_it && !resends)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     return tool_change_set(k, TOOL_KEY_PLANNED, c->effect);
@@ -225,6 +234,8 @@ static pl_err apply(const struct tool_changing *k)
     bool told = false;
     if (k->key->has_it && change == PL_HSM_DELETE && !options.approvals)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    if (lacks_name(k))
+        return regain_name(k, PL_OK) ? PL_OK : tool_change_set(k, TOOL_KEY_ALREADY, "");
     const pl_err e = pl_admin_change(k->admin, change, &options);
     if (regain_name(k, e))
         return PL_OK;

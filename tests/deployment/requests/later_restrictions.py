@@ -267,6 +267,20 @@ def choices():
     silent = {'SIMULATION_NODE': 'cut-off', 'SIMULATION_FAULT': 'reset for=3500 at=send:*:POST:/v1/team/holds/exchange'}
     text = said(team.at('ann', 'team', 'apply', 'removal.signed', env=silent))
     ok('a suspension that follows the last signature outlasts a failed search', case.advises('suspended all'), text)
+    case.signed('team', 'resume', '--all')
+
+    for route in waiting, files:
+        case = Case(team)
+        right = '--to', 'agent2', '--op', 'unwrap'
+        case.approved(*case.on_key('allow', *right))
+        document = json.loads(team.does('ann', 'policy', 'show', '--key', case.key, '--json'))[0]['policy']
+        document['mutability']['narrow'] = {'by': ['owner/*']}
+        case.approved('policy', 'set', '--key', case.key, '--yes', write('strict.json', json.dumps(document)))
+        asking = route(team, case.on_key('disallow', *right))
+        next(asking)
+        case.approved(*case.on_key('freeze'))
+        text = ''.join(map(said, next(asking)))
+        ok(f'a later freeze blocks no narrowing ({route.__name__})', case.is_frozen() and not case.admits('agent2'), text)
 
 
 play(choices if sys.argv[1] == 'choices' else lambda: row({'waiting': waiting, 'files': files}[sys.argv[1]], sys.argv[2]),

@@ -74,7 +74,7 @@ foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_hold
 endforeach
 test('team_former_keys', simulated, args: files('former_keys.py'), env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
-foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys']
+foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys', 'reused_name', 'restored_secret']
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """What a team gets without asking for it, and what a stolen agent can then do. The argument names a scenario."""
+import glob
 import json
+import re
 import sys
 import time
 
 from harness.reference import (Agent, Reference, TeamWithoutStrictRules, b64, end, ok, play, policy, refused, said,
-                               works)
+                               until, works)
 from harness.waiting import approve, ask
 from harness.workloads import SECRET, Site
 
@@ -111,6 +113,57 @@ def own_keys():
     ok('a signer is warned if somebody inherits them', 'gets ALL KEYS' in add_agent(team, 'web', folder='heir'))
     done = team.at('ann', 'team', 'agents', '--own-keys', 'agent1=' + team.join('other'))
     ok('an agent that shares its keys cannot take them away', done.returncode == 2 and 'new name' in said(done), said(done))
+
+
+def reused_name():
+    """A thief puts a key of their own under a name, and the team follows the incident guide."""
+    team = Reference()
+    thief, honest = team.agent('agent1'), team.agent('agent2')
+    old = honest.put('encrypt/orders', plaintext=b64(b'text'))[1]['ciphertext']
+    honest.stop()  # Its folder knows only the first key.
+
+    def delete(agent):
+        agent.put('keys/orders/config', deletion_allowed=True)
+        ok('an agent deletes the key', agent.http('DELETE', '/v1/transit/keys/orders')[0] == 204)
+
+    delete(thief)
+    planted = thief.put('encrypt/orders', plaintext=b64(b'text'))[1]['ciphertext']
+    label, = set(re.findall(r'orders\.deleted-\w+', ' '.join(advice(team))))
+    code = ask(team, 'agent1', 'key', 'destroy', '--key', label, '--yes')
+    team.does('ann', 'team', 'suspend', 'agent1')
+    text = said(team.at('ben', 'approve', code))
+    ok("a signer is warned of the thief's request", 'ann suspended agent1' in text, text)
+    for verb in 'restore', 'unfreeze':
+        works(f'the quorum runs {verb}', approve(team, 'ben', ask(team, 'ann', 'key', verb, '--key', label)))
+    honest = team.agent('agent2')
+    ok('an agent that was away takes the key that has the name', honest.put('decrypt/orders', ciphertext=planted)[0] == 200)
+    text = said(team.at('ann', 'key', 'restore', '--key', label))
+    ok('a repeated restore does not take the name away', 'another key is now called orders' in text, text)
+    delete(honest)
+    works('but takes it once it is free', team.at('ann', 'key', 'restore', '--key', label))
+    ok('the old ciphertext then decrypts', until(lambda: honest.put('decrypt/orders', ciphertext=old)[0] == 200))
+    ok('and the key has one name', [item['name'] for item in team.status()['items']] == ['orders'], team.status())
+
+
+def restored_secret():
+    team = Reference()
+    thief = team.agent()
+
+    def put(value):
+        return team.at('agent2', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input=json.dumps({'v': value}))
+
+    ok('a write says nothing', put('good').stderr == '')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    earlier, = glob.glob('backups/2*')
+    thief.http('DELETE', '/v1/secret/metadata/db')
+    thief.http('PUT', '/v1/secret/data/db', '{"data": {"v": "evil"}}')
+    thief.http('PUT', '/v1/secret/config', '{"delete_version_after": "1h"}')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    restore = 'agent2', 'kv', 'restore', 'secret/db', '--policy', policy('kv'), '--version', '1', '--from'
+    ok("a restore of the thief's value warns", 'had that value already' in said(team.at(*restore, 'backups')))
+    text = works('an earlier backup has the right one', team.at(*restore, earlier))
+    ok('which is said to expire', 'will be deleted at' in text and 'already' not in text and
+       'good' in team.does('agent2', 'kv', 'get', 'secret/db'), text)
 
 
 play(globals()[sys.argv[1]], end)
