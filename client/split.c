@@ -325,76 +325,6 @@ static void on_ready(struct pl_vc *vc)
 
 static const struct pl_fan_events events = {on_ready, on_answer};
 
-/* ---- the descriptor ---- */
-
-static void fill_place(struct split *s, size_t i, struct pl_api_descriptor_vault *v,
-                       struct pl_span *endpoint)
-{
-    const struct pl_vc *vc = &s->w.fan.vc[i];
-    const struct candidate *c = &s->c[i];
-    *endpoint = pl_span_str(vc->place.endpoint);
-    *v = (struct pl_api_descriptor_vault){.certificate = pl_wr_span(&c->certificate),
-                                          .endpoints = {endpoint, 1},
-                                          .statement = pl_wr_span(&c->statement)};
-    memcpy(v->handle, c->handle, sizeof(v->handle));
-    memcpy(v->policy_sha256, c->policy_sha256, sizeof(v->policy_sha256));
-    memcpy(v->profile_sha256, s->w.fan.anchor->profile_sha256[vc->profile], 32);
-    memcpy(v->vault_id, vc->place.vault_id, sizeof(v->vault_id));
-}
-
-static pl_err write_inner(struct split *s, struct pl_wr *out)
-{
-    struct pl_api_descriptor_vault v[PL_VAULTS_MAX];
-    struct pl_span endpoint[PL_VAULTS_MAX];
-    struct pl_api_descriptor m = {.k = s->o.k, .n = s->s.n, .name = s->o.name};
-    for (size_t i = 0; i < s->w.fan.n; i++)
-        if (s->c[i].chosen)
-            fill_place(s, i, &v[s->c[i].share], &endpoint[s->c[i].share]);
-    m.generation = s->resplit.generation;
-    m.vaults.v = v;
-    m.vaults.n = s->s.n;
-    memcpy(m.bound, s->bound, sizeof(m.bound));
-    memcpy(m.key_id, s->key_id, sizeof(m.key_id));
-    memcpy(m.link_secret, s->link_secret, sizeof(m.link_secret));
-    memcpy(m.split_id, s->s.id, sizeof(m.split_id));
-    return pl_api_write_descriptor(out, &m);
-}
-
-/* No request of the split is open now, so the app is free for others. */
-static pl_err announce(struct split *s, struct pl_span descriptor)
-{
-    if (!s->resplit.announce)
-        return PL_OK;
-    s->w.app->busy = false;
-    const pl_err e = s->resplit.announce(s->resplit.arg, descriptor);
-    s->w.app->busy = true;
-    return e;
-}
-
-/* A resumed first split activates the shares in its file, so they must have been announced. A
- * resumed reshare withdraws the announcement, and needs the file for that. */
-static pl_err store_descriptor(struct split *s, struct pl_span text)
-{
-    PL_TRY(s->resplit.generation ? PL_OK : announce(s, text));
-    PL_TRY(pl_file_write(s->files.fresh, text, 0600, PL_FILE_NEW));
-    return s->resplit.generation ? announce(s, text) : PL_OK;
-}
-
-static pl_err write_descriptor(struct split *s)
-{
-    struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_api_descriptor_file m = {0};
-    PL_TRY(write_inner(s, &inner));
-    m.descriptor = pl_wr_span(&inner);
-    PL_TRY(pl_descriptor_mac(s->w.app->crypto, m.mac, pl_span(s->mac_key, PL_MAC_KEY_BYTES),
-                             m.descriptor));
-    PL_TRY(pl_api_write_descriptor_file(&file, &m));
-    if (s->resplit.record)
-        return s->resplit.record(s->resplit.arg, pl_wr_span(&file));
-    return store_descriptor(s, pl_wr_span(&file));
-}
-
 /* ---- phases ---- */
 
 static void ask_chosen(struct split *s, const char *method, const char *rest)
@@ -462,7 +392,7 @@ static pl_err begin_undo(struct split *s)
 
 static pl_err begin_activate(struct split *s)
 {
-    PL_TRY(write_descriptor(s));
+    PL_TRY(pl_split_write_descriptor(s));
     s->phase = ACTIVATE;
     ask_chosen(s, "POST", "/activate");
     return PL_OK;

@@ -93,7 +93,8 @@ static pl_err omit_unaffected(struct pl_log_question *q, struct pl_admin *key,
     for (size_t v = 0; v < key->info.vaults; v++) {
         struct pl_json j;
         uint64_t present;
-        pl_json_init(&j, pl_json_member(pl_span(key->answer[v].body, key->answer[v].n), "min_version"));
+        pl_json_init(&j,
+                     pl_json_member(pl_span(key->answer[v].body, key->answer[v].n), "min_version"));
         if (pl_json_u53(&j, PL_U53_MAX, &present) && (present == 1 || present <= wanted)) {
             q->vaults &= ~(UINT64_C(1) << v);
             q->unrestricted |= UINT64_C(1) << v;
@@ -209,7 +210,8 @@ static uint64_t find_refusing(struct pl_admin *key, const struct pl_approval *re
         for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++) {
             const struct pl_report_vault *row = &key->report.vault[v];
             if (!row->why && memcmp(row->vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
-                (strcmp(row->state, "active") != 0 || row->policy_version != target->policy_version))
+                (strcmp(row->state, "active") != 0 ||
+                 row->policy_version != target->policy_version))
                 vaults |= UINT64_C(1) << v;
         }
     return vaults;

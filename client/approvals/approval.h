@@ -18,9 +18,9 @@ struct pl_approval_content {
 struct pl_approval {
     struct pl_crypto *crypto;
     struct pl_approval_content *content;
-    struct pl_roster *team;    /* its own copy of the roster in force; NULL: not known */
-    struct pl_wr readmissions; /* a warning for each withdrawn key that its roster accepts */
-    struct pl_wr later_holds;  /* see pl_team_find_later_holds() */
+    struct pl_roster *team;      /* its own copy of the roster in force; NULL: not known */
+    struct pl_wr readmissions;   /* a warning for each withdrawn key that its roster accepts */
+    struct pl_wr later_holds;    /* see pl_team_find_later_holds() */
     struct pl_wr accepted_holds; /* the ids of those that the reader has agreed to end */
     char known_key[PL_APPROVAL_NAME + 1];
 };

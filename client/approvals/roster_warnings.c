@@ -98,9 +98,8 @@ static void warn_of_heirs(struct pl_wr *w, const struct pl_roster_request *r)
         const char *name = r->next->member[i].name;
         if (!pl_roster_named(r->current, pl_span_str(name)) &&
             pl_roster_has_own_policies(r->current, name))
-            pl_display_line(w,
-                            "WARNING: %s gets ALL KEYS AND SECRETS of the former agent of that name.",
-                            name);
+            pl_display_line(
+                w, "WARNING: %s gets ALL KEYS AND SECRETS of the former agent of that name.", name);
     }
 }
 

@@ -321,10 +321,9 @@ static pl_err explain_failure(const struct restoring *r)
     if (pl_err_may_pass(r->failure))
         return pl_hsm_explain(r->failure, "nothing was sent; run the command again when every "
                                           "successor serves");
-    const bool has_older = r->custodian && *r->set.path &&
-                           pl_backup_find_whole(whole, r->set.path, r->roster->team) &&
-                           strcmp(whole, r->set.path) != 0 &&
-                           !pl_backup_is_later(whole, r->set.path);
+    const bool has_older =
+        r->custodian && *r->set.path && pl_backup_find_whole(whole, r->set.path, r->roster->team) &&
+        strcmp(whole, r->set.path) != 0 && !pl_backup_is_later(whole, r->set.path);
     if (has_older && r->targets)
         return pl_hsm_explain(
             r->failure,

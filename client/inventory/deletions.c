@@ -14,10 +14,10 @@ enum {
 
 struct pl_deletion {
     struct pl_deletion *next;
-    const char *memo;           /* the name of its record */
+    const char *memo; /* the name of its record */
     /* It is no item of the report. NULL: the memo has been removed, or its key is tracked. */
     struct pl_health_entry *of;
-    struct pl_span transit;     /* the agent's file, which names the keys of versions from Vault */
+    struct pl_span transit; /* the agent's file, which names the keys of versions from Vault */
     int64_t deleted_s;
 };
 

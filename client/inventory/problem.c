@@ -382,6 +382,16 @@ static void add_unfinished_split(struct pl_problem *p, const struct pl_health_en
                          "that created it");
 }
 
+static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (e->in_progress)
+        say(p, REPAIR,
+            "a rotation or reshare is in progress; it needs a repair only if its command has "
+            "stopped");
+    else
+        say_if_fragile(p, e);
+}
+
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
@@ -394,12 +404,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say_abandoned(out);
     else if (e->key.former)
         say_former(out, e);
-    else if (out->status == PL_HEALTH_OK && e->in_progress)
-        say(out, REPAIR,
-            "a rotation or reshare is in progress; it needs a repair only if its command has "
-            "stopped");
     else if (out->status == PL_HEALTH_OK)
-        say_if_fragile(out, e);
+        say_of_healthy(out, e);
     else if (e->damaged)
         say_damaged(out, e);
     else if (verdict == PL_VERDICT_LOST)

@@ -1,2 +1,2 @@
-# Repairs and drills of a whole constellation: include/pleiad/{changes,drill,repair}.h.
-client_sources += files('changes.c', 'drill.c', 'job.c', 'repair.c', 'surveyed.c', 'tracked.c', 'trial.c')
+# Repairs and drills of a whole constellation: include/pleiad/{drill,repair}.h.
+client_sources += files('drill.c', 'job.c', 'repair.c', 'surveyed.c', 'tracked.c', 'trial.c')

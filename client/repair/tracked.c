@@ -145,9 +145,10 @@ static pl_err settle_nameless(struct job *j, struct recorded *record)
     return remove_notes(path);
 }
 
-static bool needs_copies(const struct pl_health_entry *e)
+static bool is_ours_to_repair(const struct pl_health_entry *e)
 {
-    return !e->ended && e->key.verdict != PL_VERDICT_LOST && (e->lacks_copy || e->key.repairable);
+    return e->key.outside && !pl_entry_is_users(e) && !e->ended &&
+           e->key.verdict != PL_VERDICT_LOST && (e->lacks_copy || e->key.repairable);
 }
 
 static void repair_nameless(struct repair *r, struct pl_health_entry *e)
@@ -203,7 +204,7 @@ size_t pl_repair_tracked(struct repair *r)
             finish_restriction(r, e);
         else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             rebuild_shares(r, e);
-        else if (e->key.outside && !pl_entry_is_users(e) && needs_copies(e))
+        else if (is_ours_to_repair(e))
             repair_nameless(r, e);
         else
             continue;

@@ -42,6 +42,9 @@ struct split {
     struct pl_report stored; /* the report before a late exchange of cards */
 };
 
+/* split_descriptor.c: stores it under its temporary name, or gives it to the caller's hook. */
+PL_CHECKED pl_err pl_split_write_descriptor(struct split *s);
+
 /* The holders of a team's secret exchange cards over the split's own connections. They do so before
  * the activation, so that a share can be rebuilt as soon as the secret exists. Vaults of release
  * 0.4.0 can only do so afterwards, when a failure leaves the exchange to a repair. */

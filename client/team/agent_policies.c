@@ -26,7 +26,8 @@ static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
 static const char *agents_policy_at(const struct pl_roster *r, size_t i)
 {
     const struct pl_api_team_policy *p = &r->approved.v[i];
-    const bool counts = pl_roster_is_agents_policy(r, p->name) && digest_in(r, p->name) == p->sha256;
+    const bool counts =
+        pl_roster_is_agents_policy(r, p->name) && digest_in(r, p->name) == p->sha256;
     return counts ? p->name : NULL;
 }
 

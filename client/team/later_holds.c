@@ -153,8 +153,8 @@ static pl_err begin(struct review *r, const struct pl_team *team, const struct p
     from.deadline_ms = HOLDS_MS;
     for (size_t i = 0; i < documents.n && r->lists < PL_VAULTS_MAX; i++)
         if (pl_is_hold_list(documents.v[i]))
-            PL_TRY(pl_hold_list_read(&r->list[r->lists++], request->crypto, r->now,
-                                     documents.v[i]));
+            PL_TRY(
+                pl_hold_list_read(&r->list[r->lists++], request->crypto, r->now, documents.v[i]));
     PL_TRY(pl_hold_set_open(&r->set, from, r->now));
     return pl_hold_set_exchange(&r->set, from);
 }

@@ -185,7 +185,8 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
                       "anybody else with another --name",
                       name, name);
     if (!is(role, PL_REPLY_AGENT) && pl_roster_has_own_policies(r, name))
-        return REFUSE("a former agent's keys belong to the name %s; join with another --name", name);
+        return REFUSE("a former agent's keys belong to the name %s; join with another --name",
+                      name);
     if (is(role, "admin"))
         return REFUSE("a reply cannot make %s an administrator; use `pleiad team add --role admin "
                       "%s=KEY`",

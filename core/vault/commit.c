@@ -241,7 +241,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     if (!birth && !t->answered && t->use.round != 2 && check_spent(v, t) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
-    t->facts.restores |= t->facts.maintainer && pl_turn_obeys_hold(v, t);
+    t->facts.restores |= pl_maintainer_obeys_hold(v, t);
     t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);
     if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
         t->decision = (struct pl_decision){.verdict = PL_ALLOW,

@@ -149,10 +149,10 @@ static bool has_result(const struct pl_turn *t, const struct pl_api_hold *m)
            t->version == m->min_version;
 }
 
-bool pl_turn_obeys_hold(const struct pl_vault *v, const struct pl_turn *t)
+bool pl_maintainer_obeys_hold(const struct pl_vault *v, const struct pl_turn *t)
 {
     const struct holds *h = &v->holds;
-    for (size_t i = 0; t->record && i < h->n; i++)
+    for (size_t i = 0; t->facts.maintainer && t->record && i < h->n; i++)
         if (has_result(t, &h->at[i]->hold->m) && pl_obeyed_applies(h->at[i], t->record))
             return true;
     return false;

@@ -71,9 +71,9 @@ struct pl_span pl_copy_born_under(const struct record *r);
 bool pl_peer_is_suspended(const struct pl_vault *v, const struct pl_peer *peer);
 /* Whether an administrator or a maintainer makes the request. */
 bool pl_turn_is_repairers(const struct pl_turn *t);
-/* Whether the request gives its copy exactly the policy or the minimum version that a hold on that
+/* Whether a maintainer gives a copy exactly the policy or the minimum version that a hold on that
  * copy asks for. */
-bool pl_turn_obeys_hold(const struct pl_vault *v, const struct pl_turn *t);
+bool pl_maintainer_obeys_hold(const struct pl_vault *v, const struct pl_turn *t);
 /* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, TEAM_ROLE,
  * STATEMENT_FROZEN. */
 PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);

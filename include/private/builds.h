@@ -15,7 +15,7 @@ struct pl_build {
     uint8_t sha256[32];      /* of its canonical profile */
     struct pl_bytes profile; /* canonical; empty for a retired build that the list lacks */
     enum pl_build_state state;
-    bool was_retired; /* it is staged, and its promotion would undo a retirement */
+    bool was_retired;  /* it is staged, and its promotion would undo a retirement */
     bool by_suspended; /* it is staged, and its proposer has since been suspended */
     /* Who staged or retired it, and when. The name is empty if they have left the team. */
     char by[PL_BUILD_NAME_SIZE];

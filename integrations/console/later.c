@@ -50,8 +50,7 @@ pl_err approval_check_later_holds(const struct pl_approval *request,
 {
     struct pl_later_hold first = {0};
     const size_t holds = pl_later_holds(request);
-    if (!pl_later_hold_next(&first, request) ||
-        !is_news(request, verified->credential_id, holds))
+    if (!pl_later_hold_next(&first, request) || !is_news(request, verified->credential_id, holds))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                           "this request ends a later restriction: %s%s; to accept that, approve it "

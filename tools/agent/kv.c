@@ -230,8 +230,10 @@ static pl_err print_written(const struct command *c)
     json_auto_t *about = json_loadb((const char *)written.p, written.n, 0, NULL);
     const char *end = json_string_value(json_object_get(about, "deletion_time"));
     if (end && *end)
-        tool_note(c->t, "warning: this version will be deleted at %s, because the secret or its "
-                        "mount has delete_version_after", end);
+        tool_note(c->t,
+                  "warning: this version will be deleted at %s, because the secret or its "
+                  "mount has delete_version_after",
+                  end);
     if (c->t->json)
         return tool_json(c->t, written);
     const long long version = json_integer_value(json_object_get(about, "version"));

@@ -182,8 +182,8 @@ static unsigned read_states(struct pl_admin *admin)
 /* A key that was restored while another had its name gets that name once it is free. */
 static bool lacks_name(const struct tool_changing *k)
 {
-    return *(const enum pl_hsm_change *)k->arg == PL_HSM_RESTORE && k->key->has_it &&
-           k->key->health && strstr(k->key->health->name, PL_DELETED_INFIX);
+    return *(const enum pl_hsm_change *)k->arg == PL_HSM_RESTORE &&
+           strstr(k->subject, PL_DELETED_INFIX) && !(read_states(k->admin) & (DELETED | UNKNOWN));
 }
 
 static pl_err sort(const struct tool_changing *k)
@@ -199,7 +199,8 @@ static pl_err sort(const struct tool_changing *k)
     const bool resends =
         change == PL_HSM_FREEZE || (change == PL_HSM_DELETE && tool_text(k->each->t, "approval"));
     if (lacks_name(k))
-        return tool_change_set(k, TOOL_KEY_PLANNED, "Give them their names back, if those are free.");
+        return tool_change_set(k, TOOL_KEY_PLANNED,
+                               "Give them their names back, if those are free.");
     if (k->key->has_it && !resends)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     return tool_change_set(k, TOOL_KEY_PLANNED, c->effect);
@@ -226,6 +227,11 @@ static bool regain_name(const struct tool_changing *k, pl_err outcome)
     return named;
 }
 
+static pl_err rename_restored(const struct tool_changing *k)
+{
+    return regain_name(k, PL_OK) ? PL_OK : tool_change_set(k, TOOL_KEY_ALREADY, "");
+}
+
 static pl_err apply(const struct tool_changing *k)
 {
     const enum pl_hsm_change change = *(const enum pl_hsm_change *)k->arg;
@@ -235,7 +241,7 @@ static pl_err apply(const struct tool_changing *k)
     if (k->key->has_it && change == PL_HSM_DELETE && !options.approvals)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     if (lacks_name(k))
-        return regain_name(k, PL_OK) ? PL_OK : tool_change_set(k, TOOL_KEY_ALREADY, "");
+        return rename_restored(k);
     const pl_err e = pl_admin_change(k->admin, change, &options);
     if (regain_name(k, e))
         return PL_OK;

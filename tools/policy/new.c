@@ -45,11 +45,11 @@ struct draft {
     struct tool *t;
     const struct purpose *purpose;
     struct pl_wr text;
-    struct tool_team team;    /* open if the folder is a team's */
+    struct tool_team team;     /* open if the folder is a team's */
     struct tool_client client; /* if it has a name, it is the only principal; no option is read */
-    bool drafts_auditors;     /* the next roster adds the group `auditors` */
-    const char *application;  /* whose list of builds is the only app; NULL: those of --app */
-    char approvals[128];      /* the member that asks for approvals; empty without approvers */
+    bool drafts_auditors;      /* the next roster adds the group `auditors` */
+    const char *application;   /* whose list of builds is the only app; NULL: those of --app */
+    char approvals[128];       /* the member that asks for approvals; empty without approvers */
 };
 
 struct member {

@@ -29,10 +29,10 @@ struct lead {
     struct pl_backup_order order;
     struct pl_backup_source source;
     struct pl_restore_plan plan;
-    struct pl_wr parts; /* plan.backup */
+    struct pl_wr parts;              /* plan.backup */
     char for_lost[PL_HSM_PATH_SIZE]; /* the backup for vaults that have kept their quorum */
     unsigned missing;                /* custodians */
-    bool was_confirmed; /* before this run came to that step */
+    bool was_confirmed;              /* before this run came to that step */
 };
 
 static void lead_free(struct lead *l)

@@ -102,7 +102,8 @@ static int add_policy(struct tool *t, struct tool_team *team, struct wanted_poli
 
 static int add_policies(struct tool *t, struct tool_team *team, const char *agent, bool auditors)
 {
-    const int code = add_policy(t, team, (struct wanted_policy){PL_POLICY_TRANSIT, agent, auditors});
+    const int code =
+        add_policy(t, team, (struct wanted_policy){PL_POLICY_TRANSIT, agent, auditors});
     return code < 0 ? add_policy(t, team, (struct wanted_policy){PL_POLICY_KV, agent, auditors})
                     : code;
 }

@@ -211,15 +211,20 @@ static bool changes_members(const struct tool *t)
            tool_text(t, "quorum");
 }
 
+static int add_replies(struct tool *t)
+{
+    if (tool_text(t, "to") && tool_text(t, "out"))
+        return tool_usage(t, "give --to or --out, not both");
+    return tool_team_add_replies(t);
+}
+
 static int add(struct tool *t)
 {
     unsigned replies = 0;
     for (unsigned i = 0; !changes_members(t) && i < t->n_args; i++)
         replies += names_reply(t->args[i]);
-    if (replies && tool_text(t, "to") && tool_text(t, "out"))
-        return tool_usage(t, "give --to or --out, not both");
     if (replies)
-        return tool_team_add_replies(t);
+        return add_replies(t);
     if (tool_flag(t, "own-keys"))
         return tool_usage(t, TOOL_OWN_KEYS_USAGE "; for a public key, use `pleiad team agents`");
     if (tool_text(t, "logins"))
@@ -430,9 +435,13 @@ static const struct tool_opt custodians_opts[] = {
 static const struct tool_opt request_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
                                                TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
                                                TOOL_HOME_OPT,          {0}};
-static const struct tool_opt agents_opts[] = {
-    TOOL_OWN_KEYS_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT,
-    TOOL_CONSOLE_OPTS, TOOL_HOME_OPT,          {0}};
+static const struct tool_opt agents_opts[] = {TOOL_OWN_KEYS_OPT,
+                                              TOOL_ROSTER_REASON_OPT,
+                                              TOOL_ROSTER_OUT_OPT,
+                                              TOOL_SIGN_WITH_OPT,
+                                              TOOL_CONSOLE_OPTS,
+                                              TOOL_HOME_OPT,
+                                              {0}};
 static const struct tool_opt suspend_opts[] = {
     {.name = "all", .arg = TOOL_FLAG, .help = "stop every use of the team's keys and secrets"},
     TOOL_HOME_OPT,

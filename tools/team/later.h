@@ -1,7 +1,7 @@
 /* Restrictions that are later than a request which would end them. These functions return the exit
  * code, or -1 to go on. */
-#ifndef PL_TOOLS_CLI_LATER_H
-#define PL_TOOLS_CLI_LATER_H
+#ifndef PL_TOOLS_TEAM_LATER_H
+#define PL_TOOLS_TEAM_LATER_H
 
 #include "pleiad/approval.h"
 

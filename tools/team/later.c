@@ -1,4 +1,4 @@
-#include "tools/cli/later.h"
+#include "tools/team/later.h"
 #include "private/cleanup.h"
 #include "private/overtaken.h"
 #include "private/roster_warnings.h"
