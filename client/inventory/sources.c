@@ -56,6 +56,7 @@ static void mention(struct pl_sources *s, const struct pl_named *by, const struc
                     const uint8_t handle[static 16])
 {
     struct pl_mention m = {.by = by, .of = pl_descent_of(of)};
+    m.is_attempt = of->type == PL_KEY_RAW_SHARE && strcmp(of->m.name, by->name) == 0;
     memcpy(m.handle, handle, sizeof(m.handle));
     pl_wr_bytes(&s->mentions, pl_span(&m, sizeof(m)));
 }

@@ -39,6 +39,7 @@ struct pl_named {
 struct pl_mention {
     uint8_t handle[16];
     struct pl_descent of; /* the key to which it is said to belong */
+    bool is_attempt;      /* it is a share of a split under that name */
     const struct pl_named *by;
 };
 

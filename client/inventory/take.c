@@ -115,9 +115,11 @@ static pl_err note_unfinished_split(struct pl_health *h, const char *name)
     return PL_OK;
 }
 
+/* An abandoned attempt to split a secret is frozen and deleted with the one that got its name. */
 static bool is_mentioned_key(const struct pl_health_entry *e, const struct pl_mention *m)
 {
-    return e && pl_kinship(&e->lineage, &m->of) != PL_KIN_NONE;
+    return e && (pl_kinship(&e->lineage, &m->of) != PL_KIN_NONE ||
+                 (m->is_attempt && e->kind == PL_KIND_SPLIT));
 }
 
 /* A former or unfinished copy belongs to the item of its own key, unless that key may depend on it.

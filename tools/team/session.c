@@ -9,7 +9,6 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
-#include "tools/team/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
