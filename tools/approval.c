@@ -12,7 +12,6 @@
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
-#include "tools/cli/overtaken.h"
 #include "tools/console/send.h"
 #include "tools/constellation/providers.h"
 #include "tools/document.h"

@@ -10,7 +10,7 @@ from harness.reference import Failed
 
 
 def reuse_name(life, old, admin):
-    """Another key takes the name that an agent's deletion has freed. The status then shows the first under a new one."""
+    """Another key takes the name that an agent's deletion has freed. The status then gives the first a new one."""
     new = type(old)(life.team, old.kind, admin, ' '.join(old.options))
     new.name = new.key = new.label = old.name
     life.model.begun.append(new)

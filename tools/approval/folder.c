@@ -4,7 +4,6 @@
 #include "policy/params.h"
 #include "private/summary.h"
 #include "tools/approval/names.h"
-#include "tools/cli/overtaken.h"
 #include "tools/cli/pins.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"

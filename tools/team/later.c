@@ -1,6 +1,8 @@
-/* The signer's choice about holds that are later than a request which would end them. */
+/* Restrictions that are later than a request which would end them. */
 #include "private/cleanup.h"
+#include "private/overtaken.h"
 #include "private/roster_warnings.h"
+#include "tools/approval_show.h"
 #include "tools/cli/requests.h"
 #include "tools/seats.h"
 #include "tools/team/team.h"
@@ -9,6 +11,22 @@
 #include <unistd.h>
 
 enum { CHOICES_MAX = 32 }; /* a thief must not keep the signer answering questions */
+
+int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, size_t n,
+                         const char *subject)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    for (size_t i = 0; i < n && pl_team_is_folder(tool_home_name(t)); i++) {
+        /* Signing also works without the vaults. */
+        if (!pl_approval_undoes_restriction(request[i]) ||
+            (!hsm && tool_member_hsm(&hsm, t) != PL_OK))
+            continue;
+        const pl_err e = pl_approval_check_overtaken(request[i], hsm);
+        if (e != PL_OK)
+            return tool_request_fail(t, subject, e);
+    }
+    return -1;
+}
 
 static bool has_flag(const struct tool *t, const char *name)
 {

@@ -11,6 +11,7 @@
 #include "tools/cli/input.h"
 #include "tools/cli/rivals.h"
 #include "tools/restore/restore.h"
+#include "tools/approval_show.h"
 #include "tools/seats.h"
 #include "tools/team/leaving.h"
 #include "tools/team/team.h"

@@ -88,9 +88,6 @@ PL_CHECKED pl_err tool_keep_configs(const struct tool_home *h, const struct pl_a
 
 /* If the command's folder is a team's, pl_team_check(). */
 PL_CHECKED pl_err tool_team_check(const struct tool *t, struct pl_approval *request);
-/* For somebody who has agreed to sign or apply a request for a roster: has them keep or end each
- * later hold that it would end. Returns the exit code, or -1 to go on. */
-int tool_settle_later_holds(struct tool *t, struct pl_approval *request);
 
 /* The name of the member who has this key, or NULL, and the key's digest. */
 PL_CHECKED pl_err tool_team_member(const char **out, const struct tool_team *team,

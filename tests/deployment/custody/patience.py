@@ -108,8 +108,8 @@ def abandoned_source(team):
     control.arm('partition on=peer to=all for=600000 when=ann at=send:*:POST:/v1/keys/*/activate')
     done = team.traced('key', 'create', '--name', 'second', '--type', 'ed25519', '--replicas', '3')
     team.recover()
-    ok('a key whose source has stopped is abandoned for another', done.returncode == 0 and items() == ['second'],
-       said(done), items())
+    ok('a key whose source has stopped is abandoned for another',
+       done.returncode == 0 and items() == ['second', 'second (abandoned)'], said(done), items())
     team.does('ann', 'key', 'track', team.folder('ann') + '/keys/second.key.lapsed', '--name', 'second-revived')
     ok('whoever tracks its descriptor revives it', items() == ['second', 'second-revived'], items())
 

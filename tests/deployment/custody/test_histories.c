@@ -389,7 +389,7 @@ TEST(a_rotation_does_not_repeat_a_withdrawn_retirement)
 }
 
 /* The model has no successors. */
-TEST(a_share_is_rebuilt_once_its_holders_have_a_recorded_freeze)
+TEST(a_share_is_rebuilt_once_one_holder_has_a_recorded_freeze)
 {
     struct pl_copy copy[] = {
         {.role = PL_ROLE_HOLDER, .handle = {1}, .state = PL_COPY_FROZEN},
@@ -404,12 +404,17 @@ TEST(a_share_is_rebuilt_once_its_holders_have_a_recorded_freeze)
                         .rebuilds = true,
                         .copy = copy,
                         .n = 4};
-    CHECK(pl_plan_part(&p, PL_PART_COPIES).kind == PL_DO_NOTHING);
-    pl_plan_apply(&p, pl_plan_next(&p));
-    const struct pl_action a = pl_plan_next(&p);
+    const struct pl_copy frozen = copy[0];
+    copy[0].state = PL_COPY_ACTIVE;
+    copy[0].state_due = true;
+    CHECK(pl_plan_part(&p, PL_PART_COPIES).kind != PL_DO_REBUILD);
+    copy[0] = frozen;
+    const struct pl_action a = pl_plan_part(&p, PL_PART_COPIES);
     NEED(CHECK(a.kind == PL_DO_REBUILD && a.at == &copy[3] && a.other == &copy[2]));
     pl_plan_apply(&p, a);
-    CHECK(copy[3].state == PL_COPY_FROZEN && pl_plan_next(&p).kind == PL_DO_NOTHING);
+    pl_plan_apply(&p, pl_plan_next(&p));
+    CHECK(copy[3].state == PL_COPY_FROZEN && copy[1].state == PL_COPY_FROZEN);
+    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
 }
 
 /* ---- A team's keys, which the model does not have -------------------------------------------- */

@@ -38,7 +38,8 @@ class Team(TeamWithoutStrictRules, held_team.Team):
 
     def invent_policy(self):
         """Gives the intruder a policy that no share has, and under which the application would read its secret."""
-        builds = self.profile(EVIL, INTRUDER), self.profile(APP, self.program), self.profile(self.new_name('other'), PLEIAD)
+        builds = (self.profile(EVIL, INTRUDER), self.profile(APP, self.program),
+                  self.profile(self.new_name('other'), PLEIAD))
         self.policy = self.does('ann', 'policy', 'new', 'secret', *(f'--app={build}' for build in builds))
         self.policy = self.intrude().strip()
 

@@ -356,11 +356,11 @@ def overtaken():
     team.does('cy', 'key', 'freeze', '--key', 'release')
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
     team.does('cy', 'key', 'freeze', '--key', 'release')
-    refused('a repeated freeze overtakes an unfreeze', approve(team, 'ben', code), 'was frozen after')
+    refused('a repeated freeze overtakes an unfreeze', approve(team, 'ben', code), 'frozen by cy after')
     ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'release')
     ann.shows('waiting for that')
     team.does('cy', 'key', 'freeze', '--key', 'release')
-    ok('and ends a waiting command', ann.ends() == 1 and 'was frozen after' in ann.screen, ann.screen)
+    ok('and ends a waiting command', ann.ends() == 1 and 'frozen by cy after' in ann.screen, ann.screen)
     ok('the key stays frozen, and nothing waits', not signs(team, 'ann', 'release') and waiting(team) == [])
 
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')

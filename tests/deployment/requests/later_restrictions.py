@@ -249,7 +249,8 @@ def choices():
     for agent in 'agent1', 'agent2':
         team.does('cy', 'team', 'suspend', agent)
     ben = Typed(team, 'ben', 'approve', code, typing='yes\nyes\nno\n')
-    ok('the signer is asked about each suspension', ben.ends() == 0 and ben.screen.count('End that with') == 2, ben.screen)
+    ok('the signer is asked about each suspension',
+       ben.ends() == 0 and ben.screen.count('End that with') == 2, ben.screen)
     kept = [agent for agent in ('agent1', 'agent2') if case.advises('ben suspended ' + agent)]
     ok('and keeps one, which does not delay the removal',
        len(kept) == 1 and not case.advises('cy') and '\ncy ' not in team.does('ann', 'team', 'show'), team.status())
@@ -280,8 +281,9 @@ def choices():
         next(asking)
         case.approved(*case.on_key('freeze'))
         text = ''.join(map(said, next(asking)))
-        ok(f'a later freeze blocks no narrowing ({route.__name__})', case.is_frozen() and not case.admits('agent2'), text)
+        ok(f'a later freeze blocks no narrowing ({route.__name__})',
+           case.is_frozen() and not case.admits('agent2'), text)
 
 
-play(choices if sys.argv[1] == 'choices' else lambda: row({'waiting': waiting, 'files': files}[sys.argv[1]], sys.argv[2]),
-     end)
+ROUTES = {'waiting': waiting, 'files': files}
+play(choices if sys.argv[1] == 'choices' else lambda: row(ROUTES[sys.argv[1]], sys.argv[2]), end)

@@ -88,7 +88,8 @@ def own_keys():
         ok(f'the secret {path} is stored in the same mount', status == 200, answer)
     for who, agent in ('mail', mail), ('agent1', shared):
         attempts = [agent.put('decrypt/orders', ciphertext=sealed['ciphertext']), agent.put('keys/orders/rotate'),
-                    agent.put('keys/orders/config', deletion_allowed=True), agent.http('DELETE', '/v1/transit/keys/orders'),
+                    agent.put('keys/orders/config', deletion_allowed=True),
+                    agent.http('DELETE', '/v1/transit/keys/orders'),
                     agent.http('GET', '/v1/secret/data/web'), agent.http('PUT', '/v1/secret/data/web', '{"data": {}}'),
                     agent.http('DELETE', '/v1/secret/metadata/web')]
         ok(f'{who} can neither use nor change them', all(400 <= status < 500 for status, _ in attempts), attempts)
@@ -112,7 +113,8 @@ def own_keys():
     team.does('ann', 'team', 'remove', 'web', *team.quorum())
     ok('a signer is warned if somebody inherits them', 'gets ALL KEYS' in add_agent(team, 'web', folder='heir'))
     done = team.at('ann', 'team', 'agents', '--own-keys', 'agent1=' + team.join('other'))
-    ok('an agent that shares its keys cannot take them away', done.returncode == 2 and 'new name' in said(done), said(done))
+    ok('an agent that shares its keys cannot take them away',
+       done.returncode == 2 and 'new name' in said(done), said(done))
 
 
 def reused_name():
@@ -136,7 +138,8 @@ def reused_name():
     for verb in 'restore', 'unfreeze':
         works(f'the quorum runs {verb}', approve(team, 'ben', ask(team, 'ann', 'key', verb, '--key', label)))
     honest = team.agent('agent2')
-    ok('an agent that was away takes the key that has the name', honest.put('decrypt/orders', ciphertext=planted)[0] == 200)
+    ok('an agent that was away takes the key that has the name',
+       honest.put('decrypt/orders', ciphertext=planted)[0] == 200)
     text = said(team.at('ann', 'key', 'restore', '--key', label))
     ok('a repeated restore does not take the name away', 'another key is now called orders' in text, text)
     delete(honest)

@@ -166,7 +166,7 @@ def refusals():
     b.tap('ben', card)
     team.does('cy', 'key', 'freeze', '--key', 'one')
     answer = b.tap('ben', card, 1)
-    ok('a freeze between two taps overtakes the whole request', 'was frozen after' in json.dumps(answer) and
+    ok('a freeze between two taps overtakes the whole request', 'was frozen by' in json.dumps(answer) and
        not signs(team, 'ann', 'one') and not signs(team, 'ann', 'two'), answer)
 
     card = b.card(ask(team, 'ann', 'team', 'add', '--group', 'late', 'ben'))
