@@ -36,15 +36,18 @@ def delete_and_restore(life, thing, admin):
 
 
 def repair_lines(life):
+    """The steps that a pass has taken or tried. A maintainer may not freeze, and only reports a missed freeze."""
     done = life.team.at('maintainer', 'maintain', '--once', '--json', '--verbose', '--backup', 'backups')
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.startswith('{')]
-    return [line['text'] for line in lines if line['event'] in ('repaired', 'left')]
+    return [line['text'] for line in lines
+            if line['event'] in ('repaired', 'left') and 'has missed `pleiad key freeze`' not in line['text']]
 
 
 def lose_to_maintainer(life, thing, admin):
     """A host is lost. One pass of the maintainer must restore every copy, and the next one must find nothing to do."""
     team, model = life.team, life.model
     healing.resume(life, lambda step, _: step.event == 'create')
+    life.omits = True  # Otherwise the last signer of the replacement would repair.
     on_hosts.destroy(life, admin, on_hosts.victims(life, thing, 1))
     model.vaults_left(1)
     team.join('maintainer', admin)
