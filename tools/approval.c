@@ -12,6 +12,7 @@
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/later.h"
 #include "tools/console/send.h"
 #include "tools/constellation/providers.h"
 #include "tools/document.h"

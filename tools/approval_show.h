@@ -34,12 +34,5 @@ PL_CHECKED pl_err tool_approval_json(struct pl_jw *j, const struct pl_approval *
                                      const char *file);
 /* approval.c. Checks one request and shows it to its signer. Returns -1, or an exit code. */
 int tool_approval_present(struct tool *t, struct pl_approval *a, const char *path);
-/* For the signer of files: refuses a request about a key that has been restricted since. Returns
- * the exit code, or -1 to go on. */
-int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, size_t n,
-                         const char *subject);
-/* For somebody who has agreed to sign or apply a request for a roster: has them keep or end each
- * later hold that it would end. Returns the exit code, or -1 to go on. */
-int tool_settle_later_holds(struct tool *t, struct pl_approval *request);
 
 #endif

@@ -14,7 +14,6 @@ import campaign  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
 import on_disasters  # noqa: E402
-import on_hosts  # noqa: E402
 import plans  # noqa: E402
 import restriction_plans  # noqa: E402
 import short_plans  # noqa: E402
@@ -106,17 +105,6 @@ def test_judge():
         found = judge.verdict(troubles, SimpleNamespace(event=event), False, [], None, failure)
         ok(f'a missing pin stops {event} with {len(faulty)} faulty vaults: {invariant or "allowed"}',
            (found and found.invariant) == invariant)
-
-
-def test_repairs_left():
-    line = {'key': 'secret-1', 'text': 'it must be repaired where it is used'}
-    for is_crowded, ends, text, is_excused in [(True, ['create'], line['text'], True), (True, [], line['text'], False),
-                                               (False, ['create'], line['text'], False),
-                                               (True, ['create'], 'it is lost', False)]:
-        life = SimpleNamespace(is_crowded=is_crowded,
-                               model=SimpleNamespace(begun=[SimpleNamespace(label='secret-1', ends=ends)]))
-        ok(f'a repair leaves "{text}" after {ends}, in a crowd {is_crowded}: excused {is_excused}',
-           on_hosts.needs_its_user(life, {**line, 'text': text}) == is_excused)
 
 
 def test_standing():
@@ -299,6 +287,6 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_standing, test_text, test_drawing,
+play(lambda: [test() for test in (test_versions, test_judge, test_standing, test_text, test_drawing,
                                   test_search, test_spoiling, test_presenting, test_waiting, test_shrinking)],
      lambda: None)

@@ -4,6 +4,7 @@
 #include "policy/params.h"
 #include "private/summary.h"
 #include "tools/approval/names.h"
+#include "tools/cli/later.h"
 #include "tools/cli/pins.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"

@@ -8,6 +8,7 @@
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
 #include "tools/team/team.h"
+#include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"

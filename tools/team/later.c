@@ -1,8 +1,7 @@
-/* Restrictions that are later than a request which would end them. */
+#include "tools/cli/later.h"
 #include "private/cleanup.h"
 #include "private/overtaken.h"
 #include "private/roster_warnings.h"
-#include "tools/approval_show.h"
 #include "tools/cli/requests.h"
 #include "tools/seats.h"
 #include "tools/team/team.h"

@@ -75,7 +75,8 @@ def healthy(team):
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
     left = [piece['text'] for piece in team.status()['advice']]
     ok('after the advised backup, only the policies, the upgrade and the old mount are left',
-       len(left) == 3 and 'cannot rebuild' in left[0] and 'lacks protections' in left[1] and 'kv migrate' in left[2], left)
+       len(left) == 3 and 'cannot rebuild' in left[0] and 'lacks protections' in left[1] and
+       'kv migrate' in left[2], left)
     team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
     ok('until the custodians change', team.status()['not_backed_up'] == 5)
     team.does('ann', 'constellation', 'backup', 'backups')
