@@ -1,5 +1,5 @@
-/* Restrictions that are later than a request which would end them. Several families of commands sign
- * requests. tools/team/later.c has these functions, since they read the team's roster. */
+/* Restrictions that are later than a request which would end them. Several families of commands
+ * sign requests. tools/team/later.c has these functions, since they read the team's roster. */
 #ifndef PL_TOOLS_CLI_LATER_H
 #define PL_TOOLS_CLI_LATER_H
 
