@@ -6,6 +6,7 @@
 #include "client/shares/recover.h"
 #include "client/ask.h"
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 #include "client/place.h"
 
 #include <stdio.h>
@@ -324,7 +325,7 @@ static pl_err reason_to_repeat(pl_err e, const struct pl_recover_order *o,
     if (e == PL_OK || o->approvals ||
         pl_descriptor_read(&d, NULL, pl_span(o->descriptor, o->descriptor_bytes)) != PL_OK)
         return PL_OK;
-    const pl_err cause = pl_report_cause(e, report, d.m.k);
+    const pl_err cause = pl_report_cause(e, report, d.m.k, o->anchor && o->anchor->team);
     const bool is_change = pl_code_outlook(pl_err_code(cause)) == PL_OUTLOOK_DOUBTFUL ||
                            pl_err_code(cause) == PL_E_WITNESSES_AWAITED;
     const bool is_unspent = !pl_answered(report) && pl_err_outlook(cause) == PL_OUTLOOK_TEMPORARY;

@@ -1,6 +1,7 @@
 #include "pleiad/data_owner.h"
 #include "pleiad/key.h"
 #include "private/folder.h"
+#include "private/verdict.h"
 #include "tools/job.h"
 #include "base/message.h"
 #include "tools/cli/name.h"
@@ -95,15 +96,6 @@ struct tally {
     size_t denied;  /* of those: for lack of permission */
 };
 
-/* The client itself detects some conflicts in what a vault answered; those have no request id. */
-static bool is_refusal(const struct pl_report_vault *v)
-{
-    const enum pl_code code = pl_err_code(v->why);
-    const bool conflict = pl_code_class(code) == PL_C_CONFLICT && code != PL_E_NET_CANCELLED;
-    return (v->request_id[0] || conflict) && !pl_code_retry(code) && !pl_err_may_pass(v->why) &&
-           pl_code_http(code) < 500;
-}
-
 static struct tally count_failures(const struct pl_report *r)
 {
     struct tally n = {0};
@@ -112,7 +104,7 @@ static struct tally count_failures(const struct pl_report *r)
         if (!v->why || v->why == PL_OK)
             continue;
         const enum pl_code code = pl_err_code(v->why);
-        const bool refused = is_refusal(v);
+        const bool refused = pl_row_is_refusal(v);
         n.failed++;
         n.silent += pl_code_is_silence(code);
         n.refused += refused;
@@ -175,7 +167,7 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
     const char *colon = *detail ? ": " : "";
     const bool too_few =
         code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW || code == PL_E_SPLIT_FEW;
-    if (too_few && n.refused && all - n.refused < vaults_needed(t, j, code)) {
+    if (too_few && pl_report_is_refused(&j->report, vaults_needed(t, j, code), j->anchor)) {
         tool_fail_as(t, what, e, "%s by %zu of %zu vaults (see above)%s%s",
                      n.denied ? "denied" : "refused", n.refused, all, colon, detail);
         return TOOL_REFUSED;

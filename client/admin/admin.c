@@ -2,6 +2,7 @@
 #include "client/admin/overtaken.h"
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/hsm/verdict.h"
 #include "client/shares/given.h"
 #include "policy/change.h"
 
@@ -449,4 +450,13 @@ pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *o
     struct pl_recover_order order = pl_admin_order(admin, &o);
     order.bound = o.bound ? o.bound : order.bound;
     return pl_admin_leave(admin, pl_recover(admin->app, &order, out, &admin->report));
+}
+
+pl_err pl_admin_cause(size_t *out_row, const struct pl_admin *admin)
+{
+    const struct pl_report *report = &admin->report;
+    const struct pl_round_verdict v =
+        pl_report_verdict(report, report->vaults, admin->key.anchor->team);
+    *out_row = v.at;
+    return v.error;
 }

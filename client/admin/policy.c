@@ -4,6 +4,7 @@
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/hsm/verdict.h"
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
 #include "client/split.h"
@@ -191,10 +192,8 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
  * unfinished change. Nobody resumes a derived one. */
 static bool leaves_no_record(const struct pl_admin *a)
 {
-    bool refused = false;
-    for (size_t i = 0; i < a->report.vaults; i++)
-        refused |= a->report.vault[i].why && pl_is_refusal(a->report.vault[i].why);
-    return refused && !has_begun(&a->update) && (a->derived || a->key.anchor->team);
+    return pl_report_is_refused(&a->report, a->report.vaults, a->key.anchor) &&
+           !has_begun(&a->update) && (a->derived || a->key.anchor->team);
 }
 
 static pl_err restore(struct pl_admin *a, struct pl_sync *team, const struct pl_wanted *before)

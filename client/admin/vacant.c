@@ -1,6 +1,7 @@
 /* A change of policy between a vault's replacement and the repair. The successor has no copy yet,
  * and will get the changed policy together with one. */
 #include "client/admin/admin.h"
+#include "client/hsm/verdict.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 
@@ -37,17 +38,11 @@ static uint64_t failed_successors(const struct pl_admin *a)
     return found;
 }
 
-/* A vault gives no reason when it refuses an unknown handle. */
-static bool lacks_copy(const struct pl_report_vault *row)
-{
-    return row->why && pl_err_code(row->why) == PL_E_DENIED && !*row->detail;
-}
-
 void pl_admin_mark_vacant(struct pl_admin *a)
 {
     const uint64_t successors = failed_successors(a);
     for (size_t i = 0; i < a->report.vaults; i++)
-        if ((successors >> i & 1) && lacks_copy(&a->report.vault[i]))
+        if ((successors >> i & 1) && pl_lacks_copy(a->report.vault[i].why))
             (void)snprintf(a->report.vault[i].state, sizeof(a->report.vault[i].state),
                            PL_ADMIN_VACANT);
 }
@@ -65,7 +60,7 @@ pl_err pl_admin_conclude(struct pl_admin *a, pl_err applied)
         return e;
     PL_TRY(pl_admin_ask(a, &(struct pl_ask){.method = "GET", .rest = "/policy"}, NULL));
     for (size_t i = 0; i < a->report.vaults; i++)
-        if ((successors >> i & 1) && lacks_copy(&a->step.vault[i])) {
+        if ((successors >> i & 1) && pl_lacks_copy(a->step.vault[i].why)) {
             a->report.vault[i].why = NULL;
             a->view[i].outcome = PL_ADMIN_ABSENT;
         }

@@ -51,9 +51,6 @@ PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *give
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
 
-/* Whether the vault has certainly not performed the request, and would refuse it again. */
-bool pl_is_refusal(pl_err e);
-
 /* ---- parse.c --------------------------------------------------------------------------------- */
 
 /* A message of api.def with the memory behind it. */

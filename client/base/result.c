@@ -151,9 +151,3 @@ const struct pl_hsm_result *pl_hsm_result_item(const struct pl_hsm_result *r, si
 {
     return i < r->items ? r->item[i] : NULL;
 }
-
-bool pl_is_refusal(pl_err e)
-{
-    const enum pl_class c = pl_err_class(e);
-    return c == PL_C_DENIED || c == PL_C_INVALID || c == PL_C_CONFLICT || c == PL_C_LIMIT;
-}

@@ -2,6 +2,7 @@
 #include "client/change.h"
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
+#include "client/hsm/verdict.h"
 #include "client/shares/rebuild.h"
 #include "policy/change.h"
 
@@ -198,7 +199,7 @@ pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first, str
         e = set_policy(c, a);
     if (e == PL_OK) {
         pl_plan_apply(&c->plan, a);
-    } else if (!sent || pl_is_refusal(e)) {
+    } else if (!sent || pl_has_declined(pl_standing_of(e))) {
         struct pl_failure f;
         memcpy(c->plan.policy, before, sizeof(before));
         c->plan.changing = false;
@@ -282,10 +283,11 @@ static pl_err change_holders(struct pl_custody *c, struct pl_action a)
 static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy *copy, pl_err e)
 {
     struct pl_failure *f = &c->failure[kind];
+    const bool has_declined = pl_has_declined(pl_standing_of(e));
     copy->failed |= 1U << kind;
-    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error)))
+    if (!f->error || (has_declined && !pl_has_declined(pl_standing_of(f->error))))
         pl_failure_keep(f, e);
-    if (!pl_is_refusal(e))
+    if (!has_declined)
         pl_custody_lose(c, copy, e, pl_hsm_detail());
 }
 

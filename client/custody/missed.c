@@ -1,6 +1,7 @@
 #include "client/custody/missed.h"
 #include "client/holds/holds.h"
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 #include "pleiad/admin.h"
 
 #include <stdlib.h>
@@ -34,7 +35,7 @@ static pl_err read_owners(bool *out_teams_alone, const struct pl_custody *c)
         .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER};
     const bool skips_silent = c->surveyed && knows_a_holder(c);
     size_t n = 0, read = 0, alone = 0;
-    pl_err failure = PL_OK;
+    struct pl_standings answers = {.of_team = true};
     PL_REQUIRE(replica, NO_MEMORY);
     PL_EACH_COPY(copy, &c->plan)
         if (n < PL_VAULTS_MAX && copy->role == PL_ROLE_HOLDER &&
@@ -46,10 +47,10 @@ static pl_err read_owners(bool *out_teams_alone, const struct pl_custody *c)
         const struct pl_policy *p = s.at[i].policy;
         read += p != NULL;
         alone += p && pl_policy_can_be_held(p, pl_anchor_roster(c->run->anchor));
-        failure = pl_more_hopeful(failure, s.at[i].error);
+        pl_standings_add(&answers, pl_judge(s.at[i].error, 0, replica[i].successor));
     }
     *out_teams_alone = read > 0 && alone == read;
-    return read ? PL_OK : failure;
+    return read ? PL_OK : pl_verdict_of(&answers, n).error;
 }
 
 /* After a change of the vaults, none of them answers a client that has the earlier roster. */
@@ -99,10 +100,17 @@ static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bo
     }
 }
 
+bool pl_custody_is_away(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+    return copy->state == PL_COPY_UNKNOWN ||
+           (copy->state == PL_COPY_HIDDEN &&
+            pl_is_away(pl_judge(seen->error, seen->cause, false).standing));
+}
+
 bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
-    const bool is_away = copy->state == PL_COPY_UNKNOWN || copy->prepared;
-    if ((!is_away && !copy->pending) || !can_hold(c))
+    if ((!pl_custody_is_away(c, copy) && !copy->pending) || !can_hold(c))
         return false;
     note_handles(c, copy->vault_id, frozen);
     return true;
@@ -111,8 +119,7 @@ bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, b
 /* An approval leaves out a vault that was down when it was requested. */
 static bool is_unconfirmed(pl_err why)
 {
-    return !pl_is_refusal(why) || pl_err_may_pass(why) || pl_err_code(why) == PL_E_KEYS_PENDING ||
-           pl_err_code(why) == PL_E_STATEMENT_TARGET;
+    return !pl_has_declined(pl_standing_of(why)) || pl_err_code(why) == PL_E_STATEMENT_TARGET;
 }
 
 /* One faulty vault must neither prevent the hold by refusing, nor cause one by claiming a change

@@ -15,6 +15,8 @@ struct pl_missed {
 };
 void pl_missed_free(struct pl_missed *m);
 
+/* Whether the last survey has found that this copy can take no change now. */
+bool pl_custody_is_away(const struct pl_custody *c, const struct pl_copy *copy);
 /* Whether a hold can stand in for this copy, which is silent or has not confirmed the change. If
  * so, it notes the handles of c->plan. `frozen`: those copies are to be frozen, whatever the
  * command does. It is always false unless c->run->missed is set. */

@@ -1,5 +1,6 @@
 /* The commands that decide how many replicas a typed key has, and where. */
 #include "client/custody/first_replicas.h"
+#include "client/hsm/verdict.h"
 #include "client/vault_list/team.h"
 #include "pleiad/replicas.h"
 
@@ -32,8 +33,8 @@ static pl_err outcome(struct pl_custody *c)
             return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "the replica is kept, since %s", left.text);
         if (have >= c->plan.copies || parts[i] == PL_PART_AGREEMENT)
             return pl_left_fail(&left);
-        return pl_hsm_explain(pl_is_refusal(left.error) ? pl_left_fail(&left)
-                                                        : PL_FAIL(REPLICA_FEW),
+        return pl_hsm_explain(pl_has_declined(pl_standing_of(left.error)) ? pl_left_fail(&left)
+                                                                          : PL_FAIL(REPLICA_FEW),
                               "%u of %u replicas exist; %s", have, c->plan.copies, left.text);
     }
     return PL_OK;

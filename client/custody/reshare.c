@@ -5,6 +5,7 @@
  * complete set of new shares is used, and an incomplete or outdated one is retired in its turn. */
 #include "client/custody/reshare.h"
 #include "client/hsm/hsm.h"
+#include "client/hsm/verdict.h"
 #include "client/store/kv_names.h"
 #include "pleiad/vault_list.h"
 
@@ -534,11 +535,11 @@ pl_err pl_custody_reshare(struct pl_custody *c)
     m->r.app = pl_hsm_lock(c->run->hsm);
     pl_err e = pl_hsm_unlock(c->run->hsm, replace_lost(m, c));
     /* The vault's own words say who may export the secret. */
-    for (size_t i = 0; e != PL_OK && i < m->r.report.vaults; i++) {
-        const struct pl_report_vault *v = &m->r.report.vault[i];
-        if (v->why && pl_is_refusal(v->why) && v->detail[0] && !pl_is_refusal(e))
-            e = pl_hsm_explain(v->why, "%s", v->detail);
-    }
+    const struct pl_report *report = &m->r.report;
+    const struct pl_round_verdict v = pl_report_verdict(report, report->vaults, c->plan.of_team);
+    if (e != PL_OK && !pl_has_declined(pl_standing_of(e)) &&
+        pl_has_declined(pl_standing_of(v.error)) && *report->vault[v.at].detail)
+        e = pl_hsm_explain(v.error, "%s", report->vault[v.at].detail);
     free(m);
     return e;
 }

@@ -2,6 +2,7 @@
  * replicas hold, so the loop only has to bring them all to the same number. */
 #include "client/custody/missed.h"
 #include "client/custody/threshold.h"
+#include "client/hsm/verdict.h"
 #include "client/records/kv_entry.h"
 #include "platform/retry.h"
 #include "pleiad/access.h"
@@ -112,7 +113,7 @@ static pl_err outcome(bool *out_none, bool *out_away, const struct pl_custody *c
     if (!first && !*out_none)
         return PL_OK;
     const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
-    *out_away = !pl_is_refusal(e) || pl_err_may_pass(e) || (first && first->prepared);
+    *out_away = !pl_has_declined(pl_standing_of(e)) || (first && pl_custody_is_away(c, first));
     if (*out_none)
         return pl_hsm_explain(e, "%s", detail);
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",

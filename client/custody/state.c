@@ -3,6 +3,7 @@
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
+#include "client/hsm/verdict.h"
 #include "client/records/kv_entry.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
@@ -232,13 +233,10 @@ static bool forbids(pl_err e)
            pl_err_is_about(e, PL_TOPIC_RECORD) || e->for_now;
 }
 
-/* Returns whether a vault has refused the change. */
-static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bool wanted)
+static void take_report(struct pl_custody *c, const struct pl_state_order *o, bool wanted)
 {
-    bool refused = false;
     for (size_t i = 0; i < o->report->vaults; i++) {
         const struct pl_report_vault *v = &o->report->vault[i];
-        refused |= v->why && pl_is_refusal(v->why);
         PL_EACH_COPY(copy, &c->plan) {
             const struct pl_location *location = pl_location_of(c, copy);
             if (pl_span_zero(PL_ARR(location->entry)) ||
@@ -252,7 +250,6 @@ static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bo
             copy->state_due &= !wanted || v->why;
         }
     }
-    return refused;
 }
 
 /* Whether the report has settled every copy. */
@@ -336,7 +333,9 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
-    const bool refused = take_report(c, o, wanted), deletes = o->change == PL_HSM_DELETE;
+    const bool refused = pl_report_is_refused(o->report, o->report->vaults, c->run->anchor);
+    const bool deletes = o->change == PL_HSM_DELETE;
+    take_report(c, o, wanted);
     c->surveyed = false;
     if (o->change == PL_HSM_FREEZE && only_searches(c) && !pl_custody_binds_all(c))
         c->order.deadline_ms = SEARCH_MS;

@@ -3,6 +3,7 @@
 #include "client/ask.h"
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
+#include "client/hsm/verdict.h"
 #include "client/update.h"
 #include "policy/roster.h"
 
@@ -112,15 +113,18 @@ static pl_err take(const struct asking *a, struct pl_reply *reply, int status)
     return a->answer ? pl_answer_keep(&a->answer[reply->i], status, reply->in.body) : PL_OK;
 }
 
-/* A member that a creation has passed over is like one that is away: a hold stops it from the
- * moment of its activation, and it takes changes after its repair. */
-static void note_prepared(const struct pl_reply *reply)
+/* No repair activates a prepared share of a secret, so only a threshold key's member is waited for.
+ */
+static void note_failure(const struct pl_reply *reply, const struct pl_hsm_result *answer)
 {
-    if (!pl_descriptor_is_joint(&reply->key->d))
+    const bool is_prepared = answer->diagnosis.cause == PL_API_CAUSE_PREPARED;
+    if (is_prepared && !pl_descriptor_is_joint(&reply->key->d))
         return;
-    reply->row->why = PL_FAIL_FOR_NOW(STATE);
-    (void)snprintf(reply->row->detail, sizeof(reply->row->detail),
-                   "the key's creation has not finished in this vault; run `pleiad repair --all`");
+    reply->row->why = pl_judge_result(answer, false).error;
+    if (is_prepared)
+        (void)snprintf(
+            reply->row->detail, sizeof(reply->row->detail),
+            "the key's creation has not finished in this vault; run `pleiad repair --all`");
 }
 
 /* Whether a vault has refused the dates of approvals that are valid by this computer's clock. */
@@ -148,10 +152,10 @@ static bool answered(struct pl_round *r, size_t i)
     const size_t mark = pl_arena_mark(scratch);
     if (answer->error == PL_OK)
         pl_round_reject(r, i, take(a, &reply, answer->status));
-    else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
-        note_prepared(&reply);
     else if (disputes_dates(a, answer->error)) /* a wrong clock is an outage of that vault */
         reply.row->why = pl_for_now(answer->error);
+    else
+        note_failure(&reply, answer);
     pl_arena_release(scratch, mark);
     return false;
 }

@@ -42,13 +42,4 @@ bool pl_try_again(struct pl_attempts *a, struct pl_hsm *hsm, pl_err *e);
 bool pl_app_try_again(struct pl_attempts *a, struct pl_app *app, const struct pl_anchor **anchor,
                       pl_err *e);
 
-/* Of the errors of two vaults, the one that gives another attempt the better chance. A vault that
- * has failed for good thus does not hide that the others are restarting. Either may be PL_OK. */
-pl_err pl_more_hopeful(pl_err so_far, pl_err e);
-
-/* The error by which to judge a call that needs `needed` of the report's vaults, and that has
- * failed with `e`. If that is a summary, this is a vault's own error, which is final only if the
- * call would fail however long it waited for the others. */
-pl_err pl_report_cause(pl_err e, const struct pl_report *report, size_t needed);
-
 #endif

@@ -241,7 +241,8 @@ static const char *lock_text(const struct pl_health *h, const struct pl_health_v
 {
     const enum pl_code code = pl_err_code(v->error);
     if (v->host.cause == PL_API_LOCK_DISK_FULL)
-        return "its disk is full, so it cannot write its log; make room, and restart it";
+        return "its disk is full, so it cannot write its log; make room, and restart it if it "
+               "does not serve again within a minute";
     if (v->host.cause == PL_API_LOCK_DISK_ERROR)
         return "its disk fails, so it cannot write its log; check the disk, and restart it";
     if (v->host.restarting)
@@ -258,7 +259,7 @@ static const char *lock_text(const struct pl_health *h, const struct pl_health_v
     return "it does not say whether it lacks witnesses or cannot write its log; read its journal";
 }
 
-/* A vault that has stopped writing its log does not try again. */
+/* After a full disk, a vault resumes by itself, unless it is older or has had to drop an entry. */
 static bool needs_restart(const struct pl_health_vault *v)
 {
     const enum pl_code code = pl_err_code(v->error);

@@ -1,6 +1,7 @@
 /* The activation of a new threshold key's members, by its creator or after an interruption. */
 #include "client/keys/activation.h"
 #include "client/custody/custody.h"
+#include "client/hsm/verdict.h"
 #include "client/keys/create.h"
 #include "client/vault_list/team.h"
 #include "threshold/terms.h"
@@ -42,11 +43,8 @@ struct failures {
     struct pl_failure refusal, other;
 };
 
-/* A vault that does not satisfy the client's profiles has said nothing about the key. */
-static bool has_refused(pl_err e)
-{
-    return e != PL_OK && pl_is_refusal(e) && pl_err_outlook(e) == PL_OUTLOOK_FINAL;
-}
+/* A prepared member's refusal counts here, so the cause is left out. */
+static bool has_refused(pl_err e) { return pl_standing_of(e) == PL_STANDING_REFUSED; }
 
 static void count_member(struct pl_activation *a, struct failures *f, pl_err e)
 {
@@ -59,13 +57,18 @@ static void count_member(struct pl_activation *a, struct failures *f, pl_err e)
 
 pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
 {
-    struct pl_activation a = {.needed = all ? key->replicas : members_needed(key)};
-    struct pl_round round PL_CLEANUP(pl_round_free) = activation_round(key, a.needed);
-    struct failures f = {0};
+    const size_t needed = all ? key->replicas : members_needed(key);
+    struct pl_round round PL_CLEANUP(pl_round_free) = activation_round(key, needed);
+    struct pl_standings answers = {.of_team = key->anchor->team};
     PL_TRY(pl_round_run(&round, key->hsm));
     for (size_t i = 0; i < key->replicas; i++)
-        count_member(&a, &f, read_receipt(round.answer[i]));
-    return a.active >= a.needed ? PL_OK : pl_failure_restore(a.silent ? &f.other : &f.refusal);
+        pl_standings_add(&answers, pl_judge(read_receipt(round.answer[i]), 0, false));
+    const struct pl_round_verdict v = pl_verdict_of(&answers, needed);
+    pl_hsm_enter();
+    if (v.kind == PL_VERDICT_DONE)
+        return PL_OK;
+    PL_REQUIRE(v.at < answers.n, THRESHOLD_FEW);
+    return pl_verdict_fail(v, round.answer[v.at]);
 }
 
 /* ---- After an interruption ------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include "client/change.h"
 #include "client/hsm/older.h"
 #include "client/custody/threshold.h"
+#include "client/hsm/verdict.h"
 #include "client/keys/create.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -153,8 +154,7 @@ static bool learn_from(struct creation *c, pl_err e)
     }
     /* A vault denies a key that it no longer has, as after its clock has jumped ahead. */
     const bool has_lost_key = failed->opened && pl_err_code(e) == PL_E_DENIED;
-    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) && !has_lost_key &&
-        pl_failure_diagnosis(e).cause != PL_API_CAUSE_CLOCK)
+    if (pl_has_declined(pl_standing_of(e)) && !pl_refuses_all_keys(e) && !has_lost_key)
         return false;
     c->run.vault[pl_run_find(&c->run, failed->party[failed->culprit].place.vault_id)].refusal = e;
     return true;

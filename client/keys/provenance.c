@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/custody/new_key.h"
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
 #include "client/records/application.h"
@@ -19,9 +20,9 @@ struct inquiry {
     struct pl_crypto *crypto;
     uint8_t policy[32];
     struct pl_hsm_key *key;
-    bool accepted, refused, contradicted, denied;
+    bool accepted, refused, contradicted;
     unsigned descriptions; /* of a pending key */
-    pl_err failure;        /* of a vault; NULL: none */
+    struct pl_standings answers;
 };
 
 static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
@@ -73,15 +74,16 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
     return PL_OK;
 }
 
-/* A holder's denial explains most. A successor that has no copy yet denies every request. */
+static void count_answer(struct inquiry *q, const struct pl_round *round, size_t i, pl_err e)
+{
+    pl_standings_add(&q->answers,
+                     pl_judge(e, round->answer[i]->diagnosis.cause, round->replica[i].successor));
+}
+
 static bool on_answer(struct pl_round *round, size_t i)
 {
     struct inquiry *q = round->user;
-    const pl_err e = take_answer(q, round->answer[i]);
-    const bool denies = pl_err_code(e) == PL_E_DENIED && !round->replica[i].successor;
-    if (e != PL_OK && !q->denied)
-        q->failure = q->failure && !denies ? pl_more_hopeful(q->failure, e) : e;
-    q->denied |= denies;
+    count_answer(q, round, i, take_answer(q, round->answer[i]));
     round->stop = q->accepted;
     return false;
 }
@@ -146,6 +148,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                                                        .user = q,
                                                        .self = self};
     PL_REQUIRE(self, NO_MEMORY);
+    q->answers = (struct pl_standings){.of_team = true};
     PL_TRY(is_accepted_by_one(q, key) ? PL_OK : pl_round_run(&round, key->hsm));
     if (q->accepted || (!q->refused && predates_upgrade(q, key, self) && !q->contradicted))
         return PL_OK;
@@ -154,8 +157,9 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                               "the vaults describe %s differently from its descriptor, which a "
                               "member may have forged; tell the administrators",
                               key->name);
-    if (!q->refused && q->failure)
-        return pl_hsm_explain(q->failure, "no vault describes %s, so its provenance is unknown",
+    const pl_err failure = pl_verdict_of(&q->answers, 1).error;
+    if (!q->refused && failure != PL_OK)
+        return pl_hsm_explain(failure, "no vault describes %s, so its provenance is unknown",
                               key->name);
     return pl_hsm_explain(PL_FAIL(DENIED),
                           "%s was not created under the approved policy; the quorum can delete it, "
@@ -201,7 +205,6 @@ static pl_err check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
     if (!pl_hsm_key_may_refetch(key))
         return pl_lost_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
-    q.denied = false;
     return pl_lost_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
 }
 
@@ -222,17 +225,15 @@ static bool on_description(struct pl_round *round, size_t i)
     const struct pl_hsm_result *answer = round->answer[i];
     q->accepted |= answer->error == PL_OK && compare_with_descriptor(q, answer) == PL_OK;
     q->descriptions += answer->error == PL_OK;
-    if (pl_err_is_outage(answer->error) || pl_err_outlook(answer->error) == PL_OUTLOOK_DOUBTFUL)
-        q->failure = pl_for_now(answer->error);
-    else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
-        q->failure = PL_FAIL_FOR_NOW(STATE);
+    if (answer->error != PL_OK)
+        count_answer(q, round, i, answer->error);
     round->stop = q->accepted;
     return false;
 }
 
 pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key)
 {
-    struct inquiry q = {.key = key};
+    struct inquiry q = {.key = key}; /* any vault that is away may contradict the descriptor */
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "GET",
@@ -243,10 +244,11 @@ pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key)
     PL_TRY(pl_round_run(&round, key->hsm));
     pl_hsm_enter();
     /* Of two vaults, one is honest. */
-    if (!q.accepted && q.failure && q.descriptions < 2)
+    const struct pl_round_verdict v = pl_verdict_of(&q.answers, 1);
+    if (!q.accepted && v.kind == PL_VERDICT_OPEN && v.error != PL_OK && q.descriptions < 2)
         return pl_hsm_explain(
-            q.failure, "no vault confirms the unfinished creation of %s yet; try again later",
-            key->name);
+            pl_for_now(v.error),
+            "no vault confirms the unfinished creation of %s yet; try again later", key->name);
     PL_REQUIRE(q.accepted || !q.contradicted, DENIED);
     return PL_OK;
 }
@@ -274,9 +276,7 @@ static bool on_kv_answer(struct pl_round *round, size_t i)
                            pl_json_member(pl_span(answer->bytes, answer->n), "statement"));
     if (e == PL_OK && !m.has_kv)
         e = PL_FAIL(ANCHOR_KEY);
-    /* A key is taken for another only if no vault that failed could have confirmed it. */
-    if (e != PL_OK && (!q->inquiry.failure || !pl_is_refusal(e)))
-        q->inquiry.failure = q->inquiry.failure ? pl_more_hopeful(q->inquiry.failure, e) : e;
+    count_answer(&q->inquiry, round, i, e);
     if (e != PL_OK || q->inquiry.accepted)
         return false;
     memcpy(q->said[q->answers++], m.kv, sizeof(m.kv));
@@ -288,7 +288,7 @@ static bool on_kv_answer(struct pl_round *round, size_t i)
 
 static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
 {
-    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {0};
+    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {.inquiry.answers.of_team = true};
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "GET",
@@ -298,11 +298,12 @@ static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
                                                        .user = &q};
     PL_TRY(pl_crypto_new(&q.inquiry.crypto));
     PL_TRY(pl_round_run(&round, key->hsm));
+    const pl_err failure = pl_verdict_of(&q.inquiry.answers, round.need).error;
     if (!q.inquiry.accepted)
-        return pl_lost_explain_key(
-            pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
-                           "too few vaults confirm that %s is a KV key", key->name),
-            key);
+        return pl_lost_explain_key(pl_hsm_explain(failure != PL_OK ? failure : PL_FAIL(ANCHOR_KEY),
+                                                  "too few vaults confirm that %s is a KV key",
+                                                  key->name),
+                                   key);
     memcpy(out, q.said[q.answers - 1], PL_KV_POLICY_ID);
     return PL_OK;
 }

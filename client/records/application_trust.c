@@ -1,6 +1,7 @@
 /* Any creator can write an unused record, and any administrator a used one. So an application
  * trusts only the vaults on where a key comes from. */
 #include "client/hsm/round.h"
+#include "client/hsm/verdict.h"
 #include "client/records/application.h"
 #include "client/records/pins.h"
 #include "client/records/sync.h"
@@ -17,8 +18,8 @@ struct inquiry {
     const struct pl_descriptor *descriptor;
     struct pl_replica *holder;
     char application[PL_HSM_NAME_MAX + 1]; /* empty: the first holder that knows one names it */
-    uint64_t confirmed, foreign, silent;   /* sets of holders */
-    pl_err failure, silence;               /* of any holder, and of a silent one; NULL: none */
+    uint64_t confirmed, foreign;           /* sets of holders */
+    struct pl_standings answers;           /* of each holder that has decided or failed */
 };
 
 static void inquiry_free(struct inquiry *q)
@@ -108,12 +109,8 @@ static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_
         uint64_t *set = own == PL_TRUE ? &q->confirmed : own == PL_FALSE ? &q->foreign : holders;
         if (e == PL_OK)
             *set |= UINT64_C(1) << i;
-        else if (!q->failure || pl_is_refusal(e))
-            q->failure = e;
-        if (e != PL_OK && pl_err_outlook(e) != PL_OUTLOOK_FINAL) {
-            q->silent |= UINT64_C(1) << i;
-            q->silence = e;
-        }
+        if (e != PL_OK || own != PL_UNKNOWN)
+            pl_standings_add(&q->answers, pl_judge(e, 0, q->holder[i].successor));
     }
     return PL_OK;
 }
@@ -125,6 +122,7 @@ static pl_err ask_provenance(struct inquiry *q, uint64_t *out_undecided,
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
     *out_undecided = pl_first_vaults(n);
     q->descriptor = d;
+    q->answers.of_team = true;
     q->holder = calloc(n, sizeof(*q->holder));
     PL_REQUIRE(q->holder, NO_MEMORY);
     PL_TRY(pl_crypto_new(&q->crypto));
@@ -153,12 +151,10 @@ static pl_err check_unshadowed(struct inquiry *q, const struct pl_descriptor *d,
 
 /* Shares have a handle each, so the other holders must be unable to make up a secret. A typed key
  * has one handle, and needs as many holders as can use it. */
-static bool are_enough(const struct pl_descriptor *d, uint64_t holders)
+static size_t holders_needed(const struct pl_descriptor *d)
 {
-    const size_t confirmed = (size_t)__builtin_popcountll(holders);
-    if (d->type == PL_KEY_RAW_SHARE)
-        return confirmed && d->m.vaults.n - confirmed < d->m.k;
-    return confirmed >= d->m.k;
+    return d->type == PL_KEY_RAW_SHARE && d->m.k <= d->m.vaults.n ? d->m.vaults.n - d->m.k + 1
+                                                                  : d->m.k;
 }
 
 static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const char *key)
@@ -173,12 +169,13 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "recover --application`, and otherwise the quorum frees the name "
                               "with `pleiad key destroy`",
                               q->application, key, q->application);
-    if (are_enough(d, q->confirmed))
+    if ((size_t)__builtin_popcountll(q->confirmed) >= holders_needed(d) && q->confirmed)
         return PL_OK;
-    if (q->confirmed && are_enough(d, q->confirmed | q->silent))
-        return pl_hsm_explain(q->silence, "%s/%s exists, but too few of its vaults answer",
+    const struct pl_round_verdict v = pl_verdict_of(&q->answers, holders_needed(d));
+    if (pl_failure_is_absence(v.error))
+        return pl_hsm_explain(v.error, "%s/%s exists, but too few of its vaults answer",
                               q->application, key);
-    return pl_hsm_explain(q->failure,
+    return pl_hsm_explain(v.error == PL_OK ? PL_FAIL(VAULT_ANSWER) : v.error,
                           "%s/%s exists, but too few of its vaults describe it to this build; "
                           "`pleiad key access` shows an administrator who may use it",
                           q->application, key);

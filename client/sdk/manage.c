@@ -1,5 +1,6 @@
 /* pl_hsm_manage(): the table of actions. docs/man/libpleiad-sdk.3 describes each row. */
 #include "client/sdk/manage.h"
+#include "client/hsm/verdict.h"
 #include "client/keys/open.h"
 
 #include <string.h>
@@ -86,21 +87,20 @@ static pl_err open_key(struct pl_manage_call *c)
 /* Replaces a summary by a vault's refusal, unless another vault has done what was asked. */
 static pl_err specific(pl_err e, const struct pl_admin *admin)
 {
-    const struct pl_report_vault *refusal = NULL;
     char detail[PL_DETAIL_SIZE];
+    size_t at;
     if (!admin || (pl_err_code(e) != PL_E_KEYS_SOME && pl_err_code(e) != PL_E_RECOVER_FEW))
         return e;
     for (size_t i = 0; i < admin->report.vaults; i++) {
         const struct pl_report_vault *v = &admin->report.vault[i];
         if (!v->why || v->why == PL_OK || pl_err_code(v->why) == PL_E_KEYS_PENDING)
             return e;
-        if (!refusal && pl_is_refusal(v->why))
-            refusal = v;
     }
-    if (!refusal)
+    const pl_err cause = pl_admin_cause(&at, admin);
+    if (!pl_has_declined(pl_standing_of(cause)))
         return e;
-    pl_vault_detail(detail, refusal);
-    return pl_hsm_explain(refusal->why, "%s", detail);
+    pl_vault_detail(detail, &admin->report.vault[at]);
+    return pl_hsm_explain(cause, "%s", detail);
 }
 
 pl_err pl_hsm_manage(struct pl_hsm *hsm, const char *action, struct pl_bytes arguments,

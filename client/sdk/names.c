@@ -1,6 +1,7 @@
 /* Checking the name of a new key or secret. */
 #include "client/sdk/names.h"
 #include "client/hsm/round.h"
+#include "client/hsm/verdict.h"
 #include "client/store/kv_names.h"
 #include "client/store/store.h"
 #include "client/vault_list/team.h"
@@ -59,7 +60,7 @@ static pl_err check_differs(struct pl_hsm *hsm, const struct pl_place *place,
     struct pl_exchange x = {.replica = &vault, .replicas = 1, .method = "GET", .path = path};
     const pl_err e = pl_hsm_exchange(hsm, &x, &r);
     if (e != PL_OK) /* a policy may allow listing alone */
-        return pl_is_refusal(e) ? PL_OK : e;
+        return pl_has_declined(pl_standing_of(e)) ? PL_OK : e;
     PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_span(r->bytes, r->n)));
     if (!m.has_commitment || memcmp(m.commitment, commitment, sizeof(m.commitment)) != 0)
         return PL_OK;

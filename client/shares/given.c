@@ -1,6 +1,7 @@
 #include "client/shares/given.h"
 #include "client/ask.h"
 #include "client/hsm/round.h"
+#include "client/hsm/verdict.h"
 #include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 #include "platform/failure.h"
@@ -154,7 +155,7 @@ static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
                                                   : answer->error;
         if (e == PL_OK)
             continue;
-        struct pl_failure *kept = pl_err_may_pass(e) ? &q->outage : &q->refusal;
+        struct pl_failure *kept = pl_failure_is_absence(e) ? &q->outage : &q->refusal;
         kept->error = q->unconfirmed.why[i] = e;
         (void)snprintf(kept->detail, sizeof(kept->detail), "%s", pl_hsm_result_detail(answer));
         if (kept == &q->outage)
@@ -162,11 +163,17 @@ static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
         else
             q->possible &= ~(UINT64_C(1) << i);
     }
-    if ((uint64_t)__builtin_popcountll(q->possible) < q->key->d.m.k)
-        return pl_failure_restore(&q->refusal);
-    if ((uint64_t)__builtin_popcountll(q->possible & ~q->silent) < q->key->d.m.k)
-        return pl_failure_restore(&q->outage);
-    return PL_OK;
+    if ((uint64_t)__builtin_popcountll(q->possible & ~q->silent) >= q->key->d.m.k)
+        return PL_OK;
+    struct pl_standings answers = {.of_team = true};
+    for (size_t i = 0; i < q->key->d.m.vaults.n; i++) {
+        const pl_err why = q->unconfirmed.why[i];
+        pl_standings_add(&answers, pl_judge(why ? why : PL_OK, 0, q->key->replica[i].successor));
+    }
+    const struct pl_round_verdict v = pl_verdict_of(&answers, q->key->d.m.k);
+    PL_REQUIRE(v.at < answers.n, RECOVER_FEW);
+    const bool is_outage = pl_is_away(answers.answer[v.at].standing);
+    return pl_hsm_explain(v.error, "%s", is_outage ? q->outage.detail : q->refusal.detail);
 }
 
 /* This also computes each share's commitment from the descriptor's own terms. */

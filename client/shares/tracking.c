@@ -1,5 +1,6 @@
 #include "client/shares/tracking.h"
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 #include "client/place.h"
 #include "client/records/application.h"
 #include "client/records/sync.h"
@@ -260,7 +261,8 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
     pl_err e = split_once(app, order, report);
     while (can_repeat(order, e)) {
         const bool is_stuck = pl_err_code(e) == PL_E_SPLIT_STUCK;
-        pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n));
+        pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n),
+                                       order->anchor && order->anchor->team);
         if (is_stuck && !s->stuck.n && read_unfinished(&s->stuck, order) != PL_OK)
             break;
         if ((s->stuck.n && !is_stuck) ||

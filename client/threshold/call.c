@@ -2,6 +2,7 @@
 #include "client/records/sync.h"
 #include "client/base/behalf.h"
 #include "client/hsm/silence.h"
+#include "client/hsm/verdict.h"
 #include "client/threshold/call.h"
 #include "threshold/rsa.h"
 
@@ -226,8 +227,8 @@ static void on_answer(struct pl_exchange *x, pl_err e, struct pl_api_in *in, con
     pl_wr_free(&member->body);
     if (e == PL_OK && j->done)
         e = take_response(j, m, in);
-    else if (e != PL_OK && x->diagnosis.cause == PL_API_CAUSE_PREPARED)
-        e = pl_for_now(e); /* a repair activates the member */
+    else
+        e = pl_judge(e, x->diagnosis.cause, false).error;
     if (e != PL_OK)
         note_failure(member, e, detail);
     else if (pl_members_count(j->fastest) < j->needed)

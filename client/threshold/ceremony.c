@@ -1,5 +1,6 @@
 #include "client/threshold/ceremony.h"
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -162,25 +163,35 @@ static void step_free(struct step *s)
         pl_wr_free(&s->body[i]);
 }
 
-/* Returns the first failure, preferring a refusal to silence. *out_done: those that took the step.
- */
+/* Every participant that was asked must take the step. *out_done: those that did. */
 static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,
                        const struct pl_round *round)
 {
-    struct pl_failure first = {0};
+    struct {
+        struct pl_failure failure;
+        size_t party;
+    } *asked PL_CLEANUP(pl_heap_cleanup) = calloc(c->parties + 1, sizeof(*asked));
+    struct pl_standings answers = {.of_team = c->hsm->anchor->team};
+    PL_REQUIRE(asked, NO_MEMORY);
     c->relay->failures = 0;
     for (size_t i = 0; i < c->parties; i++) {
+        if (!round->answer[i])
+            continue;
         pl_hsm_enter();
-        const pl_err e = round->answer[i] ? take(c, step, i, round->answer[i]) : PL_OK;
-        *out_done |= round->answer[i] && e == PL_OK ? bit(i) : 0;
+        const pl_err e = take(c, step, i, round->answer[i]);
+        *out_done |= e == PL_OK ? bit(i) : 0;
         c->relay->failures += e != PL_OK;
         c->relay->met_freeze |= pl_err_code(e) == PL_E_STATE;
-        if (e == PL_OK || (first.error && (pl_is_refusal(first.error) || !pl_is_refusal(e))))
-            continue;
-        pl_failure_keep(&first, e);
-        find_culprit(c, i, e);
+        asked[answers.n].party = i;
+        pl_failure_keep(&asked[answers.n].failure, e);
+        pl_standings_add(&answers, pl_judge(e, 0, false));
     }
-    return first.error ? pl_failure_restore(&first) : PL_OK;
+    const struct pl_round_verdict v = pl_verdict_of(&answers, answers.n);
+    if (v.kind == PL_VERDICT_DONE)
+        return PL_OK;
+    asked[v.at].failure.error = v.error;
+    find_culprit(c, asked[v.at].party, pl_failure_restore(&asked[v.at].failure));
+    return v.error;
 }
 
 static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,

@@ -1,6 +1,8 @@
 /* What the members' answers amount to: agreement, another attempt, or an error. */
 #include "base/message.h"
+#include "client/hsm/verdict.h"
 #include "client/threshold/call.h"
+#include "threshold/dkg.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,23 +20,6 @@ static pl_err error_of(const struct joint *j, const struct item *item, size_t m)
     return a && a->error != PL_OK && !(j->busy & pl_bit(m)) ? a->error : NULL;
 }
 
-static bool is_unavailable(pl_err e)
-{
-    const enum pl_code code = pl_err_code(e);
-    const enum pl_class class = pl_err_class(e);
-    return pl_code_is_silence(code) || class == PL_C_LOCKED || code == PL_E_OUTCOME_UNKNOWN ||
-           code == PL_E_WITNESSES_AWAY || code == PL_E_WITNESSES_AWAITED ||
-           code == PL_E_CALL_QUEUE || e->for_now;
-}
-
-/* A reshare is in progress, or the descriptor is about to follow one. */
-static bool is_changing(pl_err e)
-{
-    const enum pl_code code = pl_err_code(e);
-    return code == PL_E_RESHARE_UNFINISHED || code == PL_E_THRESHOLD_NONCE ||
-           code == PL_E_NOT_A_MEMBER;
-}
-
 bool pl_joint_awaits_commit(const struct joint *j)
 {
     for (size_t m = 0; m < pl_joint_members(j); m++) {
@@ -45,24 +30,50 @@ bool pl_joint_awaits_commit(const struct joint *j)
     return false;
 }
 
-static bool refuses(pl_err e) { return e && !is_unavailable(e) && !is_changing(e); }
-
 /* A newer vault list could explain the failure, and only a second request waits for that list. */
 static bool needs_newer_list(const struct member *member)
 {
     return member->error && member->failures == 1 && member->x.unexpected;
 }
 
-bool pl_joint_is_refused(const struct joint *j, const struct item *item)
+static struct pl_judged judge(const struct joint *j, const struct item *item, size_t m)
 {
-    size_t refusals = 0;
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        refusals += refuses(error_of(j, item, m)) && !needs_newer_list(&j->member[m]);
-    return pl_joint_members(j) - refusals < j->needed;
+    const pl_err e = error_of(j, item, m);
+    const bool has_answered = item->answer[m] && !(j->busy & pl_bit(m));
+    if (!e)
+        return (struct pl_judged){has_answered ? PL_STANDING_ACCEPTED : PL_STANDING_AWAITED, PL_OK};
+    if (needs_newer_list(&j->member[m]) && !pl_failure_is_absence(e))
+        return (struct pl_judged){PL_STANDING_DOUBTFUL, e};
+    return pl_judge(e, 0, j->located->replica[m].successor);
 }
 
-/* While a rotation has reached only some members, all of them have the version before it. Once
- * fewer than k lack it, the rotation has succeeded, and a handle that knows this does not go back.
+static struct pl_round_verdict verdict_of(const struct joint *j, const struct item *item)
+{
+    struct pl_standings answers; /* not zeroed, since every answer of a call leads here */
+    answers.of_team = j->key->anchor->team;
+    answers.n = 0;
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        pl_standings_add(&answers, judge(j, item, m));
+    return pl_verdict_of(&answers, j->needed);
+}
+
+bool pl_joint_is_refused(const struct joint *j, const struct item *item)
+{
+    return verdict_of(j, item).kind == PL_VERDICT_REFUSED;
+}
+
+/* Whether the members that are not known to lack a version would suffice for its rotation. */
+static bool may_be_acknowledged(const struct joint *j, pl_member_set behind)
+{
+    const unsigned members = (unsigned)pl_joint_members(j);
+    const struct pl_threshold_key key = {.k = j->located->threshold,
+                                         .n = members + (unsigned)j->located->vacancies};
+    return members - pl_members_count(behind) >= pl_reshare_quorum(&key);
+}
+
+/* While a rotation has reached only some members, all of them have the version before it. A call
+ * goes back to that only if the members that lack the new one prove that the rotation has not
+ * succeeded. Otherwise it waits for those to catch up, or for the members that have not answered.
  */
 static pl_member_set agree_on_version(const struct joint *j, struct item *item)
 {
@@ -79,9 +90,7 @@ static pl_member_set agree_on_version(const struct joint *j, struct item *item)
             }
         }
     }
-    const bool rotated = pl_hsm_key_newest_version(j->key) >= newest &&
-                         pl_members_count(behind) < j->located->threshold;
-    if (rotated)
+    if (may_be_acknowledged(j, behind))
         return behind;
     if (behind && newest > 1 && !item->use.has_version) {
         item->use.has_agreed_version = true;
@@ -95,12 +104,14 @@ static pl_member_set worth_asking(const struct joint *j, struct item *item)
     const bool makes = j->request.op == PL_HSM_SIGN || j->request.op == PL_HSM_WRAP;
     pl_member_set again = makes ? agree_on_version(j, item) : 0, answered = 0;
     for (size_t m = 0; m < pl_joint_members(j); m++) {
-        const pl_err e = error_of(j, item, m);
-        /* The second request waits for a vault that is restarting. */
-        if (e && (is_changing(e) || needs_newer_list(&j->member[m]) ||
-                  (is_unavailable(e) && j->member[m].failures < 2)))
+        const struct pl_judged a = judge(j, item, m);
+        /* The second request waits for a vault that is restarting, and for a newer vault list. */
+        const bool is_first = a.error != PL_OK && j->member[m].failures < 2;
+        const bool is_changing =
+            a.standing == PL_STANDING_DOUBTFUL && pl_err_class(a.error) == PL_C_CONFLICT;
+        if (is_changing || (is_first && a.standing >= PL_STANDING_DOUBTFUL))
             again |= pl_bit(m);
-        answered |= e ? 0 : pl_bit(m);
+        answered |= a.error != PL_OK ? 0 : pl_bit(m);
     }
     /* Enough have answered, but for different sharings. */
     const bool differ = !again && j->request.op != PL_HSM_WRAP && j->request.op != PL_HSM_UNWRAP &&
@@ -117,33 +128,18 @@ pl_member_set pl_joint_worth_asking(struct joint *j)
     return again;
 }
 
-/* The member whose error the most others share, among those for which `counts` is true. */
-static size_t most_common(const struct joint *j, const struct item *item, bool (*counts)(pl_err))
-{
-    size_t best = pl_joint_members(j), most = 0;
-    for (size_t m = 0; m < pl_joint_members(j); m++) {
-        const pl_err e = error_of(j, item, m);
-        size_t same = 0;
-        for (size_t other = 0; e && counts(e) && other < pl_joint_members(j); other++)
-            same +=
-                error_of(j, item, other) && pl_err_code(error_of(j, item, other)) == pl_err_code(e);
-        best = same > most ? m : best;
-        most = same > most ? same : most;
-    }
-    return best;
-}
-
-static struct pl_hsm_result *failure_of(const struct joint *j, const struct item *item, size_t m)
+static struct pl_hsm_result *failure_of(const struct joint *j, struct pl_round_verdict v)
 {
     char detail[PL_DETAIL_SIZE];
+    const size_t m = v.at;
     const struct member *member = &j->member[m];
     snprintf(detail, sizeof(detail), "vault %s", pl_short_id(&j->located->replica[m].place).text);
     const bool own = member->error && member->detail && !(j->faulty & pl_bit(m));
-    return own ? pl_result_diagnosed(error_of(j, item, m), member->detail, member->x.diagnosis)
-               : pl_result_failed(error_of(j, item, m), detail);
+    return own ? pl_result_diagnosed(v.error, member->detail, member->x.diagnosis)
+               : pl_result_failed(v.error, detail);
 }
 
-static struct pl_hsm_result *too_few(const struct joint *j, const struct item *item)
+static struct pl_hsm_result *too_few(const struct joint *j, const struct item *item, pl_err cause)
 {
     char detail[PL_DETAIL_SIZE];
     struct pl_outage outage = {0};
@@ -160,39 +156,23 @@ static struct pl_hsm_result *too_few(const struct joint *j, const struct item *i
         pl_wr_str(&names, pl_short_id(&j->located->replica[m].place).text);
         pl_wr_str(&names, pl_code_is_silence(pl_err_code(e)) ? " does not answer"
                           : j->faulty & pl_bit(m)            ? " sent a wrong part"
-                          : is_unavailable(e)                ? " cannot serve now"
+                          : pl_failure_is_absence(e)         ? " cannot serve now"
                                                              : " refuses");
     }
     detail[names.n] = '\0';
-    const size_t m = most_common(j, item, is_unavailable);
     char lost[PL_OUTAGE_SIZE];
-    return pl_outage_detail(lost, &outage) ? pl_result_failed(error_of(j, item, m), lost)
+    return pl_outage_detail(lost, &outage) ? pl_result_failed(cause, lost)
                                            : pl_result_failed(PL_FAIL(THRESHOLD_FEW), detail);
 }
 
-static bool is_unfinished(pl_err e)
-{
-    return is_changing(e) && pl_err_code(e) != PL_E_THRESHOLD_NONCE;
-}
-
-/* Whether enough members would take part if the unavailable ones served. */
-static bool is_outage(const struct joint *j, const struct item *item)
-{
-    size_t able = 0;
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        able += !error_of(j, item, m) || is_unavailable(error_of(j, item, m));
-    return able >= j->needed;
-}
-
+/* In an outage, the summary names every member. A limit is the cause of its own failure. */
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item)
 {
-    const size_t m = most_common(j, item, pl_joint_is_refused(j, item) ? refuses : is_unfinished);
-    if (m == pl_joint_members(j))
-        return too_few(j, item);
-    struct pl_hsm_result *r = failure_of(j, item, m);
-    if (pl_err_code(r->error) == PL_E_NOT_A_MEMBER && is_outage(j, item))
-        r->error = pl_for_now(r->error);
-    return r;
+    const struct pl_round_verdict v = verdict_of(j, item);
+    const bool is_outage =
+        v.at == pl_joint_members(j) || pl_err_code(v.error) == PL_E_THRESHOLD_NONCE ||
+        (pl_is_away(judge(j, item, v.at).standing) && pl_err_class(v.error) != PL_C_LIMIT);
+    return is_outage ? too_few(j, item, v.error) : failure_of(j, v);
 }
 
 /* ---- Operations whose result is what k members say ------------------------------------------ */

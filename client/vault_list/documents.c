@@ -1,4 +1,5 @@
 #include "client/hsm/attempts.h"
+#include "client/hsm/verdict.h"
 #include "client/vault_list/roster_round.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
@@ -107,17 +108,19 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
     r->round.answered = answered;
     r->round.user = &search;
     PL_TRY(pl_roster_round_run(r, from));
-    const struct pl_hsm_result *failed = NULL;
-    for (size_t i = 0; !out->n && i < from.vaults->vaults.n; i++) {
-        const struct pl_hsm_result *answer = r->round.answer[i];
-        if (answer->error != PL_OK &&
-            (!failed || pl_more_hopeful(failed->error, answer->error) == answer->error))
-            failed = answer;
-    }
     PL_TRY(pl_wr_end(out));
-    if (out->n || !failed || pl_err_outlook(failed->error) == PL_OUTLOOK_FINAL)
+    if (out->n)
         return PL_OK;
-    return pl_result_check(failed);
+    /* Any one vault may have the document, so it is missing only if each has said so. */
+    struct pl_standings answers = {.of_team = false};
+    for (size_t i = 0; i < from.vaults->vaults.n; i++) {
+        const pl_err e = r->round.answer[i]->error;
+        pl_standings_add(&answers, pl_judge(e == PL_OK ? PL_FAIL(VAULT_ANSWER) : e, 0, false));
+    }
+    const struct pl_round_verdict v = pl_verdict_of(&answers, 1);
+    if (v.error == PL_OK || pl_err_outlook(v.error) == PL_OUTLOOK_FINAL)
+        return PL_OK;
+    return pl_verdict_fail(v, r->round.answer[v.at]);
 }
 
 /* ---- Annexes --------------------------------------------------------------------------------- */

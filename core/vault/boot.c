@@ -5,11 +5,18 @@
 
 pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch)
 {
+    return pl_vault_write_as(v, log, ch, false);
+}
+
+pl_err pl_vault_write_as(struct pl_vault *v, const struct pl_log *log, struct change *ch,
+                         bool defers)
+{
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     PL_REQUIRE(v->applied >= v->until, STORE_LOG_SHORT);
     PL_TRY(pl_change_write(&w, ch));
     PL_TRY(pl_vault_reserve(v, ch, NULL));
-    PL_TRY(log->room(log->ctx, 1, w.n));
+    const pl_err e = log->room(log->ctx, 1, w.n);
+    PL_TRY(defers && pl_err_class(e) == PL_C_LOCKED && pl_log_defers(log, w.n) ? PL_OK : e);
     pl_vault_apply(v, ch, log->append(log->ctx, ch->kind, pl_wr_span(&w)), NULL);
     return PL_OK;
 }

@@ -374,16 +374,16 @@ static pl_err next_record(struct pl_vault *v, struct pl_turn *t, struct record *
 }
 
 /* There is room for MATERIAL and CREATE, or neither is written; replay drops a MATERIAL that a
- * crash left alone. A log that is locked for good still lets a change happen that only takes away:
- * in memory, told as pending, lost with a restart. */
+ * crash left alone. A locked log still lets a change happen that only takes away. It is told as
+ * pending, and is lost with a restart unless the log has resumed before that. */
 static pl_err append(struct pl_turn *t, const struct pl_log *log, uint64_t *out_index)
 {
     if (t->sealed.n == 0) {
         pl_err e = log->room(log->ctx, 1, t->entry.n);
         t->pending = pl_err_class(e) == PL_C_LOCKED && pl_op_row(t->call.op)->narrows;
-        if (t->pending)
+        if (t->pending && !pl_log_defers(log, t->entry.n))
             return PL_OK;
-        PL_TRY(e);
+        PL_TRY(t->pending ? PL_OK : e);
         *out_index = log->append(log->ctx, t->change.kind, pl_wr_span(&t->entry));
         return PL_OK;
     }

@@ -77,6 +77,8 @@ struct pl_log {
     pl_err (*room)(void *ctx, size_t entries, size_t body_bytes);
     uint64_t (*append)(void *ctx, enum pl_entry_kind kind, struct pl_span body);
     void *ctx;
+    /* Whether a locked log takes one entry all the same, to write it later. NULL: it never does. */
+    bool (*defer)(void *ctx, size_t body_bytes);
 };
 
 /* Replays one entry. CORRUPT class ENTRY_BODY when it does not fit the state. */

@@ -43,15 +43,14 @@ enum pl_agent_status agent_status(pl_err e)
         {PL_E_NAME_UNKNOWN, PL_AGENT_NO_KEY},
         {PL_E_NAME_TAKEN, PL_AGENT_EXISTS},
         {PL_E_NOT_A_MEMBER, PL_AGENT_UNAVAILABLE},
-        {PL_E_RECORD_OUTCOME, PL_AGENT_UNAVAILABLE},
         {PL_E_STATE, PL_AGENT_DENIED},
     };
     const enum pl_class kind = pl_err_class(e);
+    if (pl_err_may_pass(e))
+        return PL_AGENT_UNAVAILABLE;
     for (size_t i = 0; i < sizeof(by_code) / sizeof(*by_code); i++)
         if (by_code[i].code == pl_err_code(e))
             return by_code[i].status;
-    if (pl_err_may_pass(e))
-        return PL_AGENT_UNAVAILABLE;
     /* A vault that the agent does not trust, or not yet, says nothing about the client's rights. */
     if (kind == PL_C_DENIED)
         return pl_err_is_about(e, PL_TOPIC_PROFILE) ? PL_AGENT_UNAVAILABLE : PL_AGENT_DENIED;
@@ -63,13 +62,17 @@ enum pl_agent_status agent_status(pl_err e)
 void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    if (code == PL_E_STATE) /* only a client with the right to ask gets that far */
+    if (code == PL_E_STATE && pl_err_may_pass(e))
+        snprintf(out, AGENT_DETAIL_SIZE,
+                 "the key is not ready in enough of its vaults; try again shortly [%s]",
+                 pl_error_name(e));
+    else if (code == PL_E_STATE) /* only a client with the right to ask gets that far */
         snprintf(out, AGENT_DETAIL_SIZE,
                  "permission denied: the key that this needs is frozen, deleted or not yet active; "
                  "the administrators bring it back with `pleiad key unfreeze` or `pleiad key "
                  "restore` [%s]",
                  pl_error_name(e));
-    else if (code == PL_E_TEAM_ROLE && *thread_detail) /* likewise */
+    else if (code == PL_E_TEAM_ROLE && !pl_err_may_pass(e) && *thread_detail) /* likewise */
         snprintf(out, AGENT_DETAIL_SIZE, "permission denied: %.900s [%s]", thread_detail,
                  pl_error_name(e));
     else if (agent_status(e) == PL_AGENT_DENIED && code != PL_E_KEY_VERSION_RETIRED)

@@ -329,6 +329,11 @@ static uint64_t log_append(void *ctx, enum pl_entry_kind kind, struct pl_span bo
     return pl_store_append(((struct vaultd *)ctx)->store, kind, body);
 }
 
+static bool log_defer(void *ctx, size_t body_bytes)
+{
+    return pl_store_defer(((struct vaultd *)ctx)->store, body_bytes);
+}
+
 /* Only what this log itself says was put away may be missing. */
 static pl_err check_first(struct vaultd *vd, struct pl_store_report *report)
 {
@@ -384,7 +389,7 @@ static pl_err open_log(struct vaultd *vd, struct pl_store_report *report)
     pl_err e = pl_store_open(&vd->store, report, &o);
     if (e != PL_OK)
         return fail_at("log", &report->place, e);
-    vd->log = (struct pl_log){log_room, log_append, vd};
+    vd->log = (struct pl_log){log_room, log_append, vd, log_defer};
     pl_hex(root, PL_ARR(report->root));
     pl_event(PL_LOG_INFO, "log-open", "entries", pl_num(report->entries), "root",
              report->entries ? root : "", "frames", pl_num(report->frames), "from_snapshot",

@@ -131,17 +131,31 @@ static void snapshot(struct vaultd *vd)
     sem_post(&vd->files);
 }
 
-/* Once, with the place: only a restart leaves this state, and a person must know. */
+/* Once for each time, with the place: a person must know. */
 static void tell_locked(struct vaultd *vd)
 {
     if (!vd->store) /* the start failed before there was one */
         return;
     struct pl_store_place place = {0};
-    if (vd->locked_told || pl_store_state(vd->store) != PL_STORE_LOCKED)
+    const pl_err e = pl_store_error(vd->store, &place);
+    if (vd->locked_told == (e != PL_OK))
         return;
-    vd->locked_told = true;
-    pl_err e = pl_store_error(vd->store, &place);
-    pl_event_error("log-locked", place.os_error ? strerrordesc_np(place.os_error) : place.file, e);
+    vd->locked_told = e != PL_OK;
+    if (e == PL_OK)
+        pl_event(PL_LOG_INFO, "log-resumed", NULL);
+    else
+        pl_event_error("log-locked", place.os_error ? strerrordesc_np(place.os_error) : place.file,
+                       e);
+}
+
+/* Only a start finishes a generation that a full disk has interrupted. A vault that cannot open its
+ * own seal is left to its operator, since its peers may be about to restart too. */
+static bool can_restart(struct vaultd *vd)
+{
+    enum { ROOM_BYTES = 256 << 20 };
+    struct pl_disk_space disk;
+    return vd->store && vd->opened == PL_API_UNLOCK_SEAL && pl_store_awaits_restart(vd->store) &&
+           pl_disk_space(&disk, vd->opt.dir) && disk.free_bytes >= ROOM_BYTES;
 }
 
 /* A locked log has no new heads. */
@@ -155,6 +169,7 @@ static void heads(struct vaultd *vd)
 void upkeep(struct vaultd *vd)
 {
     tell_locked(vd);
+    vd->again |= can_restart(vd);
     evidence_follow(vd, vd->crypto);
     if (!vd->open)
         return;

@@ -4,6 +4,7 @@
 #include "pleiad/repair.h"
 #include "pleiad/access.h"
 #include "private/cleanup.h"
+#include "private/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -184,12 +185,6 @@ pl_err change_plan(struct key *key, const json_t *change)
 
 void outcome_free(struct outcome *o) { json_decref(o->lagging); }
 
-static bool is_temporary(pl_err e)
-{
-    return pl_err_is_about(e, PL_TOPIC_NETWORK) || pl_err_class(e) == PL_C_AGAIN ||
-           pl_err_class(e) == PL_C_STORAGE;
-}
-
 static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t i, pl_err why)
 {
     char id[2 * PL_ID_BYTES + 1];
@@ -197,13 +192,13 @@ static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t 
     const struct pl_place *place = &pl_admin_key(admin)->vault[i].place;
     json_auto_t *detail = json_string(seen->detail[0] ? seen->detail : pl_error_text(why));
     pl_hex(id, PL_ARR(place->vault_id));
-    o->refused |= !is_temporary(why);
+    o->refused |= !pl_failure_is_absence(why);
     o->lacks_approvals |= pl_admin_vault_at(admin, i)->approvable;
     json_object_set_new(o->lagging, id,
                         json_pack("{ss,ss,sO*,sb}", "endpoint",
                                   seen->endpoint[0] ? seen->endpoint : place->endpoint, "error",
                                   pl_error_name(why), "detail", detail, "temporary",
-                                  is_temporary(why)));
+                                  pl_failure_is_absence(why)));
 }
 
 /* `sent` is false if the change failed before any vault was asked to make it. */

@@ -14,6 +14,7 @@ void pl_store_lock(struct pl_store *s, pl_err why)
 {
     PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0);
     s->error = s->error == PL_OK ? why : s->error;
+    s->stalled = false;
     atomic_store(&s->state, PL_STORE_LOCKED);
     PL_ASSERT(pthread_cond_broadcast(&s->done) == 0);
     PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0);

@@ -269,6 +269,14 @@ enum beginning {
     BEGINNING_GONE,
 };
 
+struct turn {
+    struct pl_frame f;                    /* no entries: only a cut */
+    struct pl_span sealed;                /* the frame's bytes, once it has been sealed */
+    uint64_t cut;                         /* the tree's size after it; 0: none */
+    uint64_t mark;                        /* a snapshot is marked there, in this frame; 0: none */
+    struct pl_frontier end_tree, at_mark; /* behind the frame's last entry, and there */
+};
+
 struct pl_store {
     const struct pl_vault_root *root;
     pl_store_entropy *entropy;
@@ -285,6 +293,7 @@ struct pl_store {
     uint8_t *frame_mem[2];
     struct tree tree;  /* but for its files */
     uint64_t reserved; /* no later start gives an index below to an entry, says this segment */
+    struct turn turn;  /* the last one, which is repeated while the store is stalled */
 
     /* Under `reading`, which whoever reads or replaces the log's files holds. It is taken before
      * the mutex. */
@@ -314,6 +323,8 @@ struct pl_store {
     bool end_wanted;              /* pl_store_end_segment */
     _Atomic uint64_t least_epoch; /* of the next frame: a generation has begun since the last */
     bool marked_known, stopping, running;
+    bool stalled;      /* it is locked only until its disk has room */
+    uint64_t deferred; /* behind the last entry of pl_store_defer(); UINT64_MAX: it refused one */
     bool tree_unsynced; /* this start rebuilt it, and no snapshot has synced it since */
     enum beginning beginning;
     pthread_t thread;

@@ -9,6 +9,7 @@
 /* A write costs more processor time than several requests, so a busy log waits for further entries:
  * for GATHER_STEP_NS for each one in progress, until the frame has GATHER_ENTRIES. */
 enum { GATHER_STEP_NS = 50000, GATHER_MAX_NS = 1000000, GATHER_ENTRIES = 64 };
+enum { NS_PER_S = 1000000000, STALL_PAUSE_S = 2 };
 
 static void lock(struct pl_store *s) { PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0); }
 static void unlock(struct pl_store *s) { PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0); }
@@ -153,6 +154,33 @@ pl_err pl_store_room(struct pl_store *s, size_t entries, size_t body_bytes)
     return PL_OK;
 }
 
+bool pl_store_defer(struct pl_store *s, size_t body_bytes)
+{
+    lock(s);
+    /* The store may have resumed since it has refused the room. */
+    const bool takes = (s->stalled || pl_store_state(s) == PL_STORE_RUNNING) &&
+                       pl_frame_fits(&s->open, 2, body_bytes + PL_BLANK_BODY_BYTES);
+    s->deferred = takes ? s->open.index + s->open.count + 1 : UINT64_MAX;
+    if (!takes) { /* The caller's state is now ahead of the log, so nothing may follow. */
+        s->stalled = false;
+        s->error = s->error == PL_OK ? PL_FAIL(STORE_FULL) : s->error;
+        atomic_store(&s->state, PL_STORE_LOCKED);
+        PL_ASSERT(pthread_cond_broadcast(&s->done) == 0);
+    }
+    unlock(s);
+    return takes;
+}
+
+bool pl_store_awaits_restart(struct pl_store *s)
+{
+    lock(s);
+    const enum pl_code code = pl_err_code(s->error);
+    const bool awaits = (code == PL_E_STORE_FULL || code == PL_E_DISK_FULL) && !s->stalled &&
+                        s->deferred <= pl_store_durable(s);
+    unlock(s);
+    return awaits;
+}
+
 uint64_t pl_store_append(struct pl_store *s, enum pl_entry_kind kind, struct pl_span body)
 {
     lock(s);
@@ -188,13 +216,6 @@ void pl_store_end_segment(struct pl_store *s)
 }
 
 /* ---- the log thread ------------------------------------------------------------------------- */
-
-struct turn {
-    struct pl_frame f;                    /* no entries: only a cut */
-    uint64_t cut;                         /* the tree's size after it; 0: none */
-    uint64_t mark;                        /* a snapshot is marked there, in this frame; 0: none */
-    struct pl_frontier end_tree, at_mark; /* behind the frame's last entry, and there */
-};
 
 /* A segment ends early only once the next is ready, so that a full disk does not lock the log
  * sooner. It is never left without a frame. */
@@ -236,11 +257,16 @@ static uint64_t cut(struct pl_store *s)
     return size + n;
 }
 
-/* Takes the open frame, and opens the other one; nothing in out when there is nothing to do. */
+/* Takes the open frame, and opens the other one; nothing in out when there is nothing to do. A
+ * stalled store keeps its turn. */
 static void swap(struct pl_store *s, struct turn *out)
 {
-    *out = (struct turn){.cut = 0};
     lock(s);
+    if (s->stalled) {
+        unlock(s);
+        return;
+    }
+    *out = (struct turn){.cut = 0};
     s->segments.ends_early |= s->end_wanted;
     s->end_wanted = false;
     if (pl_store_state(s) == PL_STORE_RUNNING) {
@@ -283,21 +309,28 @@ static pl_err note_segment(struct pl_store *s, const struct turn *t)
 }
 
 /* An epoch ends with its segment, long before its 2^32 frames. */
+static pl_err seal_frame(struct pl_store *s, struct turn *t, struct pl_store_place *place)
+{
+    struct pl_epoch *epoch = &s->secrets->writer;
+    if (s->segments.fd < 0) /* the epoch has begun, but the disk had no room for its segment */
+        PL_TRY(pl_segments_advance(&s->segments, place, epoch->number));
+    if (segment_is_full(s, &t->f))
+        PL_TRY(begin_epoch(s, place, &s->end, epoch->number + 1));
+    PL_TRY(grow_tree(s, t));
+    PL_TRY(note_segment(s, t));
+    return pl_frame_seal(s->crypto, epoch, &t->f, &t->sealed);
+}
+
+/* A frame is sealed only once, so a repetition writes the same bytes to the same place. */
 static pl_err write_frame(struct pl_store *s, struct turn *t, struct pl_store_place *place)
 {
-    struct pl_span bytes;
-    struct pl_frame *f = &t->f;
-    struct pl_epoch *epoch = &s->secrets->writer;
-    if (segment_is_full(s, f))
-        PL_TRY(begin_epoch(s, place, &s->end, epoch->number + 1));
+    const struct pl_epoch *epoch = &s->secrets->writer;
+    PL_TRY(t->sealed.n ? PL_OK : seal_frame(s, t, place));
     memcpy(place->file, s->segments.name, sizeof(place->file));
     place->offset = s->segments.at;
     place->epoch = epoch->number;
-    place->sequence = epoch->sequence;
-    PL_TRY(grow_tree(s, t));
-    PL_TRY(note_segment(s, t));
-    PL_TRY(pl_frame_seal(s->crypto, epoch, f, &bytes));
-    return pl_segments_write(&s->segments, bytes, &place->os_error);
+    place->sequence = epoch->sequence - 1;
+    return pl_segments_write(&s->segments, t->sealed, &place->os_error);
 }
 
 /* What a mark waits for: the end of its frame, with the entries that the mark counted. */
@@ -325,7 +358,8 @@ static void frame_written(struct pl_store *s, const struct turn *t)
     atomic_store(&s->durable, s->end.index);
 }
 
-static void publish(struct pl_store *s, const struct turn *t, pl_err e,
+/* Returns whether the turn is to be repeated. */
+static bool publish(struct pl_store *s, const struct turn *t, pl_err e,
                     const struct pl_store_place *place)
 {
     lock(s);
@@ -335,32 +369,35 @@ static void publish(struct pl_store *s, const struct turn *t, pl_err e,
         s->since += t->cut - (s->shown.size > s->end_tree.size ? s->shown.size : s->end_tree.size);
         s->shown = s->tree.f;
     }
-    if (e != PL_OK) {
+    if (s->stalled || pl_store_state(s) == PL_STORE_RUNNING) { /* not locked for good meanwhile */
+        s->stalled = pl_err_code(e) == PL_E_STORE_FULL && (!t->sealed.n || s->segments.fd >= 0);
         s->error = e;
-        s->place = *place;
-        atomic_store(&s->state, PL_STORE_LOCKED);
+        s->place = e == PL_OK ? (struct pl_store_place){.offset = 0} : *place;
+        atomic_store(&s->state, e == PL_OK ? PL_STORE_RUNNING : PL_STORE_LOCKED);
     }
+    const bool stalled = s->stalled;
     PL_ASSERT(pthread_cond_broadcast(&s->done) == 0);
     unlock(s);
     if (s->wake)
         s->wake(s->ctx);
+    return stalled;
 }
 
 bool pl_store_turn(struct pl_store *s)
 {
-    struct turn t;
+    struct turn *t = &s->turn;
     struct pl_store_place place = {.offset = 0};
-    swap(s, &t);
-    if (t.f.count == 0 && t.cut == 0)
+    swap(s, t);
+    if (t->f.count == 0 && t->cut == 0)
         return false;
-    pl_err e = t.f.count ? write_frame(s, &t, &place) : PL_OK;
+    pl_err e = t->f.count ? write_frame(s, t, &place) : PL_OK;
     if (e == PL_OK)
-        e = pl_tree_fill(&s->tree, s->crypto, t.cut);
+        e = pl_tree_fill(&s->tree, s->crypto, t->cut);
     pl_tree_flush(&s->tree);
-    if (e != PL_OK && t.f.count)
-        pl_wipe(t.f.p, t.f.n);
-    publish(s, &t, e, &place);
-    return true;
+    const bool stalled = publish(s, t, e, &place);
+    if (e != PL_OK && !stalled && t->f.count)
+        pl_wipe(t->f.p, t->f.n);
+    return !stalled;
 }
 
 /* Locked, entries that raced with the lock stay where they are. Under the mutex. */
@@ -369,11 +406,21 @@ static bool has_work(const struct pl_store *s)
     return (s->open.count > 0 || s->cut_wanted) && pl_store_state(s) == PL_STORE_RUNNING;
 }
 
-/* Waits for entries to write; false at the end. */
+/* Under the mutex. */
+static int wait_until(struct pl_store *s, int64_t due_ns)
+{
+    return pthread_cond_clockwait(&s->work, &s->mutex, CLOCK_MONOTONIC,
+                                  &(struct timespec){due_ns / NS_PER_S, due_ns % NS_PER_S});
+}
+
+/* Waits for entries to write, or for the time to try a full disk again; false at the end. */
 static bool wait_for_work(struct pl_store *s)
 {
     lock(s);
-    for (bool preparing = true; !s->stopping && !has_work(s);) {
+    const int64_t due_ns = s->stalled ? pl_clock_mono_ns() + (int64_t)STALL_PAUSE_S * NS_PER_S : 0;
+    while (s->stalled && !s->stopping && wait_until(s, due_ns) == 0)
+        continue;
+    for (bool preparing = true; !s->stopping && !s->stalled && !has_work(s);) {
         if (preparing) { /* the next segment, a step at a time, while nobody waits */
             unlock(s);
             preparing = pl_segments_prepare(&s->segments);
@@ -382,7 +429,7 @@ static bool wait_for_work(struct pl_store *s)
             PL_ASSERT(pthread_cond_wait(&s->work, &s->mutex) == 0);
         }
     }
-    bool more = has_work(s);
+    bool more = has_work(s) || (s->stalled && !s->stopping);
     unlock(s);
     return more;
 }
@@ -391,14 +438,12 @@ static bool wait_for_work(struct pl_store *s)
  * lone caller does not wait. Neither does a checkpoint. */
 static void gather(struct pl_store *s, uint64_t written)
 {
-    enum { NS_PER_S = 1000000000 };
     lock(s);
     if (s->open.count > 0 && s->open.count < GATHER_ENTRIES && !s->cut_wanted && !s->stopping) {
         const uint64_t wait_ns = (written + s->open.count) * GATHER_STEP_NS;
         const int64_t due_ns =
             pl_clock_mono_ns() + (wait_ns < GATHER_MAX_NS ? (int64_t)wait_ns : GATHER_MAX_NS);
-        (void)pthread_cond_clockwait(&s->work, &s->mutex, CLOCK_MONOTONIC,
-                                     &(struct timespec){due_ns / NS_PER_S, due_ns % NS_PER_S});
+        (void)wait_until(s, due_ns);
     }
     unlock(s);
 }

@@ -165,11 +165,13 @@ PL_CHECKED pl_err pl_store_open(struct pl_store **out, struct pl_store_report *o
 /* Starts the log thread. Without it a test turns the log by hand. */
 PL_CHECKED pl_err pl_store_start(struct pl_store *s);
 /* One turn of the log thread: what is in the open frame is sealed, written and published. False
- * when there was nothing to do. Never together with a running thread. */
+ * when there was nothing to do, or the disk is full. Never together with a running thread. */
 bool pl_store_turn(struct pl_store *s);
 
 enum pl_store_state {
-    PL_STORE_LOCKED = 0, /* a write failed twice: nothing becomes durable until a restart */
+    /* A write failed twice. If the disk was full, the log thread repeats it until there is room,
+     * and the store then runs again. Otherwise nothing becomes durable until a restart. */
+    PL_STORE_LOCKED = 0,
     PL_STORE_RUNNING,
 };
 enum pl_store_state pl_store_state(const struct pl_store *s);
@@ -182,15 +184,20 @@ pl_err pl_store_error(struct pl_store *s, struct pl_store_place *out_place);
  * (AGAIN: the log thread is writing, try after the next wake), LOG_LOCKED (LOCKED), ENTRY_SIZE (a
  * body over PL_ENTRY_BODY_MAX, or more than any frame holds).
  * append: returns the entry's index. Cannot fail: room said yes under the same hold of the mutex
- * (asserted). If the store locks itself in between, the entry is simply never durable. */
+ * (asserted). If the store locks itself in between, the entry is durable later or never. */
 PL_CHECKED pl_err pl_store_room(struct pl_store *s, size_t entries, size_t body_bytes);
 uint64_t pl_store_append(struct pl_store *s, enum pl_entry_kind kind, struct pl_span body);
+/* In place of room, after that has said LOG_LOCKED: whether one entry may be appended all the same,
+ * to be written once the disk has room. If not, the store stays locked until a restart. */
+bool pl_store_defer(struct pl_store *s, size_t body_bytes);
+/* Whether a full disk has locked the store for good, and a restart would lose no deferred entry. */
+bool pl_store_awaits_restart(struct pl_store *s);
 
 /* The number of durable entries: entry i is durable when i < pl_store_durable(). Monotone; any
  * thread, no lock. */
 uint64_t pl_store_durable(const struct pl_store *s);
 uint64_t pl_store_appended(struct pl_store *s); /* entries below it were appended */
-/* Blocks until entries below `count` are durable: LOG_LOCKED when they will not be. For start,
+/* Blocks until entries below `count` are durable: LOG_LOCKED when the store locks. For start,
  * stop and tools; workers wait for `wake`. Needs the thread. */
 PL_CHECKED pl_err pl_store_wait(struct pl_store *s, uint64_t count);
 

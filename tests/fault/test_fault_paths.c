@@ -767,7 +767,7 @@ static void vault_paths(void)
 TEST(a_vault_creates_activates_and_exports)
 {
     world_open(&w);
-    w.log = (struct pl_log){room, append, &w};
+    w.log = (struct pl_log){room, append, &w, NULL};
     vault_paths();
     world_close(&w);
 }

@@ -207,4 +207,53 @@ TEST(failed_sync_is_not_believed)
     md_free(d);
 }
 
+/* From each call of a turn on, also of one that begins a segment, the disk is full for a while. */
+TEST(full_disk_resumes)
+{
+    struct pl_store_place place;
+    unsigned stalls = 0;
+    for (uint64_t from = 0; from < 60; from++) {
+        struct md_disk *d = md_new((int)(from % 2));
+        toy_init(&toy, md_io(d), "/vault");
+        NEED(CHECK_OK(toy_up(&toy, &place)));
+        md_plan(d, (struct md_plan){.fault = MD_ENOSPC, .from = from / 2, .calls = UINT64_MAX});
+        for (int i = 0; i < 40 && toy_append(&toy, 3000); i++)
+            toy_turn(&toy);
+        stalls += pl_store_state(toy.store) == PL_STORE_LOCKED;
+        const size_t before = toy.acked;
+        toy_turn(&toy);
+        CHECK(toy.acked == before && !pl_store_awaits_restart(toy.store));
+        md_plan(d, (struct md_plan){.calls = 0});
+        toy_turn(&toy);
+        CHECK(pl_store_error(toy.store, &place) == PL_OK && toy_append(&toy, 100));
+        toy_turn(&toy);
+        const size_t all = toy.count;
+        toy_down(&toy);
+        md_restart(d, true, MD_LOSE_ALL, 0);
+        CHECK_OK(toy_up(&toy, &place));
+        CHECK(toy.acked == all && toy.broken == NULL);
+        toy_down(&toy);
+        md_free(d);
+    }
+    CHECK(stalls == 60);
+}
+
+/* A log that has had to refuse a restriction lacks what the vault has in memory. */
+TEST(full_disk_stays_locked_after_a_dropped_entry)
+{
+    struct pl_store_place place;
+    struct md_disk *d = md_new(0);
+    toy_init(&toy, md_io(d), "/vault");
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    toy_append(&toy, 100);
+    md_plan(d, (struct md_plan){.fault = MD_ENOSPC, .calls = UINT64_MAX});
+    toy_turn(&toy);
+    CHECK(pl_store_defer(toy.store, 100) && !pl_store_defer(toy.store, PL_FRAME_BYTES_MAX));
+    md_plan(d, (struct md_plan){.calls = 0});
+    toy_turn(&toy);
+    CHECK(pl_store_state(toy.store) == PL_STORE_LOCKED && !pl_store_awaits_restart(toy.store));
+    toy_down(&toy);
+    md_free(d);
+}
+
 TEST_MAIN()

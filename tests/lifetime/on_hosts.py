@@ -51,8 +51,6 @@ def full(host, *_):
     control.arm(f'full-disk on={host.node} for={WEEK_S * 1000}')
     yield
     control.end_faults()
-    host.kill()
-    host.start()
 
 
 @contextmanager

@@ -255,7 +255,7 @@ static uint64_t nowhere(void *ctx, enum pl_entry_kind kind, struct pl_span body)
  * age without an entry, so how many are still there depends on when somebody looked. */
 static struct pl_span aged_state(struct sim_node *n, struct pl_vault *v)
 {
-    struct pl_log log = {no_room, nowhere, NULL};
+    struct pl_log log = {no_room, nowhere, NULL, NULL};
     struct pl_interval now = {n->w.now_s - 300, n->w.now_s + 300};
     struct pl_vault *copy = fresh(n);
     struct pl_span state = world_state(v);
@@ -384,7 +384,7 @@ void node_open(struct sim_node *n, struct sim_random *r, uint8_t entropy)
     world_make(&n->w);
     n->w.seed = (uint64_t)entropy << 32;
     n->mem = malloc(SIM_FRAME_BYTES);
-    n->w.log = (struct pl_log){log_room, log_append, n};
+    n->w.log = (struct pl_log){log_room, log_append, n, NULL};
     begin_epoch(n, &none);
     n->follower = fresh(n);
     for (size_t i = 0; i < SIM_TURNS; i++) {

@@ -27,7 +27,7 @@ static uint64_t log_append(void *ctx, enum pl_entry_kind kind, struct pl_span bo
 
 static struct pl_log log_of(struct fleet_run *r)
 {
-    return (struct pl_log){log_room, log_append, r};
+    return (struct pl_log){log_room, log_append, r, NULL};
 }
 
 static struct sim_log opener(const struct fleet *f, const struct fleet_run *r)

@@ -51,6 +51,7 @@ unit_tests = {
   'counter': [],
   'denial': [],
   'causes': [client_sim_dep],
+  'verdict': [client_sim_dep],
   'attempts': [client_sim_dep],
   'change': [],
   'vault_config': [],

@@ -209,14 +209,4 @@ TEST(a_code_that_vaults_call_retryable_is_not_final)
     CHECK(pl_code_outlook(PL_E_DENIED) == PL_OUTLOOK_FINAL);
 }
 
-TEST(a_starting_vault_decides_whether_to_try_again_in_any_order)
-{
-    const pl_err rising[] = {PL_FAIL(DENIED), PL_FAIL(LOG_LOCKED), PL_FAIL(NET_CLOSED),
-                             PL_FAIL(NET_CONNECT), PL_FAIL(WITNESSES_AWAITED)};
-    for (size_t better = 1; better < sizeof(rising) / sizeof(*rising); better++)
-        for (size_t worse = 0; worse < better; worse++)
-            CHECK(pl_more_hopeful(rising[worse], rising[better]) == rising[better] &&
-                  pl_more_hopeful(rising[better], rising[worse]) == rising[better]);
-}
-
 TEST_MAIN()

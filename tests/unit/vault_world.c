@@ -106,7 +106,7 @@ void world_make(struct world *w)
     memset(w, 0, sizeof(*w));
     memset(root, WORLD_ROOT, sizeof(root));
     w->room = PL_OK;
-    w->log = (struct pl_log){log_room, log_append, w};
+    w->log = (struct pl_log){log_room, log_append, w, NULL};
     w->secrets = pl_arena(arena, sizeof(arena));
     w->now_s = 1800000000;
     w->body = pl_wr_heap(1 << 20);

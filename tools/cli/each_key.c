@@ -1,6 +1,7 @@
 #include "tools/cli/each_key.h"
 #include "private/aftermath.h"
 #include "private/inventory.h"
+#include "private/verdict.h"
 #include "tools/cli/failures.h"
 #include "pleiad/changes.h"
 #include "pleiad/mounts.h"
@@ -420,11 +421,11 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
     const enum pl_code code = pl_err_code(why);
     const struct pl_report *report = admin ? pl_admin_report(admin) : NULL;
     const bool of_vaults = report && (code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW);
-    for (size_t i = 0; of_vaults && i < report->vaults; i++) {
-        if (!report->vault[i].why || (vault[0] && !is_unanswered(why)))
-            continue; /* a refusal says more than silence does */
-        why = report->vault[i].why;
-        pl_hex(id, PL_ARR(report->vault[i].vault_id));
+    size_t row;
+    const pl_err cause = of_vaults ? pl_admin_cause(&row, admin) : PL_OK;
+    if (cause != PL_OK) {
+        why = cause;
+        pl_hex(id, PL_ARR(report->vault[row].vault_id));
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
     e->unreachable |= tool_exit_for(why) != TOOL_REFUSED;

@@ -33,7 +33,7 @@ static void stop(struct vault *v)
 void vault_restart(size_t vault)
 {
     struct vault *v = &world.vault[vault];
-    const struct pl_log log = {room, append, v};
+    const struct pl_log log = {room, append, v, NULL};
     stop(v);
     CHECK_OK(pl_vault_new(&v->state, &(struct pl_vault_self){0}, (const uint8_t[16]){1}));
     for (size_t at = 0; at < v->snapshot.n; at += 4096) {
@@ -59,7 +59,7 @@ void vault_add_share(size_t vault, uint8_t handle)
     struct vault *v = &world.vault[vault];
     CHECK_OK(pl_owner_policy(&policy, PL_KEY_RAW_SHARE, true));
     CHECK_OK(pl_jcs(&canonical, pl_wr_span(&policy)));
-    CHECK_OK(copy_create(v->state, world.crypto, &(struct pl_log){room, append, v}, handle,
+    CHECK_OK(copy_create(v->state, world.crypto, &(struct pl_log){room, append, v, NULL}, handle,
                          pl_wr_span(&canonical)));
 }
 
@@ -179,7 +179,7 @@ static pl_err serve(struct pl_wr *out, size_t vault, struct pl_register_call *ca
     call->by.serial = call->by.roster[0] = (uint8_t)v->serial;
     call->by.vault_listed = world.roster[v->serial] >> vault & 1;
     PL_TRY(check_rights(call));
-    pl_err e = pl_vault_register(&answer, v->state, &(struct pl_log){room, append, v}, call);
+    pl_err e = pl_vault_register(&answer, v->state, &(struct pl_log){room, append, v, NULL}, call);
     if (e == PL_OK && call->m.has_copies && answer.m.granted)
         e = sign_promise(&answer.m, vault, &call->m);
     if (e == PL_OK && world.tamper)
