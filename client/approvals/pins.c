@@ -105,20 +105,26 @@ static pl_err strands_copy(bool *out, const struct pl_roster *next, const struct
     return PL_OK;
 }
 
+/* A vault that does not answer shows no pin, so the name is as safe without it. */
+static bool drops_shown_pin(const struct pl_roster_request *r, const struct pl_health_entry *e)
+{
+    for (size_t i = 0; i < r->current->m.vaults.n; i++)
+        if ((e->pinned >> i & 1) && !pl_roster_vault(r->next, r->current->m.vaults.v[i].vault_id))
+            return true;
+    return false;
+}
+
 /* Whether the request ends a pin, and leaves the name to a holder whose pin could not be read. */
 static bool relies_on_silent(const struct pl_approval *a, const struct pl_health *h,
                              const struct pl_health_entry *e)
 {
     const struct pl_roster_request *r = &a->content->roster;
-    bool stays = false, ends = !r->next && deletes_part(a, h, e);
+    bool stays = false;
     PL_EACH_HOLDER(c, e)
         stays |=
             c->pin_unknown && (r->next ? pl_roster_vault(r->next, c->vault->place.vault_id) != NULL
                                        : !names_copy(a, c, true));
-    for (size_t i = 0; r->next && i < r->current->m.vaults.n; i++)
-        ends |=
-            (e->pinned >> i & 1) && !pl_roster_vault(r->next, r->current->m.vaults.v[i].vault_id);
-    return stays && ends;
+    return stays && (r->next ? drops_shown_pin(r, e) : deletes_part(a, h, e));
 }
 
 static pl_err refuse(const struct pl_health_entry *e, const char *remedy)
@@ -135,7 +141,9 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     const struct pl_roster *next = a ? a->content->roster.next : NULL;
     const bool wrong = e->contest || e->forged_pin;
     bool stranded = false;
-    if ((wrong || e->partly_pinned) && (!a || next || deletes_part(a, h, e)))
+    const bool ends =
+        !a || (next ? drops_shown_pin(&a->content->roster, e) : deletes_part(a, h, e));
+    if ((wrong || e->partly_pinned) && ends)
         return refuse(e, wrong ? "do what `pleiad status` advises"
                                : "run `pleiad repair --all`, which pins it");
     PL_TRY(next ? strands_copy(&stranded, next, h, e) : PL_OK);

@@ -85,6 +85,7 @@ struct pl_custody_order {
     /* For a team's key, the lease on its record is taken at once unless one of these is set. */
     bool lazy;          /* it is taken before the first write or action */
     bool urgent;        /* likewise, and a freeze is made and noted in the folder even without it */
+    bool displaces;     /* see pl_sync_displace() */
     bool restricts;     /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
     bool unread;        /* with `lazy`: the record is not pulled, since the caller does that */
     bool concludes;     /* the caller does not need it after pl_custody_settle() */

@@ -86,11 +86,13 @@ static bool can_hold(const struct pl_custody *c)
 static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bool frozen)
 {
     struct pl_missed *m = c->run->missed;
-    if (!*m->vault) {
+    if (!m->is_noted) {
         m->tags = pl_wr_heap(TAGS_BYTES);
         m->frozen_tags = pl_wr_heap(TAGS_BYTES);
-        pl_hex(m->vault, pl_span(vault_id, 4));
+        m->is_noted = true;
     }
+    if (vault_id && !*m->vault)
+        pl_hex(m->vault, pl_span(vault_id, 4));
     /* Shares from before a reshare never get a new policy, so they are frozen instead. */
     PL_EACH_COPY(copy, &c->plan) {
         const bool is_old =
@@ -114,6 +116,12 @@ bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, b
         return false;
     note_handles(c, copy->vault_id, frozen);
     return true;
+}
+
+void pl_custody_hold_all(const struct pl_custody *c)
+{
+    if (can_hold(c))
+        note_handles(c, NULL, false);
 }
 
 /* An approval leaves out a vault that was down when it was requested. */
@@ -242,7 +250,7 @@ pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
 {
     struct group *own = NULL, **groups = batch.hsm == hsm ? &batch.groups : &own;
     struct pl_failure kept;
-    if (!*m->vault)
+    if (!m->is_noted)
         return e;
     pl_failure_keep(&kept, e != PL_OK ? e : pl_failure_last()->error);
     pl_err held = add_to(groups, &m->result, &m->tags);
@@ -252,10 +260,10 @@ pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
     held = issue_all(&own, hsm, held);
     if (e == PL_OK && held != PL_OK)
         return held;
-    if (e != PL_OK)
-        (void)pl_failure_restore(&kept);
-    else
+    if (e == PL_OK && *m->vault)
         warn_of_vault(&kept, m->vault);
+    else if (kept.error)
+        (void)pl_failure_restore(&kept);
     return e;
 }
 

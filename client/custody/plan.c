@@ -76,10 +76,31 @@ static bool is_overtaken(const struct pl_plan *p)
     return undone && (!kept || !pl_is_narrowing(p->state));
 }
 
-/* A freeze is in force even if no vault has heard of it. */
+/* Whether more than a record that a maintainer may have forged says that the key is to stop. */
+static bool stop_is_shown(const struct pl_plan *p)
+{
+    const enum pl_copy_state least = pl_is_removal(p->state) ? PL_COPY_ABSENT : PL_COPY_DELETED;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && (c->held || (c->state >= least && c->state <= PL_COPY_FROZEN)))
+            return true;
+    return !p->doubts_record || p->changes_state;
+}
+
+bool pl_plan_freeze_has_failed(const struct pl_plan *p)
+{
+    unsigned due = 0, others = 0;
+    PL_EACH_COPY(c, p) {
+        due += is_holder(c) && c->state == PL_COPY_ACTIVE && c->state_due;
+        others += is_holder(c) && c->state == PL_COPY_ACTIVE && !c->state_due;
+    }
+    return p->state == PL_HSM_FREEZE && due && due >= others && !stop_is_shown(p);
+}
+
+/* A freeze is in force even if no vault has heard of it, unless the record is in doubt. */
 static bool state_in_force(const struct pl_plan *p)
 {
-    return p->state && !is_overtaken(p) && (p->state == PL_HSM_FREEZE || pl_plan_state_begun(p));
+    return p->state && !is_overtaken(p) &&
+           (p->state == PL_HSM_FREEZE ? !pl_plan_freeze_has_failed(p) : pl_plan_state_begun(p));
 }
 
 /* The record cannot tell whether somebody else has undone the change; only such a holder can. */
@@ -122,16 +143,6 @@ struct pl_action pl_plan_remove_copy(struct pl_copy *c, bool destroy)
     if (!has_failed(c, PL_DO_DELETE))
         return act(PL_DO_DELETE, c, NULL);
     return may_serve(c) ? act(PL_DO_FREEZE, c, NULL) : nothing;
-}
-
-/* Whether more than a record that a maintainer may have forged says that the key is to stop. */
-static bool stop_is_shown(const struct pl_plan *p)
-{
-    const enum pl_copy_state least = pl_is_removal(p->state) ? PL_COPY_ABSENT : PL_COPY_DELETED;
-    PL_EACH_COPY(c, p)
-        if (is_holder(c) && (c->held || (c->state >= least && c->state <= PL_COPY_FROZEN)))
-            return true;
-    return !p->doubts_record || p->changes_state;
 }
 
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
@@ -371,11 +382,13 @@ static enum pl_obstacle disagreement(struct pl_copy *first[static RESPECTS],
 }
 
 static struct pl_action conflict_with_record(const struct pl_plan *p,
-                                             struct pl_copy *const first[static RESPECTS])
+                                             struct pl_copy *const first[static RESPECTS],
+                                             bool excuses)
 {
     struct pl_copy *c = first[IN_STATE];
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
-    if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
+    if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE &&
+        !(excuses && pl_plan_freeze_has_failed(p)))
         return left(PL_LEFT_STATE, c);
     c = first[IN_POLICY];
     if (!c || (p->changing && c->policy_due))
@@ -400,7 +413,7 @@ static struct pl_action conflict(const struct pl_plan *p, bool excuses)
         if (obstacle)
             return left(obstacle, c);
     }
-    return p->insists ? nothing : conflict_with_record(p, first);
+    return p->insists ? nothing : conflict_with_record(p, first, excuses);
 }
 
 static struct pl_action plan_agreement(const struct pl_plan *p)

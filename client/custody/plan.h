@@ -228,6 +228,9 @@ bool pl_plan_undoes_unfinished(const struct pl_plan *p, enum pl_hsm_change chang
 /* Whether a newly wanted state is recorded before it is sent. A freeze must not wait for that, and
  * the record could not tell a later repair which copies were never stopped. */
 bool pl_plan_records_first(const struct pl_plan *p);
+/* Whether only a doubted record says that the key is to be frozen. No repair begins such a freeze,
+ * but the key keeps its copies, for which the freeze is due as well. */
+bool pl_plan_freeze_has_failed(const struct pl_plan *p);
 /* Whether a recorded freeze or deletion is in force. */
 bool pl_plan_is_stopped(const struct pl_plan *p);
 /* Whether the key is deleted, and some holder may still have it. */

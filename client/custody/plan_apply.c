@@ -157,8 +157,10 @@ static void observe_retired(struct pl_plan *p)
 
 void pl_plan_observe(struct pl_plan *p)
 {
+    const bool is_still_due = pl_plan_freeze_has_failed(p);
     bool versions_due = false;
     PL_EACH_COPY(c, p) {
+        c->state_due |= is_still_due && is_holder(c) && c->state == PL_COPY_ACTIVE;
         observe_copy(p, c);
         versions_due |= c->versions_due;
     }

@@ -8,6 +8,7 @@
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
 #include "pleiad/admin.h"
+#include "private/holds.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,6 +26,13 @@ static bool searches(const struct pl_state_order *o)
     return pl_descriptor_is_joint(&d) || (o->path && pl_store_is_named(o->path, d.m.name));
 }
 
+/* A stopped client must not delay a freeze. The hold stops any copy that it goes on to make. */
+static bool may_displace(const struct pl_run *run, const struct pl_state_order *o)
+{
+    bool may_hold = false;
+    return o->change == PL_HSM_FREEZE && pl_hsm_may_hold(&may_hold, run->hsm) == PL_OK && may_hold;
+}
+
 static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o,
                        enum pl_custody_mode mode)
 {
@@ -35,6 +43,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
         .restricts = pl_is_narrowing(o->change),
+        .displaces = may_displace(run, o),
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
         .searches = pl_is_narrowing(o->change) && searches(o),
         .as = o->as,
@@ -470,6 +479,8 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
                        : open_to_change(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
+    if (e == PL_OK && pl_sync_has_displaced(c.record))
+        pl_custody_hold_all(&c);
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)

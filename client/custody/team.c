@@ -60,6 +60,8 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     pl_sync_hurry(c->record, o->urgent ? PL_SYNC_URGENT_MS : o->deadline_ms);
     if (o->restricts)
         pl_sync_restrict(c->record);
+    if (o->displaces)
+        pl_sync_displace(c->record);
     if (pl_custody_seeks_formers(c))
         PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
     const bool fresh = o->unread || (o->lazy && c->run->synced && !pl_sync_is_leased(c->record));

@@ -48,6 +48,15 @@ bool pl_entry_is_unfinished_split(const struct pl_health_entry *e)
     return e->lineage.split && !e->lineage.generation && e->history.stage != PL_SPLIT_IN_USE;
 }
 
+bool pl_inventory_is_unfinished_split(const struct pl_key_health *item)
+{
+    const struct pl_health_entry *e = (const void *)item;
+    bool lacks_share = false;
+    PL_EACH_HOLDER(c, e)
+        lacks_share |= c->presence != PL_HELD && c->presence != PL_SILENT;
+    return pl_entry_is_unfinished_split(e) && lacks_share;
+}
+
 /* A creator could invent later shares of another member's disk. An application cannot list the
  * records, and must be able to reshare a disk that an administrator has tracked. */
 static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)

@@ -155,6 +155,15 @@ void pl_sync_restrict(struct pl_sync *r)
         r->restricts = r->reg.by.admin && !r->reg.by.maintainer;
 }
 
+void pl_sync_displace(struct pl_sync *r)
+{
+    pl_sync_restrict(r);
+    if (r)
+        r->displaces = true;
+}
+
+bool pl_sync_has_displaced(const struct pl_sync *r) { return r && r->has_displaced; }
+
 void pl_sync_note(struct pl_sync *r, const char *path)
 {
     const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
@@ -180,7 +189,8 @@ bool pl_lease_runs(const struct pl_lease *lease, int64_t now_s)
 static int64_t lease_left_s(const struct pl_sync *r)
 {
     const int64_t now_s = time(NULL);
-    const bool runs = pl_lease_runs(&r->lease, now_s) && (!r->overrides || r->cell.value.vouched);
+    const bool runs = pl_lease_runs(&r->lease, now_s) &&
+                      !(r->overrides && (r->displaces || !r->cell.value.vouched));
     return runs && memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) != 0
                ? r->lease.until_s - now_s
                : 0;
@@ -220,8 +230,10 @@ pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
     struct pl_retry retry = pl_retry_within(patience_ms, LEASE_RETRY_MS);
     do {
         PL_TRY(pl_sync_pull_patiently(r));
-        if (pl_sync_is_leased(r) && pl_now_ms() >= urgent_ms)
+        if (pl_sync_is_leased(r) && pl_now_ms() >= urgent_ms) {
             r->overrides = r->restricts;
+            r->has_displaced |= r->restricts && r->displaces;
+        }
     } while (pl_sync_is_leased(r) && pl_retry_pause(&retry));
     return check_lease(r);
 }

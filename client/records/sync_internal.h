@@ -51,9 +51,11 @@ struct pl_sync {
     bool has_synced_note; /* keys/.records/NAME was there at first, or a pull has written it */
     bool pins_restored;   /* as in struct pl_sync_order */
     bool restricts;       /* pl_sync_restrict() by an administrator */
-    bool overrides;       /* and it has waited for a creator's lease */
-    bool interleaved;     /* another desk has written between two writes of this handle */
-    uint64_t written;     /* the version of its last write; 0: none */
+    bool displaces;       /* pl_sync_displace() */
+    bool overrides;       /* and it has waited for a lease that it may disregard */
+    bool has_displaced;
+    bool interleaved; /* another desk has written between two writes of this handle */
+    uint64_t written; /* the version of its last write; 0: none */
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
     char detail[PL_DETAIL_SIZE];

@@ -236,7 +236,8 @@ static bool choose(struct drafting *d, uint64_t floor)
             const bool by_admin = pl_hold_signer(hold, d->next) != NULL;
             const bool lasts = by_admin && hold->m.serial >= floor;
             if (pass == 0 && ends(d, hold)) {
-                d->resumes |= is_resumed(d, hold) || is_dropped_unread(d, hold);
+                d->resumes |= is_resumed(d, hold) || is_dropped_unread(d, hold) ||
+                              (d->team->resumed.undone && pl_subject_is_keys(hold->m.subject));
                 (void)(lasts && add_id(d, &d->lifted, hold->id));
             } else if (pass == 1U + lasts && !ends(d, hold) && !add_id(d, &d->kept, hold->id)) {
                 fits &= lasts || !by_admin;
@@ -323,6 +324,28 @@ pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const cha
     team->resumed.all |= what == PL_RESUME_ALL;
     team->resumed.keys |= what == PL_RESUME_KEYS;
     team->resumed.any = true;
+    return PL_OK;
+}
+
+static bool names_target(const struct pl_hold *hold, const struct pl_approval *request)
+{
+    const struct pl_approval_target *target;
+    for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
+        if (pl_subject_is_keys(hold->m.subject) && pl_hold_find(hold, target->handle) >= 0)
+            return true;
+    return false;
+}
+
+pl_err pl_team_end_holds_on(bool *out_any, struct pl_team *team, struct pl_approval *const *request,
+                            size_t n)
+{
+    *out_any = false;
+    PL_TRY(pl_team_read_holds(team));
+    for (size_t h = 0; h < team->holds->n; h++)
+        for (size_t i = 0; i < n; i++)
+            *out_any |= names_target(team->holds->at[h], request[i]);
+    team->resumed.undone |= *out_any;
+    team->resumed.any |= *out_any;
     return PL_OK;
 }
 

@@ -25,6 +25,8 @@ struct peers {
     /* While they verify: each vault's request, and the peers that it has yet to accept. */
     struct pl_round_request request[PL_VAULTS_MAX];
     uint64_t unverified[PL_VAULTS_MAX];
+    /* The vaults of which one wrong clock could explain every untimely verification so far. */
+    uint64_t suspects;
 };
 
 static void peers_free(struct peers **p)
@@ -120,10 +122,21 @@ static bool offer_next_peer(struct peers *p, size_t i)
     return true;
 }
 
+/* A vault with a wrong clock is like one that is away, and follows the change once that is right.
+ * The others can do without it only if all of them answer. */
+static bool blames_one_clock(struct peers *p, size_t i, const struct pl_hsm_result *answer)
+{
+    const uint64_t pair = UINT64_C(1) << i | UINT64_C(1) << __builtin_ctzll(p->unverified[i]);
+    if (answer->diagnosis.cause != PL_API_CAUSE_CLOCK || !(p->suspects & pair))
+        return false;
+    p->suspects &= pair;
+    return true;
+}
+
 static bool take_verdict(struct pl_round *r, size_t i)
 {
     struct peers *p = r->user;
-    if (r->answer[i]->error != PL_OK)
+    if (r->answer[i]->error != PL_OK && !blames_one_clock(p, i, r->answer[i]))
         return false;
     p->unverified[i] &= p->unverified[i] - 1;
     return offer_next_peer(p, i);
@@ -136,6 +149,7 @@ static pl_err check_pairs(struct peers *p)
     struct pl_round r PL_CLEANUP(pl_round_free) = round_of(p, "POST", "/v1/team/verify");
     r.vaults = p->staying & p->dependent;
     r.answered = take_verdict;
+    p->suspects = (p->staying | p->joining) == pl_first_vaults(p->n) ? p->staying : 0;
     for (size_t i = 0; i < p->n; i++) {
         p->unverified[i] = r.vaults >> i & 1 ? p->staying : 0;
         (void)offer_next_peer(p, i);

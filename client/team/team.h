@@ -11,6 +11,7 @@ enum { PL_ENDED_RETIREMENTS = 32 }; /* whose holds one request carries for its s
 /* The holds that the next roster is to end; see private/holds.h. */
 struct pl_resumption {
     bool any, all, keys;
+    bool undone; /* a change that goes with the roster undoes the result of a hold on keys */
     bool member[PL_ROSTER_MEMBERS]; /* in the order of the present roster */
     struct pl_build_id build[PL_ENDED_RETIREMENTS];
     size_t builds;

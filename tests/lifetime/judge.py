@@ -3,16 +3,18 @@ import re
 import signal
 from typing import Any, Callable, NamedTuple
 
-from user_model import Violation
+from user_model import DELETED, LOST, SPOILED, Violation
 from operators import NO_ANSWER, node_of
-from status_advice import SPLIT_LABEL
 from troubles import LOCAL_KINDS
 
 TEMPORARY = 3, 4, 503, 504  # the statuses after which the manual expects a repetition
-USES = 'use', 'verify', 'get'
+UNANSWERED = -signal.SIGKILL, NO_ANSWER
+NEED_NO_LEASE = 'use', 'verify', 'get', 'freeze'
 # The changes of the roster that another may overtake, and how many of Troubles.rivals are their own.
 RIVALS = {'regroup': 1, 'promote-build': 1, 'promote-late': 1, 'replace': 0}
-UNANSWERED = -signal.SIGKILL, NO_ANSWER
+# The events that publish a roster.
+ROSTERS = {*RIVALS, 'update', 'lose', 'lose-two', 'join', 'leave', 'dismiss', 'resume', 'rent'}
+CODE = re.compile(r'\[([A-Z_]+)\]')
 
 
 def is_final(failure):
@@ -20,95 +22,121 @@ def is_final(failure):
 
 
 class Call(NamedTuple):
-    troubles: Any
-    step: Any
-    changes: list
+    """A failure, or one line of what a repair has left. `thing` is None unless it concerns just one."""
+    life: Any
+    thing: Any
     failure: Exception
+
+    @property
+    def troubles(self):
+        return self.life.troubles
+
+    @property
+    def event(self):
+        return self.life.step.event
 
 
 class Excuse(NamedTuple):
-    """Allows a failure of `command` (None is any) whose text has `code`, if `condition` holds for the Call."""
-    command: str | None
-    code: str
+    """Allows a failure with one of the `codes`, if `condition` holds for the Call. `command` is a regular expression for
+    the start of its command line or HTTP request."""
+    command: str
+    codes: str
     condition: Callable
 
-    def fits(self, failure):
-        command = f': {re.escape(self.command)} .*' if self.command else ''
-        return re.search(command + re.escape(self.code), failure.text, re.S)
+    def fits(self, call):
+        text = call.failure.text
+        return (re.match(rf'\S+: ({self.command})', text) and set(self.codes.split()) & set(CODE.findall(text)) and
+                self.condition(call))
 
 
-def has_changed(call):
+def host_is_changing(call):
     return call.troubles.changed and not call.troubles.are_over
 
 
-def overlaps_change(call):
-    """A failure that also names an outdated statement is judged by that row alone."""
-    return call.changes and not any(row.fits(call.failure) for row in EXCUSES if row.condition is has_changed)
+def roster_is_changing(call):
+    return ROSTERS & set(call.life.overlapping_changes())
 
 
 def has_wrong_clock(call):
-    return 'clock-skew' in call.troubles.on(node_of(call.step.person))
+    return 'clock-skew' in call.troubles.on(node_of(call.life.step.person))
 
 
 def meets_tamperer(call):
-    return 'tamper' in call.changes
+    return 'tamper' in call.life.overlapping_changes()
 
 
 def has_rival(call):
-    return call.step.event in RIVALS and call.troubles.rivals > RIVALS[call.step.event]
+    """An unfreeze has a roster if it ends a hold."""
+    if call.event == 'unfreeze':
+        return call.thing.had_hold and roster_is_changing(call)
+    return call.event in RIVALS and call.troubles.rivals > RIVALS[call.event]
 
 
 def waits_for_stopped_client(call):
-    return not is_final(call.failure) and call.step.event not in USES and call.troubles.clients()
+    others = call.troubles.clients() - {node_of(call.failure.who or '')}
+    return not is_final(call.failure) and call.event not in NEED_NO_LEASE and others
 
 
-def meets_faulty_vault(call):
-    return not is_final(call.failure) and 'could not verify the one at' in call.failure.text and call.troubles.vaults()
+def running_host_has_last_pin(call):
+    return call.event == 'replace' and call.troubles.vaults(but=call.life.step)
 
 
-def may_lack_pins(call):
-    return call.step.event in ('replace', 'lose') and call.troubles.vaults(but=call.step)
+def running_host_has_unfinished_split(call):
+    return call.event == 'replace' and call.life.names_unfinished(call.failure.text)
 
 
+def is_unfinished_split(call):
+    return (call.life.is_crowded or call.life.is_resuming) and call.life.names_unfinished(call.failure.text)
+
+
+def has_failed_change(call):
+    """Its command has failed, or is still running."""
+    return call.thing and call.thing.is_in_doubt
+
+
+def has_missed_change_of_quorum(call):
+    return call.thing and 'missed' in call.thing.past and (call.thing.state == DELETED or call.thing.repetition)
+
+
+def is_given_up(call):
+    return call.thing and call.thing.state in (LOST, SPOILED)
+
+
+ANY, APPROVED, REPAIR = '', r'approve |.* --approval ', 'repair |maintain '
 EXCUSES = [
-    # An approval names its vaults, so it does not fit a copy that has moved since.
-    Excuse(None, '[STATEMENT_TARGET]', has_changed),
-    # An import's offer does not fit another configuration.
-    Excuse('import seal', '[PROFILE_CONFIG_ROOT]', has_changed),
-    # The ballots of two rosters do not show whether a record was written and dropped in between.
-    Excuse(None, 'the record no longer shows what became of it', overlaps_change),
-    # A colleague refuses to sign a request from a computer whose clock is ahead.
-    Excuse(None, '[STATEMENT_EARLY]', has_wrong_clock),
-    # A colleague takes a request from a computer whose clock is far behind for an expired one.
-    Excuse('approve', 'expired', has_wrong_clock),
-    # Any administrator can erase or damage a waiting request.
-    *(Excuse('approve', code, meets_tamperer) for code in ('[APPROVAL_FILE]', '[NAME_UNKNOWN]', '[STATEMENT_SPENT]')),
-    # Of two requests for the same roster, only one comes into force.
-    *(Excuse(None, code, has_rival) for code in ('[ROSTER_STALE]', '[ROSTER_FORK]')),
-    # The lease of a client that has stopped lasts for a minute.
-    Excuse(None, 'DESCRIPTOR_BUSY', waits_for_stopped_client),
-    # A vault with a wrong clock could not follow a change of the team, so that is not made.
-    Excuse(None, '[RATLS_EXPIRED]', meets_faulty_vault),
-    # A faulty vault can miss the pin of a new name, and no vault may leave before a repair has added that.
-    Excuse(None, 'first run `pleiad repair --all`, which pins it', may_lack_pins),
+    # docs/protocols/retries.md states each of these limits.
+    Excuse(APPROVED, 'STATEMENT_TARGET', host_is_changing),
+    Excuse('import seal', 'PROFILE_CONFIG_ROOT', host_is_changing),
+    Excuse('PUT secret/', 'RECORD_OUTCOME', roster_is_changing),
+    Excuse('approv', 'STATEMENT_EARLY STATEMENT_EXPIRED', has_wrong_clock),
+    Excuse('approve ', 'APPROVAL_FILE NAME_UNKNOWN STATEMENT_SPENT', meets_tamperer),
+    Excuse(ANY, 'ROSTER_STALE ROSTER_FORK', has_rival),
+    Excuse(ANY, 'DESCRIPTOR_BUSY', waits_for_stopped_client),
+    Excuse('constellation add|approve ', 'APPROVAL_REFUSED', running_host_has_last_pin),
+    Excuse('constellation add|approve ', 'CONSTELLATION_MEMBER', running_host_has_unfinished_split),
+]
+# What a repair may leave to people. It has not failed if it has left nothing else.
+LEFT_TO_PEOPLE = [
+    Excuse(REPAIR, 'KEYS_SOME RECOVER_FEW', is_unfinished_split),
+    Excuse(REPAIR, 'REPLICA_LAGS DENIED TEAM_ROLE DESCRIPTOR_BUSY', has_failed_change),
+    Excuse(REPAIR, 'REPLICA_LAGS DENIED TEAM_ROLE', has_missed_change_of_quorum),
 ]
 
 
-def protects_unfinished_split(step, failure, is_unfinished):
-    """A split that has activated just enough shares can spare none of their vaults."""
-    lost = re.findall(r'(\S+) would be lost; give it new copies', failure.text)
-    is_all = f'because {len(lost)} key' in failure.text or 'the old vault was not retired' in failure.text
-    return (step.event in ('replace', 'lose') and lost and is_all and
-            all(re.fullmatch(SPLIT_LABEL, label) and is_unfinished(label) for label in lost))
+def is_left_to_people(life, thing, failure):
+    """The model has predicted or reported the trouble of a thing that it has given up."""
+    call = Call(life, thing, failure)
+    return is_given_up(call) or any(row.fits(call) for row in LEFT_TO_PEOPLE)
 
 
-def verdict(troubles, step, needs_every_vault, changes, thing, failure):
-    """Returns the Violation, or None. `changes` are those of the team or its hosts that have overlapped the step."""
+def verdict(life, needs_every_vault, failure):
+    """Returns the Violation, or None."""
+    troubles, thing = life.troubles, life.thing
     own_faults = troubles.on(node_of(failure.who or ''))
-    if any(row.fits(failure) and row.condition(Call(troubles, step, changes, failure)) for row in EXCUSES):
+    if any(row.fits(Call(life, thing, failure)) for row in EXCUSES):
         return None
     if is_final(failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
-    if own_faults or len(troubles.vaults()) > 1 or (needs_every_vault and troubles.vaults(but=step)):
+    if own_faults or len(troubles.vaults()) > 1 or (needs_every_vault and troubles.vaults(but=life.step)):
         return None
     return Violation('available', thing, failure)

@@ -117,10 +117,7 @@ class Life:
         needs_every_vault = event.needs_every_vault(self.model, self.thing)
         if not self.allows_failures or not self.is_crowded:
             self.record(Violation('refusal' if judge.is_final(failure) else 'available', self.thing, failure))
-        elif judge.protects_unfinished_split(self.step, failure, self.names_unfinished):
-            return
-        elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.overlapping_changes(),
-                                        self.thing, failure):
+        elif violation := judge.verdict(self, needs_every_vault, failure):
             self.record(violation)
 
     def has_check(self, name):

@@ -12,13 +12,12 @@ from harness import simulator_control as control
 import on_things
 from harness import vault_host
 from checks import agents_wait, must_work, report_is_true
-from judge import protects_unfinished_split
+from judge import is_final, is_left_to_people
 from user_model import ACTIVE, DELETED, FROZEN, LOST, SPOILED, Violation
 from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
 EXCHANGES = 'replace', 'lose'
-TEMPORARY_ERRORS = 'DESCRIPTOR_BUSY', 'NET_CONNECT', 'NET_DEADLINE'
 
 
 def victims(life, thing, count):
@@ -197,11 +196,7 @@ def exchange(life, admin, old, new=None, options=(), approving=()):
         add_vaults(team, admin, *options, *[host.endpoint for host in new],
                    *[word for host in old for word in ('--replace', ids[host.endpoint])],
                    at_once=life.omits or len(old) > 1, approving=approving)
-    except Failed as refusal:
-        # A dead host cannot show that it has no share of an unfinished split, so the quorum accepts that loss.
-        if (life.is_resuming and not options and not old[0].process and
-                protects_unfinished_split(life.step, refusal, life.names_unfinished)):
-            return exchange(life, admin, old, new, ['--force'], ['--force'])
+    except Failed:
         for host in () if life.is_crowded else new:
             host.switch_off()
         raise
@@ -287,26 +282,14 @@ def lose(count):
     return happen
 
 
-def beyond_repair(model):
-    """Only the quorum finishes a restriction that needs it. No repair begins a freeze that has failed everywhere."""
-    return {thing.label for thing in model.begun
-            if thing.state in (LOST, SPOILED) or
-            any(step.event == 'freeze' and other is thing for step, other in model.unfinished) or
-            ('missed' in thing.past and (thing.state == DELETED or thing.repetition))}
-
-
-def needs_its_creator(life, line):
-    """Only its own machine can finish a split, and only the quorum can delete a discarded one."""
-    causes = 'its split has not finished', 'a discarded split'
-    return ((life.is_crowded or life.is_resuming) and life.names_unfinished(line['key']) and
-            any(words in line['text'] for words in causes))
-
-
-def needs_quorum(life, line):
-    """An approved change has missed a copy, as when that has moved since the request. Its command must be repeated."""
-    is_denied = line['action'] in ('set_policy', 'unfreeze') and 'that takes 2 administrators' in line['text']
-    return (life.is_crowded and (is_denied or 'repeat that command, and have it approved' in line['text']) and
-            any(thing.is_in_doubt for thing in life.model.begun if thing.label == line['key']))
+def unexpected(life, who, command, lines):
+    """Of the keys, errors and exit statuses of what a repair has left, those that it should not have."""
+    failures = []
+    for key, text, code, status in lines:
+        thing = next((thing for thing in life.model.begun if thing.label == key.split('@')[0]), None)
+        failure = Failed(status, f'{who}: {command}\n{key}: {text} [{code}]', who)
+        failures += [] if is_left_to_people(life, thing, failure) else [failure]
+    return sorted(failures, key=is_final, reverse=True)
 
 
 def repair(life, _, admin):
@@ -320,17 +303,15 @@ def repair(life, _, admin):
     done = team.at(admin, 'repair', '--all', '--json')
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
-    unexpected = [line for line in left if not (line['key'].split('@')[0] in beyond_repair(model) or
-                                                needs_its_creator(life, line) or needs_quorum(life, line))]
-    if done.returncode and (unexpected or not left):
-        # An expected line makes the exit status final, so the other lines are judged by their own errors.
-        is_temporary = unexpected != left and all(line['error'] in TEMPORARY_ERRORS for line in unexpected)
-        raise Failed(3 if is_temporary else done.returncode,
-                     '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
+    failures = unexpected(life, admin, 'repair --all',
+                          [(line['key'], line['text'], line['error'], line.get('exit_status', done.returncode))
+                           for line in left])
+    if done.returncode and (failures or not left):
+        raise Failed(failures[0].status if left else done.returncode,
+                     '\n'.join([f'{admin}: repair --all', *(each.text for each in failures), done.stderr]), admin)
     if not life.is_crowded:
-        advice.end_kept_holds(life, [thing for thing in model.having(ACTIVE) if thing.missing > 1])
-        model.repaired(but=[thing for step, thing in model.unfinished
-                            if step.event == 'freeze' and any(line['key'] == thing.label for line in left)])
+        advice.end_replaced_holds(life, [thing for thing in model.having(ACTIVE) if thing.missing > 1])
+        model.repaired()
 
 
 # ---- Backups
@@ -361,9 +342,9 @@ def maintainers_pass(life, *options):
         life.team.does('maintainer', 'maintain', '--once', '--json', '--backup', 'backups', *options)
     except Failed as failure:
         lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
-        left = {line['text'].split(':')[0].split('@')[0] for line in lines
-                if line['code'] and line['event'] != 'repair'}
-        if failure.status != 1 or not left or left - beyond_repair(life.model):
+        left = [(*line['text'].partition(':')[::2], line['code'], failure.status) for line in lines
+                if line['code'] and line['event'] != 'repair']
+        if failure.status not in (1, 3) or not left or unexpected(life, 'maintainer', 'maintain --once', left):
             raise
 
 
@@ -424,5 +405,5 @@ def restore(life, _, admin):
             thing.version = 1  # The backup may lack the last rotations.
     report_is_true(life, admin, shown)
     team.follow_restore()
-    advice.end_kept_holds(life, model.having(ACTIVE))
+    advice.end_replaced_holds(life, model.having(ACTIVE))
     repair(life, None, admin)

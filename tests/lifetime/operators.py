@@ -19,7 +19,6 @@ START_S = 120
 COLLEAGUE_S = 0.3  # for which a request waits, so that rivals and tamperers meet it
 # Release 0.3.0 cannot sign the rosters of a team that takes holds.
 ROSTER_COMMANDS = 'team', 'constellation'
-PARTIAL_REQUEST = re.compile(r'warning: .* did not answer, so .* cannot change its cop')
 IN_A_FILE = re.compile(r'for `pleiad approve (\S+)`')
 SIGNED = re.compile(r'the quorum has signed request (\S+);')
 
@@ -86,23 +85,19 @@ class Operators(Reference):
             raise Broken(f'status {done.returncode}: {command}\n{done.stderr}')
         return done
 
-    def does(self, who, *args, restricts=False, **more):
-        """Nobody has a request signed after the warning that it leaves out a vault, so that is a temporary failure.
-        A restriction does not need that vault."""
+    def does(self, who, *args, **more):
         done = self.at(who, *args, **more)
-        if done.returncode or (PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in args):
-            raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
+        if done.returncode:
+            raise Failed(done.returncode, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
 
-    def ask(self, admin, *command, restricts=False, **more):
+    def ask(self, admin, *command, **more):
         """Returns the code or file of the command's request, or None if it has needed nobody."""
         self.last.has_approved = False
         done = self.at(admin, *command, **more)
         found = CODE.search(done.stderr) or SIGNED.search(done.stderr) or IN_A_FILE.search(done.stderr)
-        is_partial = PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in command
-        if done.returncode and (done.returncode != 1 or not found or is_partial):
-            is_temporary = done.returncode == 1 and (is_partial or 'cannot wait in the vaults' in done.stderr)
-            raise Failed(3 if is_temporary else done.returncode, f'{admin}: {" ".join(command)}\n{said(done)}', admin)
+        if done.returncode and (done.returncode != 1 or not found):
+            raise Failed(done.returncode, f'{admin}: {" ".join(command)}\n{said(done)}', admin)
         return found[1] if done.returncode else None
 
     def approve(self, admin, request, *options):

@@ -53,10 +53,10 @@ def delete_discarded_splits(life):
                 life.team.by_quorum(life.admin(), 'key', 'delete', '--key', label)
 
 
-def end_kept_holds(life, things):
-    """Two of four vaults cannot show that a hold is needless, so it outlasts the loss of the others. If its restriction
-    has been undone, it stops the things' new or restored copies until the quorum ends it."""
-    held = [thing for thing in things if thing.had_hold or ('unfreeze' in thing.past and life.troubles.fired())]
+def end_replaced_holds(life, things):
+    """Only a roster ends a hold. An unfreeze has one, but a change of policy has none, and may need no quorum. A hold on
+    a policy that was replaced again therefore stops the things' new or restored copies after a disaster."""
+    held = [thing for thing in things if thing.had_hold and {'disallow', 'retire'} & set(thing.past)]
     for piece in remedies(life) if held else ():
         if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):
             carry_out(life, piece)

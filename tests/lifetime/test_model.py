@@ -63,48 +63,54 @@ def test_versions():
         ok(f'{name}: {invariant or "allowed"}', broken(*calls) == invariant, broken(*calls))
 
 
+def judged(status, text='', event='use', faults=None, vaults=0, needs_every_vault=False, changes=()):
+    """The invariant that a failure of Ann's in a step of Ben's breaks. `faults` has the kinds of fault of each node."""
+    faults = faults or {}
+    troubles = SimpleNamespace(on=lambda node: faults.get(node, []), vaults=lambda but=None: set(range(vaults)),
+                               clients=lambda: set(faults), changed='replace' in changes, are_over=False, rivals=0)
+    life = SimpleNamespace(troubles=troubles, thing=None, step=SimpleNamespace(person='ben', event=event),
+                           overlapping_changes=lambda: changes, names_unfinished=lambda text: 'disk-1' in text)
+    found = judge.verdict(life, needs_every_vault, Failed(status, 'ann: ' + text, 'ann'))
+    return found and found.invariant
+
+
 def test_judge():
     for status, own, vaults, needs_every_vault, invariant in [
             (3, [], 0, False, 'available'), (503, [], 1, False, 'available'), (3, [], 2, False, None),
             (3, ['partition'], 0, False, None), (3, [], 1, True, None), (3, [], 0, True, 'available'),
             (-9, ['kill'], 0, False, None), (0, [], 0, False, 'available'), (1, [], 2, True, 'refusal'),
             (403, ['pause'], 0, False, 'refusal'), (500, [], 4, False, 'refusal'), (1, ['full-disk'], 0, False, None)]:
-        troubles = SimpleNamespace(on=lambda node: own, vaults=lambda but=None: set(range(vaults)))
-        found = judge.verdict(troubles, None, needs_every_vault, [], None, Failed(status, '', 'ann'))
         ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
            f'needing every vault {needs_every_vault}: {invariant or "allowed"}',
-           (found and found.invariant) == invariant)
-    for status, text, node, faults, invariant in [
-            (1, '[STATEMENT_EARLY]', 'ben', ['clock-skew'], None),
-            (1, '[STATEMENT_EARLY]', 'cy', ['clock-skew'], 'refusal'),
-            (1, '[STATEMENT_EARLY]', 'ben', ['pause'], 'refusal'),
-            (3, 'could not verify the one at [RATLS_EXPIRED]', 'vault-1', ['clock-skew'], None),
-            (3, 'could not verify the one at [RATLS_EXPIRED]', 'vault-1', [], 'available'),
-            (3, '[RATLS_EXPIRED]', 'vault-1', ['clock-skew'], 'available')]:
-        troubles = SimpleNamespace(on=lambda each: faults * (each == node),
-                                   vaults=lambda but=None: set(faults * node.startswith('vault')))
-        found = judge.verdict(troubles, SimpleNamespace(person='ben'), False, [], None, Failed(status, text, 'ann'))
-        ok(f'"{text}" in a step of ben, with {faults} on {node}: {invariant or "allowed"}',
-           (found and found.invariant) == invariant)
-    for status, text, invariant in [(1, '[STATEMENT_TARGET]', 'refusal'),
-                                    (1, 'ann: import seal --offer file\n[PROFILE_CONFIG_ROOT]', 'refusal'),
-                                    (503, 'the record no longer shows what became of it', 'available')]:
-        for changes in [], ['replace']:
-            troubles = SimpleNamespace(on=lambda node: [], vaults=set, changed=changes, are_over=False)
-            found = judge.verdict(troubles, None, False, changes, None, Failed(status, text, 'ann'))
-            ok(f'{text!r} is allowed only during a change: {changes}',
-               (found and found.invariant) == (None if changes else invariant))
-    troubles = SimpleNamespace(on=lambda node: [], changed=['replace'], are_over=False)
-    for command in 'import offer', 'sign --key release':
-        failure = Failed(1, f'ann: {command} --out file\n[PROFILE_CONFIG_ROOT]', 'ann')
-        found = judge.verdict(troubles, None, False, ['replace'], None, failure)
-        ok(f'a change does not excuse PROFILE_CONFIG_ROOT for {command}', found and found.invariant == 'refusal')
-    failure = Failed(1, 'first run `pleiad repair --all`, which pins it', 'ben')
-    for event, faulty, invariant in ('replace', {2}, None), ('replace', set(), 'refusal'), ('delete', {2}, 'refusal'):
-        troubles = SimpleNamespace(on=lambda node: [], vaults=lambda but=None: faulty)
-        found = judge.verdict(troubles, SimpleNamespace(event=event), False, [], None, failure)
-        ok(f'a missing pin stops {event} with {len(faulty)} faulty vaults: {invariant or "allowed"}',
-           (found and found.invariant) == invariant)
+           judged(status, faults={'ann': own}, vaults=vaults, needs_every_vault=needs_every_vault) == invariant)
+
+
+def test_excuses():
+    early, busy = 'approve 1\n[STATEMENT_EARLY]', 'key\n[DESCRIPTOR_BUSY]'
+    unknown, refused = 'PUT secret/data/a: [RECORD_OUTCOME]', 'constellation add\n[APPROVAL_REFUSED]'
+    lost = 'constellation add\ndisk-1 would be lost [CONSTELLATION_MEMBER]'
+    for status, text, more, invariant in [
+            (1, early, {'faults': {'ben': ['clock-skew']}}, None),
+            (1, early, {'faults': {'cy': ['clock-skew']}}, 'refusal'),
+            (1, early, {'faults': {'ben': ['pause']}}, 'refusal'),
+            (3, 'team add\n[RATLS_EXPIRED]', {'vaults': 1}, 'available'),
+            (1, 'approve 1\n[STATEMENT_TARGET]', {'changes': ['replace']}, None),
+            (1, 'approve 1\n[STATEMENT_TARGET]', {}, 'refusal'),
+            (1, 'sign --key a\n[STATEMENT_TARGET]', {'changes': ['replace']}, 'refusal'),
+            (1, 'import seal\n[PROFILE_CONFIG_ROOT]', {'changes': ['replace']}, None),
+            (1, 'import offer\n[PROFILE_CONFIG_ROOT]', {'changes': ['replace']}, 'refusal'),
+            (503, unknown, {'changes': ['join']}, None),
+            (503, unknown, {'changes': ['backup']}, 'available'),
+            (3, busy, {'event': 'rotate', 'faults': {'cy': ['pause']}}, None),
+            (3, busy, {'event': 'rotate'}, 'available'),
+            (3, busy, {'event': 'freeze', 'faults': {'cy': ['pause']}}, 'available'),
+            (1, refused, {'event': 'replace', 'vaults': 1}, None),
+            (1, refused, {'event': 'replace'}, 'refusal'),
+            (1, refused, {'event': 'lose', 'vaults': 1}, 'refusal'),
+            (1, lost, {'event': 'replace'}, None),
+            (1, lost.replace('disk-1', 'disk-2'), {'event': 'replace'}, 'refusal'),
+            (1, lost, {'event': 'lose'}, 'refusal')]:
+        ok(f'{text!r} with {more}: {invariant or "allowed"}', judged(status, text, **more) == invariant)
 
 
 def test_standing():
@@ -287,6 +293,6 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_standing, test_text, test_drawing,
+play(lambda: [test() for test in (test_versions, test_judge, test_excuses, test_standing, test_text, test_drawing,
                                   test_search, test_spoiling, test_presenting, test_waiting, test_shrinking)],
      lambda: None)

@@ -136,13 +136,11 @@ class Model:
     def missing(self):
         return max([self.unrepaired] + [thing.missing for thing in self.having(ACTIVE, FROZEN)])
 
-    def repaired(self, but=()):
-        """`but` are the things that the repair has reported as left."""
+    def repaired(self):
         self.unrepaired = 0
         for thing in self.having(ACTIVE, FROZEN):
             thing.reshared |= thing.missing > 0
-            if thing not in but:
-                thing.missing, thing.behind = 0, False
+            thing.missing, thing.behind = 0, False
 
     def vaults_left(self, count):
         self.unrepaired += count

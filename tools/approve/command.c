@@ -273,7 +273,8 @@ static int take_over(const struct review *v)
     if (e != PL_OK)
         return refuse(v, e);
     tool_note(r->t,
-              "%s's signature on %s has expired. You can ask for the same change yourself, "
+              "%s's signature on %s has expired [STATEMENT_EXPIRED]. You can ask for the same "
+              "change yourself, "
               "and a colleague then completes it with `pleiad approve`.",
               pl_waiting_about(v->w)->requester, v->subject);
     int code = present(v, next);

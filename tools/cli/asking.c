@@ -89,6 +89,7 @@ void tool_ask(struct tool_asking *a, struct tool *t)
 {
     const pl_err e = post(a, t);
     a->state = e != PL_OK ? TOOL_UNASKED : is_approved(a->request) ? TOOL_APPROVED : TOOL_ASKED;
+    a->may_pass = pl_err_is_outage(e);
     if (e != PL_OK)
         tool_note(t, "the request cannot wait in the vaults: %s [%s]",
                   *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e), pl_error_name(e));

@@ -18,6 +18,7 @@ struct tool_asking {
     struct tool_requests session;
     struct pl_waiting *request;
     enum tool_asked state;
+    bool may_pass; /* the cause for which it could not be posted */
 };
 void tool_asking_end(struct tool_asking *a);
 
@@ -28,6 +29,11 @@ bool tool_may_ask(const struct tool *t);
 
 /* Posts the request, or takes up the same one from an earlier run. It says why if it cannot. */
 void tool_ask(struct tool_asking *a, struct tool *t);
+/* The exit status of a command that would end with `code`, and may have failed to post. */
+static inline int tool_asking_exit(const struct tool_asking *a, int code)
+{
+    return code == TOOL_REFUSED && a->may_pass ? TOOL_UNREACHABLE : code;
+}
 /* Says what colleagues must do with a request that waits. */
 void tool_asking_tell(const struct tool_asking *a);
 /* Instead, writes an unasked request about keys to a file for `pleiad approve`, and says so. */

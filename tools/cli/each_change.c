@@ -429,7 +429,7 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
     code = tool_each_finish(e, change->list.done);
     (void)fflush(stdout);
     advise(&r, e, code);
-    return code;
+    return tool_run_exit(&r, code);
 }
 
 static int survey(struct tool_each *e, const struct tool_change *c)
@@ -549,7 +549,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
     }
     tell_warning(&k);
     touch_descriptor(&k);
-    return code;
+    return tool_run_exit(&r, code);
 }
 
 /* ---- The command ----------------------------------------------------------------------------- */

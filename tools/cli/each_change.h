@@ -36,6 +36,7 @@ struct tool_changing {
     void *arg;
 };
 
+struct pl_waiting;
 struct tool_change {
     /* Reads the vaults and prepares the change; may be NULL. A list runs it again before the call.
      */
@@ -87,7 +88,8 @@ struct tool_change {
     int (*begin)(struct tool_each *e, void *arg);
     bool (*selects_more)(const struct tool_each *e, const char *pattern); /* see tool_each */
     /* Makes the request for a roster that goes with a waiting request, if one does; may be NULL. */
-    pl_err (*request_roster)(struct pl_approval **out, struct tool *t, void *arg);
+    pl_err (*request_roster)(struct pl_approval **out, struct tool *t,
+                             const struct pl_waiting *keys, void *arg);
 };
 
 /* Runs the command for the keys of its command line. */

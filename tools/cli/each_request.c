@@ -154,6 +154,14 @@ void tool_run_say_next(const struct tool_run *r, const struct tool *t)
             r->partial);
 }
 
+/* A hold completes a removal. Any other request that omits a vault is better made again later. */
+int tool_run_exit(const struct tool_run *r, int code)
+{
+    const bool is_partial = r->partial && r->asking.state == TOOL_ASKED && !r->change->removes;
+    return code == TOOL_REFUSED && is_partial ? TOOL_UNREACHABLE
+                                              : tool_asking_exit(&r->asking, code);
+}
+
 /* ---- Asking colleagues ----------------------------------------------------------------------- */
 
 static void set_all(struct tool_each *e, enum tool_outcome from, enum tool_outcome to)
@@ -189,7 +197,7 @@ static pl_err add_roster(struct tool_run *r, struct tool *t)
 {
     struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct tool_change *c = r->change;
-    PL_TRY(c->request_roster ? c->request_roster(&roster, t, c->arg) : PL_OK);
+    PL_TRY(c->request_roster ? c->request_roster(&roster, t, r->asking.request, c->arg) : PL_OK);
     return roster ? pl_waiting_add(&r->asking.request, roster, NULL, false) : PL_OK;
 }
 
@@ -201,6 +209,7 @@ static int ask_colleagues(struct tool_run *r, struct tool_each *e)
     pl_err why = request_denied(r, e);
     if (why == PL_OK && a->request)
         why = add_roster(r, e->t);
+    a->may_pass = pl_err_is_outage(why);
     if (why != PL_OK)
         (void)tool_use_fail(e->t, "the request cannot wait in the vaults", why);
     else if (a->request)

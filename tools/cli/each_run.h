@@ -28,6 +28,8 @@ pl_err tool_run_carry_out(struct tool_each *e, struct tool_each_key *key, struct
 
 /* ---- each_request.c -------------------------------------------------------------------------- */
 
+/* The exit status of a run that would end with `code`. */
+int tool_run_exit(const struct tool_run *r, int code);
 /* A key's file in a folder of requests. */
 PL_CHECKED pl_err tool_request_path(char out[static PATH_MAX], const char *folder,
                                     const struct tool_changing *k);

@@ -4,6 +4,7 @@
 #define PL_TOOLS_CLI_LATER_H
 
 #include "pleiad/approval.h"
+#include "private/requests.h"
 
 struct tool;
 
@@ -14,5 +15,11 @@ int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, siz
 /* For somebody who has agreed to sign or apply a request for a roster: has them keep or end each
  * later hold that it would end. Returns the exit code, or -1 to go on. */
 int tool_settle_later_holds(struct tool *t, struct pl_approval *request);
+
+/* For tool_change.request_roster. A hold outlasts the change that undoes its result, and only the
+ * vaults know which copies are free of it. It would therefore stop the key again after their loss,
+ * unless the same approval ends it. */
+pl_err tool_request_end_of_holds(struct pl_approval **out, struct tool *t,
+                                 const struct pl_waiting *keys, void *arg);
 
 #endif

@@ -211,6 +211,17 @@ static bool accepts_losses(const struct constellation *c)
     return (c->order.force && !c->remade_config) || c->quorum_lost;
 }
 
+/* Whether none of the vaults that leave lists its copies. */
+static bool only_silent_leave(const struct survey *s)
+{
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    for (size_t i = 0; i < summary->vaults; i++)
+        if (summary->vault[i]->listed &&
+            pl_place_find(s->without, s->n, summary->vault[i]->place->vault_id))
+            return false;
+    return true;
+}
+
 /* A loss that goes ahead is always named, however many there are. */
 static void name_lost(struct survey *s)
 {
@@ -218,6 +229,13 @@ static void name_lost(struct survey *s)
     const struct pl_key_health *item;
     for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
         const struct pl_judgement j = judge(s, item);
+        if (j.loses && pl_inventory_is_unfinished_split(item) && only_silent_leave(s)) {
+            tool_note(c->t,
+                      "warning: %s is lost with this change; its record says that its split has "
+                      "never finished, so stop here if it is in use all the same",
+                      item->name);
+            continue;
+        }
         if (j.loses && s->lost++ == 0)
             s->first_lost = item->name;
         if (j.owners_lost)
@@ -434,7 +452,7 @@ static int conclude(const struct survey *s, bool retiring)
     const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
     if (!is_safe && !accepts_losses(s->c))
         return refuse(s, retiring);
-    if (retiring || !s->health || !s->n || s->c->quorum_lost)
+    if (retiring || !s->health || !s->n || s->c->quorum_lost || only_silent_leave(s))
         return -1;
     return tool_check_pins(s->c->t, NULL, s->health, s->c->order.force);
 }

@@ -126,7 +126,7 @@ int tool_key_give(struct tool *t)
     tool_ask(&a, t);
     if (a.state == TOOL_UNASKED) {
         tool_note(t, "the application has not got the secret; repeat the command");
-        return TOOL_REFUSED;
+        return tool_asking_exit(&a, TOOL_REFUSED);
     }
     code = await_approval(&a, t, name);
     if (code >= 0)

@@ -5,6 +5,7 @@
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "tools/cli/failures.h"
+#include "tools/cli/later.h"
 #include "tools/key/expiry.h"
 
 #include <stdlib.h>
@@ -304,6 +305,7 @@ int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
     const struct state_change *row = &changes[change];
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.with_vaults = true};
     const bool all = tool_use_option(t, "all") != NULL;
+    const bool undoes = change == PL_HSM_UNFREEZE || change == PL_HSM_RESTORE;
     t->key_traits = row->key_traits;
     s.j.cached = change == PL_HSM_FREEZE;
     return tool_change_keys(
@@ -317,5 +319,6 @@ int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
                                  .answered = all ? tool_unfreeze_recheck : NULL,
                                  .always_asks = change == PL_HSM_DESTROY,
                                  .with_deleted = !(row->unfit & DELETED),
-                                 .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY});
+                                 .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
+                                 .request_roster = undoes ? tool_request_end_of_holds : NULL});
 }

@@ -421,10 +421,11 @@ static int change_roster(struct tool_each *e, void *move)
     return m->request && !missing ? tool_templates_enact(t, m->request) : -1;
 }
 
-static pl_err request_roster(struct pl_approval **out, struct tool *t, void *move)
+static pl_err request_roster(struct pl_approval **out, struct tool *t,
+                             const struct pl_waiting *keys, void *move)
 {
     struct move *m = move;
-    (void)t;
+    (void)t, (void)keys;
     *out = m->request && pl_team_missing(m->request, NULL) ? m->request : NULL;
     m->request = *out ? NULL : m->request;
     return PL_OK;

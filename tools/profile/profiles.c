@@ -245,8 +245,10 @@ static int change_templates(struct job *j, int code)
     return failure;
 }
 
-static pl_err request_templates(struct pl_approval **out, struct tool *t, void *job)
+static pl_err request_templates(struct pl_approval **out, struct tool *t,
+                                const struct pl_waiting *keys, void *job)
 {
+    (void)keys;
     struct job *j = job;
     PL_TRY(tool_templates_draft(out, &j->templates, t, tool_home_name(t)));
     j->templates_requested = *out != NULL;

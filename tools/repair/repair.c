@@ -48,6 +48,7 @@ static pl_err print_json(const struct tool *t, const struct pl_repair_event *eve
     pl_jw_open(&j, '{');
     pl_jw_put_text(&j, "action", event->action);
     pl_jw_put_text(&j, "error", event->error ? pl_error_name(event->error) : "");
+    pl_jw_put_i64(&j, "exit_status", event->error ? tool_exit_for(event->error) : 0);
     pl_jw_put_text(&j, "key", event->key);
     pl_jw_put_text(&j, "status",
                    event->news == PL_REPAIR_LEFT ? "left"

@@ -1,5 +1,6 @@
 #include "tools/cli/later.h"
 #include "private/cleanup.h"
+#include "private/holds.h"
 #include "private/overtaken.h"
 #include "private/roster_warnings.h"
 #include "tools/cli/requests.h"
@@ -112,4 +113,30 @@ int tool_settle_later_holds(struct tool *t, struct pl_approval *request)
         return tool_request_fail(t, "roster", e);
     const size_t n = pl_later_holds(request);
     return n > CHOICES_MAX ? end_all(t, request, n) : choose_each(t, request);
+}
+
+/* The keys' change does not depend on the roster, so it goes ahead if that cannot be drafted. */
+pl_err tool_request_end_of_holds(struct pl_approval **out, struct tool *t,
+                                 const struct pl_waiting *keys, void *arg)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct tool_home home;
+    bool is_held = false;
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(keys, &n);
+    (void)arg;
+    *out = NULL;
+    pl_err e = tool_home(&home, t, false);
+    e = e == PL_OK ? tool_team_open(&team, &home) : e;
+    e = e == PL_OK ? pl_team_end_holds_on(&is_held, team.team, item, n) : e;
+    e = e == PL_OK && is_held ? tool_team_show_and_sign(out, t, &team) : e;
+    if (e != PL_OK) {
+        pl_approval_cleanup(out);
+        *out = NULL;
+    }
+    if (is_held && !*out)
+        tool_note(t, "warning: a hold from the restriction stays in force, and would stop the key "
+                     "again after a restore; once every vault serves, end it with `pleiad team "
+                     "resume --keys`");
+    return PL_OK;
 }

@@ -319,7 +319,7 @@ static int ask_colleagues(struct tool *t, struct tool_team *team, const struct p
         pl_waiting_add(&a.request, request, NULL, false) == PL_OK)
         tool_ask(&a, t);
     if (a.state == TOOL_UNASKED)
-        return leave_request(t, team, request, NULL);
+        return tool_asking_exit(&a, leave_request(t, team, request, NULL));
     tool_warn_of_rivals(t, team->team, pl_waiting_roster(a.request));
     if (tool_is_typed(t) && team->waits) {
         const int code = tool_asking_wait(&a);

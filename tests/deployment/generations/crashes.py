@@ -71,7 +71,8 @@ def kills_and_updates(team):
 def power_returns(team, request, when):
     for host in team.hosts:
         host.start()
-    team.eventually('ann', 'team', 'apply', request)
+    team.settle()
+    team.does('ann', 'team', 'apply', request)
     ok(f'a power cut of all vaults at {when} loses nothing and needs no custodian',
        team.is_whole() and not any(host.events('locked') for host in team.hosts))
 

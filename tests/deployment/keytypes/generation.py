@@ -52,7 +52,7 @@ def test():
     before = pleiad('key', 'public', '--key', 'rsa', '--format', 'jwks')
     pleiad('dev', 'down')
     pleiad('dev', 'up')
-    until(lambda: run(PLEIAD, 'key', 'rotate', '--key', 'rsa').returncode == 0)
+    pleiad('key', 'rotate', '--key', 'rsa')
     ok('after a restart it catches up to the same key', at_each_replica('rsa') == [before] * 2
        and len(json.loads(before)['keys']) == 2)
     last_version()

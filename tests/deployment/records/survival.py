@@ -37,7 +37,7 @@ def test():
 
     for _ in range(2):
         team.replace(team.hosts[0])
-        team.insist('ann', 'repair', '--all')
+        team.does('ann', 'repair', '--all')
     expect('an administrator moves the records to new hosts', room, 'agent1', 'get', 'two')
 
     team.does('ann', 'team', 'add', '--policy', write('widened.json', json.dumps(widened)), 'kv', *team.quorum())
@@ -47,25 +47,25 @@ def test():
     for host in team.hosts[:2]:
         host.switch_off()
     team.replace(*team.hosts[:2])
-    team.insist('ann', 'repair', '--all')
+    team.does('ann', 'repair', '--all')
     expect('the records survive the loss of two vaults', room, 'ann', 'get', 'three')
 
-    team.insist('ann', 'constellation', 'backup', 'backups')
+    team.does('ann', 'constellation', 'backup', 'backups')
     for host in team.hosts:
         host.switch_off()
     team.replace(*team.hosts)
     for custodian in CUSTODIANS[:2]:
         team.join(custodian)
         # The test's records belong to no secret, and the team has no key.
-        team.insist(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes', '--force')
-    team.insist('ann', 'constellation', 'confirm', *team.quorum())
+        team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes', '--force')
+    team.does('ann', 'constellation', 'confirm', *team.quorum())
     expect('a backup restores them', room, 'ann', 'get', 'three')
     expect('they can be removed', room, 'ann', 'put', '', widened)
     expect('and a sweep frees their room', LIMIT, 'ann', 'sweep', '', widened)
 
     former = team.hosts[0]
     former.kill()
-    team.insist('ann', 'constellation', 'remove', '--yes', '--force', team.ids[former.endpoint], *team.quorum())
+    team.does('ann', 'constellation', 'remove', '--yes', '--force', team.ids[former.endpoint], *team.quorum())
     former.start()
     done = team.at('ann', 'constellation', 'add', '--yes', former.endpoint, *team.quorum())
     ok('a former vault, whose data could bring them back, is not added again',

@@ -200,7 +200,8 @@ def commands(change=in_three_commands):
     ok('--all takes a folder too', states('a') == states('b') == {'active'})
 
     team.take_over_hosts()
-    eventually(lambda: team.at('ann', 'key', 'freeze', *keys).returncode == 0)
+    eventually(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    team.does('ann', 'key', 'freeze', *keys)
     endpoint = json.loads(read(HOME + '/keys/a.key'))['vaults'][0]['endpoints'][0]
     host = next(host for host in team.hosts if host.endpoint == endpoint)
     for verb in 'unfreeze', 'delete', 'destroy':
@@ -350,7 +351,7 @@ def moved():
 def unfinished():
     def restart():
         host.start()
-        eventually(lambda: team.at('ann', 'key', 'freeze', '--key', 'probe').returncode == 0)
+        eventually(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
 
     names, keys = ['a', 'b'], ('--key', 'a,b')
     create(*names, 'probe', options=('--replicas', '4'))
@@ -376,7 +377,7 @@ def unfinished():
 
     team.take_over_hosts()
     host = team.hosts[0]
-    eventually(lambda: team.at('ann', 'key', 'freeze', '--key', 'probe').returncode == 0)
+    eventually(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
     delete = 'key', 'delete', *keys
     host.kill()
     done = team.at('ann', *delete, '--out', 'partial')

@@ -141,7 +141,8 @@ def tie():
     ended = newest(everyone()[0])
     ok('a tie ends with a roster that names both rivals', has_everywhere(ended) and set(ended['previous']) == rivals,
        rivals, ended['previous'])
-    ok('and the vaults serve again', until(lambda: at('ann', 'key', 'rotate', '--key', 'after').returncode == 0))
+    until(lambda: at('ann', 'constellation', 'status').returncode == 0)
+    ok('and the vaults serve again', at('ann', 'key', 'rotate', '--key', 'after').returncode == 0)
 
 
 def desk_refuses():

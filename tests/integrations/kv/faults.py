@@ -97,8 +97,8 @@ def vault_down(agents):
        agents[0].call('PUT', 'secret/destroy/doomed', versions=[1])[0] == 204 and agents[1].value('doomed')[0] == 404
        and agents[0].events('shares-left'), read(agents[0].log))
     pleiad('dev', 'up')
-    done = until(lambda: (done := at('app2', 'repair', '--all')).returncode == 0 and done)
-    ok('a repair destroys that', done and 'destroy a value' in said(done), said(done or at('app2', 'repair', '--all')))
+    done = at('app2', 'repair', '--all')
+    ok('a repair destroys that', done.returncode == 0 and 'destroy a value' in said(done), said(done))
     with paused(list(vaults())[:2]):
         results = together(lambda i: (agents[0].value('down'), agents[1].names())[i][0], 2)
         ok('an agent with KV is unhealthy without a majority', agents[0].http('GET', '/v1/sys/health')[0] == 503)
