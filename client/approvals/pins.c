@@ -5,6 +5,7 @@
 #include "client/approvals/approval.h"
 #include "pleiad/access.h"
 #include "policy/params.h"
+#include "private/inventory.h"
 #include "vault/version_limits.h"
 
 #include <string.h>
@@ -141,9 +142,9 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     const struct pl_roster *next = a ? a->content->roster.next : NULL;
     const bool wrong = e->contest || e->forged_pin;
     bool stranded = false;
-    const bool ends =
-        !a || (next ? drops_shown_pin(&a->content->roster, e) : deletes_part(a, h, e));
-    if ((wrong || e->partly_pinned) && ends)
+    const bool is_concerned = !a || next || deletes_part(a, h, e);
+    if (is_concerned &&
+        (wrong || (e->partly_pinned && (!next || drops_shown_pin(&a->content->roster, e)))))
         return refuse(e, wrong ? "do what `pleiad status` advises"
                                : "run `pleiad repair --all`, which pins it");
     PL_TRY(next ? strands_copy(&stranded, next, h, e) : PL_OK);
@@ -176,6 +177,14 @@ static pl_err check_secret(const struct pl_approval *a, const struct pl_health_e
                 e->kv_key->ended ? "restore and unfreeze the key, and then " : "");
     }
     return PL_OK;
+}
+
+bool pl_inventory_has_wrong_pin(const struct pl_health *inventory)
+{
+    for (size_t i = 0; i < inventory->entries; i++)
+        if (inventory->entry[i]->contest || inventory->entry[i]->forged_pin)
+            return true;
+    return false;
 }
 
 pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)

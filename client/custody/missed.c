@@ -86,13 +86,11 @@ static bool can_hold(const struct pl_custody *c)
 static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bool frozen)
 {
     struct pl_missed *m = c->run->missed;
-    if (!m->is_noted) {
+    if (!*m->vault) {
         m->tags = pl_wr_heap(TAGS_BYTES);
         m->frozen_tags = pl_wr_heap(TAGS_BYTES);
-        m->is_noted = true;
-    }
-    if (vault_id && !*m->vault)
         pl_hex(m->vault, pl_span(vault_id, 4));
+    }
     /* Shares from before a reshare never get a new policy, so they are frozen instead. */
     PL_EACH_COPY(copy, &c->plan) {
         const bool is_old =
@@ -116,12 +114,6 @@ bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, b
         return false;
     note_handles(c, copy->vault_id, frozen);
     return true;
-}
-
-void pl_custody_hold_all(const struct pl_custody *c)
-{
-    if (can_hold(c))
-        note_handles(c, NULL, false);
 }
 
 /* An approval leaves out a vault that was down when it was requested. */
@@ -250,7 +242,7 @@ pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
 {
     struct group *own = NULL, **groups = batch.hsm == hsm ? &batch.groups : &own;
     struct pl_failure kept;
-    if (!m->is_noted)
+    if (!*m->vault)
         return e;
     pl_failure_keep(&kept, e != PL_OK ? e : pl_failure_last()->error);
     pl_err held = add_to(groups, &m->result, &m->tags);
@@ -260,11 +252,24 @@ pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
     held = issue_all(&own, hsm, held);
     if (e == PL_OK && held != PL_OK)
         return held;
-    if (e == PL_OK && *m->vault)
-        warn_of_vault(&kept, m->vault);
-    else if (kept.error)
+    if (e != PL_OK)
         (void)pl_failure_restore(&kept);
+    else
+        warn_of_vault(&kept, m->vault);
     return e;
+}
+
+bool pl_custody_hold_frozen(const struct pl_custody *c)
+{
+    struct pl_missed m PL_CLEANUP(pl_missed_free) = {.result.subject = PL_API_HOLD_FROZEN};
+    struct pl_missed *const outer = c->run->missed;
+    struct group *own = NULL;
+    c->run->missed = &m;
+    const bool holds = c->plan.n && can_hold(c);
+    if (holds)
+        note_handles(c, c->plan.copy->vault_id, false);
+    c->run->missed = outer;
+    return holds && issue_all(&own, c->run->hsm, add_to(&own, &m.result, &m.tags)) == PL_OK;
 }
 
 void pl_missed_collect(const struct pl_hsm *hsm) { batch.hsm = hsm; }

@@ -11,8 +11,7 @@ struct pl_missed {
     /* The rest is private. */
     enum { MISSED_UNASKED = 0, MISSED_HOLDABLE, MISSED_UNHOLDABLE } team;
     struct pl_wr tags, frozen_tags; /* the latter of generations that are only to be frozen */
-    bool is_noted;
-    char vault[9]; /* the first that is missing; "": none */
+    char vault[9];
 };
 void pl_missed_free(struct pl_missed *m);
 
@@ -22,15 +21,15 @@ bool pl_custody_is_away(const struct pl_custody *c, const struct pl_copy *copy);
  * so, it notes the handles of c->plan. `frozen`: those copies are to be frozen, whatever the
  * command does. It is always false unless c->run->missed is set. */
 bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen);
-/* Notes the handles of c->plan although no vault is missing, if a hold can apply to them. */
-void pl_custody_hold_all(const struct pl_custody *c);
-/* The same as pl_custody_excuse() for the rows of a report in which others have made the change.
- * The silent ones lose their error and get the state PL_ADMIN_HELD. Returns whether no error is
- * left. */
+/* The same for the rows of a report in which others have made the change. The silent ones lose
+ * their error and get the state PL_ADMIN_HELD. Returns whether no error is left. */
 bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report);
 /* Whether the report has a failure of this holder, which pl_custody_excuse_rows() will judge. `m`
  * may be NULL. */
 bool pl_missed_is_reported(const struct pl_missed *m, const struct pl_copy *copy);
+/* Signs a hold at once that stops every copy of c->plan until it is frozen. Returns whether enough
+ * vaults have acknowledged one. */
+bool pl_custody_hold_frozen(const struct pl_custody *c);
 /* Signs the holds for what was noted, or leaves that to pl_restrictions_end(). It returns `e`, the
  * outcome of the restriction, with its detail, unless that is success and the holds fail. */
 PL_CHECKED pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e);

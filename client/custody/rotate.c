@@ -306,6 +306,28 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                    : PL_OK;
 }
 
+/* The vaults tell a member of a team if the policy does not name them at all. */
+static pl_err require_principal(const struct pl_custody *c)
+{
+    struct pl_standings answers = {.of_team = true};
+    const struct pl_observed *hidden = NULL;
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+        const bool denies =
+            seen->cause == PL_API_CAUSE_HIDDEN || seen->cause == PL_API_CAUSE_ABSENT;
+        if (!pl_copy_stays(copy) || answers.n == PL_VAULTS_MAX)
+            continue;
+        hidden = denies ? seen : hidden;
+        pl_standings_add(&answers,
+                         pl_judge(denies || copy->state == PL_COPY_UNKNOWN ? seen->error : PL_OK, 0,
+                                  copy->successor));
+    }
+    const struct pl_round_verdict v = pl_verdict_of(&answers, 1);
+    return c->plan.of_team && hidden && v.kind == PL_VERDICT_REFUSED
+               ? pl_hsm_explain(v.error, "%s", hidden->detail)
+               : PL_OK;
+}
+
 /* A rotation without a number is only for a caller who may not describe the key. It is not sent
  * while no replica answers, nor after an earlier attempt that may have added a version. */
 static pl_err allow_unseen(const struct pl_custody *c, const struct call *call)
@@ -319,6 +341,7 @@ static pl_err allow_unseen(const struct pl_custody *c, const struct call *call)
     }
     if (!answered && silent)
         return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
+    PL_TRY(silent && silent->state == PL_COPY_UNKNOWN ? require_principal(c) : PL_OK);
     if (call->rotated.begun)
         return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
                               (unsigned)call->rotated.begun);

@@ -8,7 +8,6 @@
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
 #include "pleiad/admin.h"
-#include "private/holds.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,15 +25,8 @@ static bool searches(const struct pl_state_order *o)
     return pl_descriptor_is_joint(&d) || (o->path && pl_store_is_named(o->path, d.m.name));
 }
 
-/* A stopped client must not delay a freeze. The hold stops any copy that it goes on to make. */
-static bool may_displace(const struct pl_run *run, const struct pl_state_order *o)
-{
-    bool may_hold = false;
-    return o->change == PL_HSM_FREEZE && pl_hsm_may_hold(&may_hold, run->hsm) == PL_OK && may_hold;
-}
-
 static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o,
-                       enum pl_custody_mode mode)
+                       enum pl_custody_mode mode, bool displaces)
 {
     const struct pl_custody_order order = {
         .key = o->path,
@@ -43,7 +35,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
         .restricts = pl_is_narrowing(o->change),
-        .displaces = may_displace(run, o),
+        .displaces = displaces,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
         .searches = pl_is_narrowing(o->change) && searches(o),
         .as = o->as,
@@ -61,26 +53,45 @@ static bool must_record(const struct pl_run *run, const struct pl_state_order *o
            pl_store_cache_has(folder, PL_CACHE_DIRECTORY, "");
 }
 
+/* A stopped client must not delay a freeze that the vaults have taken. A hold stops the replicas
+ * and members that it goes on to make, and a reshare retires its new shares when it sees the
+ * freeze.
+ */
+static bool back_with_hold(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o)
+{
+    const bool is_held = o->change == PL_HSM_FREEZE && pl_answered(o->report) &&
+                         !pl_report_is_refused(o->report, o->report->vaults, run->anchor) &&
+                         open_key(c, run, o, PL_CUSTODY_READING, false) == PL_OK && c->leased &&
+                         pl_custody_hold_frozen(c);
+    pl_custody_close(c);
+    return is_held;
+}
+
 /* Only a freeze does without the lease. *out_busy then says who has it. */
 static pl_err open_to_change(struct pl_custody *c, struct pl_failure *out_busy, struct pl_run *run,
                              struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     const bool freezes = o->change == PL_HSM_FREEZE;
+    struct pl_failure busy;
+    bool displaces = false;
     pl_err e;
     pl_attempts_begin(&attempts, o->key->deadline_ms);
     do {
         pl_run_end(run);
         pl_run_begin(run, hsm);
-        e = open_key(c, run, o, PL_CUSTODY_PATIENT);
+        e = open_key(c, run, o, PL_CUSTODY_PATIENT, displaces);
         if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
             return e;
+        pl_failure_keep(&busy, e);
         pl_custody_close(c);
+        displaces = displaces || back_with_hold(c, run, o);
+        e = pl_failure_restore(&busy);
     } while ((!freezes || must_record(run, o)) && pl_try_again(&attempts, hsm, &e));
     if (!freezes)
         return e;
     pl_failure_keep(out_busy, e);
-    return open_key(c, run, o, PL_CUSTODY_READING);
+    return open_key(c, run, o, PL_CUSTODY_READING, false);
 }
 
 /* A freeze goes first to the vaults that the folder knows, and waits for no lock and no disk. If
@@ -479,8 +490,6 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
                        : open_to_change(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
-    if (e == PL_OK && pl_sync_has_displaced(c.record))
-        pl_custody_hold_all(&c);
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)
@@ -536,11 +545,11 @@ pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_orde
     const struct pl_state_order o = {
         .key = key, .path = path, .change = PL_HSM_UNFREEZE, .as = PL_AS_OWNER};
     pl_run_begin(&run, hsm);
-    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_READING));
+    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_READING, false));
     if (!records_freeze(&c) && !c.has_own_lease)
         return PL_OK;
     /* Closing the key then ends the lease, also that of an interrupted unfreeze. */
-    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_PATIENT));
+    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_PATIENT, false));
     if (!records_freeze(&c))
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));

@@ -66,7 +66,10 @@ static uint64_t rank_of(const struct pl_standings *t, const struct pl_judged *a,
 {
     const uint64_t alike = count_alike(t, a), standing = a->standing;
     const bool explains = a->standing != PL_STANDING_ABSENT;
-    const uint64_t first = by_hope ? standing << 8 | alike : explains << 16 | alike << 8 | standing;
+    /* A vault that is locked for good must not hide that the others are restarting. */
+    const bool lasts = a->standing == PL_STANDING_NOT_READY && !pl_err_may_pass(a->error);
+    const uint64_t hope = lasts ? 2 * PL_STANDING_DOUBTFUL - 1 : 2 * standing;
+    const uint64_t first = by_hope ? hope << 8 | alike : explains << 16 | alike << 8 | standing;
     return first << 32 | pl_err_code(a->error);
 }
 

@@ -53,7 +53,7 @@ bool pl_inventory_is_unfinished_split(const struct pl_key_health *item)
     const struct pl_health_entry *e = (const void *)item;
     bool lacks_share = false;
     PL_EACH_HOLDER(c, e)
-        lacks_share |= c->presence != PL_HELD && c->presence != PL_SILENT;
+        lacks_share |= c->presence == PL_ABSENT && c->vault->answered && !c->at_successor;
     return pl_entry_is_unfinished_split(e) && lacks_share;
 }
 

@@ -162,8 +162,6 @@ void pl_sync_displace(struct pl_sync *r)
         r->displaces = true;
 }
 
-bool pl_sync_has_displaced(const struct pl_sync *r) { return r && r->has_displaced; }
-
 void pl_sync_note(struct pl_sync *r, const char *path)
 {
     const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
@@ -230,10 +228,8 @@ pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
     struct pl_retry retry = pl_retry_within(patience_ms, LEASE_RETRY_MS);
     do {
         PL_TRY(pl_sync_pull_patiently(r));
-        if (pl_sync_is_leased(r) && pl_now_ms() >= urgent_ms) {
+        if (pl_sync_is_leased(r) && pl_now_ms() >= urgent_ms)
             r->overrides = r->restricts;
-            r->has_displaced |= r->restricts && r->displaces;
-        }
     } while (pl_sync_is_leased(r) && pl_retry_pause(&retry));
     return check_lease(r);
 }

@@ -32,9 +32,8 @@ void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms);
  * no leases, so the caller must survey the copies after its own write. */
 void pl_sync_restrict(struct pl_sync *r);
 /* The same for anybody's lease. An administrator or maintainer can move copies, so the caller must
- * back its change with a hold if pl_sync_has_displaced() says so afterwards. */
+ * first have signed a hold on the key. */
 void pl_sync_displace(struct pl_sync *r);
-bool pl_sync_has_displaced(const struct pl_sync *r);
 /* A DESCRIPTOR.removed-ID or DESCRIPTOR.retired-ID that may be new. The others are found by name.
  */
 void pl_sync_note(struct pl_sync *r, const char *path);

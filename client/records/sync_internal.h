@@ -53,9 +53,8 @@ struct pl_sync {
     bool restricts;       /* pl_sync_restrict() by an administrator */
     bool displaces;       /* pl_sync_displace() */
     bool overrides;       /* and it has waited for a lease that it may disregard */
-    bool has_displaced;
-    bool interleaved; /* another desk has written between two writes of this handle */
-    uint64_t written; /* the version of its last write; 0: none */
+    bool interleaved;     /* another desk has written between two writes of this handle */
+    uint64_t written;     /* the version of its last write; 0: none */
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
     char detail[PL_DETAIL_SIZE];

@@ -341,9 +341,11 @@ pl_err pl_team_end_holds_on(bool *out_any, struct pl_team *team, struct pl_appro
 {
     *out_any = false;
     PL_TRY(pl_team_read_holds(team));
-    for (size_t h = 0; h < team->holds->n; h++)
+    for (size_t h = 0; h < team->holds->n; h++) {
+        *out_any |= !n && pl_subject_is_keys(team->holds->at[h]->m.subject);
         for (size_t i = 0; i < n; i++)
             *out_any |= names_target(team->holds->at[h], request[i]);
+    }
     team->resumed.undone |= *out_any;
     team->resumed.any |= *out_any;
     return PL_OK;

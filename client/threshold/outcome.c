@@ -90,7 +90,10 @@ static pl_member_set agree_on_version(const struct joint *j, struct item *item)
             }
         }
     }
-    if (may_be_acknowledged(j, behind))
+    /* Fewer than k members may lie, and so cannot take a handle back that knows the version. */
+    const bool is_known = pl_hsm_key_newest_version(j->key) >= newest &&
+                          pl_members_count(behind) < j->located->threshold;
+    if (is_known || may_be_acknowledged(j, behind))
         return behind;
     if (behind && newest > 1 && !item->use.has_version) {
         item->use.has_agreed_version = true;

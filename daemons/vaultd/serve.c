@@ -228,7 +228,15 @@ static bool needs_round(const struct worker *w, struct client *cl)
             (assumed(w) && pl_wait_timed(w->turn)));
 }
 
-/* The same before it is prepared, where that would be costly and in vain. */
+/* A locked log can have no round, but would keep even a removed member's restriction until it
+ * resumes. The caller's hold takes its place. */
+static bool lacks_round(const struct worker *w)
+{
+    return !w->proved && w->vd->witnesses.running && pl_wait_roster(w->turn) &&
+           pl_store_state(w->vd->store) == PL_STORE_LOCKED;
+}
+
+/* The same as needs_round() before it is prepared, where that would be costly and in vain. */
 static bool foresees_round(const struct worker *w, const struct client *cl)
 {
     return !w->proved && w->vd->witnesses.running && pl_wait_foreseen(w->turn) &&
@@ -268,6 +276,8 @@ static pl_err decide(struct worker *w, const struct pl_call *call, struct client
         pl_err e = prepare_env(w);
         if (e == PL_OK)
             e = pl_turn_prepare(w->turn, &w->env);
+        if (e == PL_OK && lacks_round(w))
+            e = PL_FAIL(LOG_LOCKED);
         if (e == PL_OK && needs_round(w, cl))
             return PL_FAIL(TIME_UNKNOWN);
         if (e == PL_OK && pl_wait_in_vain(w->turn, witnesses_away(vd)))

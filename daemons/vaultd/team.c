@@ -266,10 +266,9 @@ pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypt
     return pl_wr_end(&out->body);
 }
 
-/* A locked log can have no round, and keeps no change beyond the restart that it needs. */
 bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t)
 {
-    if (!pl_wait_roster(t) || pl_store_state(vd->store) == PL_STORE_LOCKED)
+    if (!pl_wait_roster(t))
         return false;
     const struct pl_known k = vaultd_known(vd);
     pthread_mutex_lock(&vd->mutex);

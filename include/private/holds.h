@@ -29,8 +29,8 @@ enum pl_resume_scope { PL_RESUME_MEMBER = 1, PL_RESUME_ALL, PL_RESUME_KEYS };
 /* Has the next roster end the suspension of a member, that of everything, or the holds on keys.
  * pl_team_request() makes no request if there is no such hold. TEAM_CHANGE. */
 pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const char *member);
-/* Whether a hold names the keys of these requests. If so, pl_team_request() makes a request if it
- * can end a hold on keys that every vault has obeyed. */
+/* Whether a hold names the keys of these requests, or with none any key. If so, pl_team_request()
+ * makes a request if it can end a hold on keys that every vault has obeyed. */
 pl_err pl_team_end_holds_on(bool *out_any, struct pl_team *team, struct pl_approval *const *request,
                             size_t n);
 /* The name of a key that would serve with an outdated copy if the holds on keys ended, or NULL. It

@@ -12,8 +12,10 @@ const char *pl_inventory_outlasted_name(const struct pl_key_health *item);
 const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor);
 /* Whether it is tracked, and only its user can give it new replicas or reshare it. */
 bool pl_inventory_is_users(const struct pl_key_health *item);
-/* Whether its record says that its first split has never succeeded, and no vault contradicts that
- * by showing that every share was once active. */
+/* Whether the pins of some name are contested or forged. */
+bool pl_inventory_has_wrong_pin(const struct pl_health *inventory);
+/* Whether its record says that its first split has never succeeded, and a vault that was to get a
+ * share confirms that it has none. */
 bool pl_inventory_is_unfinished_split(const struct pl_key_health *item);
 /* Whether most of the vaults that kept the team's records have left. */
 bool pl_inventory_has_lost_records(const struct pl_health *h);

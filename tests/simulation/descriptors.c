@@ -23,8 +23,22 @@ static int64_t time_in_ms(int ms)
     return ms < 0 ? NEVER : world->now + ms * MS;
 }
 
+/* A program that polls a ready descriptor in a loop may be waiting for another thread, as curl does
+ * for an HTTP/2 window. */
+static void yield_if_spinning(void)
+{
+    enum { FREE_POLLS = 1000 };
+    static uint64_t step, polls;
+    attach();
+    polls = step == world->steps ? polls + 1 : 0;
+    step = world->steps;
+    if (polls > FREE_POLLS)
+        wait_until(0, "spins");
+}
+
 static int poll_until(struct pollfd *fds, nfds_t n, int64_t until)
 {
+    yield_if_spinning();
     sometimes_yield(POLLS_PER_YIELD);
     for (;;) {
         const long ready = RAW(poll, fds, n, 0);

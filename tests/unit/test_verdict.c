@@ -114,6 +114,7 @@ TEST(examples)
         {{denied, silent, silent}, 3, PL_VERDICT_OPEN, PL_E_NET_CONNECT},
         {{denied, PL_OK, PL_OK}, 3, PL_VERDICT_OPEN, PL_E_DENIED},
         {{denied, denied, PL_OK, silent}, 2, PL_VERDICT_OPEN, PL_E_NET_CONNECT},
+        {{PL_FAIL(LOG_LOCKED), silent, silent}, 1, PL_VERDICT_OPEN, PL_E_NET_CONNECT},
         {{denied}, 1, PL_VERDICT_REFUSED, PL_E_DENIED},
         {{denied, silent, starting}, 1, PL_VERDICT_OPEN, PL_E_WITNESSES_AWAITED},
     };

@@ -210,7 +210,8 @@ static int complete_keys(const struct review *v)
     const pl_err why = tool_requests_examine(r, v->w);
     if (why == PL_OK && tool_requests_are_done(r) && !pl_waiting_roster(v->w)) {
         tool_note(r->t,
-                  "a copy that the request does not name lacks the change; follow `pleiad "
+                  "the change IS IN FORCE at the copies that the request names, but another lacks "
+                  "it; follow `pleiad "
                   "status`, or have %s repeat the command",
                   pl_waiting_about(v->w)->requester);
         discard(v);

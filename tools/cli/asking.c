@@ -151,12 +151,11 @@ static pl_err examine(struct tool_asking *a)
     const struct pl_waiting_info *info = pl_waiting_about(a->request);
     const struct pl_approval *roster = pl_waiting_roster(a->request);
     PL_TRY(info->keys ? tool_requests_examine(r, a->request) : PL_OK);
-    if (info->keys && !tool_requests_are_done(r))
-        return PL_OK;
+    const bool keys_done = !info->keys || tool_requests_are_done(r);
     PL_TRY(roster ? tool_requests_reopen(r) : PL_OK);
     if (!roster || memcmp(pl_team_about(r->team)->roster_sha256,
                           pl_approval_about(roster)->challenge, PL_SHA256_BYTES) == 0)
-        a->state = TOOL_COMPLETED;
+        a->state = keys_done ? TOOL_COMPLETED : a->state;
     else if (pl_team_about(r->team)->serial > info->serial)
         return pl_hsm_explain(PL_FAIL(ROSTER_STALE), "another change of the team has overtaken "
                                                      "it; repeat the command");

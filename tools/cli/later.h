@@ -22,4 +22,7 @@ int tool_settle_later_holds(struct tool *t, struct pl_approval *request);
 pl_err tool_request_end_of_holds(struct pl_approval **out, struct tool *t,
                                  const struct pl_waiting *keys, void *arg);
 
+/* For the same change with approvals in files, which have no roster. */
+void tool_warn_of_holds(const struct tool *t);
+
 #endif

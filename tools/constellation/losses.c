@@ -222,6 +222,12 @@ static bool only_silent_leave(const struct survey *s)
     return true;
 }
 
+/* A vault that does not answer shows no pin, so a missing one is no worse without it. */
+static bool endangers_names(const struct survey *s)
+{
+    return !only_silent_leave(s) || pl_inventory_has_wrong_pin(s->health);
+}
+
 /* A loss that goes ahead is always named, however many there are. */
 static void name_lost(struct survey *s)
 {
@@ -431,7 +437,7 @@ static int check(struct survey *s, bool retiring)
     name_superseded(s);
     (void)name_recounted(s);
     name_deleted(s, retiring);
-    if (!retiring)
+    if (!retiring && endangers_names(s))
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     const char *unreadable = summary->unreadable;
@@ -452,7 +458,7 @@ static int conclude(const struct survey *s, bool retiring)
     const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
     if (!is_safe && !accepts_losses(s->c))
         return refuse(s, retiring);
-    if (retiring || !s->health || !s->n || s->c->quorum_lost || only_silent_leave(s))
+    if (retiring || !s->health || !s->n || s->c->quorum_lost || !endangers_names(s))
         return -1;
     return tool_check_pins(s->c->t, NULL, s->health, s->c->order.force);
 }

@@ -308,7 +308,7 @@ int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
     const bool undoes = change == PL_HSM_UNFREEZE || change == PL_HSM_RESTORE;
     t->key_traits = row->key_traits;
     s.j.cached = change == PL_HSM_FREEZE;
-    return tool_change_keys(
+    const int code = tool_change_keys(
         t, &(struct tool_change){.op = row->op,
                                  .apply = apply,
                                  .arg = &change,
@@ -321,4 +321,7 @@ int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
                                  .with_deleted = !(row->unfit & DELETED),
                                  .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
                                  .request_roster = undoes ? tool_request_end_of_holds : NULL});
+    if (code == TOOL_DONE && undoes && tool_use_option(t, "approval"))
+        tool_warn_of_holds(t);
+    return code;
 }

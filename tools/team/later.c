@@ -115,28 +115,50 @@ int tool_settle_later_holds(struct tool *t, struct pl_approval *request)
     return n > CHOICES_MAX ? end_all(t, request, n) : choose_each(t, request);
 }
 
+static pl_err find_holds(bool *out_any, struct tool_team *team, const struct tool *t,
+                         struct pl_approval *const *request, size_t n)
+{
+    struct tool_home home;
+    PL_TRY(tool_home(&home, t, false));
+    PL_TRY(tool_team_open(team, &home));
+    return pl_team_end_holds_on(out_any, team->team, request, n);
+}
+
+static void warn_of_holds(const struct tool *t)
+{
+    tool_note(t,
+              "warning: a restriction has left a hold in force, which can stop its key again; once "
+              "every vault serves, end it with `pleiad team resume --keys`");
+}
+
+void tool_warn_of_holds(const struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    bool is_held = false;
+    if (pl_team_is_folder(tool_home_name(t)) && find_holds(&is_held, &team, t, NULL, 0) == PL_OK &&
+        is_held)
+        warn_of_holds(t);
+}
+
 /* The keys' change does not depend on the roster, so it goes ahead if that cannot be drafted. */
 pl_err tool_request_end_of_holds(struct pl_approval **out, struct tool *t,
                                  const struct pl_waiting *keys, void *arg)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct tool_home home;
     bool is_held = false;
     size_t n;
     struct pl_approval *const *item = pl_waiting_items(keys, &n);
     (void)arg;
     *out = NULL;
-    pl_err e = tool_home(&home, t, false);
-    e = e == PL_OK ? tool_team_open(&team, &home) : e;
-    e = e == PL_OK ? pl_team_end_holds_on(&is_held, team.team, item, n) : e;
-    e = e == PL_OK && is_held ? tool_team_show_and_sign(out, t, &team) : e;
-    if (e != PL_OK) {
+    if (find_holds(&is_held, &team, t, item, n) != PL_OK || !is_held)
+        return PL_OK;
+    if (tool_team_show_and_sign(out, t, &team) != PL_OK) {
         pl_approval_cleanup(out);
         *out = NULL;
     }
-    if (is_held && !*out)
-        tool_note(t, "warning: a hold from the restriction stays in force, and would stop the key "
-                     "again after a restore; once every vault serves, end it with `pleiad team "
-                     "resume --keys`");
+    if (*out)
+        tool_note(t, "the request includes that roster, since the restriction has left a hold");
+    else
+        warn_of_holds(t);
     return PL_OK;
 }
