@@ -167,7 +167,8 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
     const char *colon = *detail ? ": " : "";
     const bool too_few =
         code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW || code == PL_E_SPLIT_FEW;
-    if (too_few && pl_report_is_refused(&j->report, vaults_needed(t, j, code), j->anchor)) {
+    const struct pl_anchor *team = j->has_asked_one ? NULL : j->anchor;
+    if (too_few && pl_report_is_refused(&j->report, vaults_needed(t, j, code), team)) {
         tool_fail_as(t, what, e, "%s by %zu of %zu vaults (see above)%s%s",
                      n.denied ? "denied" : "refused", n.refused, all, colon, detail);
         return TOOL_REFUSED;

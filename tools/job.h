@@ -17,6 +17,7 @@ struct tool_job {
     struct pl_app *app;
     struct pl_anchor *anchor;
     struct pl_report report;
+    bool has_asked_one; /* see pl_admin_has_asked_one() */
     size_t threshold; /* shares that a recovery needs; 0 if unknown */
 };
 

@@ -3,6 +3,7 @@
 #include "pleiad/data_owner.h"
 #include "pleiad/team.h"
 #include "policy/change.h"
+#include "private/verdict.h"
 #include "tools/cli/session.h"
 #include "tools/policy_diff.h"
 #include "tools/registry.h"
@@ -178,6 +179,7 @@ void tool_seats_overtaken(struct tool *t, struct tool_seats *s)
 int tool_seats_finish(struct tool *t, struct tool_seats *s, pl_err e)
 {
     s->j.report = *pl_admin_report(s->admin);
+    s->j.has_asked_one = pl_admin_has_asked_one(s->admin);
     return tool_seats_done(t, &s->j, e);
 }
 

@@ -452,11 +452,20 @@ pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *o
     return pl_admin_leave(admin, pl_recover(admin->app, &order, out, &admin->report));
 }
 
+bool pl_admin_has_asked_one(const struct pl_admin *admin)
+{
+    size_t asked = 0;
+    for (size_t i = 0; i < admin->report.vaults; i++)
+        asked +=
+            admin->view[i].outcome != PL_ADMIN_ALREADY && admin->view[i].outcome != PL_ADMIN_ABSENT;
+    return asked == 1;
+}
+
 pl_err pl_admin_cause(size_t *out_row, const struct pl_admin *admin)
 {
     const struct pl_report *report = &admin->report;
-    const struct pl_round_verdict v =
-        pl_report_verdict(report, report->vaults, admin->key.anchor->team);
+    const struct pl_round_verdict v = pl_report_verdict(
+        report, report->vaults, admin->key.anchor->team && !pl_admin_has_asked_one(admin));
     *out_row = v.at;
     return v.error;
 }

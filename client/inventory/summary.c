@@ -89,6 +89,8 @@ static int tolerance_of(const struct pl_health_entry *e)
 {
     const struct pl_tally t = pl_tally(e);
     const unsigned usable = t.ready + t.hidden;
+    if (e->is_abandoned_key) /* no name leads to it, so nobody uses it */
+        return INT_MAX;
     if (usable >= e->need.to_use)
         return (int)(usable - e->need.to_use);
     return e->key.threshold && usable >= e->need.to_survive ? 0 : INT_MAX;

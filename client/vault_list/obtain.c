@@ -104,6 +104,7 @@ struct search {
     char saved[SOURCE_SIZE]; /* the file for the newest list; "": none */
     uint64_t stored;         /* the highest serial in any of the app's files */
     bool redial;             /* nothing else has helped, so the vaults may be starting */
+    bool is_starting;        /* a vault has said that it will serve soon */
     bool lacks_policies;     /* the roster is confirmed, but its supplement has not come */
     pl_err why;              /* there is no current list so far */
     char detail[400];        /* of `why` */
@@ -306,9 +307,11 @@ static pl_err confirm(struct search *s)
 static void explain_absence(struct search *s, const struct pl_report *report)
 {
     explain_failure(s, report, "");
-    for (size_t i = 0; s->anchor->team && i < report->vaults; i++)
+    for (size_t i = 0; s->anchor->team && i < report->vaults; i++) {
         if (report->vault[i].why && pl_err_may_pass(report->vault[i].why))
             s->why = pl_for_now(s->why);
+        s->is_starting |= pl_err_code(report->vault[i].why) == PL_E_WITNESSES_AWAITED;
+    }
 }
 
 /* Asks every known address, whatever vault answers there: the list proves itself. */
@@ -361,9 +364,12 @@ static pl_err search(struct search *s)
 /* All vaults restart after a roster has changed their configuration. */
 static pl_err search_patiently(struct search *s)
 {
+    const int64_t start_ms = pl_now_ms();
     for (struct pl_retry retry = pl_retry_within(PL_RECOVER_MS, 4 * PL_REDIAL_MS);;) {
         const int64_t began_ms = pl_now_ms();
         PL_TRY(search(s));
+        if (s->is_starting)
+            retry.until_ms = start_ms + (int64_t)3 * PL_RECOVER_MS;
         if (!pl_err_may_pass(s->why) || is_hurried(s) || s->contested ||
             s->app->setback_ms < began_ms || !pl_retry_pause(&retry))
             return PL_OK;

@@ -12,6 +12,9 @@ bool pl_row_is_refusal(const struct pl_report_vault *row);
  * `anchor` may be NULL. */
 bool pl_report_is_refused(const struct pl_report *report, size_t needed,
                           const struct pl_anchor *anchor);
+/* Whether all vaults but one had no need of the last change, so that the round had only that one.
+ */
+bool pl_admin_has_asked_one(const struct pl_admin *admin);
 /* The error that explains why the last call has not reached every vault, and *out_row its row of
  * pl_admin_report(). PL_OK if no vault has failed. */
 pl_err pl_admin_cause(size_t *out_row, const struct pl_admin *admin);

@@ -7,6 +7,7 @@ from harness.reference import Failed, policy, said
 from harness.waiting import CODE, approve
 
 PIECES_MAX = 20
+ABANDONED = ' (abandoned)'  # follows the name of a key whose creation was given up
 SPLIT_LABEL = r'\S+-[0-9a-f]{8}\b'  # under which a split tracks itself
 
 
@@ -27,6 +28,9 @@ def carry_out(life, piece):
         return track_all(life)
     if words[:2] == ['team', 'resume']:
         return team.change_roster(admin, *words)
+    if words[:2] == ['key', 'delete'] and ABANDONED in piece['text']:
+        names = [item['name'] for item in team.status(admin)['items'] if item['name'].endswith(ABANDONED)]
+        return team.by_quorum(admin, 'key', 'delete', '--yes', '--key', ','.join(names))
     if words[:2] == ['key', 'delete']:
         deleted = [thing.label for thing in life.model.having(DELETED) if thing.is_named_in(piece['text'])]
         words = [','.join(deleted) if word == 'NAME' and deleted else word for word in words]

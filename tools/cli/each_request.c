@@ -157,9 +157,9 @@ void tool_run_say_next(const struct tool_run *r, const struct tool *t)
 /* A hold completes a removal. Any other request that omits a vault is better made again later. */
 int tool_run_exit(const struct tool_run *r, int code)
 {
-    const bool is_partial = r->partial && r->asking.state == TOOL_ASKED && !r->change->removes;
-    return code == TOOL_REFUSED && is_partial ? TOOL_UNREACHABLE
-                                              : tool_asking_exit(&r->asking, code);
+    if (r->asking.state != TOOL_ASKED || code != TOOL_REFUSED)
+        return tool_asking_exit(&r->asking, code);
+    return r->partial && !r->change->removes ? TOOL_UNREACHABLE : code;
 }
 
 /* ---- Asking colleagues ----------------------------------------------------------------------- */
