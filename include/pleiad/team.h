@@ -174,8 +174,8 @@ PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
  * false difference: ROSTER_STALE, ROSTER_FORK or ROSTER_TEAM unless it replaces this roster.
  * If a new administrator must see a configuration that the request lacks, it asks the vaults and
  * writes the display again. If the request changes credentials or roles, it asks them for later
- * restrictions: CHANGE_OVERTAKEN if the request would bypass a suspension, and
- * pl_approvals_summary() names each restriction that ends with its signer.
+ * restrictions: CHANGE_OVERTAKEN if the request would bypass a suspension. The request's summary
+ * then names each restriction that ends with its signer.
  * Also call pl_custodian_verify_request() before signing. */
 PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
 /* How many more administrators must sign a request for a roster, at least. *out_who, unless it is

@@ -180,12 +180,11 @@ def missed_policy(team):
     start_vaults(team)
     replace(lost)
     done = team.at('maintainer', 'repair', '--all')
-    ok('the maintainer reports the changes that it cannot finish', done.returncode != 0, said(done))
+    ok('the maintainer finishes the narrowings that holds name', done.returncode == 0, said(done))
     for key in keys:
         has_states(team, 'it replaces a member although another has missed one', key, active=4)
         ok('the record names the new member', lost not in holders(key), said(done))
     ok('that member has the narrower policy', not signs(team, signer, 'agent1') and signs(team, signer))
-    repairs(team, 'ann', "an administrator's repair finishes the changes")
     ok('the other key decrypts', team.does('ann', 'unwrap', '--key', wrapper, input=blob) == 'a secret')
     is_well(team, 'nothing is left to do')
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """An administrator's restriction reaches the key and its record, whatever leases, creators and outdated folders do."""
+import glob
 import json
 import sys
 import time
@@ -72,13 +73,15 @@ def creators_leases(team):
 def administrators_lease(team):
     team.does('ben', *NEW_KEY, '--name=busy')
     leave_lease(team, 'ben', 'busy')
-    done = team.at('ann', 'key', 'freeze', '--key=busy', '--deadline=4000')
-    ok("a freeze that another administrator's lease keeps out of the record stops the key, and fails",
-       done.returncode == 3 and 'record lacks it' in done.stderr and not signs(team, 'busy', 'ben'), said(done))
-    time.sleep(61)
     done = team.at('ann', 'key', 'freeze', '--key=busy')
-    ok('its repetition succeeds',
-       done.returncode == 0 and wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
+    ok("a freeze writes over another administrator's lease", done.returncode == 0 and not signs(team, 'busy', 'ben') and
+       wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
+    ok('after it has signed a hold', any('"frozen"' in read(name) for name in glob.glob(team.folder('ann') + '/holds/*')))
+    team.does('ben', *NEW_KEY, '--name=leased')
+    team.does('ben', 'key', 'rotate', '--key=leased')
+    leave_lease(team, 'ben', 'leased')
+    done = team.at('ann', 'key', 'rotate', '--key=leased', '--min-version=2', '--deadline=4000')
+    ok('another restriction waits for that lease', done.returncode == 3 and 'DESCRIPTOR_BUSY' in done.stderr, said(done))
 
 
 def write_wanted(team, who, name, state):
@@ -99,10 +102,9 @@ def creators_writes(team):
     team.does('ann', 'key', 'rotate', '--key=older', '--min-version=2')
     team.does('ann', 'dev', 'up')
 
-    log = said(team.at('maintainer', 'maintain', '--once', '--verbose'))
+    log = said(team.at('maintainer', 'repair', '--all', '--dry-run'))
     ok('the maintainer asks nobody to decide what is recorded', 'decide' not in log and
-       all(f'vault {away[:8]} has missed {change}' in log for change in
-           ('`pleiad key freeze`', '`pleiad key delete`', "a change of the key's policy", '`pleiad key rotate')), log)
+       all(name in log for name in ('gone', 'stopped', 'limited', 'older')), log)
 
     team.does('ann', 'key', 'list')
     for name in 'gone', 'limited':

@@ -393,7 +393,8 @@ def tampering():
     works('a false signature beside a genuine request is ignored', approve(team, 'ben', code))
     team.does('cy', 'key', 'freeze', '--key', 'release')
     records.write(genuine)
-    refused('a completed request that is put back undoes no later freeze', approve(team, 'ben', code), 'frozen after')
+    refused('a completed request that is put back undoes no later freeze', approve(team, 'ben', code),
+            'frozen by cy after')
 
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
     works('a request can be withdrawn', team.at('ann', 'approve', code, '--decline'))
@@ -444,7 +445,8 @@ def expiry():
     works('any other administrator completes that', approve(team, 'ann', CODE.search(taken)[1]))
     ok('the key works', signs(team, 'ann', 'left'))
     team.does('cy', 'key', 'freeze', '--key', 'refrozen')
-    refused('nobody takes over a request that a freeze has overtaken', approve(team, 'ben', refrozen), 'frozen after')
+    refused('nobody takes over a request that a freeze has overtaken', approve(team, 'ben', refrozen),
+            'frozen by cy after')
 
 
 def sweep(what, prepare, command, is_done, team, who):
