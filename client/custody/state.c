@@ -110,6 +110,21 @@ static pl_err freeze_and_open(struct pl_custody *c, struct pl_failure *out_sent,
     return open_to_change(c, out_busy, run, hsm, o);
 }
 
+/* A repair may have moved the key while this waited for its lease. Approvals name the old copies.
+ */
+static pl_err open_where_it_is(struct pl_custody *c, struct pl_failure *out_busy,
+                               struct pl_run *run, struct pl_hsm *hsm,
+                               const struct pl_state_order *o)
+{
+    PL_TRY(open_to_change(c, out_busy, run, hsm, o));
+    if (!c->plan.of_team || !c->moved || o->key->approvals)
+        return PL_OK;
+    pl_custody_close(c);
+    if (o->reload(o->arg) != PL_OK)
+        pl_hsm_enter(); /* the key then still counts as moved */
+    return open_to_change(c, out_busy, run, hsm, o);
+}
+
 static bool has_live_holder(const struct pl_plan *p)
 {
     PL_EACH_COPY(copy, p)
@@ -488,7 +503,7 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     struct pl_failure sent, rest, busy = {0};
     bool wanted = false;
     pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
-                       : open_to_change(&c, &busy, &run, hsm, o);
+                       : open_where_it_is(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
