@@ -54,15 +54,13 @@ static bool must_record(const struct pl_run *run, const struct pl_state_order *o
 }
 
 /* A stopped client must not delay a freeze that the vaults have taken. A hold stops the replicas
- * and members that it goes on to make, and a reshare retires its new shares when it sees the
- * freeze.
- */
+ * and members that it goes on to make. It could not name the new shares of a split secret. */
 static bool back_with_hold(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o)
 {
     const bool is_held = o->change == PL_HSM_FREEZE && pl_answered(o->report) &&
                          !pl_report_is_refused(o->report, o->report->vaults, run->anchor) &&
                          open_key(c, run, o, PL_CUSTODY_READING, false) == PL_OK && c->leased &&
-                         pl_custody_hold_frozen(c);
+                         !pl_plan_has_own_handles(&c->plan) && pl_custody_hold_frozen(c);
     pl_custody_close(c);
     return is_held;
 }
@@ -119,10 +117,14 @@ static pl_err open_where_it_is(struct pl_custody *c, struct pl_failure *out_busy
     PL_TRY(open_to_change(c, out_busy, run, hsm, o));
     if (!c->plan.of_team || !c->moved || o->key->approvals)
         return PL_OK;
+    uint8_t id[16];
+    memcpy(id, pl_wanted_id(&c->stored.d), sizeof(id));
     pl_custody_close(c);
     if (o->reload(o->arg) != PL_OK)
         pl_hsm_enter(); /* the key then still counts as moved */
-    return open_to_change(c, out_busy, run, hsm, o);
+    PL_TRY(open_to_change(c, out_busy, run, hsm, o));
+    c->moved |= memcmp(id, pl_wanted_id(&c->stored.d), sizeof(id)) != 0; /* it is another key */
+    return PL_OK;
 }
 
 static bool has_live_holder(const struct pl_plan *p)

@@ -90,7 +90,7 @@ static pl_member_set agree_on_version(const struct joint *j, struct item *item)
             }
         }
     }
-    /* Fewer than k members may lie, and so cannot take a handle back that knows the version. */
+    /* A handle that knows the version goes back only for k members, who cannot all be lying. */
     const bool is_known = pl_hsm_key_newest_version(j->key) >= newest &&
                           pl_members_count(behind) < j->located->threshold;
     if (is_known || may_be_acknowledged(j, behind))

@@ -362,13 +362,18 @@ static bool looks(const struct pl_call *call)
     return call->explain || pl_op_row(call->op)->event == PL_EVENT_LOOK;
 }
 
-/* What is shown ahead of witnesses is counted. */
+/* What is shown ahead of witnesses is counted. A log that was locked may have missed a hold, so
+ * after it has resumed, uses wait for a round as they do after a start. */
 static pl_err show(struct worker *w, struct parked *p)
 {
     const struct pl_known k = vaultd_known(w->vd);
     if (pl_wait_ahead(&p->on, &k)) {
+        struct pl_looks *ahead = &w->vd->witnesses.looks;
+        const uint64_t resumed = pl_store_resumed(w->vd->store);
         pthread_mutex_lock(&w->vd->mutex);
-        pl_err e = pl_wait_show(&p->on, &w->vd->witnesses.looks, w->turn, &k);
+        if (w->vd->witnesses.running && ahead->suspended_until < resumed)
+            ahead->suspended_until = resumed;
+        pl_err e = pl_wait_show(&p->on, ahead, w->turn, &k);
         pthread_mutex_unlock(&w->vd->mutex);
         PL_TRY(e);
     }

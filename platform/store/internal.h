@@ -331,7 +331,7 @@ struct pl_store {
     pl_err error;
     struct pl_store_place place;
 
-    _Atomic uint64_t durable;
+    _Atomic uint64_t durable, resumed;
     _Atomic int state;
 };
 

@@ -129,6 +129,8 @@ enum pl_store_state pl_store_state(const struct pl_store *s)
 
 uint64_t pl_store_durable(const struct pl_store *s) { return atomic_load(&s->durable); }
 
+uint64_t pl_store_resumed(const struct pl_store *s) { return atomic_load(&s->resumed); }
+
 pl_err pl_store_error(struct pl_store *s, struct pl_store_place *out_place)
 {
     lock(s);
@@ -370,6 +372,8 @@ static bool publish(struct pl_store *s, const struct turn *t, pl_err e,
         s->shown = s->tree.f;
     }
     if (s->stalled || pl_store_state(s) == PL_STORE_RUNNING) { /* not locked for good meanwhile */
+        if (s->stalled && e == PL_OK)
+            atomic_store(&s->resumed, s->open.index + s->open.count + 1);
         s->stalled = pl_err_code(e) == PL_E_STORE_FULL && (!t->sealed.n || s->segments.fd >= 0);
         s->error = e;
         s->place = e == PL_OK ? (struct pl_store_place){.offset = 0} : *place;

@@ -175,6 +175,8 @@ enum pl_store_state {
     PL_STORE_RUNNING,
 };
 enum pl_store_state pl_store_state(const struct pl_store *s);
+/* A size that the tree has reached only since the store last resumed; 0 if it never has. */
+uint64_t pl_store_resumed(const struct pl_store *s);
 /* Why it is locked: PL_OK while it runs. */
 pl_err pl_store_error(struct pl_store *s, struct pl_store_place *out_place);
 

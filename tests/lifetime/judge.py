@@ -9,7 +9,7 @@ from troubles import LOCAL_KINDS
 
 TEMPORARY = 3, 4, 503, 504  # the statuses after which the manual expects a repetition
 UNANSWERED = -signal.SIGKILL, NO_ANSWER
-NEED_NO_LEASE = 'use', 'verify', 'get', 'freeze'
+USES = 'use', 'verify', 'get'
 # The changes of the roster that another may overtake, and how many of Troubles.rivals are their own.
 RIVALS = {'regroup': 1, 'promote-build': 1, 'promote-late': 1, 'replace': 0}
 # The events that publish a roster.
@@ -74,7 +74,8 @@ def has_rival(call):
 
 def waits_for_stopped_client(call):
     others = call.troubles.clients() - {node_of(call.failure.who or '')}
-    return not is_final(call.failure) and call.event not in NEED_NO_LEASE and others
+    needs_lease = call.thing.is_rebuilt if call.event == 'freeze' else call.event not in USES
+    return not is_final(call.failure) and needs_lease and others
 
 
 def running_host_has_last_pin(call):

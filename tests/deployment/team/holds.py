@@ -16,6 +16,7 @@ from harness import holds
 from harness import simulator_control as control
 from harness.desks import b64u, canonical, unb64u
 from harness.held_team import REST_S, Team
+from harness.killing import can_kill
 from harness.parcel import Courier
 from harness.reference import CUSTODIANS, Host, end, ok, play, read, refused, said, until, works, write
 
@@ -416,6 +417,23 @@ def restore():
     refused('the agent is still suspended', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
 
 
+def full_disk():
+    """A vault cannot log a freeze or its hold. When its disk has room again, it has not heard from its witnesses."""
+    if not can_kill('a vault resumes after a full disk', ok):
+        return
+    team = Team()
+    team.create('release')
+    host = next(host for host in team.hosts if host.endpoint in read(team.folder('ann') + '/keys/release.key'))
+    control.arm(f'full-disk on={host.node} for=20000')
+    ok('the other replicas sign', len(team.signers('release')) == 2 and until(lambda: host.events('log-locked')))
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    for other in team.hosts:
+        if other is not host:
+            control.arm(f'partition on={other.node} to={host.node} for=60000')
+    ok('its log resumes without a restart', until(lambda: host.events('log-resumed')) and len(host.events('ready')) == 1)
+    ok('and it signs nothing before a round of witnesses', not team.signers('release'))
+
+
 play({part.__name__: part for part in (suspension, readmission, guards, missed, old_approval, other_owner,
                                        lagging_leaver, two_steps, costly_lists, unrecorded, restore,
-                                       dry_run)}[sys.argv[1]], end)
+                                       dry_run, full_disk)}[sys.argv[1]], end)
