@@ -26,14 +26,6 @@ struct pl_copy *pl_plan_departing(const struct pl_plan *p)
     return found;
 }
 
-bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
-{
-    PL_EACH_COPY(h, p)
-        if (is_holder(h) && same_handle(h, c))
-            return false;
-    return true;
-}
-
 /* ---- State ----------------------------------------------------------------------------------- */
 
 bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)

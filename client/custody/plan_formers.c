@@ -1,6 +1,14 @@
 /* The plan for the copies that are no holders: former ones, and those that nothing records. */
 #include "client/custody/plan_shared.h"
 
+bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
+{
+    PL_EACH_COPY(h, p)
+        if (is_holder(h) && same_handle(h, c))
+            return false;
+    return true;
+}
+
 /* The holders that stay, and have everything that this former copy contains. */
 static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
 {

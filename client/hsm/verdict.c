@@ -65,7 +65,7 @@ static size_t count_alike(const struct pl_standings *t, const struct pl_judged *
 static uint64_t rank_of(const struct pl_standings *t, const struct pl_judged *a, bool by_hope)
 {
     const uint64_t alike = count_alike(t, a), standing = a->standing;
-    const bool explains = a->standing != PL_STANDING_ABSENT;
+    const uint64_t explains = a->standing != PL_STANDING_ABSENT;
     /* A vault that is locked for good must not hide that the others are restarting. */
     const bool lasts = a->standing == PL_STANDING_NOT_READY && !pl_err_may_pass(a->error);
     const uint64_t hope = lasts ? 2 * PL_STANDING_DOUBTFUL - 1 : 2 * standing;

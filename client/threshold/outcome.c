@@ -168,14 +168,28 @@ static struct pl_hsm_result *too_few(const struct joint *j, const struct item *i
                                            : pl_result_failed(PL_FAIL(THRESHOLD_FEW), detail);
 }
 
-/* In an outage, the summary names every member. A limit is the cause of its own failure. */
+/* Whether the verdict's answer explains the failure alone. In an outage, a summary names every
+ * member instead. */
+static bool explains_failure(const struct joint *j, const struct item *item,
+                             struct pl_round_verdict v)
+{
+    const enum pl_code code = pl_err_code(v.error);
+    size_t others = 0;
+    if (v.at == pl_joint_members(j) || code == PL_E_THRESHOLD_NONCE)
+        return false;
+    const struct pl_judged a = judge(j, item, v.at);
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        others += pl_err_code(judge(j, item, m).error) != code;
+    const bool is_outage = pl_code_is_silence(code) || pl_err_class(a.error) == PL_C_LOCKED ||
+                           code == PL_E_OUTCOME_UNKNOWN || code == PL_E_CALL_QUEUE ||
+                           a.error->for_now;
+    return !pl_is_away(a.standing) || (!is_outage && others < j->needed);
+}
+
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item)
 {
     const struct pl_round_verdict v = verdict_of(j, item);
-    const bool is_outage =
-        v.at == pl_joint_members(j) || pl_err_code(v.error) == PL_E_THRESHOLD_NONCE ||
-        (pl_is_away(judge(j, item, v.at).standing) && pl_err_class(v.error) != PL_C_LIMIT);
-    return is_outage ? too_few(j, item, v.error) : failure_of(j, v);
+    return explains_failure(j, item, v) ? failure_of(j, v) : too_few(j, item, v.error);
 }
 
 /* ---- Operations whose result is what k members say ------------------------------------------ */

@@ -5,12 +5,8 @@
 
 pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch)
 {
-    return pl_vault_write_as(v, log, ch, false);
-}
-
-pl_err pl_vault_write_as(struct pl_vault *v, const struct pl_log *log, struct change *ch,
-                         bool defers)
-{
+    /* The note that a copy is free of a hold goes with a change that a locked log allows. */
+    const bool defers = ch->kind == PL_ENTRY_HOLD && !ch->hold.n;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     PL_REQUIRE(v->applied >= v->until, STORE_LOG_SHORT);
     PL_TRY(pl_change_write(&w, ch));

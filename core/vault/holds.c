@@ -250,7 +250,7 @@ pl_err pl_holds_note_freed(struct pl_vault *v, const struct pl_log *log, const s
         struct change ch = {.kind = PL_ENTRY_HOLD, .now = now, .freed.born = r->born};
         memcpy(ch.freed.hold, o->hold->id, sizeof(ch.freed.hold));
         memcpy(ch.freed.tag, r->handle, sizeof(ch.freed.tag));
-        const pl_err e = pl_vault_write_as(v, log, &ch, true);
+        const pl_err e = pl_vault_write(v, log, &ch);
         /* A change that a locked log allows is kept or lost together with this note. */
         PL_TRY(pl_err_class(e) == PL_C_LOCKED ? PL_OK : e);
         o->freed[at] = r->born;

@@ -509,13 +509,6 @@ struct pl_vault {
 bool pl_vault_drains(const struct pl_vault *v);
 /* An entry that changes no record. */
 PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch);
-/* With `defers`, the caller goes on even if the log is locked, which must then keep the entry. */
-PL_CHECKED pl_err pl_vault_write_as(struct pl_vault *v, const struct pl_log *log, struct change *ch,
-                                    bool defers);
-static inline bool pl_log_defers(const struct pl_log *log, size_t body_bytes)
-{
-    return log->defer && log->defer(log->ctx, body_bytes);
-}
 
 /* team.c. A roster from this entry of the log, or from a snapshot if `index` is 0. */
 PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text,

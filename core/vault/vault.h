@@ -80,6 +80,10 @@ struct pl_log {
     /* Whether a locked log takes one entry all the same, to write it later. NULL: it never does. */
     bool (*defer)(void *ctx, size_t body_bytes);
 };
+static inline bool pl_log_defers(const struct pl_log *log, size_t body_bytes)
+{
+    return log->defer && log->defer(log->ctx, body_bytes);
+}
 
 /* Replays one entry. CORRUPT class ENTRY_BODY when it does not fit the state. */
 PL_CHECKED pl_err pl_vault_replay(struct pl_vault *v, struct pl_crypto *c,

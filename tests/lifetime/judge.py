@@ -37,8 +37,8 @@ class Call(NamedTuple):
 
 
 class Excuse(NamedTuple):
-    """Allows a failure with one of the `codes`, if `condition` holds for the Call. `command` is a regular expression for
-    the start of its command line or HTTP request."""
+    """Allows a failure with one of the `codes`, if `condition` holds for the Call. `command` is a regular expression
+    for the start of its command line or HTTP request."""
     command: str
     codes: str
     condition: Callable

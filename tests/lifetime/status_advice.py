@@ -58,8 +58,8 @@ def delete_discarded_splits(life):
 
 
 def end_replaced_holds(life, things):
-    """Only a roster ends a hold. An unfreeze has one, but a change of policy has none, and may need no quorum. A hold on
-    a policy that was replaced again therefore stops the things' new or restored copies after a disaster."""
+    """Only a roster ends a hold. An unfreeze has one, but a change of policy has none, and may need no quorum. A hold
+    on a policy that was replaced again therefore stops the things' new or restored copies after a disaster."""
     held = [thing for thing in things if thing.had_hold and {'disallow', 'retire'} & set(thing.past)]
     for piece in remedies(life) if held else ():
         if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):

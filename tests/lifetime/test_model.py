@@ -68,7 +68,7 @@ def judged(status, text='', event='use', faults=None, vaults=0, needs_every_vaul
     faults = faults or {}
     troubles = SimpleNamespace(on=lambda node: faults.get(node, []), vaults=lambda but=None: set(range(vaults)),
                                clients=lambda: set(faults), changed='replace' in changes, are_over=False, rivals=0)
-    life = SimpleNamespace(troubles=troubles, thing=SimpleNamespace(is_rebuilt=False),
+    life = SimpleNamespace(troubles=troubles, thing=SimpleNamespace(name='key', is_rebuilt=False),
                            step=SimpleNamespace(person='ben', event=event),
                            overlapping_changes=lambda: changes, names_unfinished=lambda text: 'disk-1' in text)
     found = judge.verdict(life, needs_every_vault, Failed(status, 'ann: ' + text, 'ann'))

@@ -228,6 +228,24 @@ static bool endangers_names(const struct survey *s)
     return !only_silent_leave(s) || pl_inventory_has_wrong_pin(s->health);
 }
 
+/* Nobody has relied on such a split, and a dead host cannot hand its share over. */
+static bool gives_up_unfinished(const struct survey *s, const struct pl_key_health *item)
+{
+    if (!pl_inventory_is_unfinished_split(item) || !only_silent_leave(s))
+        return false;
+    tool_note(s->c->t,
+              "warning: %s is lost with this change; its record says that its split has never "
+              "finished, so stop here if it is in use all the same",
+              item->name);
+    return true;
+}
+
+static const char *loss_remedy(const struct pl_key_health *item)
+{
+    return pl_inventory_is_users(item) ? "; give it new copies where it is used, and track it again"
+                                       : "";
+}
+
 /* A loss that goes ahead is always named, however many there are. */
 static void name_lost(struct survey *s)
 {
@@ -235,13 +253,8 @@ static void name_lost(struct survey *s)
     const struct pl_key_health *item;
     for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
         const struct pl_judgement j = judge(s, item);
-        if (j.loses && pl_inventory_is_unfinished_split(item) && only_silent_leave(s)) {
-            tool_note(c->t,
-                      "warning: %s is lost with this change; its record says that its split has "
-                      "never finished, so stop here if it is in use all the same",
-                      item->name);
+        if (j.loses && gives_up_unfinished(s, item))
             continue;
-        }
         if (j.loses && s->lost++ == 0)
             s->first_lost = item->name;
         if (j.owners_lost)
@@ -251,10 +264,7 @@ static void name_lost(struct survey *s)
             tool_note(c->t, "%s is lost with this change%s", item->name,
                       c->team.team ? ", unless a backup has it" : "");
         else if (j.loses && s->lost <= NAMED_MAX)
-            tool_note(c->t, "%s would be lost%s", item->name,
-                      pl_inventory_is_users(item)
-                          ? "; give it new copies where it is used, and track it again"
-                          : "");
+            tool_note(c->t, "%s would be lost%s", item->name, loss_remedy(item));
         else if (!j.loses && j.affected && j.verdict == PL_VERDICT_UNKNOWN &&
                  s->doubts++ < NAMED_MAX)
             tool_note(c->t, "it is unknown whether %s keeps enough copies", item->name);

@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-from harness.agents import PLEIAD, end, ok, play, pleiad, read, run, start, until, write
+from harness.agents import PLEIAD, end, ok, play, pleiad, read, run, start, write
 
 
 def at_each_replica(name):

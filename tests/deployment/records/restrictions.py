@@ -76,12 +76,14 @@ def administrators_lease(team):
     done = team.at('ann', 'key', 'freeze', '--key=busy')
     ok("a freeze writes over another administrator's lease", done.returncode == 0 and not signs(team, 'busy', 'ben') and
        wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
-    ok('after it has signed a hold', any('"frozen"' in read(name) for name in glob.glob(team.folder('ann') + '/holds/*')))
+    ok('after it has signed a hold',
+       any('"frozen"' in read(name) for name in glob.glob(team.folder('ann') + '/holds/*')))
     team.does('ben', *NEW_KEY, '--name=leased')
     team.does('ben', 'key', 'rotate', '--key=leased')
     leave_lease(team, 'ben', 'leased')
     done = team.at('ann', 'key', 'rotate', '--key=leased', '--min-version=2', '--deadline=4000')
-    ok('another restriction waits for that lease', done.returncode == 3 and 'DESCRIPTOR_BUSY' in done.stderr, said(done))
+    ok('another restriction waits for that lease',
+       done.returncode == 3 and 'DESCRIPTOR_BUSY' in done.stderr, said(done))
 
 
 def write_wanted(team, who, name, state):

@@ -430,7 +430,8 @@ def full_disk():
     for other in team.hosts:
         if other is not host:
             control.arm(f'partition on={other.node} to={host.node} for=60000')
-    ok('its log resumes without a restart', until(lambda: host.events('log-resumed')) and len(host.events('ready')) == 1)
+    ok('its log resumes without a restart',
+       until(lambda: host.events('log-resumed')) and len(host.events('ready')) == 1)
     ok('and it signs nothing before a round of witnesses', not team.signers('release'))
 
 
