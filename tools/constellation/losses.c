@@ -240,34 +240,35 @@ static bool gives_up_unfinished(const struct survey *s, const struct pl_key_heal
     return true;
 }
 
-static const char *loss_remedy(const struct pl_key_health *item)
-{
-    return pl_inventory_is_users(item) ? "; give it new copies where it is used, and track it again"
-                                       : "";
-}
-
 /* A loss that goes ahead is always named, however many there are. */
-static void name_lost(struct survey *s)
+static void name_loss(struct survey *s, const struct pl_key_health *item, size_t owners_lost)
 {
     const struct constellation *c = s->c;
+    if (s->lost++ == 0)
+        s->first_lost = item->name;
+    if (owners_lost)
+        tool_note(c->t, "%s: this change loses the last current copy of %zu of these keys",
+                  item->name, owners_lost);
+    else if (accepts_losses(c))
+        tool_note(c->t, "%s is lost with this change%s", item->name,
+                  c->team.team ? ", unless a backup has it" : "");
+    else if (s->lost <= NAMED_MAX)
+        tool_note(c->t, "%s would be lost%s", item->name,
+                  pl_inventory_is_users(item)
+                      ? "; give it new copies where it is used, and track it again"
+                      : "");
+}
+
+static void name_lost(struct survey *s)
+{
     const struct pl_key_health *item;
     for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
         const struct pl_judgement j = judge(s, item);
-        if (j.loses && gives_up_unfinished(s, item))
-            continue;
-        if (j.loses && s->lost++ == 0)
-            s->first_lost = item->name;
-        if (j.owners_lost)
-            tool_note(c->t, "%s: this change loses the last current copy of %zu of these keys",
-                      item->name, j.owners_lost);
-        else if (j.loses && accepts_losses(c))
-            tool_note(c->t, "%s is lost with this change%s", item->name,
-                      c->team.team ? ", unless a backup has it" : "");
-        else if (j.loses && s->lost <= NAMED_MAX)
-            tool_note(c->t, "%s would be lost%s", item->name, loss_remedy(item));
+        if (j.loses && !gives_up_unfinished(s, item))
+            name_loss(s, item, j.owners_lost);
         else if (!j.loses && j.affected && j.verdict == PL_VERDICT_UNKNOWN &&
                  s->doubts++ < NAMED_MAX)
-            tool_note(c->t, "it is unknown whether %s keeps enough copies", item->name);
+            tool_note(s->c->t, "it is unknown whether %s keeps enough copies", item->name);
     }
 }
 
