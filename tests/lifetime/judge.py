@@ -83,7 +83,11 @@ def running_host_has_last_pin(call):
 
 
 def running_host_has_unfinished_split(call):
-    return call.event == 'replace' and call.life.names_unfinished(call.failure.text)
+    """Nothing else may be at stake."""
+    text = call.failure.text
+    lost = re.findall(r'(\S+) would be lost(?:; give it new copies|$)', text, re.M)
+    is_all = re.search(f'(because|and) {len(lost)} key', text) or 'the old vault was not retired' in text
+    return call.event == 'replace' and lost and is_all and all(map(call.life.names_unfinished, lost))
 
 
 def is_unfinished_split(call):

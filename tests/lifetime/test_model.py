@@ -89,7 +89,8 @@ def test_judge():
 def test_excuses():
     early, busy = 'approve 1\n[STATEMENT_EARLY]', 'key\n[DESCRIPTOR_BUSY]'
     unknown, refused = 'PUT secret/data/a: [RECORD_OUTCOME]', 'constellation add\n[APPROVAL_REFUSED]'
-    lost = 'constellation add\ndisk-1 would be lost [CONSTELLATION_MEMBER]'
+    lost = 'constellation add\ndisk-1 would be lost\nbecause 1 key or secret would be lost; [CONSTELLATION_MEMBER]'
+    two_lost = lost.replace('because 1', 'because 2')
     for status, text, more, invariant in [
             (1, early, {'faults': {'ben': ['clock-skew']}}, None),
             (1, early, {'faults': {'cy': ['clock-skew']}}, 'refusal'),
@@ -110,6 +111,8 @@ def test_excuses():
             (1, refused, {'event': 'lose', 'vaults': 1}, 'refusal'),
             (1, lost, {'event': 'replace'}, None),
             (1, lost.replace('disk-1', 'disk-2'), {'event': 'replace'}, 'refusal'),
+            (1, two_lost, {'event': 'replace'}, 'refusal'),
+            (1, two_lost.replace('because', 'disk-2 would be lost\nbecause'), {'event': 'replace'}, 'refusal'),
             (1, lost, {'event': 'lose'}, 'refusal')]:
         ok(f'{text!r} with {more}: {invariant or "allowed"}', judged(status, text, **more) == invariant)
 
