@@ -7,7 +7,7 @@
 #include "client/identity/signing_key.h"
 #include "platform/memory_limit.h"
 #include "pleiad/approval.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

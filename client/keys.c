@@ -1,6 +1,6 @@
 /* One question to each vault of a descriptor, or to one vault. */
 #include "attest/entry.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/ask.h"
 #include "client/hsm/round.h"
 #include "ledger/note.h"

@@ -2,7 +2,7 @@
  * that lapsed meanwhile, and whoever asks for it (`anew`). */
 #include "client/ask.h"
 #include "client/hsm/round.h"
-#include "client/records/sync_internal.h"
+#include "client/records/sync/internal.h"
 #include "client/shares/tracking.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"

@@ -5,8 +5,8 @@
  * with the vaults that are left. */
 #include "client/shares/splitting.h"
 #include "client/place.h"
-#include "client/records/application.h"
-#include "client/records/sync.h"
+#include "client/records/kinds/application.h"
+#include "client/records/sync/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 

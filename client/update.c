@@ -1,5 +1,5 @@
 #include "client/ask.h"
-#include "client/records/wanted.h"
+#include "client/records/kinds/wanted.h"
 #include "client/update.h"
 #include "policy/change.h"
 

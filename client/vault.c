@@ -1,11 +1,11 @@
 /* One vault: connect, verify, bind the session, ask. The order is the state's: a request needs
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "api/api.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/vault_list/list.h"
 #include "client/base/behalf.h"
 #include "client/vault_list/team.h"
-#include "policy/generation.h"
+#include "policy/team/generation.h"
 
 #include <stdio.h>
 #include <string.h>

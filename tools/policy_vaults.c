@@ -4,7 +4,7 @@
 #include "policy/statement.h"
 #include "private/rights.h"
 #include "tools/cli/each_change.h"
-#include "tools/policy/move.h"
+#include "tools/policy/compat/literal_builds.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
 #include "tools/seats.h"

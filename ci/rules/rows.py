@@ -16,7 +16,7 @@ CLIENT_ROWS = [
     'shares/ threshold/ recover.c resume.c split.c',
     'inventory/',
     'custody/',
-    'keys/ admin/ approvals/ import/',
+    'creation/ keys/ admin/ approvals/ import/',
     'team/ kv/ backup/ custodians/ inbox/ logins/',
     'repair/ requests/ sdk/',
 ]
@@ -56,10 +56,10 @@ TOOL_SEES = {
     'luks/': 'integrations/luks/',
     'move/': 'daemons/agent/',
     'policy/': 'core/policy/',
-    'profile/': 'core/policy/builds.h',
+    'profile/': 'core/policy/team/builds.h',
     'secret/': 'core/api/ core/attest/ core/policy/ integrations/locksmith/',
     'sim/': 'daemons/simd/',
-    'team/': 'core/policy/annex.h core/policy/builds.h',
+    'team/': 'core/policy/team/annex.h core/policy/team/builds.h',
     'tee/': 'core/attest/ core/crypto/ core/policy/',
 }
 

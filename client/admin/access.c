@@ -1,7 +1,7 @@
 /* Whom a name means, and the view of who can do what. */
 #include "client/admin/access.h"
 #include "pleiad/mounts.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 #include <stdarg.h>
 #include <stdio.h>

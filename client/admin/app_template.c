@@ -4,12 +4,12 @@
 #include "client/inventory/origin.h"
 #include "client/admin/admin.h"
 #include "client/holds/holds.h"
-#include "client/records/retirement.h"
-#include "client/records/template.h"
+#include "client/records/kinds/retirement.h"
+#include "client/records/kinds/template.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
 #include "private/templates.h"
-#include "vault/retired.h"
+#include "vault/team/retired.h"
 
 #include <stdio.h>
 #include <string.h>

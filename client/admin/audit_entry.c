@@ -1,11 +1,11 @@
 /* One log entry: checking the vault's description of it, and presenting it to the caller. */
 #include "client/admin/audit.h"
-#include "client/records/kv_label.h"
+#include "client/records/kinds/kv_label.h"
 #include "client/vault_list/team.h"
 #include "ledger/ledger.h"
 #include "platform/input/input.h"
 #include "policy/denial.h"
-#include "vault/auditable.h"
+#include "vault/team/auditable.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,12 +5,12 @@
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
 #include "client/hsm/verdict.h"
-#include "client/records/sync.h"
-#include "client/records/wanted.h"
+#include "client/records/sync/sync.h"
+#include "client/records/kinds/wanted.h"
 #include "client/split.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 #include "policy/change.h"
 
 #include <stdio.h>

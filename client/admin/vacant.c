@@ -3,7 +3,7 @@
 #include "client/admin/admin.h"
 #include "client/hsm/verdict.h"
 #include "client/vault_list/team.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 
 #include <stdio.h>
 #include <string.h>

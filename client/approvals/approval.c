@@ -2,7 +2,7 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/enrolment.h"
 #include "client/identity/signing_key.h"
-#include "client/records/request_head.h"
+#include "client/records/kinds/request_head.h"
 #include "platform/input/input.h"
 #include "platform/retry.h"
 #include "private/summary.h"

@@ -1,7 +1,7 @@
 #include "client/approvals/enrolment.h"
 #include "attest/tpm/personal.h"
 #include "client/approvals/roster_display.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* Finding the key that a request acts on. Its statement covers vaults and handles, but no name. */
-#include "client/records/refuted.h"
+#include "client/records/register/refuted.h"
 #include "client/approvals/approval.h"
 #include "client/store/store.h"
 #include "client/vault_list/team.h"

@@ -1,7 +1,7 @@
 /* How a roster changes the applications' lists of builds. A new build is always shown whole. */
 #include "client/approvals/roster_display.h"
-#include "policy/builds.h"
-#include "vault/policy_voucher.h"
+#include "policy/team/builds.h"
+#include "vault/team/policy_voucher.h"
 
 #include <stdio.h>
 #include <string.h>

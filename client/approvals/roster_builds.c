@@ -3,7 +3,7 @@
 #include "attest/tpm/personal.h"
 #include "client/approvals/enrolment.h"
 #include "client/approvals/roster_display.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Showing a loss report to a person. */
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
-#include "client/records/losses.h"
+#include "client/records/kinds/losses.h"
 
 #include <string.h>
 

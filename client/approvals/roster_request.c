@@ -1,6 +1,6 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_request.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 #include "policy/config.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
  *     u8    m, the number of bytes to append after them that repeat earlier ones
  *     be24  how far back those start; absent if m is 0 */
 #include "client/approvals/roster_request.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef PL_CLIENT_APPROVALS_SUMMARY_POLICY_H
 #define PL_CLIENT_APPROVALS_SUMMARY_POLICY_H
 
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 /* Who could use a key with this policy again once it is unfrozen. */
 void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster);

@@ -14,7 +14,7 @@
 #include "client/inventory/saved.h"
 #include "client/team/team.h"
 #include "pleiad/backup.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 
 #include <dirent.h>
 #include <stdio.h>

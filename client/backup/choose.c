@@ -2,7 +2,7 @@
  * successor that was lost before it had its predecessor's keys must not hide those, because the
  * next successor restores only one backup. */
 #include "client/backup/backup.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "private/restoring.h"
 
 #include <string.h>

@@ -8,7 +8,7 @@
  *
  * A vault of release 0.2.0 can only do the first step, so its backups have no index. */
 #include "client/hsm/round.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/inventory/saved.h"
 #include "client/backup/backup.h"
 

@@ -10,7 +10,7 @@
  *
  * Both names end with a NUL. The files of ledger.c and secrets.c have the same head, each with its
  * own first line. */
-#include "client/records/register.h"
+#include "client/records/register/register.h"
 #include "client/backup/backup.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 #include "client/backup/instance.h"
-#include "client/records/register.h"
+#include "client/records/register/register.h"
 #include "client/team/state.h"
 #include "private/restoring.h"
 

@@ -1,5 +1,5 @@
 #include "client/backup/position.h"
-#include "client/records/followers.h"
+#include "client/records/kinds/followers.h"
 #include "private/aftermath.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #define PL_CLIENT_BACKUP_POSITION_H
 
 #include "pleiad/backup.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 struct pl_position {
     uint8_t wanted[32];

@@ -1,6 +1,6 @@
 /* Rehearsing a backup: each page goes from the disk to the vault that made it. */
 #include "client/hsm/round.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/backup/backup.h"
 
 #include <stdlib.h>

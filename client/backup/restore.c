@@ -7,7 +7,7 @@
 #include "client/backup/reply.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
-#include "policy/generation.h"
+#include "policy/team/generation.h"
 #include "private/restoring.h"
 
 #include <stdlib.h>

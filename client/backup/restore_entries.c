@@ -1,5 +1,5 @@
 /* Choosing between the survivors' and the backup's entry of a KV secret in the old format. */
-#include "client/records/kv_entry.h"
+#include "client/records/kinds/kv_entry.h"
 #include "client/backup/restore_report.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
  * against what the vaults hold, so the report is mostly its list of lost items and versions. */
 #include "client/backup/restore_report.h"
 #include "client/approvals/roster_display.h"
-#include "client/records/followers.h"
+#include "client/records/kinds/followers.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 

@@ -3,7 +3,7 @@
 #define PL_CLIENT_BACKUP_RESTORE_REPORT_H
 
 #include "client/inventory/health.h"
-#include "client/records/losses.h"
+#include "client/records/kinds/losses.h"
 #include "pleiad/backup.h"
 
 /* ---- restore_report.c ------------------------------------------------------------------------ */

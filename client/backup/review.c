@@ -4,7 +4,7 @@
 #include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
 #include "client/inventory/holds.h"
-#include "client/records/sync_internal.h"
+#include "client/records/sync/internal.h"
 #include "client/shares/tracking.h"
 #include "client/store/kv_names.h"
 #include "client/text.h"

@@ -1,7 +1,7 @@
 /* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
  * Only then are the vaults given receipts, and older good backups removed. */
 #include "client/hsm/round.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/store/stored.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"

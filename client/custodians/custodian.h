@@ -4,7 +4,7 @@
 
 #include "client/team/team.h"
 #include "pleiad/custodian.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 struct pl_custodian {
     struct pl_team *team;

@@ -4,7 +4,7 @@
 
 #include "client/team/team.h"
 #include "pleiad/unlock.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 /* GET, or with a body POST, to a server that is NOT authenticated. Appends the answer to `out`. A
  * refusal is returned as the vault's error. */

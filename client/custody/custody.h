@@ -14,8 +14,8 @@
 #include "client/custody/plan.h"
 #include "client/hsm/attempts.h"
 #include "client/inventory/survey.h"
-#include "client/records/sync.h"
-#include "client/records/wanted.h"
+#include "client/records/sync/sync.h"
+#include "client/records/kinds/wanted.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
 #include "pleiad/replicas.h"
@@ -406,17 +406,15 @@ bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version);
 PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                                     struct pl_hsm_result **out);
 
-/* replicate.c. Records that a key which is being created at `path` is to have replicas. */
-PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
-                                      const char *path, size_t copies);
-/* The work of pl_hsm_key_replicate(). Returns the descriptor's path. */
+/* replicate.c. The work of pl_hsm_key_replicate(). Returns the descriptor's path. */
 PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
                                        const char *name_or_path,
                                        const struct pl_replicate_order *order);
-/* Gives a key that was opened from a file what its wanted state knows. */
-void pl_custody_inform(struct pl_hsm_key *key);
-/* Before a key makes something that depends on it: adds the replicas that its creation lacks. */
-PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
+/* Fails if the key lacks a replica. A silent holder keeps its place, and is no reason to fail. */
+PL_CHECKED pl_err pl_custody_require_replicas(struct pl_custody *c);
+/* transfer.c. Writes the target's request from a source's answer. Its offer may be empty. */
+PL_CHECKED pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed,
+                                     struct pl_span source);
 
 /* report.c. The thread's report, or NULL; see pl_hsm_report_changes(). */
 struct pl_hsm_change_report;

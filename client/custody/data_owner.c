@@ -1,5 +1,5 @@
 #include "client/custody/data_owner.h"
-#include "client/custody/first_replicas.h"
+#include "client/custody/custody.h"
 #include "client/vault_list/team.h"
 
 #include <inttypes.h>

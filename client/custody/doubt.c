@@ -2,7 +2,7 @@
  * the loop finishes a recorded rotation or move only if a vault shows that it has begun. */
 #include "client/custody/custody.h"
 #include "client/custody/plan_shared.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 
 static bool doubts(const struct pl_plan *p, enum pl_goal goal)
 {

@@ -17,7 +17,7 @@
 #define PL_CLIENT_CUSTODY_PLAN_H
 
 #include "client/shares/kinds.h"
-#include "client/records/derived.h"
+#include "client/records/kinds/derived.h"
 #include "pleiad/key.h"
 
 enum pl_copy_role {

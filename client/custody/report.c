@@ -1,6 +1,5 @@
 /* The report that a server's thread gets of its creations and rotations; see pleiad/access.h. */
 #include "client/custody/custody.h"
-#include "client/custody/new_key.h"
 #include "pleiad/access.h"
 
 #include <string.h>
@@ -46,8 +45,7 @@ void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *
         .deadline_ms = pl_round_ms(key->hsm, 0)};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
-    if (!current || pl_new_key_has_accepted_terms() ||
-        !pl_roster_has_annex(pl_anchor_roster(key->anchor)) ||
+    if (!current || !pl_roster_has_annex(pl_anchor_roster(key->anchor)) ||
         pl_round_run(&r, key->hsm) != PL_OK || r.answer[0]->error != PL_OK)
         return;
     const struct pl_span text = pl_span(r.answer[0]->bytes, r.answer[0]->n);

@@ -4,7 +4,7 @@
 
 #include "client/custody/custody.h"
 #include "client/shares/tracking.h"
-#include "client/records/application.h"
+#include "client/records/kinds/application.h"
 #include "client/split.h"
 
 struct pl_reshare {

@@ -1,5 +1,5 @@
 /* What entitles a team's application to a reshare: the policy in force, and the holders' vouchers
- * for it (vault/policy_voucher.h). */
+ * for it (vault/team/policy_voucher.h). */
 #include "client/ask.h"
 #include "client/custody/reshare.h"
 #include "client/holds/holds.h"

@@ -3,7 +3,7 @@
 #include "client/custody/missed.h"
 #include "client/custody/threshold.h"
 #include "client/hsm/verdict.h"
-#include "client/records/kv_entry.h"
+#include "client/records/kinds/kv_entry.h"
 #include "platform/retry.h"
 #include "pleiad/access.h"
 
@@ -17,21 +17,10 @@ bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version)
             (min_version || pl_store_has(key->path, PL_STORE_WANTED)));
 }
 
-/* What the attempts of one call share. */
-struct call {
-    struct pl_hsm_key *key;
-    const struct pl_hsm_options *options;
-    struct pl_rotated rotated;
-    /* Its lease keeps others from taking the number of a version that the call has begun to add. */
-    struct pl_sync *record;
-    bool lazy;    /* one write is to take the lease and to record the intent */
-    bool is_last; /* a further attempt could not tell what this one has done */
-};
-
-static void call_end(struct call *call) { pl_sync_close(&call->record); }
+/* ---- What adding and retiring share ---------------------------------------------------------- */
 
 /* For a caller who may rotate the key but not describe it. The first vault tells the number. */
-static pl_err rotate_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t min_version)
+static pl_err send_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t min_version)
 {
     const enum pl_action_kind kind = min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE;
     pl_err e = PL_OK;
@@ -94,27 +83,31 @@ static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_cu
     return copy->pending ? PL_FAIL(KEYS_PENDING) : PL_FAIL(STATE);
 }
 
-/* *out_none: no replica has the change. *out_away: those that lack it have refused nothing. */
-static pl_err outcome(bool *out_none, bool *out_away, const struct pl_custody *c)
+struct lag {
+    pl_err error; /* explained; success if every replica has the change */
+    bool all;     /* no replica has the change */
+    bool away;    /* those that lack it have refused nothing */
+};
+
+static pl_err judge_lag(struct lag *out, const struct pl_custody *c)
 {
     char behind[PL_VAULTS_MAX * sizeof(", 01234567")] = "", detail[PL_DETAIL_SIZE];
     const struct pl_copy *first = NULL;
     size_t n = 0;
-    *out_none = true;
-    *out_away = false;
+    *out = (struct lag){.all = true};
     PL_EACH_COPY(copy, &c->plan) {
-        *out_none &= !pl_copy_stays(copy) || lags(&c->plan, copy);
+        out->all &= !pl_copy_stays(copy) || lags(&c->plan, copy);
         if (!lags(&c->plan, copy))
             continue;
         first = first ? first : copy;
         n += (size_t)snprintf(behind + n, sizeof(behind) - n, "%s%s", n ? ", " : "",
                               pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     }
-    if (!first && !*out_none)
+    if (!first && !out->all)
         return PL_OK;
     const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
-    *out_away = !pl_has_declined(pl_standing_of(e)) || (first && pl_custody_is_away(c, first));
-    if (*out_none)
+    out->away = !pl_has_declined(pl_standing_of(e)) || (first && pl_custody_is_away(c, first));
+    if (out->all)
         return pl_hsm_explain(e, "%s", detail);
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",
                           (unsigned)pl_plan_newest(&c->plan), behind, detail, pl_error_name(e));
@@ -125,18 +118,6 @@ static pl_err require_same_material(const struct pl_custody *c)
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && copy->differs)
             return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS), "vault %s and another",
-                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
-    return PL_OK;
-}
-
-/* Without a record, a retry could not tell that the last rotation has missed a silent replica. */
-static pl_err require_record(const struct pl_custody *c)
-{
-    PL_EACH_COPY(copy, &c->plan)
-        if (!c->records && pl_copy_stays(copy) && copy->state == PL_COPY_UNKNOWN)
-            return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
-                                  "no version was added, since only the owner can rotate while "
-                                  "vault %s does not answer",
                                   pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     return PL_OK;
 }
@@ -154,27 +135,6 @@ static pl_err withdraw(struct pl_custody *c, uint32_t version)
     return pl_custody_record(c);
 }
 
-/* The record has the intent, so the outcome can wait for the write that ends the lease. */
-static pl_err advance_replicas(struct pl_custody *c)
-{
-    struct pl_copy *deriving[PL_VAULTS_MAX];
-    size_t n = 0;
-    if (pl_plan_next(&c->plan).kind != PL_DO_ROTATE)
-        return PL_OK;
-    PL_EACH_COPY(copy, &c->plan)
-        if (pl_copy_stays(copy) && copy->derives && n < PL_VAULTS_MAX)
-            deriving[n++] = copy;
-    PL_TRY(pl_custody_advance(c, deriving, n, c->plan.version));
-    pl_sync_defer(c->record, !pl_plan_next(&c->plan).kind);
-    return PL_OK;
-}
-
-static void report_rotation(bool adds, bool none_has_it)
-{
-    if (pl_change_report())
-        pl_change_report()->rotated |= adds && !none_has_it;
-}
-
 /* A recorded rotation that has reached enough replicas may have been acknowledged, so another
  * follows it. Approvals, however, may be the ones that it has spent. */
 static bool is_unfinished(const struct pl_custody *c)
@@ -187,47 +147,21 @@ static bool is_unfinished(const struct pl_custody *c)
 }
 
 /* Records the versions as wanted, and takes the lease if that is still to do. */
-static pl_err begin(struct pl_custody *c, struct call *call, bool adds)
+static pl_err begin(struct pl_custody *c, uint32_t version, uint32_t min_version)
 {
-    const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
-    PL_TRY(require_same_material(c));
-    PL_TRY(adds ? require_record(c) : PL_OK);
-    PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
-    if (min_version > newest)
-        return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
-    pl_plan_want_versions(&c->plan, newest + adds, min_version);
+    pl_plan_want_versions(&c->plan, version, min_version);
     pl_plan_observe(&c->plan);
     PL_TRY(pl_custody_record(c));
     PL_TRY(pl_custody_hold(c, false));
     c->order.lazy = false;
-    call->rotated.begun = adds ? newest + 1 : call->rotated.begun;
-    call->is_last = min_version || c->order.approvals;
-    return adds ? advance_replicas(c) : PL_OK;
-}
-
-/* Success leaves a detail if a replica lags. */
-static pl_err confirm(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version,
-                      const char *note)
-{
-    PL_TRY(c->advanced_alike ? PL_OK : pl_custody_survey(c));
-    PL_TRY(require_same_material(c));
-    PL_TRY(min_version ? pl_custody_search(c, PL_DO_SET_MIN_VERSION) : PL_OK);
-    PL_TRY(min_version ? pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION) : PL_OK);
-    PL_TRY(pl_result_deliver(out, pl_result_new(pl_span_str(note), c->plan.version)));
-    PL_EACH_COPY(copy, &c->plan)
-        if (!min_version && lags(&c->plan, copy))
-            pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the replica in vault %s lacks the new version",
-                           pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     return PL_OK;
 }
 
-static bool excuses_lagging(const struct pl_custody *c)
+static pl_err confirm(struct pl_custody *c)
 {
-    bool all = true;
-    PL_EACH_COPY(copy, &c->plan)
-        if (lags(&c->plan, copy))
-            all &= pl_custody_excuse(c, copy, false);
-    return all;
+    if (!c->advanced_alike)
+        PL_TRY(pl_custody_survey(c));
+    return require_same_material(c);
 }
 
 static bool lags_while_pending(const struct pl_plan *p)
@@ -252,58 +186,14 @@ static pl_err await_durable(struct pl_custody *c)
     return PL_OK;
 }
 
-static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+/* Sends the change. `newest` is the version that the key had before it. */
+static pl_err settle(struct lag *out, struct pl_custody *c, uint32_t newest, bool unfinished)
 {
-    const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
-    const uint32_t begun = call->rotated.begun;
-    const bool unfinished = begun ? newest >= begun : is_unfinished(c);
-    bool none, away;
-    PL_TRY(begin(c, call, !unfinished && !min_version));
     PL_TRY(pl_custody_settle(c));
-    PL_TRY(unfinished ? await_durable(c) : PL_OK);
-    const pl_err e = outcome(&none, &away, c);
-    if (none && !unfinished)
-        PL_TRY(withdraw(c, newest));
-    report_rotation(call->rotated.begun != 0, none);
-    /* A server tells its client of a replica that lags, so it gets the error beside its report. */
-    const bool passes = away && (min_version ? !none && excuses_lagging(c)
-                                             : most_have_version(c) && !pl_change_report());
-    PL_TRY(passes ? PL_OK : e);
-    return confirm(out, c, min_version, call->rotated.begun || min_version ? "" : PL_HSM_CAUGHT_UP);
-}
-
-static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
-{
-    const pl_err e = pl_members_rotate(&call->rotated, c, call->options->fresh);
-    const struct pl_rotated rotated = call->rotated;
-    call->is_last = c->order.approvals && !c->order.lazy;
-    report_rotation(true, !rotated.derived);
-    PL_TRY(e);
-    pl_hsm_key_saw_version(call->key, rotated.version);
-    if (!rotated.resumed || rotated.version > c->plan.version)
-        c->plan.version = rotated.version; /* a repair then notices if a restore has lost it */
-    (void)!pl_custody_record(c);
-    pl_hsm_enter();
-    struct pl_hsm_result *result =
-        pl_result_new(pl_span_str(rotated.resumed ? PL_HSM_CAUGHT_UP : ""), rotated.version);
-    if (result->error == PL_OK)
-        result->fresh = rotated.fresh;
-    return pl_result_deliver(out, result);
-}
-
-static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_options *options)
-{
-    bool derives = c->stored.d.m.vaults.n > 1;
-    PL_EACH_COPY(copy, &c->plan)
-        derives |= copy->derives;
-    if (options->min_version)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "--min-version adds no version; rotate with --fresh first, and "
-                              "retire the old versions afterwards");
-    return derives ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                                    "replicas derive each version from a secret that they share, "
-                                    "so none can be fresh; create a new key instead")
-                   : PL_OK;
+    if (unfinished)
+        PL_TRY(await_durable(c));
+    out->error = judge_lag(out, c);
+    return out->all && !unfinished ? withdraw(c, newest) : PL_OK;
 }
 
 /* The vaults tell a member of a team if the policy does not name them at all. */
@@ -328,9 +218,17 @@ static pl_err require_principal(const struct pl_custody *c)
                : PL_OK;
 }
 
-/* A rotation without a number is only for a caller who may not describe the key. It is not sent
- * while no replica answers, nor after an earlier attempt that may have added a version. */
-static pl_err allow_unseen(const struct pl_custody *c, const struct call *call)
+static bool shows_version(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_HOLDER && copy->version)
+            return true;
+    return false;
+}
+
+/* A change without a number is only for a caller who may not describe the key. It is not sent while
+ * no replica answers. */
+static pl_err allow_unseen(const struct pl_custody *c)
 {
     const struct pl_copy *silent = NULL;
     char detail[PL_DETAIL_SIZE];
@@ -341,29 +239,148 @@ static pl_err allow_unseen(const struct pl_custody *c, const struct call *call)
     }
     if (!answered && silent)
         return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
-    PL_TRY(silent && silent->state == PL_COPY_UNKNOWN ? require_principal(c) : PL_OK);
-    if (call->rotated.begun)
-        return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
-                              (unsigned)call->rotated.begun);
+    return silent && silent->state == PL_COPY_UNKNOWN ? require_principal(c) : PL_OK;
+}
+
+/* Tells the handle of the wanted version if a replica has it, even if the change has failed. */
+static void note_version(struct pl_hsm_key *key, const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_stays(copy) && copy->version == c->plan.version)
+            pl_hsm_key_saw_version(key, copy->version);
+}
+
+static struct pl_custody_order order_for(struct pl_hsm_key *key, const struct pl_hsm_options *o,
+                                         enum pl_action_kind action)
+{
+    return (struct pl_custody_order){.key = key->path,
+                                     .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
+                                     .mode = PL_CUSTODY_PATIENT,
+                                     .only_versions = true,
+                                     .goals = PL_GOAL_VERSIONS,
+                                     .insists = true,
+                                     .approval = o->approval,
+                                     .approvals = o->approvals,
+                                     .approved = action,
+                                     .deadline_ms = o->deadline_ms};
+}
+
+/* ---- Adding a version ------------------------------------------------------------------------ */
+
+/* What the attempts of one call share. */
+struct call {
+    struct pl_hsm_key *key;
+    const struct pl_hsm_options *options;
+    struct pl_rotated *rotated;
+    /* Its lease keeps others from taking the number of a version that the call has begun to add. */
+    struct pl_sync *record;
+    bool lazy;    /* one write is to take the lease and to record the intent */
+    bool is_last; /* a further attempt could not tell what this one has done */
+};
+
+static void call_end(struct call *call) { pl_sync_close(&call->record); }
+
+/* Without a record, a retry could not tell that the last rotation has missed a silent replica. */
+static pl_err require_record(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (!c->records && pl_copy_stays(copy) && copy->state == PL_COPY_UNKNOWN)
+            return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
+                                  "no version was added, since only the owner can rotate while "
+                                  "vault %s does not answer",
+                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     return PL_OK;
 }
 
-static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+/* The record has the intent, so the outcome can wait for the write that ends the lease. */
+static pl_err advance_replicas(struct pl_custody *c)
 {
-    const struct pl_hsm_options *options = call->options;
-    uint32_t version = 0;
-    bool seen = false;
-    PL_TRY(options->fresh ? check_fresh(c, options) : PL_OK);
+    struct pl_copy *deriving[PL_VAULTS_MAX];
+    size_t n = 0;
+    if (pl_plan_next(&c->plan).kind != PL_DO_ROTATE)
+        return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
-        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
-    PL_TRY(seen ? PL_OK : allow_unseen(c, call));
-    call->is_last = !seen;
-    const pl_err e = seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
+        if (pl_copy_stays(copy) && copy->derives && n < PL_VAULTS_MAX)
+            deriving[n++] = copy;
+    PL_TRY(pl_custody_advance(c, deriving, n, c->plan.version));
+    pl_sync_defer(c->record, !pl_plan_next(&c->plan).kind);
+    return PL_OK;
+}
+
+static void report_rotation(bool has_effect)
+{
+    if (pl_change_report())
+        pl_change_report()->rotated |= has_effect;
+}
+
+static pl_err add_to_replicas(struct pl_custody *c, struct call *call)
+{
+    struct pl_rotated *rotated = call->rotated;
+    const uint32_t newest = pl_plan_newest(&c->plan);
+    const bool adds = rotated->begun ? newest < rotated->begun : !is_unfinished(c);
+    struct lag lag;
+    PL_TRY(require_same_material(c));
+    PL_TRY(adds ? require_record(c) : PL_OK);
+    PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
+    PL_TRY(begin(c, newest + adds, 0));
+    call->is_last = c->order.approvals;
+    if (adds) {
+        rotated->begun = newest + 1;
+        PL_TRY(advance_replicas(c));
+    }
+    PL_TRY(settle(&lag, c, newest, !adds));
+    report_rotation(rotated->begun && !lag.all);
+    /* A server tells its client of a replica that lags, so it gets the error beside its report. */
+    if (!lag.away || !most_have_version(c) || pl_change_report())
+        PL_TRY(lag.error);
+    PL_TRY(confirm(c));
+    rotated->version = c->plan.version;
+    rotated->resumed = !rotated->begun;
     PL_EACH_COPY(copy, &c->plan)
-        if (seen && pl_copy_stays(copy) && copy->version == c->plan.version)
-            version = copy->version;
-    pl_hsm_key_saw_version(call->key, version);
-    return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
+        if (lags(&c->plan, copy))
+            rotated->lagging = pl_short_id(&pl_location_of(c, copy)->replica.place);
+    return PL_OK;
+}
+
+static pl_err add_to_members(struct pl_custody *c, struct call *call)
+{
+    const struct pl_rotated *rotated = call->rotated;
+    const pl_err e = pl_members_rotate(call->rotated, c, call->options->fresh);
+    call->is_last = c->order.approvals && !c->order.lazy;
+    report_rotation(rotated->derived);
+    PL_TRY(e);
+    pl_hsm_key_saw_version(call->key, rotated->version);
+    if (!rotated->resumed || rotated->version > c->plan.version)
+        c->plan.version = rotated->version; /* a repair then notices if a restore has lost it */
+    (void)!pl_custody_record(c);
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+static pl_err add_to_copies(struct pl_custody *c, struct call *call)
+{
+    bool derives = c->stored.d.m.vaults.n > 1;
+    if (pl_plan_has_members(&c->plan))
+        return add_to_members(c, call);
+    PL_EACH_COPY(copy, &c->plan)
+        derives |= copy->derives;
+    if (derives && call->options->fresh)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "replicas derive each version from a secret that they share, so "
+                              "none can be fresh; create a new key instead");
+    if (shows_version(c)) {
+        const pl_err e = add_to_replicas(c, call);
+        note_version(call->key, c);
+        return e;
+    }
+    PL_TRY(allow_unseen(c));
+    if (call->rotated->begun) /* an earlier attempt may have added it */
+        return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
+                              (unsigned)call->rotated->begun);
+    call->is_last = true;
+    const pl_err e = send_unseen(&call->rotated->version, c, 0);
+    pl_hsm_key_saw_version(call->key, call->rotated->version);
+    return e;
 }
 
 struct surveying {
@@ -436,47 +453,24 @@ static void leave_to_report(struct pl_sync **record, const struct pl_custody *c,
     }
 }
 
-static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
+static pl_err try_adding(struct call *call)
 {
     struct pl_hsm_key *key = call->key;
-    const struct pl_hsm_options *options = call->options;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
-    struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
-        .result = {.subject = PL_API_HOLD_MIN_VERSION, .min_version = options->min_version}};
     struct describing describing = {key, &c};
-    const struct pl_custody_order order = {
-        .key = key->path,
-        .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
-        .mode = PL_CUSTODY_PATIENT,
-        .lazy = call->lazy,
-        .restricts = options->min_version > 1,
-        .only_versions = options->min_version <= 1, /* a hold must also name the former copies */
-        .goals = PL_GOAL_VERSIONS,
-        .insists = true,
-        .approval = options->approval,
-        .approvals = options->approvals,
-        .approved = options->min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE,
-        .deadline_ms = options->deadline_ms};
-    PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
-    pl_run_begin(&run, key->hsm);
-    run.missed = options->min_version > 1 ? &missed : NULL;
+    struct pl_custody_order order = order_for(key, call->options, PL_DO_ROTATE);
+    order.lazy = call->lazy;
     call->lazy = false;
+    pl_run_begin(&run, key->hsm);
     if (call->record)
         pl_sync_restart(call->record);
     else
         PL_TRY(pl_sync_open(&call->record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS));
-    pl_sync_hurry(call->record, options->deadline_ms);
+    pl_sync_hurry(call->record, order.deadline_ms);
     PL_TRY(open_and_survey(&c, &run, order, call->record));
     c.while_advancing = (struct pl_meanwhile){describe_meanwhile, &describing};
-    pl_err e = pl_plan_has_members(&c.plan) && !options->min_version ? rotate_jointly(out, &c, call)
-                                                                     : rotate_each(out, &c, call);
-    const bool succeeded = e == PL_OK;
-    e = pl_missed_conclude(&missed, key->hsm, e);
-    if (succeeded && e != PL_OK) {
-        pl_hsm_result_free(*out);
-        *out = NULL;
-    }
+    const pl_err e = add_to_copies(&c, call);
     leave_to_report(&call->record, &c, e);
     return e;
 }
@@ -487,10 +481,114 @@ static bool may_repeat(const struct call *call)
     return !call->is_last && !(pl_change_report() && pl_change_report()->rotated);
 }
 
+static pl_err add_version(struct pl_rotated *out, struct pl_hsm_key *key,
+                          const struct pl_hsm_options *options)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct call call PL_CLEANUP(call_end) = {key, options, out, .lazy = true};
+    pl_err e;
+    pl_attempts_begin(&attempts, options->deadline_ms);
+    do {
+        e = try_adding(&call);
+        if (!out->begun)
+            call_end(&call);
+    } while (may_repeat(&call) && pl_try_again(&attempts, key->hsm, &e));
+    return e;
+}
+
+/* ---- Retiring versions ----------------------------------------------------------------------- */
+
+struct retirement {
+    uint32_t newest;          /* of the key's versions */
+    bool is_sent;             /* so no further attempt may follow */
+    struct pl_failure caveat; /* what a success has left undone; it has no error if nothing */
+};
+
+static bool excuses_lagging(const struct pl_custody *c)
+{
+    bool all = true;
+    PL_EACH_COPY(copy, &c->plan)
+        if (lags(&c->plan, copy))
+            all &= pl_custody_excuse(c, copy, false);
+    return all;
+}
+
+static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t min_version)
+{
+    const uint32_t newest = pl_plan_newest(&c->plan);
+    const bool unfinished = is_unfinished(c);
+    struct lag lag;
+    PL_TRY(require_same_material(c));
+    if (min_version > newest)
+        return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
+    PL_TRY(begin(c, newest, min_version));
+    out->is_sent = true;
+    PL_TRY(settle(&lag, c, newest, unfinished));
+    if (!lag.away || lag.all || !excuses_lagging(c))
+        PL_TRY(lag.error);
+    PL_TRY(confirm(c));
+    PL_TRY(pl_custody_search(c, PL_DO_SET_MIN_VERSION));
+    out->newest = c->plan.version;
+    return pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION);
+}
+
+static pl_err try_retiring(struct retirement *out, struct pl_hsm_key *key,
+                           const struct pl_hsm_options *options)
+{
+    const uint32_t min_version = options->min_version;
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
+        .result = {.subject = PL_API_HOLD_MIN_VERSION, .min_version = min_version}};
+    struct pl_custody_order order = order_for(key, options, PL_DO_SET_MIN_VERSION);
+    order.restricts = min_version > 1;
+    order.only_versions = !order.restricts; /* a hold must also name the former copies */
+    PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, min_version));
+    pl_run_begin(&run, key->hsm);
+    run.missed = order.restricts ? &missed : NULL;
+    PL_TRY(pl_sync_open(&record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS));
+    pl_sync_hurry(record, order.deadline_ms);
+    PL_TRY(open_and_survey(&c, &run, order, record));
+    pl_err e;
+    if (shows_version(&c)) {
+        e = retire_seen(out, &c, min_version);
+        note_version(key, &c);
+    } else {
+        PL_TRY(allow_unseen(&c));
+        out->is_sent = true;
+        e = send_unseen(&out->newest, &c, min_version);
+        pl_hsm_key_saw_version(key, out->newest);
+    }
+    PL_TRY(pl_missed_conclude(&missed, key->hsm, e));
+    out->caveat = *pl_failure_last();
+    return PL_OK;
+}
+
+static pl_err retire_versions(struct retirement *out, struct pl_hsm_key *key,
+                              const struct pl_hsm_options *options)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, options->deadline_ms);
+    if (options->fresh)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "--min-version adds no version; rotate with --fresh first, and "
+                              "retire the old versions afterwards");
+    do
+        e = try_retiring(out, key, options);
+    while (!out->is_sent && pl_try_again(&attempts, key->hsm, &e));
+    return e;
+}
+
+/* ---- The released call ----------------------------------------------------------------------- */
+
 /* Unlike the other changes, a rotation has a second effect if its caller repeats it. */
 static pl_err explain_doubt(pl_err e)
 {
     char where[PL_DETAIL_SIZE];
+    if (pl_err_outlook(e) != PL_OUTLOOK_UNKNOWN || !pl_err_is_about(e, PL_TOPIC_NETWORK))
+        return e;
     (void)snprintf(where, sizeof(where), "%s", pl_hsm_detail());
     return pl_hsm_explain(e,
                           "the rotation was not confirmed, but may have taken effect; see `pleiad "
@@ -501,17 +599,20 @@ static pl_err explain_doubt(pl_err e)
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                          struct pl_hsm_result **out)
 {
-    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    struct call call PL_CLEANUP(call_end) = {
-        .key = key, .options = options, .lazy = !options->min_version};
-    pl_err e;
-    pl_attempts_begin(&attempts, options->deadline_ms);
-    do {
-        e = try_rotation(out, &call);
-        if (!call.rotated.begun)
-            call_end(&call);
-    } while (may_repeat(&call) && pl_try_again(&attempts, key->hsm, &e));
-    return pl_err_outlook(e) == PL_OUTLOOK_UNKNOWN && pl_err_is_about(e, PL_TOPIC_NETWORK)
-               ? explain_doubt(e)
-               : e;
+    struct retirement retired = {0};
+    struct pl_rotated added = {0};
+    if (options->min_version) {
+        PL_TRY(explain_doubt(retire_versions(&retired, key, options)));
+        (void)pl_failure_restore(&retired.caveat);
+        return pl_result_deliver(out, pl_result_new(PL_LIT(""), retired.newest));
+    }
+    PL_TRY(explain_doubt(add_version(&added, key, options)));
+    struct pl_hsm_result *result =
+        pl_result_new(pl_span_str(added.resumed ? PL_HSM_CAUGHT_UP : ""), added.version);
+    if (result->error == PL_OK)
+        result->fresh = added.fresh;
+    if (*added.lagging.text)
+        pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the replica in vault %s lacks the new version",
+                       added.lagging.text);
+    return pl_result_deliver(out, result);
 }

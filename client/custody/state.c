@@ -4,9 +4,9 @@
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
 #include "client/hsm/verdict.h"
-#include "client/records/kv_entry.h"
+#include "client/records/kinds/kv_entry.h"
 #include "client/vault_list/team.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 #include "pleiad/admin.h"
 
 #include <stdio.h>

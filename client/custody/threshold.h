@@ -5,7 +5,7 @@
 #include "client/custody/custody.h"
 #include "client/threshold/ceremony.h"
 
-/* ---- Commands ------------------------------------------------------------------------------- */
+/* ---- Commands -------------------------------------------------------------------------------- */
 
 /* pl_hsm_key_reshare() within a run, for full-sized structs. */
 PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run,
@@ -14,7 +14,7 @@ PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct 
 /* The number to which the next rotation skips, because versions were lost; otherwise 0. */
 PL_CHECKED pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key);
 
-/* ---- The custody loop. Pointers to copies become invalid, except in the first. -------------- */
+/* ---- The custody loop. Pointers to copies become invalid, except in the first. --------------- */
 
 /* Concludes a survey: which copies have a usable share, and whether a reshare is unfinished. */
 void pl_members_observe(struct pl_custody *c);
@@ -26,6 +26,7 @@ struct pl_rotated {
     bool resumed; /* an earlier rotation has added that version, and was only finished */
     bool derived; /* k members have derived it; this is also set after a failure */
     bool fresh;   /* the version begins an epoch */
+    struct pl_short_id lagging; /* a replica that lacks the version; empty if none does */
 };
 /* Adds a version, which is derived unless `fresh` is set or the key's history rules that out. It
  * clears c->order.lazy once it has the lease. Zero *out before the first attempt. */

@@ -1,7 +1,7 @@
 /* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
  * them, since a command may have been interrupted after they changed. */
 #include "client/custody/threshold.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "threshold/dkg.h"
 
 #include <stdlib.h>
@@ -94,7 +94,7 @@ pl_err pl_members_survey(struct pl_custody *c)
     return pl_custody_survey(c);
 }
 
-/* ---- What the vaults have stored ------------------------------------------------------------ */
+/* ---- What the vaults have stored ------------------------------------------------------------- */
 
 struct states {
     struct pl_replica replica[PL_VAULTS_MAX];
@@ -199,7 +199,7 @@ pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
     return explain_disagreement(c);
 }
 
-/* ---- Finishing ------------------------------------------------------------------------------ */
+/* ---- Finishing ------------------------------------------------------------------------------- */
 
 static bool is_unfinished(const struct pl_custody *c, bool voted_only)
 {
@@ -263,7 +263,7 @@ pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c)
     return PL_OK;
 }
 
-/* ---- The descriptor ------------------------------------------------------------------------- */
+/* ---- The descriptor -------------------------------------------------------------------------- */
 
 /* Those that leave are recorded as former copies before the descriptor drops them. */
 static pl_err rewrite(struct pl_custody *c, const struct pl_members_view *v)
@@ -308,7 +308,7 @@ pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c, const struct pl
     return pl_members_survey(c);
 }
 
-/* ---- What a reshare and a rotation share ---------------------------------------------------- */
+/* ---- What a reshare and a rotation share ----------------------------------------------------- */
 
 uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy)
 {

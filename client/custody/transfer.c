@@ -1,7 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -432,4 +432,20 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     PL_TRY(pl_owner_cert_sign(&memory->certificate, c->crypto, &cert, c->wanted.owner));
     out->certificate = pl_wr_span(&memory->certificate);
     return PL_OK;
+}
+
+pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_transferred parcel;
+    PL_TRY(pl_parse(&memory, PL_API_transferred, &parcel, sealed));
+    *out = pl_wr_heap(PL_NET_REQUEST_MAX);
+    return pl_api_write_create(out, &(struct pl_api_create){.has_voucher = parcel.has_voucher,
+                                                            .voucher = parcel.voucher,
+                                                            .has_parcel = true,
+                                                            .parcel = parcel.parcel,
+                                                            .policy = parcel.policy,
+                                                            .has_source = source.n > 0,
+                                                            .source = source,
+                                                            .type = parcel.type});
 }

@@ -1,11 +1,11 @@
-/* A team's holds (policy/hold.h) in the library. A folder keeps those that it has seen in holds/,
- * one on each line of a file, and gives them back to vaults that lack them. A backup has such a
- * directory too. */
+/* A team's holds (policy/holds/hold.h) in the library. A folder keeps those that it has seen in
+ * holds/, one on each line of a file, and gives them back to vaults that lack them. A backup has
+ * such a directory too. */
 #ifndef PL_CLIENT_HOLDS_HOLDS_H
 #define PL_CLIENT_HOLDS_HOLDS_H
 
 #include "client/vault_list/documents.h"
-#include "policy/hold.h"
+#include "policy/holds/hold.h"
 #include "private/holds.h"
 
 #define PL_HOLDS_DIRECTORY "/holds"

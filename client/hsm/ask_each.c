@@ -5,7 +5,7 @@
 #include "client/hsm/round.h"
 #include "client/hsm/verdict.h"
 #include "client/update.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "client/hsm/data_owner.h"
 #include "client/vault_list/team.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 #include <stdio.h>
 #include <stdlib.h>

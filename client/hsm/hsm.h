@@ -66,7 +66,7 @@ struct pl_hsm {
 
     struct pl_recent *records; /* what conditional reads compare with; NULL if it is borrowed */
 
-    /* For client/records/losses.c. */
+    /* For client/records/kinds/losses.c. */
     bool waits_for_restore;
     struct pl_known_losses *_Atomic losses; /* a list that only grows */
     void (*_Atomic free_losses)(struct pl_known_losses *list);

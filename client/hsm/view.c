@@ -2,7 +2,7 @@
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/vault_list/team.h"
 #include "policy/transfer.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 
 #include <stdlib.h>
 #include <string.h>

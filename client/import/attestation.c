@@ -1,7 +1,7 @@
 /* Key attestations: evidence -> vault id -> key list -> statement about the key -> policy. That of
  * a threshold key is one such chain for each member. */
 #include "client/import/offline.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "policy/change.h"
 #include "client/inventory/vendors.h"
 #include "threshold/threshold.h"

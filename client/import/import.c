@@ -4,13 +4,13 @@
  * somebody else's choosing would be theirs to export. HPKE's associated data then holds the vault
  * to the same terms. */
 #include "client/import/offline.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/hsm/attempts.h"
-#include "client/keys/create.h"
+#include "client/creation/create.h"
 #include "client/identity/signing_key.h"
 #include "client/vault_list/team.h"
 #include "crypto/hpke.h"
-#include "policy/generation.h"
+#include "policy/team/generation.h"
 #include "policy/params.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "client/import/offline.h"
 #include "policy/extraction.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <string.h>
 

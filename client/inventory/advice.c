@@ -1,6 +1,6 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "client/inventory/deletions.h"
-#include "client/inventory/issuers.h"
+#include "client/inventory/compat/issuers.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
@@ -9,7 +9,7 @@
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "client/inventory/aftermath.h"
-#include "client/records/bundle.h"
-#include "client/records/followers.h"
-#include "client/records/losses.h"
+#include "client/records/sync/bundle.h"
+#include "client/records/kinds/followers.h"
+#include "client/records/kinds/losses.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What is left to do after a confirmed restore. records/followers.h describes its records. */
+/* What is left to do after a confirmed restore. records/kinds/followers.h describes its records. */
 #ifndef PL_CLIENT_INVENTORY_AFTERMATH_H
 #define PL_CLIENT_INVENTORY_AFTERMATH_H
 

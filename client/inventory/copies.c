@@ -1,10 +1,10 @@
 /* From what the vaults said of a key's copies to whether each is present, current and ready. */
 #include "client/inventory/vendors.h"
-#include "client/records/wanted.h"
+#include "client/records/kinds/wanted.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "client/inventory/deletions.h"
 #include "client/place.h"
-#include "client/records/deleted.h"
-#include "client/records/transit.h"
+#include "client/records/kinds/deleted.h"
+#include "client/records/kinds/transit.h"
 #include "private/deletions.h"
 
 #include <string.h>

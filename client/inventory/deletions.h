@@ -1,9 +1,9 @@
-/* Deleted keys that their vaults have yet to destroy, and the memos of records/deleted.h. */
+/* Deleted keys that their vaults have yet to destroy, and the memos of records/kinds/deleted.h. */
 #ifndef PL_CLIENT_INVENTORY_DELETIONS_H
 #define PL_CLIENT_INVENTORY_DELETIONS_H
 
 #include "client/inventory/health.h"
-#include "client/records/bundle.h"
+#include "client/records/sync/bundle.h"
 
 /* Takes each newer value of a record. `files` is NULL if it was removed. */
 void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bundle *files);

@@ -1,5 +1,5 @@
-/* Which vaults refuse each other's generations (core/vault/lines.h). The vaults do not sign this
- * part of their reports, so it only explains a failure, and never allows anything. */
+/* Which vaults refuse each other's generations (core/vault/team/lines.h). The vaults do not sign
+ * this part of their reports, so it only explains a failure, and never allows anything. */
 #ifndef PL_CLIENT_INVENTORY_GENERATIONS_H
 #define PL_CLIENT_INVENTORY_GENERATIONS_H
 

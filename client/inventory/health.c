@@ -1,10 +1,10 @@
 #include "client/inventory/owners.h"
 #include "client/shares/rebuild.h"
-#include "client/records/sync.h"
+#include "client/records/sync/sync.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
-#include "policy/backup.h"
+#include "policy/backup/backup.h"
 
 #include <limits.h>
 #include <stdarg.h>

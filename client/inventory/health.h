@@ -8,9 +8,9 @@
 #include "client/holds/holds.h"
 #include "client/inventory/survey.h"
 #include "client/shares/kinds.h"
-#include "client/records/lineage.h"
-#include "client/records/tracked.h"
-#include "client/records/wanted.h"
+#include "client/records/sync/lineage.h"
+#include "client/records/kinds/tracked.h"
+#include "client/records/kinds/wanted.h"
 #include "pleiad/inventory.h"
 
 /* The `maker` of what an application has recorded. No member's name has a space. */
@@ -161,7 +161,7 @@ struct pl_health_entry {
     bool awaits_backup;       /* no backup has those later shares */
     const char *repinner;     /* the member whose repair replaces the pin of an earlier share */
     bool partly_pinned;       /* its name has a pin, but not at every holder */
-    bool restoring;           /* its name cannot be pinned yet; see records/transit.h */
+    bool restoring;           /* its name cannot be pinned yet; see records/kinds/transit.h */
     bool by_admin;            /* its maker is an administrator */
     bool damaged;             /* its descriptor is unreadable, and key.warning says why */
     bool fresh;               /* its copies may be newer than the vaults' answers */

@@ -1,7 +1,7 @@
 /* What the vaults hold: their holdings or lists, page by page, as one sorted table for each vault.
  */
-#include "vault/holdings.h"
-#include "client/hsm/older.h"
+#include "vault/team/holdings.h"
+#include "client/hsm/compat/older.h"
 #include "client/inventory/owners.h"
 
 #include <inttypes.h>

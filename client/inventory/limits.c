@@ -3,9 +3,9 @@
 #include "client/hsm/silence.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "private/requests.h"
-#include "vault/register.h"
+#include "vault/records/register.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "client/inventory/lost.h"
 #include "client/inventory/sources.h"
-#include "client/records/losses.h"
+#include "client/records/kinds/losses.h"
 #include "client/place.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"

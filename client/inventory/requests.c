@@ -1,5 +1,5 @@
 #include "client/inventory/requests.h"
-#include "client/records/request_head.h"
+#include "client/records/kinds/request_head.h"
 #include "client/vault_list/team.h"
 #include "platform/failure.h"
 

@@ -3,7 +3,7 @@
 #define PL_CLIENT_INVENTORY_REQUESTS_H
 
 #include "client/inventory/health.h"
-#include "client/records/register.h"
+#include "client/records/register/register.h"
 
 /* Takes the newest value of any record. Returns whether it is the head of a request. */
 bool pl_requests_take(struct pl_health *h, const struct pl_value *v);

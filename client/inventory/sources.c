@@ -6,8 +6,8 @@
 #include "client/inventory/deletions.h"
 #include "client/inventory/requests.h"
 #include "client/place.h"
-#include "client/records/pins.h"
-#include "client/records/bundle.h"
+#include "client/records/register/pins.h"
+#include "client/records/sync/bundle.h"
 #include "client/vault_list/team.h"
 
 #include <search.h>

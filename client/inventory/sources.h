@@ -4,7 +4,7 @@
 #define PL_CLIENT_INVENTORY_SOURCES_H
 
 #include "client/inventory/health.h"
-#include "client/records/kv_entry.h"
+#include "client/records/kinds/kv_entry.h"
 
 /* One name of a record or of the folder. All of it is in the report's memory. */
 struct pl_named {

@@ -1,8 +1,8 @@
 /* The totals of an inventory. */
 #include "client/inventory/aftermath.h"
-#include "client/records/losses.h"
+#include "client/records/kinds/losses.h"
 #include "client/vault_list/team.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "private/inventory.h"
 
 #include <limits.h>

@@ -1,10 +1,10 @@
-/* Tracking a descriptor by hand. records/tracked.h has the format. */
+/* Tracking a descriptor by hand. records/kinds/tracked.h has the format. */
 #include "client/inventory/lost.h"
 #include "client/inventory/sources.h"
 #include "client/shares/rebuild.h"
-#include "client/records/sync.h"
+#include "client/records/sync/sync.h"
 #include "client/store/stored.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/admin/overtaken.h"
-#include "client/custody/custody.h"
+#include "client/creation/first_replicas.h"
 #include "client/keys/keys.h"
 #include "client/inventory/lost.h"
 #include "client/threshold/joint.h"

@@ -2,8 +2,8 @@
 #include "client/admin/admin.h"
 #include "client/holds/holds.h"
 #include "client/keys/keys.h"
-#include "client/records/deleted.h"
-#include "client/records/sync.h"
+#include "client/records/kinds/deleted.h"
+#include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
 #include "private/deletions.h"
 

@@ -1,7 +1,7 @@
 /* Opening a key by its name or path: from its file, or from its team's record. */
 #include "client/keys/open.h"
-#include "client/custody/custody.h"
-#include "client/records/losses.h"
+#include "client/creation/first_replicas.h"
+#include "client/records/kinds/losses.h"
 #include "pleiad/sdk.h"
 
 #include <string.h>

@@ -297,3 +297,20 @@ bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
         return !pl_kv_has_policy(entry->kv, beside->policy);
     return beside->metadata.n && entry->adding && entry->adding->method == PL_KV_WRAPPED;
 }
+
+pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version)
+{
+    PL_REQUIRE(entry->adding && version && !pl_kv_slot_of(entry, version), CALL_ARGUMENT);
+    const struct pl_kv_slot slot = {.version = version, .sealed = *entry->adding};
+    entry->adding = NULL;
+    return pl_kv_slots_add(&entry->slots, slot);
+}
+
+void pl_kv_drop(struct pl_kv_entry *entry, uint32_t first, uint32_t last)
+{
+    for (size_t i = entry->slots.n; i-- > 0;) {
+        struct pl_kv_slot *slot = &entry->slots.at[i];
+        if (slot->version && slot->version >= first && slot->version <= last)
+            pl_kv_slots_remove(&entry->slots, slot);
+    }
+}

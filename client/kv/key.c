@@ -1,8 +1,8 @@
-/* Finding, verifying and creating KV keys (vault/kv_key.h). */
-#include "client/keys/create.h"
+/* Finding, verifying and creating KV keys (vault/records/kv_key.h). */
+#include "client/creation/create.h"
 #include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
-#include "client/records/sync.h"
+#include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
 #include "pleiad/restore.h"
 

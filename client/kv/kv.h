@@ -6,7 +6,7 @@
 #ifndef PL_CLIENT_KV_KV_H
 #define PL_CLIENT_KV_KV_H
 
-#include "client/kv/seal.h"
+#include "client/kv/compat/seal.h"
 
 #include <stdlib.h>
 
@@ -56,7 +56,7 @@ PL_CHECKED pl_err pl_kv_entry_open(struct pl_kv_entry **out, struct pl_kv *kv, c
 PL_CHECKED pl_err pl_kv_unless_dropped(pl_err error, const struct pl_kv_entry *entry,
                                        const struct pl_sealed *sealed);
 
-/* ---- kv.c ------------------------------------------------------------------------------------ */
+/* ---- compat/change.c ------------------------------------------------------------------------- */
 
 /* The arguments of pl_kv_change(). */
 struct pl_kv_request {
@@ -86,7 +86,7 @@ PL_CHECKED pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *k
                                      enum pl_kv_selection which, const char *filter);
 void pl_kv_index_free(struct pl_kv_index *index);
 
-/* ---- collect.c: for a repair ----------------------------------------------------------------- */
+/* ---- compat/collect.c: for a repair ---------------------------------------------------------- */
 
 enum pl_kv_part {
     PL_KV_IN_USE = 0,

@@ -2,7 +2,7 @@
 #include "client/kv/wrapped.h"
 #include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 
 #include <stdio.h>
 #include <string.h>

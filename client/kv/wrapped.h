@@ -1,4 +1,4 @@
-/* New mounts, whose values are encrypted in guarded records (client/records/guarded.h).
+/* New mounts, whose values are encrypted in guarded records (client/records/guarded/guarded.h).
  *
  * A value's *box* is a vec of its wrapped data key, followed by its ciphertext. The box lies in the
  * path's record, or is cut into further records, its parts. Those are announced as kv.h describes,

@@ -1,8 +1,10 @@
 # A team's records, and the wanted state of keys.
-client_sources += files('application.c', 'application_trust.c', 'guarded.c', 'guarded_edit.c', 'guarded_poll.c',
-  'guarded_upkeep.c', 'guarded_value.c', 'kept_slots.c', 'kv_entry.c', 'kv_label.c',
-  'kv_needs.c', 'lineage.c', 'losses.c', 'parallel.c', 'pins.c', 'proposals.c',
-  'refuted.c', 'register.c', 'register_inherit.c', 'register_kept.c', 'register_list.c', 'register_net.c', 'register_value.c',
-  'request_head.c', 'retirement.c', 'sync.c', 'sync_all.c', 'sync_files.c', 'sync_keys.c', 'sync_pull.c', 'sync_trust.c', 'template.c', 'template_reference.c',
-  'tracked.c', 'transit.c', 'deleted.c', 'derived.c', 'departures.c',
-  'followers.c', 'sync_restored.c', 'sync_unchanged.c', 'sync_unfinished.c', 'wanted.c')
+client_sources += files('compat/literal_builds.c', 'guarded/edit.c', 'guarded/guarded.c', 'guarded/poll.c',
+  'guarded/upkeep.c', 'guarded/value.c', 'kinds/application.c', 'kinds/application_trust.c', 'kinds/deleted.c',
+  'kinds/departures.c', 'kinds/derived.c', 'kinds/followers.c', 'kinds/kv_entry.c', 'kinds/kv_label.c',
+  'kinds/kv_needs.c', 'kinds/losses.c', 'kinds/proposals.c', 'kinds/request_head.c', 'kinds/retirement.c',
+  'kinds/template.c', 'kinds/tracked.c', 'kinds/transit.c', 'kinds/wanted.c', 'register/inherit.c', 'register/kept.c',
+  'register/kept_slots.c', 'register/list.c', 'register/net.c', 'register/parallel.c', 'register/pins.c',
+  'register/refuted.c', 'register/register.c', 'register/value.c', 'sync/all.c', 'sync/files.c', 'sync/keys.c',
+  'sync/lineage.c', 'sync/pull.c', 'sync/restored.c', 'sync/sync.c', 'sync/trust.c', 'sync/unchanged.c',
+  'sync/unfinished.c')

@@ -2,7 +2,7 @@
  * be decided, and the vault's status. None of them uses the key. On request, trial.c then
  * uses a threshold key. */
 #include "client/repair/trial.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/vault_list/list.h"
 
 #include <stdio.h>

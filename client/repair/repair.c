@@ -3,7 +3,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/owners_repair.h"
 #include "client/custody/recall.h"
-#include "client/keys/create.h"
+#include "client/creation/create.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"

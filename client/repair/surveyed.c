@@ -1,5 +1,5 @@
 #include "client/repair/surveyed.h"
-#include "vault/holdings.h"
+#include "vault/team/holdings.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include "client/admin/overtaken.h"
 #include "client/admin/profiles.h"
 #include "client/custody/custody.h"
-#include "client/records/refuted.h"
+#include "client/records/register/refuted.h"
 #include "platform/input/input.h"
 #include "private/cleanup.h"
 

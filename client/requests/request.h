@@ -3,7 +3,7 @@
 #define PL_CLIENT_REQUESTS_REQUEST_H
 
 #include "client/approvals/approval.h"
-#include "client/records/request_head.h"
+#include "client/records/kinds/request_head.h"
 
 /* How the requester has planned an item. The first two are as in struct pl_admin. */
 enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2, PL_PLAN_RESERVED = 4, PL_PLAN_PRESENT = 8 };

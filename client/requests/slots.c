@@ -1,10 +1,10 @@
-/* Waiting requests in the team's records; client/records/request_head.h has their layout.
+/* Waiting requests in the team's records; client/records/kinds/request_head.h has their layout.
  *
  * A writer first claims a slot with an incomplete head, so no two write the same parts. A remover
  * first makes the head incomplete again. Whatever an interruption leaves is therefore invisible,
  * and its slot is free after ABANDONED_S. */
 #include "client/requests/request.h"
-#include "client/records/parallel.h"
+#include "client/records/register/parallel.h"
 #include "client/team/team.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * descriptor only once all replicas exist, so no data depends on a creation that was interrupted.
  * Every caller tries the vaults in the same order, and each vault takes one key from a grant. */
 #include "client/custody/data_owner.h"
-#include "client/custody/first_replicas.h"
+#include "client/creation/first_replicas.h"
 #include "pleiad/restore.h"
 #include "pleiad/sdk.h"
 

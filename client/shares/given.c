@@ -5,7 +5,7 @@
 #include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 #include "platform/failure.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #include "client/hsm/attempts.h"
 #include "client/hsm/verdict.h"
 #include "client/place.h"
-#include "client/records/application.h"
-#include "client/records/sync.h"
+#include "client/records/kinds/application.h"
+#include "client/records/sync/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 

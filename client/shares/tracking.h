@@ -3,7 +3,7 @@
 #ifndef PL_CLIENT_SHARES_TRACKING_H
 #define PL_CLIENT_SHARES_TRACKING_H
 
-#include "client/records/tracked.h"
+#include "client/records/kinds/tracked.h"
 #include "pleiad/inventory.h"
 
 struct pl_tracking {

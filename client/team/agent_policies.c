@@ -3,7 +3,7 @@
 #include "private/agent_policies.h"
 #include "client/vault_list/agents.h"
 #include "client/approvals/approval.h"
-#include "client/records/template.h"
+#include "client/records/kinds/template.h"
 #include "client/team/team.h"
 #include "platform/input/input.h"
 #include "policy/change.h"

@@ -3,10 +3,10 @@
 #define PL_CLIENT_TEAM_BUILDS_H
 
 #include "client/holds/holds.h"
-#include "client/records/proposals.h"
+#include "client/records/kinds/proposals.h"
 #include "client/team/team.h"
 #include "private/builds.h"
-#include "vault/guarded.h"
+#include "vault/records/guarded.h"
 
 /* ---- build_draft.c --------------------------------------------------------------------------- */
 
@@ -15,7 +15,8 @@
 PL_CHECKED pl_err pl_build_check(struct pl_wr *out, struct pl_build_id *out_id, struct pl_crypto *c,
                                  const struct pl_stage_spec *spec);
 /* If the draft approves a template with a reference, gives the annex its member for the lists. That
- * ends the vaults' trust in one voucher (vault/policy_voucher.h) before the first build is listed.
+ * ends the vaults' trust in one voucher (vault/team/policy_voucher.h) before the first build is
+ * listed.
  */
 PL_CHECKED pl_err pl_team_begin_lists(struct pl_team *team);
 /* Whether the draft is to undo this retirement. */
@@ -23,7 +24,7 @@ bool pl_team_readmits(const struct pl_team *team, const struct pl_build_id *buil
 /* Takes the builds that these holds retire out of the draft's lists, unless it readmits them. */
 PL_CHECKED pl_err pl_team_drop_retired(struct pl_team *team, const struct pl_hold_set *holds);
 
-/* ---- build_templates.c ----------------------------------------------------------------------- */
+/* ---- compat/literal_builds.c ----------------------------------------------------------------- */
 
 /* The texts of a draft's templates, which are read when they are first needed. Zero it, and set
  * `team` and `next`. */

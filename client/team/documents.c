@@ -1,6 +1,6 @@
 #include "client/team/documents.h"
 #include "client/hsm/attempts.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/approvals/roster_request.h"
 #include "client/vault_list/roster_round.h"
 

@@ -1,6 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/approvals/roster_request.h"
-#include "client/records/followers.h"
+#include "client/records/kinds/followers.h"
 #include "client/team/builds.h"
 #include "client/team/draft.h"
 #include "client/custodians/custodian.h"

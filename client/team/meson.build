@@ -1,2 +1,3 @@
-client_sources += files('agent_policies.c', 'build_draft.c', 'build_list.c', 'build_passkey.c', 'build_templates.c', 'documents.c', 'draft.c',
-  'draft_annex.c', 'folder.c', 'later_holds.c', 'learn.c', 'manifest.c', 'peers.c', 'policies.c', 'publish.c', 'reply.c', 'state.c', 'survivors.c')
+client_sources += files('agent_policies.c', 'build_draft.c', 'build_list.c', 'build_passkey.c', 'documents.c',
+  'draft.c', 'draft_annex.c', 'folder.c', 'later_holds.c', 'learn.c', 'manifest.c', 'peers.c', 'policies.c',
+  'publish.c', 'reply.c', 'state.c', 'survivors.c', 'compat/literal_builds.c')

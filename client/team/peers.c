@@ -1,11 +1,11 @@
 /* Whether a team's vaults accept each other. Under a new basis, each vault forgets what it had
- * verified about its peers (core/vault/lines.h). Vaults that then cannot verify each other have no
- * witnesses and deal no parts of their roots, so such a roster is not published. */
+ * verified about its peers (core/vault/team/lines.h). Vaults that then cannot verify each other
+ * have no witnesses and deal no parts of their roots, so such a roster is not published. */
 #include "client/inventory/generations.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/team/team.h"
 #include "pleiad/unlock.h"
-#include "policy/generation.h"
+#include "policy/team/generation.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,9 +2,9 @@
  * newest. */
 #include "client/approvals/approval.h"
 #include "client/vault_list/agents.h"
-#include "client/records/template.h"
+#include "client/records/kinds/template.h"
 #include "client/team/documents.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 #include "policy/change.h"
 #include "policy/data_owner.h"
 #include "private/agent_policies.h"

@@ -1,4 +1,4 @@
-/* The checkpoints from which the survivors of a lost quorum go on (vault/survivor.h). */
+/* The checkpoints from which the survivors of a lost quorum go on (vault/team/survivor.h). */
 #include "client/hsm/round.h"
 #include "client/team/team.h"
 #include "client/text.h"

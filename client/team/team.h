@@ -3,7 +3,7 @@
 #define PL_CLIENT_TEAM_TEAM_H
 
 #include "client/vault_list/team.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 /* ---- draft.c, draft_annex.c, publish.c ------------------------------------------------------- */
 

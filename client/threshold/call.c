@@ -1,5 +1,5 @@
 /* The requests of a call, from its start to its result. */
-#include "client/records/sync.h"
+#include "client/records/sync/sync.h"
 #include "client/base/behalf.h"
 #include "client/hsm/silence.h"
 #include "client/hsm/verdict.h"
@@ -29,7 +29,7 @@ bool pl_joint_takes(const struct pl_hsm_key *key, enum pl_hsm_op op)
     return key->threshold && kinds[op];
 }
 
-/* ---- Memory --------------------------------------------------------------------------------- */
+/* ---- Memory ---------------------------------------------------------------------------------- */
 
 static void free_secret(void *p, size_t n)
 {
@@ -98,7 +98,7 @@ static pl_err locate(struct joint *j, struct pl_hsm_key *located)
     return PL_OK;
 }
 
-/* ---- Answers -------------------------------------------------------------------------------- */
+/* ---- Answers --------------------------------------------------------------------------------- */
 
 const struct answer *pl_joint_answer(const struct joint *j, const struct item *item, size_t member)
 {
@@ -238,7 +238,7 @@ static void on_answer(struct pl_exchange *x, pl_err e, struct pl_api_in *in, con
     advance(j);
 }
 
-/* ---- Requests ------------------------------------------------------------------------------- */
+/* ---- Requests -------------------------------------------------------------------------------- */
 
 /* A member's parts of a data key must reach no other machine. The vaults see to that when they give
  * a successor its place, and the descriptor names it only then. */
@@ -327,7 +327,7 @@ void pl_joint_ask_others(struct joint *j)
     j->unasked = 0;
 }
 
-/* ---- The course of a call ------------------------------------------------------------------- */
+/* ---- The course of a call -------------------------------------------------------------------- */
 
 static void fail_open_items(struct joint *j, pl_err e)
 {
@@ -525,7 +525,7 @@ static void on_start(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
         pl_joint_run(j, 0);
 }
 
-/* ---- Starting, in the caller's thread ------------------------------------------------------- */
+/* ---- Starting, in the caller's thread -------------------------------------------------------- */
 
 static pl_err copy_items(struct joint *j, const struct pl_encoded *e)
 {

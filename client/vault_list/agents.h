@@ -4,7 +4,7 @@
 #ifndef PL_CLIENT_VAULT_LIST_AGENTS_H
 #define PL_CLIENT_VAULT_LIST_AGENTS_H
 
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 /* Whether the roster approves both policies for this member, who may have left. */
 bool pl_roster_has_own_policies(const struct pl_roster *r, const char *member);

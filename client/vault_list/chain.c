@@ -2,7 +2,7 @@
  */
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define PL_CLIENT_VAULT_LIST_DOCUMENTS_H
 
 #include "client/hsm/hsm.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 
 /* Where documents are looked for: in a folder, and then at the vaults of a roster. */
 struct pl_document_sources {

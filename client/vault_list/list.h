@@ -4,7 +4,7 @@
 
 #include "client/internal.h"
 #include "pleiad/vault_list.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #define PL_VAULT_LIST_TYP  "pleiad-vault-list-1"
 #define PL_VAULT_LIST_FILE "vault-list.json"

@@ -1,7 +1,7 @@
 /* Finding the current vault list. Files and addresses are untrusted sources of candidates. A
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/hsm/round.h"
 #include "client/vault_list/ask.h"
 #include "client/vault_list/documents.h"

@@ -1,6 +1,6 @@
 /* The policies of a team's new keys. */
 #include "client/vault_list/team.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 
 #include <string.h>
 

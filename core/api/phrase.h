@@ -1,6 +1,6 @@
 /* The words that released clients search for in a problem document's `detail`. Vaults must keep
- * sending them, so they are written only through this table. client/hsm/older.c matches them for
- * vaults that lack the feature `causes`; no other code may. */
+ * sending them, so they are written only through this table. client/hsm/compat/older.c matches them
+ * for vaults that lack the feature `causes`; no other code may. */
 #ifndef PL_API_PHRASE_H
 #define PL_API_PHRASE_H
 

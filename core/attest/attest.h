@@ -274,7 +274,7 @@ struct pl_claim_list {
 };
 
 /* The entry `generation`: a secret that this very program generated and sealed, after it had
- * verified a team's rosters. policy/generation.h says what that proves. */
+ * verified a team's rosters. policy/team/generation.h says what that proves. */
 enum { PL_GENERATION_BASES = 4 };
 struct pl_generation_claim {
     uint64_t number; /* 0: the evidence has no such entry */

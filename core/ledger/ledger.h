@@ -231,7 +231,7 @@ enum {
     PL_GENERATION_OWN = 1,      /* the program that sealed the root has generated secret[0] */
     PL_GENERATION_ACCEPTED = 2, /* and the roster accepted the vault's configurations then */
 };
-/* See policy/generation.h. The state is a snapshot of at least `index` entries, and the entries of
+/* See policy/team/generation.h. The state is a snapshot of at least `index` entries, and the entries of
  * the epochs from `epoch` on. Earlier files serve only as history. */
 struct pl_root_generation {
     uint64_t number; /* 0: none */

@@ -1,5 +1,5 @@
 /* Mistakes that are refused when a policy is about to be stored, but not when one is loaded. */
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "policy/internal.h"
 #include "policy/say.h"
 #include "policy/staged.h"

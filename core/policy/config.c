@@ -1,6 +1,6 @@
 #include "policy/config_internal.h"
 #include "policy/statement.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -38,13 +38,13 @@
  * any key. With `pinned`, the default, that is a change of trust. So is switching between the two.
  * vault_witnesses: with `rotating`, the authority may change which vaults witness each other, and
  * their quorum, without freezing any key, as long as some witness remains. The default is `pinned`.
- * authority may be {"team":ID} instead (policy/roster.h). Such a document needs no signatures, and
+ * authority may be {"team":ID} instead (policy/team/roster.h). Such a document needs no signatures, and
  * the team's creators may create keys that the team owns. A team stays the authority for good.
  * backups: of retired vaults; keys may be restored from a copy of the directory whose log has this
  * head, or grew from it (vault/vault.h). Whoever was an owner then decides what becomes of a key,
  * so it should be the newest that there is.
  * survivors: only of a team; the vaults that went on from these checkpoints when their quorum of
- * witnesses was lost (vault/survivor.h). Changing it is a change of trust, so later configurations
+ * witnesses was lost (vault/team/survivor.h). Changing it is a change of trust, so later configurations
  * repeat it.
  *
  * config_root = SHA-256("pleiad config root 1\0" || for each leaf in the order of names: u8 length
@@ -155,7 +155,7 @@ PL_CHECKED pl_err pl_config_signed(struct pl_crypto *c, const struct pl_config *
  * also find next->root in its roster. */
 PL_CHECKED pl_err pl_config_follows(struct pl_crypto *c, const struct pl_config *now,
                                     const struct pl_config *next);
-/* Whether peers and custodians can open this vault (policy/unlock.h). `cfg` may be NULL. */
+/* Whether peers and custodians can open this vault (policy/backup/unlock.h). `cfg` may be NULL. */
 bool pl_config_unlocks(const struct pl_config *cfg, const struct pl_vault_self *self);
 void pl_config_get(struct pl_config *cfg);
 void pl_config_put(struct pl_config *cfg); /* NULL allowed */

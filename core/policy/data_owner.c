@@ -4,7 +4,7 @@
 #include "policy/say.h"
 #include "policy/statement.h"
 #include "policy/transfer.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <string.h>
 

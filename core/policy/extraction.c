@@ -3,7 +3,7 @@
 #include "policy/rights.h"
 #include "policy/say.h"
 #include "policy/transfer.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* What a policy says of itself, and whom it recognises. */
 #include "attest/tpm/provider.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "policy/internal.h"
 #include "policy/rights.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* A policy's document: its fields and profiles; and the making of the compiled form.
  * The document is brought into canonical form first, and only that form is read. */
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "policy/internal.h"
 #include "policy/say.h"
 

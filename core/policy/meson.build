@@ -1,5 +1,8 @@
-lib_policy = static_library('pl_policy', 'annex.c', 'audit_right.c', 'backup.c', 'builds.c', 'check_new.c', 'data_owner.c', 'load_data_owner.c', 'extraction.c', 'rights.c',
-  'change.c', 'config.c', 'config_vaults.c', 'denial.c', 'evaluate.c', 'explain.c', 'facts.c', 'issuers.c', 'jwt.c', 'keep.c', 'load.c', 'load_conditions.c',
-  'load_guards.c', 'load_principals.c', 'load_profile.c', 'load_rules.c', 'params.c', 'transfer.c', 'quota.c', 'render.c', 'roster.c', 'roster_chain.c', 'team.c', 'custodian_drill.c', 'parts.c', 'unlock.c',
-  'generation.c', 'hold.c', 'hold_list.c', 'say.c', 'staged.c', 'statement.c', 'statement_verify.c', 'webauthn.c', 'words.c',
+lib_policy = static_library('pl_policy', 'audit_right.c', 'change.c', 'check_new.c', 'config.c', 'config_vaults.c',
+  'data_owner.c', 'denial.c', 'evaluate.c', 'explain.c', 'extraction.c', 'facts.c', 'issuers.c', 'jwt.c', 'keep.c',
+  'load.c', 'load_conditions.c', 'load_data_owner.c', 'load_guards.c', 'load_principals.c', 'load_profile.c',
+  'load_rules.c', 'params.c', 'quota.c', 'render.c', 'rights.c', 'say.c', 'staged.c', 'statement.c',
+  'statement_verify.c', 'transfer.c', 'webauthn.c', 'words.c', 'backup/backup.c', 'backup/custodian_drill.c',
+  'backup/parts.c', 'backup/unlock.c', 'holds/hold.c', 'holds/list.c', 'team/annex.c', 'team/builds.c',
+  'team/generation.c', 'team/roster.c', 'team/roster_chain.c', 'team/team.c',
   c_pch: pch / 'core.h', include_directories: core_inc)

@@ -3,7 +3,7 @@
 #ifndef PL_POLICY_RIGHTS_H
 #define PL_POLICY_RIGHTS_H
 
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 struct pl_rule_info {
     const char *id; /* borrowed from the policy */

@@ -1,6 +1,6 @@
 #include "policy/transfer.h"
 #include "policy/internal.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Keys out of a copy of another vault's directory. They come frozen: what the copy missed since, an
  * owner who is none any more among it, is not known here, so whoever may unfreeze decides. */
-#include "vault/backup_internal.h"
-#include "policy/unlock.h"
-#include "vault/unlock.h"
+#include "vault/backup/internal.h"
+#include "policy/backup/unlock.h"
+#include "vault/backup/unlock.h"
 
 #include <string.h>
 

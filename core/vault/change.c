@@ -48,7 +48,7 @@
  *     HOLD              vec the signed hold; if empty, 16 id of a hold, 8 tag of a key and u64 the
  *                       entry that made the copy, which has made the hold's change
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
- *     LINE              32 the other vault's id, vec its line (vault/lines.h)
+ *     LINE              32 the other vault's id, vec its line (vault/team/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
  *     SECRET            vec a writer's change of a guarded record (auditable.h)
  *     PART              32 id of the locked vault; the caller is its evidence
@@ -64,7 +64,7 @@
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry
  * that an auditor is shown holds nothing of it.
  */
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 #include "vault/internal.h"
 
 #include <string.h>

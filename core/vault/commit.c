@@ -1,13 +1,13 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
-#include "vault/application.h"
+#include "vault/team/application.h"
 #include "vault/data_owner.h"
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
-#include "vault/reserved.h"
-#include "vault/unlock.h"
-#include "vault/policy_voucher.h"
+#include "vault/team/reserved.h"
+#include "vault/backup/unlock.h"
+#include "vault/team/policy_voucher.h"
 
 #include <stdlib.h>
 #include <string.h>

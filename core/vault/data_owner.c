@@ -1,9 +1,9 @@
 #include "vault/data_owner.h"
 #include "api/api.h"
 #include "policy/rights.h"
-#include "vault/application.h"
+#include "vault/team/application.h"
 #include "vault/ops/ops.h"
-#include "vault/register.h"
+#include "vault/records/register.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* The only use of key material, under a permit. */
 #include "crypto/montgomery.h"
 #include "vault/data_owner.h"
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
-#include "vault/policy_voucher.h"
+#include "vault/team/policy_voucher.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What the log says of a key, for whoever may read it. */
-#include "vault/auditable.h"
+#include "vault/team/auditable.h"
 #include "vault/internal.h"
 
 #include <string.h>

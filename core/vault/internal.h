@@ -7,12 +7,12 @@
 #include "policy/staged.h"
 #include "vault/arrival.h"
 #include "vault/collateral.h"
-#include "vault/holds_state.h"
-#include "vault/kv_freeze.h"
+#include "vault/holds/state.h"
+#include "vault/records/kv_freeze.h"
 #include "vault/map.h"
-#include "vault/policy_voucher.h"
+#include "vault/team/policy_voucher.h"
 #include "vault/quota.h"
-#include "vault/team.h"
+#include "vault/team/team.h"
 #include "vault/versions.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
 #include "policy/change.h"
 #include "vault/data_owner.h"
-#include "vault/holdings.h"
+#include "vault/team/holdings.h"
 #include "vault/member/member.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
-#include "vault/application.h"
+#include "vault/team/application.h"
 #include "vault/data_owner.h"
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 

@@ -1,6 +1,6 @@
 /* Quotas: who has room, what an operation uses up, what a key's windows hold. And counters of
  * passkeys, which are kept beside these. */
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/ops/ops.h"
 #include "vault/internal.h"
 

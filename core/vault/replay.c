@@ -2,8 +2,8 @@
  * this vault, but perhaps by another build of it. */
 #include "policy/change.h"
 #include "vault/internal.h"
-#include "vault/survivor.h"
-#include "vault/team.h"
+#include "vault/team/survivor.h"
+#include "vault/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,10 +2,10 @@
  * while the state goes on changing. A step is short, and what it takes is of one moment; together
  * they hold all that was done when the first began, and some of what was done since, which replay
  * does again: every entry is applied at most once to what it changes. */
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 #include "vault/data_owner.h"
 #include "vault/internal.h"
-#include "vault/team.h"
+#include "vault/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "vault/data_owner.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
-#include "vault/register_state.h"
+#include "vault/records/register_state.h"
 
 #include <stdlib.h>
 #include <string.h>

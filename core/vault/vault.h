@@ -56,7 +56,7 @@ struct pl_vault_keys {
     uint8_t record[32];  /* parent of the keys that seal material */
     uint8_t request[32]; /* digests of requests in the log: no guess can be tested by readers */
     uint8_t number[32];  /* enciphers what numbers of refusals say */
-    const struct pl_lineage *lineage; /* not derived from the root: vault/generation.h; or NULL */
+    const struct pl_lineage *lineage; /* not derived from the root: vault/team/generation.h; or NULL */
 };
 PL_CHECKED pl_err pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out,
                                 struct pl_vault_self *out_self,
@@ -158,7 +158,7 @@ struct pl_backup {
     uint64_t size; /* entries of that log; 0: there was no backup */
     uint64_t left; /* keys that are still to come: until then the vault must serve nobody */
 
-    /* Instead of `left`, for one that arrives over the network (vault/backup.h). */
+    /* Instead of `left`, for one that arrives over the network (vault/backup/backup.h). */
     bool online, complete, confirmed;
     uint8_t parts[32], page[32]; /* the digests of its parts, and of the last page in the log */
     uint64_t pages, keys;
@@ -256,8 +256,8 @@ struct pl_call {
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
     bool grants;                    /* list: also with their member `data_owner` */
-    bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
-    bool history;                   /* holdings: a key_log instead; see vault/auditable.h */
+    bool holdings;                  /* list: a holdings_page instead; see vault/team/holdings.h */
+    bool history;                   /* holdings: a key_log instead; see vault/team/auditable.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
     bool frozen;                    /* describe: it reads frozen_at and a challenge */

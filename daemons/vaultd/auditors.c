@@ -1,6 +1,6 @@
 #include "auditors.h"
 
-#include "vault/team.h"
+#include "vault/team/team.h"
 
 #include <string.h>
 

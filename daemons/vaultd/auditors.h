@@ -2,7 +2,7 @@
 #ifndef PL_VAULTD_AUDITORS_H
 #define PL_VAULTD_AUDITORS_H
 
-#include "vault/auditable.h"
+#include "vault/team/auditable.h"
 #include "vaultd.h"
 
 enum { AUDITORS = 16 };

@@ -1,5 +1,5 @@
-/* The routes that take a backup and restore one: see vault/backup.h. */
-#include "policy/annex.h"
+/* The routes that take a backup and restore one: see vault/backup/backup.h. */
+#include "policy/team/annex.h"
 #include "routes.h"
 
 #include <stdlib.h>

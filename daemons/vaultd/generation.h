@@ -1,5 +1,6 @@
-/* The daemon's side of policy/generation.h: generation.c begins this vault's generations, lines.c
- * follows those of the others, and countersign.c and paired.c tie a witness's answers to them. */
+/* The daemon's side of policy/team/generation.h: generation.c begins this vault's generations,
+ * lines.c follows those of the others, and countersign.c and paired.c tie a witness's answers to
+ * them. */
 #ifndef PL_DAEMONS_VAULTD_GENERATION_H
 #define PL_DAEMONS_VAULTD_GENERATION_H
 

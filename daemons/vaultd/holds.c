@@ -1,7 +1,7 @@
 /* Holds on the network: administrators deliver them, vaults that witness each other exchange them,
- * and the signers of a roster get a list of them (vault/holds.h). An exchange needs no witnesses,
- * so that all vaults can start at once. */
-#include "vault/holds.h"
+ * and the signers of a roster get a list of them (vault/holds/holds.h). An exchange needs no
+ * witnesses, so that all vaults can start at once. */
+#include "vault/holds/holds.h"
 #include "routes.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* A thread that fetches and verifies the other vaults' generations (vault/lines.h), and the report
- * with which this vault answers theirs. Both work before the vault serves. The thread is idle while
- * every line is verified, and nothing suggests that a vault has a newer generation. */
+/* A thread that fetches and verifies the other vaults' generations (vault/team/lines.h), and the
+ * report with which this vault answers theirs. Both work before the vault serves. The thread is
+ * idle while every line is verified, and nothing suggests that a vault has a newer generation. */
 #include "generation.h"
 
 #include <poll.h>

@@ -4,7 +4,7 @@
 #include "generation.h"
 
 #include "api/api.h"
-#include "vault/team.h"
+#include "vault/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* The routes below /v1/team/records/. */
-#include "vault/register.h"
-#include "vault/application.h"
-#include "vault/holds.h"
-#include "vault/signer.h"
-#include "vault/team.h"
+#include "vault/records/register.h"
+#include "vault/team/application.h"
+#include "vault/holds/holds.h"
+#include "vault/team/signer.h"
+#include "vault/team/team.h"
 #include "routes.h"
 
 #include <stdlib.h>

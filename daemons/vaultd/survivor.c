@@ -1,7 +1,7 @@
-/* This vault as a survivor of a lost quorum (vault/survivor.h). It does all of this before it
+/* This vault as a survivor of a lost quorum (vault/team/survivor.h). It does all of this before it
  * serves, too. */
 #include "routes.h"
-#include "vault/survivor.h"
+#include "vault/team/survivor.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
- * other pass them on (vault/team.h). A vault does all of this before it serves, too. */
-#include "policy/annex.h"
-#include "vault/holds.h"
+ * other pass them on (vault/team/team.h). A vault does all of this before it serves, too. */
+#include "policy/team/annex.h"
+#include "vault/holds/holds.h"
 #include "generation.h"
 
 #include <stdio.h>

@@ -1,11 +1,11 @@
-/* The daemon's side of policy/unlock.h: parts.c keeps a vault's parts current, release.c answers a
- * locked peer, and locked.c is the vault while its own root is closed. */
+/* The daemon's side of policy/backup/unlock.h: parts.c keeps a vault's parts current, release.c
+ * answers a locked peer, and locked.c is the vault while its own root is closed. */
 #ifndef PL_DAEMONS_VAULTD_UNLOCK_H
 #define PL_DAEMONS_VAULTD_UNLOCK_H
 
 #include "platform/net/calls.h"
 #include "routes.h"
-#include "vault/unlock.h"
+#include "vault/backup/unlock.h"
 
 /* ---- parts.c --------------------------------------------------------------------------------- */
 

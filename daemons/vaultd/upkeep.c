@@ -1,7 +1,7 @@
 /* What is done now and then, by the main thread: lapses, the time for a snapshot, metrics. */
 #include "floor.h"
 #include "unlock.h"
-#include "vault/guarded.h"
+#include "vault/records/guarded.h"
 
 #include <string.h>
 

@@ -26,13 +26,13 @@
 #include "platform/store/store.h"
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
-#include "policy/unlock.h"
-#include "vault/backup.h"
+#include "policy/backup/unlock.h"
+#include "vault/backup/backup.h"
 #include "vault/confirm.h"
 #include "vault/cosign.h"
-#include "vault/lines.h"
-#include "vault/register.h"
-#include "vault/team.h"
+#include "vault/team/lines.h"
+#include "vault/records/register.h"
+#include "vault/team/team.h"
 #include "vault/wait.h"
 
 #include <pthread.h>

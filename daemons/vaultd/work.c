@@ -1,5 +1,5 @@
 #include "work.h"
-#include "vault/holdings.h"
+#include "vault/team/holdings.h"
 
 /* Statements, tokens and policies are read before anybody knows whether the caller may do anything;
  * if not, this is what his address pays. A small body is nothing. */

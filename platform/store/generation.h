@@ -1,4 +1,4 @@
-/* Beginning a generation (policy/generation.h) in a vault's directory, while the vault runs.
+/* Beginning a generation (policy/team/generation.h) in a vault's directory, while the vault runs.
  *
  * The state is written as a snapshot under a new log secret, and the log continues under that
  * secret. Replacing root.sealed is the one step that decides: before it, a start ignores the new

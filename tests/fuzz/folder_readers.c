@@ -3,7 +3,7 @@
 #include "tools/audit/positions.h"
 
 /* The reader in this file is private. */
-#include "client/records/sync_all.c" // NOLINT(bugprone-suspicious-include)
+#include "client/records/sync/all.c" // NOLINT(bugprone-suspicious-include)
 
 void fuzz_read_positions(void)
 {

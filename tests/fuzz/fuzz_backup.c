@@ -2,7 +2,7 @@
  * chain only in order, and reading an item always makes progress. */
 #include "fuzz.h"
 
-#include "vault/backup.h"
+#include "vault/backup/backup.h"
 
 #include <string.h>
 

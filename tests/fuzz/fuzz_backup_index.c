@@ -7,7 +7,7 @@
 #include "client/admin/archive.h"
 #include "client/backup/backup.h"
 #include "client/backup/position.h"
-#include "client/records/register.h"
+#include "client/records/register/register.h"
 
 #include <stdlib.h>
 #include <string.h>

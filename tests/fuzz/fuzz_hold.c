@@ -5,8 +5,8 @@
 
 #include "client/approvals/roster_request.h"
 #include "client/holds/holds.h"
-#include "client/records/proposals.h"
-#include "policy/annex.h"
+#include "client/records/kinds/proposals.h"
+#include "policy/team/annex.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -2,7 +2,7 @@
  * a stranger's key opens no part, and shares combine only if they are a quorum. */
 #include "fuzz.h"
 
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <string.h>
 

@@ -3,12 +3,12 @@
  */
 #include "fuzz.h"
 
-#include "client/records/kept_slots.h"
-#include "client/records/kv_label.h"
-#include "client/records/retirement.h"
-#include "client/records/template.h"
-#include "client/records/sync_internal.h"
-#include "vault/auditable.h"
+#include "client/records/register/kept_slots.h"
+#include "client/records/kinds/kv_label.h"
+#include "client/records/kinds/retirement.h"
+#include "client/records/kinds/template.h"
+#include "client/records/sync/internal.h"
+#include "vault/team/auditable.h"
 
 #include <string.h>
 

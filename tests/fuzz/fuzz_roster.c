@@ -5,7 +5,7 @@
 
 #include "client/approvals/roster_request.h"
 #include "client/backup/backup.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A vault that vouches for any policy. If PL_VOUCH names a file that exists, the vault's vouchers
  * are for the application, the generation and the policy on that file's three lines. */
 #include "platform/platform.h"
-#include "vault/policy_voucher.h"
+#include "vault/team/policy_voucher.h"
 #include "vault/vault.h"
 
 #include <stdlib.h>

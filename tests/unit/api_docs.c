@@ -2,11 +2,11 @@
  * docs/LIMITS.md (`limits`), the seeds of the message fuzzer (`seeds DIR`) and its dictionary
  * (`dictionary`). */
 #include "api_sample.h"
-#include "client/records/request_head.h"
+#include "client/records/kinds/request_head.h"
 #include "daemons/agent/capacity.h"
 #include "pleiad/kv.h"
 #include "pleiad/threshold.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "shamir/shamir.h"
 
 #include <stdio.h>

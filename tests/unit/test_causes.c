@@ -1,7 +1,7 @@
 /* Causes as data: what a vault tells to whom, and that released clients still find their words. */
 #include "api/api.h"
 #include "client/hsm/attempts.h"
-#include "client/hsm/older.h"
+#include "client/hsm/compat/older.h"
 #include "client/internal.h"
 #include "pleiad/approval.h"
 #include "pleiad/key.h"

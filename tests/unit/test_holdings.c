@@ -1,7 +1,7 @@
 /* GET /v1/holdings and receipts for backups: who sees which copy, and what a restart keeps. */
 #include "vault_world.h"
-#include "vault/backup.h"
-#include "vault/holdings.h"
+#include "vault/backup/backup.h"
+#include "vault/team/holdings.h"
 #include "vault/internal.h"
 #include "vault/wait.h"
 

@@ -1,7 +1,7 @@
 #include "test.h"
 #include "policy/policy.h"
-#include "policy/roster.h"
-#include "policy/unlock.h"
+#include "policy/team/roster.h"
+#include "policy/backup/unlock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* What a voucher for the policy of an application's share is good for. */
 #include "vault_world.h"
-#include "vault/policy_voucher.h"
+#include "vault/team/policy_voucher.h"
 
 #include <stdio.h>
 #include <string.h>

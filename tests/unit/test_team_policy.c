@@ -1,6 +1,6 @@
 /* Policies that name a team: its quorum, its members and its groups. */
 #include "policy_world.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "policy/webauthn.h"
 
 #define QUORUM       "{'kind':'team','team':'$'}"

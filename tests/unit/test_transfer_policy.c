@@ -2,7 +2,7 @@
  * retirement, and who may move the key or receive it. */
 #include "policy_world.h"
 #include "policy/change.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "policy/staged.h"
 #include "policy/transfer.h"
 
@@ -33,7 +33,7 @@ static bool is_policy(const struct pl_policy *p, const char *rest)
     return p && want && pl_span_eq(pl_policy_text(p), pl_policy_text(want));
 }
 
-/* ---- Loading -------------------------------------------------------------------------------- */
+/* ---- Loading --------------------------------------------------------------------------------- */
 
 TEST(a_vault_profile_names_a_team_or_a_build_with_its_configuration)
 {
@@ -124,7 +124,7 @@ TEST(consent_to_unlocking_also_counts_as_a_change_of_vault_profiles)
     CHECK(pl_policy_change(with, without, NULL, NULL).changes == 1U << PL_GUARD_LIFECYCLE);
 }
 
-/* ---- Promoting and retiring ----------------------------------------------------------------- */
+/* ---- Promoting and retiring ------------------------------------------------------------------ */
 
 static struct pl_refusal why;
 
@@ -186,7 +186,7 @@ TEST(retiring_takes_an_applications_profile_before_a_vaults_of_the_same_name)
     CHECK(!pl_policy_has_profile(third, "p"));
 }
 
-/* ---- Who may -------------------------------------------------------------------------------- */
+/* ---- Who may --------------------------------------------------------------------------------- */
 
 static bool allows(const struct pl_policy *p, const char *who, struct pl_facts f)
 {

@@ -1,6 +1,6 @@
 /* Keys out of a copy of another vault's directory: which come, as what, and once. */
 #include "vault_world.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "vault/internal.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* A team's vaults that have lost their quorum of witnesses. The next configuration then lists the
- * survivors, which adopt it without that quorum (vault/survivor.h), and its roster declares the
- * vaults that it removes lost. */
+ * survivors, which adopt it without that quorum (vault/team/survivor.h), and its roster declares
+ * the vaults that it removes lost. */
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 

@@ -4,7 +4,7 @@
 #include "platform/platform.h"
 #include "pleiad/admin.h"
 #include "policy/config.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "tools/constellation/ssh.h"
 
 #include <stdlib.h>

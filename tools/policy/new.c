@@ -5,7 +5,7 @@
 #include "tools/policy_new.h"
 
 #include "platform/input/input.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "tools/client.h"
 #include "tools/home.h"
 #include "tools/team/team.h"

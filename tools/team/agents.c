@@ -1,6 +1,6 @@
 /* pleiad team agents: the members, groups and policies that agents need, in one roster. */
 #include "platform/platform.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "private/agent_policies.h"
 #include "private/templates.h"
 #include "tools/cli/input.h"

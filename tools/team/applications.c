@@ -1,5 +1,5 @@
 /* Which applications a command on several keys is about. */
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "private/holds.h"
 #include "tools/team/templates.h"
 

@@ -1,7 +1,7 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
 #include "platform/platform.h"
 #include "pleiad/data_owner.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
 #include "private/templates.h"

@@ -1,6 +1,6 @@
 #include "tools/team/restore.h"
 #include "platform/failure.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "private/cleanup.h"
 #include "tools/home.h"
 #include "tools/job.h"

@@ -1,6 +1,6 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
-#include "policy/annex.h"
+#include "policy/team/annex.h"
 #include "private/builds.h"
 #include "private/templates.h"
 #include "tools/custodian/custodian.h"

@@ -1,6 +1,6 @@
 #include "tools/team/templates.h"
 #include "platform/platform.h"
-#include "policy/builds.h"
+#include "policy/team/builds.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "tools/cli/keys.h"

@@ -1,7 +1,7 @@
 /* The first step of a ceremony: everything about the terms that one vault can check. */
 #include "crypto/remembering.h"
 #include "policy/transfer.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "threshold/dkg.h"
 #include "vault/member/ceremony.h"
 
@@ -9,7 +9,7 @@
 
 enum { DATE_SKEW_S = 3600 };
 
-/* ---- The participants ----------------------------------------------------------------------- */
+/* ---- The participants ------------------------------------------------------------------------ */
 
 static pl_err check_attestation_key(const struct pl_api_participant *p, const struct pl_env *env,
                                     struct pl_span evidence)
@@ -111,7 +111,7 @@ static pl_err check_participants(struct pl_turn *t, const struct pl_env *env)
     return pl_signers_choose(t, env);
 }
 
-/* ---- The policy ----------------------------------------------------------------------------- */
+/* ---- The policy ------------------------------------------------------------------------------ */
 
 /* An owner has another key at each vault. Only that owner can name those of the new members. */
 static pl_err check_owner(const struct pl_turn *t)
@@ -145,7 +145,7 @@ pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *en
     return PL_OK;
 }
 
-/* ---- The membership that is replaced -------------------------------------------------------- */
+/* ---- The membership that is replaced --------------------------------------------------------- */
 
 static pl_err check_absent(const struct pl_terms *terms, const struct pl_membership *old)
 {

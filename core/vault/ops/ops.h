@@ -14,7 +14,7 @@
 #define PL_VAULT_OPS_OPS_H
 
 #include "key/type.h"
-#include "vault/generation.h"
+#include "vault/team/generation.h"
 #include "vault/internal.h"
 
 enum {
@@ -26,7 +26,7 @@ enum {
 };
 #define WRAPS_MAX (UINT64_C(1) << 32) /* with random IVs under one key: SP 800-38D, section 8.3 */
 
-/* ---- random.c ------------------------------------------------------------------------------- */
+/* ---- random.c -------------------------------------------------------------------------------- */
 
 /* Secret bytes for this request, independent for each label and of the public handle. */
 PL_CHECKED pl_err pl_random_secret(uint8_t *out, size_t n, const struct pl_env *env,
@@ -35,7 +35,7 @@ PL_CHECKED pl_err pl_random_secret(uint8_t *out, size_t n, const struct pl_env *
 PL_CHECKED pl_err pl_random_public(uint8_t *out, size_t n, const struct pl_env *env,
                                    uint64_t counter);
 
-/* ---- use.c: what all uses have in common ---------------------------------------------------- */
+/* ---- use.c: what all uses have in common ----------------------------------------------------- */
 
 /* The members of the message `use`. One that no use_kind takes is refused. */
 enum use_member {
@@ -115,13 +115,13 @@ PL_CHECKED pl_err pl_use_any_version(
     struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out,
     pl_err (*check)(struct use_run *u, const struct pl_api_use *item), enum pl_code mismatch);
 
-/* ---- wrap.c --------------------------------------------------------------------------------- */
+/* ---- wrap.c ---------------------------------------------------------------------------------- */
 
 /* For a wrapped_blob: writes the body of the request to its key-encryption key. */
 PL_CHECKED pl_err pl_finish_stored_blob(const struct pl_turn *t, const struct pl_env *env,
                                         const struct record *r, struct pl_wr *body);
 
-/* ---- further.c ------------------------------------------------------------------------------ */
+/* ---- further.c ------------------------------------------------------------------------------- */
 
 /* The operation that the policy must allow in addition to the request's own: `keep`,
  * `unwrap_pkcs1` or NONE. It reads every item, so the turn keeps the result in `further`. */
@@ -130,7 +130,7 @@ enum pl_op pl_further_op(const struct pl_turn *t);
  * the turn. */
 PL_CHECKED pl_err pl_check_further(struct pl_turn *t);
 
-/* ---- derive.c: it runs under the mutex ------------------------------------------------------ */
+/* ---- derive.c: it runs under the mutex ------------------------------------------------------- */
 
 /* Before the create of a derived key is logged: logs and marks that at its parent. */
 PL_CHECKED pl_err pl_mark_parent(struct pl_vault *v, const struct pl_turn *t,
@@ -154,7 +154,7 @@ PL_CHECKED pl_err pl_ticket_seal(struct use_run *u, struct pl_api_used *out,
 PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
                                  const struct pl_env *env, struct pl_span sealed);
 
-/* ---- import.c ------------------------------------------------------------------------------- */
+/* ---- import.c -------------------------------------------------------------------------------- */
 
 /* One of this vault's import keys, in the arena, whether or not it has expired. */
 PL_CHECKED pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env *env,
@@ -180,7 +180,7 @@ PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_
                                  const struct pl_turn *t, const struct pl_env *env,
                                  const struct pl_api_create *m);
 
-/* ---- create.c: new keys and new versions ---------------------------------------------------- */
+/* ---- create.c: new keys and new versions ----------------------------------------------------- */
 
 /* While a turn is prepared. A slow type may leave *out empty: see struct pl_generation. */
 PL_CHECKED pl_err pl_generate_material(struct pl_key_material *out, struct pl_turn *t,
@@ -200,7 +200,7 @@ PL_CHECKED pl_err pl_seal_done(struct pl_turn *t, const struct pl_env *env);
 /* Makes the import, ticket or parcel of this create single-use. */
 PL_CHECKED pl_err pl_spend_source(struct pl_turn *t, const struct spent *source);
 
-/* ---- transfer.c, replicas.c, receive.c: from one vault to another --------------------------- */
+/* ---- transfer.c, replicas.c, receive.c: from one vault to another ---------------------------- */
 
 /* Sets change.gone, change.named and transfer.there for the target change.to_vault. REPLICA_LIMIT,
  * REPLICA_DECLARATION, TRANSFER_REPLICAS. */

@@ -4,7 +4,7 @@
  * refused here, because its target takes the place of its source.
  */
 #include "vault/data_owner.h"
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/ops/ops.h"
 
 #include <string.h>

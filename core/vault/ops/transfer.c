@@ -4,8 +4,8 @@
  * can name that policy, so none that was spent here is valid there.
  */
 #include "policy/transfer.h"
-#include "policy/unlock.h"
-#include "vault/application.h"
+#include "policy/backup/unlock.h"
+#include "vault/team/application.h"
 #include "vault/data_owner.h"
 #include "vault/ops/parcel.h"
 #include "vault/rebuild/rebuild.h"
@@ -139,7 +139,7 @@ void pl_commit_transfer(const struct pl_vault *v, struct pl_turn *t)
     (void)!pl_uses_write(&t->transfer.uses, v, t->record->handle);
 }
 
-/* ---- Under the permit ----------------------------------------------------------------------- */
+/* ---- Under the permit ------------------------------------------------------------------------ */
 
 /* The form that pl_type_import() takes, so that the target validates it as it does any import. */
 static pl_err put_portable(struct pl_wr *out, const struct pl_env *env, const struct record *r,

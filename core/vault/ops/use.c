@@ -1,7 +1,7 @@
 /* What all uses of a typed key have in common: reading their items, choosing the key version, and
  * running them under a permit. */
 #include "policy/params.h"
-#include "vault/kv_key.h"
+#include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ static const struct use_kind *const threshold_kinds[PL_OP_COUNT] = {
     [PL_OP_AGREE] = &pl_use_agree_part,
 };
 
-/* ---- Reading -------------------------------------------------------------------------------- */
+/* ---- Reading --------------------------------------------------------------------------------- */
 
 static void point_at(const struct pl_turn *t, char *pointer, size_t item, unsigned members)
 {
@@ -110,7 +110,7 @@ pl_err pl_bind_uses(struct pl_turn *t, const struct pl_env *env)
                             t->use.items);
 }
 
-/* ---- Choosing versions ---------------------------------------------------------------------- */
+/* ---- Choosing versions ----------------------------------------------------------------------- */
 
 /* The numbers of a threshold key have a gap where a restore has lost an epoch. */
 static bool has_version(const struct record *r, uint64_t version)
@@ -168,7 +168,7 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
     return t->call.batch ? PL_OK : t->use.state[0].error;
 }
 
-/* ---- Running -------------------------------------------------------------------------------- */
+/* ---- Running --------------------------------------------------------------------------------- */
 
 /* A stored secret is at most twice as long as its imported form. Taking no more than that keeps the
  * wiping of the arena cheap for small keys. */

@@ -1,5 +1,5 @@
 /* record_names FOLDER: prints the names of the team's plain records. */
-#include "client/records/register.h"
+#include "client/records/register/register.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>

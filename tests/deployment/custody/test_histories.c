@@ -1,7 +1,7 @@
 /* Random histories of one key: commands, interruptions, lost answers, vaults that stop, return,
  * fill up or are replaced, and one that lies. The invariants of the plan are checked against what
  * the vaults really hold. SEED=N prints one history; HISTORIES=N runs more of them. */
-#include "client/keys/activation.h"
+#include "client/creation/activation.h"
 #include "tests/deployment/custody/world.h"
 #include "tests/test.h"
 

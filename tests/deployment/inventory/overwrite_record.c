@@ -2,8 +2,8 @@
  * payload of a team's record, as a member's faulty program could, or with a policy an
  * application's. --pin-behind gives it only to the vaults that lack the newest value, as an older
  * one. */
-#include "client/records/application.h"
-#include "client/records/pins.h"
+#include "client/records/kinds/application.h"
+#include "client/records/register/pins.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "deployment/records/abuse.h"
-#include "client/records/guarded_internal.h"
+#include "client/records/guarded/internal.h"
 #include "private/cleanup.h"
 
 #include <string.h>

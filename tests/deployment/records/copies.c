@@ -1,6 +1,6 @@
 /* Apart from world.c, because the vault's and the client's internal headers share names. */
 #include "deployment/records/copies.h"
-#include "vault/backup_internal.h"
+#include "vault/backup/internal.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * removes them. It prints the name of the first error, or else the room that is left. If
  * $PAUSE is set, `put` makes that folder after its prepare, and goes on once it is removed.
  * The action `declare` gives every vault the mark of completeness, without copying any record. */
-#include "client/records/guarded.h"
+#include "client/records/guarded/guarded.h"
 #include "client/vault_list/team.h"
 
 #include <poll.h>

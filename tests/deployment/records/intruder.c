@@ -5,8 +5,8 @@
  * intruder FOLDER ANCHOR POLICY APPLICATION/KEY GENERATION VOUCHER...
  *     splits the secret "planted" under that name, and writes its record. Without shares of its
  *     own it writes an empty record. It prints the outcomes of both steps. */
-#include "client/records/application.h"
-#include "client/records/bundle.h"
+#include "client/records/kinds/application.h"
+#include "client/records/sync/bundle.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 #include "private/cleanup.h"

@@ -1,6 +1,6 @@
 /* Each rule of guarded records, with a case that it refuses. test_model.c has random histories. */
-#include "client/records/guarded_internal.h"
-#include "client/records/kv_label.h"
+#include "client/records/guarded/internal.h"
+#include "client/records/kinds/kv_label.h"
 #include "deployment/records/abuse.h"
 
 #include <stdio.h>

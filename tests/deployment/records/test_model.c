@@ -5,7 +5,7 @@
  * descend from the last write that was acknowledged before, and all such writes form one line.
  *
  * Histories of guarded records must be linearizable, with each edit taking effect at most once. */
-#include "client/records/guarded_internal.h"
+#include "client/records/guarded/internal.h"
 #include "deployment/records/abuse.h"
 #include "deployment/records/linearizable.h"
 

@@ -1,6 +1,6 @@
 /* Pins, with real acceptors and proposers. Only the member READER may export the shares. */
-#include "client/records/bundle.h"
-#include "client/records/pins.h"
+#include "client/records/sync/bundle.h"
+#include "client/records/register/pins.h"
 #include "deployment/records/world.h"
 
 #include <stdlib.h>

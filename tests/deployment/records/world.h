@@ -1,9 +1,9 @@
-/* Real acceptors (core/vault/register.c) and real proposers (client/team/register*.c) in one
- * process. A vault's disk is a log and a snapshot in memory. */
+/* Real acceptors (core/vault/records/register.c) and real proposers (client/records/register/) in
+ * one process. A vault's disk is a log and a snapshot in memory. */
 #ifndef PL_TESTS_RECORDS_WORLD_H
 #define PL_TESTS_RECORDS_WORLD_H
 
-#include "client/records/guarded.h"
+#include "client/records/guarded/guarded.h"
 #include "test.h"
 #include "vault/vault.h"
 

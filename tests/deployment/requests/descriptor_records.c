@@ -3,8 +3,8 @@
  *     descriptor_records FOLDER         prints each tracked descriptor, one a line
  *     descriptor_records FOLDER FILE    replaces the tracked descriptor of that split, or else the
  *                                       one in the record of its name */
-#include "client/records/bundle.h"
-#include "client/records/tracked.h"
+#include "client/records/sync/bundle.h"
+#include "client/records/kinds/tracked.h"
 #include "pleiad/inventory.h"
 #include "private/cleanup.h"
 

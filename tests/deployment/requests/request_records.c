@@ -3,7 +3,7 @@
  *     request_records FOLDER list             prints the name and contents in hex of each, one a
  * line request_records FOLDER put NAME FILE    an empty file removes the record
  * line request_records FOLDER post FILE        signs and posts any approval file as a request */
-#include "client/records/request_head.h"
+#include "client/records/kinds/request_head.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>

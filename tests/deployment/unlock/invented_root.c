@@ -9,7 +9,7 @@
  */
 #include "ledger/ledger.h"
 #include "platform/platform.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "vault/vault.h"
 
 #include <stdio.h>

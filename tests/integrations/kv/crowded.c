@@ -1,5 +1,5 @@
 /* A vault with room for only a few KV secrets. To a client, the rest of its store looks used. */
-#include "vault/register.h"
+#include "vault/records/register.h"
 
 enum { RECORDS = 16 };
 

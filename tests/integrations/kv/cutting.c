@@ -1,6 +1,6 @@
 /* Linked into an agent that kills the vault $VICTIM_PID during its first write to an old mount,
  * after that vault has prepared its share and before it is asked to activate it. */
-#include "client/records/sync.h"
+#include "client/records/sync/sync.h"
 #include "tests/fixture/pause.h"
 
 #include <signal.h>

@@ -8,7 +8,7 @@
  *     destroyed   it succeeded, and its version is destroyed at once
  *
  * Prints the write's outcome and the number of versions that the path has had. */
-#include "client/records/kv_entry.h"
+#include "client/records/kinds/kv_entry.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>

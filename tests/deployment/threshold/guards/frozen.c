@@ -1,9 +1,9 @@
 /* A team's frozen key is reshared, and no relay gets a usable share out of that. The owner is the
  * team's only administrator, and the manager is its maintainer. */
 #include "relay.h"
-#include "policy/roster.h"
+#include "policy/team/roster.h"
 #include "vault/internal.h"
-#include "vault/team.h"
+#include "vault/team/team.h"
 
 #include <stdarg.h>
 #include <stdio.h>

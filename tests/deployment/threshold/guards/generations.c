@@ -1,9 +1,9 @@
 /* Vaults with generations, against a former quorum that knows the keys of vault 0's root. The
  * rosters are doubles that have only a basis and an annex. */
 #include "relay.h"
-#include "policy/unlock.h"
+#include "policy/backup/unlock.h"
 #include "test.h"
-#include "vault/lines.h"
+#include "vault/team/lines.h"
 
 #include <string.h>
 

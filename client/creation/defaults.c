@@ -1,0 +1,254 @@
+/* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
+#include "client/admin/admin.h"
+#include "client/creation/create.h"
+#include "client/shares/kinds.h"
+#include "client/vault_list/team.h"
+#include "policy/rights.h"
+#include "private/rights.h"
+#include "threshold/terms.h"
+
+#include <stdio.h>
+
+enum {
+    SPARE_MEMBERS = 2,
+    FAILURES_MAX = 5, /* what 16 vaults tolerate; each further member makes every blob longer */
+};
+
+static size_t least(size_t a, size_t b) { return a < b ? a : b; }
+static size_t most(size_t a, size_t b) { return a > b ? a : b; }
+
+static enum pl_key_type type_of(const struct pl_hsm_key_spec *spec)
+{
+    return pl_key_type_of(pl_span_str(spec->type));
+}
+
+static bool is_shared_by_default(enum pl_key_type type)
+{
+    return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
+}
+
+/* A team of several gets its default before it has any vaults, and may then add only one or two. */
+static bool lacks_vaults(const struct pl_hsm *hsm)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    return roster && anchor->list->chain.roster[0]->m.members.n > 1 && roster->m.threshold == 2 &&
+           roster->m.vaults.n <= 2;
+}
+
+/* A policy that does not load is reported when the key is placed. */
+static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
+    struct pl_span text = pl_without_bom(pl_span_of(spec->policy.n ? spec->policy : spec->grant));
+    if (!text.n)
+        return false;
+    if (!spec->policy.n && !hsm->anchor->team)
+        text = pl_json_member(text, "policy");
+    const pl_err e = pl_policy_load(&policy, pl_hsm_lock(hsm)->crypto, text, NULL);
+    pl_hsm_unlock(hsm, PL_OK);
+    return e == PL_OK && (pl_policy_approved_ops(policy) & pl_type_row(type_of(spec))->uses);
+}
+
+/* ---- Size ------------------------------------------------------------------------------------ */
+
+/* How many members beyond its threshold a key needs to tolerate as many failures as vaults that
+ * witness each other do. Wrapping takes one member more than the threshold. */
+static size_t spares_needed(enum pl_key_type type, size_t vaults)
+{
+    const size_t failures = vaults ? least((vaults - 1) / 3, FAILURES_MAX) : 0;
+    return failures + (type == PL_KEY_AES256_GCM);
+}
+
+/* Each member spends an approval for itself, so it is good for one use only if any two sets of k
+ * members overlap. Returns the number of members with which they do, or 0 if that key would
+ * tolerate fewer failures than its vaults, or the deployment does not size keys for approvals. */
+static size_t members_for_approvals(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
+                                    size_t k)
+{
+    const size_t spares = spares_needed(type_of(spec), hsm->places);
+    const size_t n = least(least(2 * k - 1, k + most(spares, SPARE_MEMBERS)), hsm->places);
+    const bool fits =
+        n >= k + spares && n >= spec->vendors && pl_threshold_check(type_of(spec), k, n) == PL_OK;
+    return fits && pl_hsm_prefers_threshold(hsm) && has_approved_uses(hsm, spec) ? n : 0;
+}
+
+size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const enum pl_key_type type = type_of(spec);
+    const size_t k = spec->threshold, vaults = hsm->places;
+    size_t n = spec->members ? spec->members : members_for_approvals(hsm, spec, k);
+    if (n)
+        return n;
+    n = least(k + SPARE_MEMBERS, vaults);
+    while (type == PL_KEY_AES256_GCM && n < least(k + spares_needed(type, vaults), vaults) &&
+           pl_threshold_check(type, k, n + 1) == PL_OK)
+        n++;
+    return n;
+}
+
+/* ---- Kind ------------------------------------------------------------------------------------ */
+
+/* Members verify each other by the vault profiles, which nobody can add to an approved template. */
+static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const struct pl_span profiles =
+        pl_json_member(pl_without_bom(pl_span_of(spec->grant)), "vault_profiles");
+    return hsm->anchor->team && spec->grant.n &&
+           !(profiles.n && memchr(profiles.p, '"', profiles.n));
+}
+
+static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
+    if (!is_shared_by_default(type_of(spec)) || spec->exportable || spec->replicas || spec->vault ||
+        lacks_vaults(hsm) || template_lacks_vaults(hsm, spec) ||
+        (is_application && !pl_hsm_prefers_threshold(hsm)))
+        return 0;
+    const size_t k = hsm->default_threshold;
+    const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
+    return raised > k && !spec->members && members_for_approvals(hsm, spec, raised) ? raised : k;
+}
+
+static pl_err check_options(const struct pl_hsm_key_spec *spec)
+{
+    if (spec->exportable)
+        return pl_hsm_explain(
+            PL_FAIL(KEY_THRESHOLD),
+            "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
+    if (spec->replicas || spec->vault)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a threshold key has members instead of replicas or one vault; give "
+                              "their number with -n");
+    return PL_OK;
+}
+
+pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
+{
+    const enum pl_key_type type = type_of(spec);
+    const bool possible = pl_type_has_threshold(type) && !(imports && type == PL_KEY_AES256_GCM);
+    if (possible && !spec->threshold)
+        spec->threshold = default_threshold(hsm, spec);
+    if (spec->threshold <= 1) {
+        spec->threshold = 0;
+        return spec->members || spec->vendors
+                   ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                    "only a threshold key has members; add --threshold")
+                   : PL_OK;
+    }
+    PL_REQUIRE(possible, THRESHOLD_TYPE);
+    PL_TRY(check_options(spec));
+    const size_t n = pl_threshold_members(hsm, spec);
+    return pl_hsm_explain(pl_threshold_check(type, spec->threshold, n), "%zu of %zu",
+                          spec->threshold, n);
+}
+
+/* ---- What the creator is told ---------------------------------------------------------------- */
+
+static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec)
+{
+    if (key->exportable)
+        return "it is exportable";
+    if (!pl_type_has_threshold(key->type))
+        return "its type has no threshold form";
+    if (spec->threshold || spec->replicas || spec->vault)
+        return "a whole key was requested";
+    if (!is_shared_by_default(key->type))
+        return "its type makes threshold keys only with --threshold";
+    if (lacks_vaults(key->hsm))
+        return "threshold keys need three vaults";
+    if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))
+        return "it was created with a grant";
+    if (template_lacks_vaults(key->hsm, spec))
+        return "its template has no vault_profiles";
+    if (pl_app_name_split(NULL, key->name))
+        return "it already existed as a whole key";
+    return "it was made from existing material";
+}
+
+static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
+                      const struct pl_hsm_key_spec *spec)
+{
+    if (key->replicas == 1)
+        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in its vault, because %s",
+                 why_whole(key, spec));
+    else
+        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in each of its %zu vaults, because %s",
+                 key->replicas, why_whole(key, spec));
+}
+
+static bool has_disjoint_sets(unsigned k, unsigned n) { return n >= 2 * k; }
+
+static void say_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
+{
+    snprintf(out, PL_CAVEAT_BYTES,
+             "one approval is not one use of this key: a dishonest caller can spend it %u "
+             "times, each with %u other members; a threshold above half of the members "
+             "prevents that",
+             n / k, k);
+}
+
+/* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
+ */
+static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
+                       const struct pl_hsm_key_spec *spec)
+{
+    const unsigned k = key->threshold, n = (unsigned)key->replicas + key->vacancies;
+    const unsigned needed = pl_kind_row(pl_kind_of(key->type, k))->need(k, n).to_use;
+    if (needed == n)
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "this key needs all %u of its members%s; it takes a key with %u members, on as "
+                 "many vaults, to tolerate a failure",
+                 n, needed > k ? " to encrypt" : "", n + 1);
+    else if (has_disjoint_sets(k, n) && has_approved_uses(key->hsm, spec))
+        say_reusable(out, k, n);
+}
+
+pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
+                         struct pl_hsm_result **out)
+{
+    struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_CAVEAT_BYTES);
+    char text[PL_CAVEAT_BYTES] = "";
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(spec ? pl_hsm_copy_sized(&s, sizeof(s), spec) : PL_OK);
+    if (key->threshold)
+        say_shared(text, key, &s);
+    else if (key->hsm->default_threshold > 1)
+        say_whole(text, key, &s);
+    pl_wr_str(&w, text);
+    if (key->vacancies) {
+        snprintf(text, sizeof(text),
+                 "%sthis key has only %zu of its %zu members, because too few vaults could take "
+                 "part; run `pleiad repair --all` once they serve again",
+                 w.n ? "; " : "", key->replicas, key->replicas + key->vacancies);
+        pl_wr_str(&w, text);
+    }
+    if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
+        !pl_app_name_split(NULL, key->name)) {
+        pl_wr_str(&w, w.n ? "; " : "");
+        pl_wr_str(&w, "the team has no record of this key, so nobody repairs it; give its "
+                      "descriptor to `pleiad key track`");
+    }
+    return w.n ? pl_result_of(out, &w, 0) : PL_OK;
+}
+
+bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_span text = pl_span(admin->key.descriptor, admin->key.descriptor_bytes);
+    uint64_t added = 0;
+    for (size_t i = 0; i < admin->update.vaults; i++) {
+        const struct pl_policy *was = admin->update.at[i].was, *next = admin->update.at[i].next;
+        if (was && next)
+            added |= pl_policy_approved_ops(next) & ~pl_policy_approved_ops(was);
+    }
+    *out = '\0';
+    if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
+        return false;
+    const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
+    if (has_disjoint_sets(k, n) && (added & pl_type_row(d.type)->uses))
+        say_reusable(out, k, n);
+    return *out != '\0';
+}

@@ -1,0 +1,526 @@
+/* One round about a guarded record: asking the vaults, and judging their answers as they arrive. */
+#include "client/hsm/round.h"
+#include "client/hsm/compat/older.h"
+#include "client/records/guarded/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* From this attempt on, a round without a result waits for every vault. */
+enum { PATIENT_ATTEMPT = PL_EDIT_ATTEMPTS / 2 };
+enum { SMALL_BYTES = 1024 }; /* sending such a value again costs less than keeping it */
+
+/* Each uint64_t is a set of vaults. */
+struct pl_poll {
+    struct pl_asked x; /* first */
+    struct pl_proposal *p;
+    size_t n;
+    uint8_t id[32];
+    uint64_t answered, granted, pending;
+    uint64_t unproven; /* their MAC is wrong */
+    pl_err error[PL_VAULTS_MAX];
+    struct pl_vote vote[PL_VAULTS_MAX];
+    struct pl_wr recalled; /* behind known.value */
+    struct {
+        struct pl_ballot ballot; /* zero: there is none */
+        struct pl_span value;    /* as a vault stores it */
+    } known;
+    struct reply {
+        struct pl_parsed memory;
+        struct pl_api_record_page page;
+        struct pl_value value; /* the name's, or else the mark */
+    } reply[];
+};
+
+static void poll_free(struct pl_poll **poll)
+{
+    struct pl_poll *v = *poll;
+    if (!v)
+        return;
+    for (size_t i = 0; i < v->n; i++) {
+        pl_parsed_free(&v->reply[i].memory);
+        pl_value_free(&v->reply[i].value);
+    }
+    pl_asked_free(&v->x);
+    pl_wr_free(&v->recalled);
+    free(v);
+}
+
+void pl_proposal_free(struct pl_proposal *p)
+{
+    poll_free(&p->prepared);
+    pl_wr_free(&p->sets);
+    pl_wr_free(&p->label);
+}
+
+/* ---- Hints: the last promises that this process saw ------------------------------------------ */
+
+/* Each holds a roster's serial above a round. The first is the mark's. */
+static size_t hint_of(const uint8_t id[static 32])
+{
+    return 1 + ((size_t)id[0] << 8 | id[1]) % (PL_ROUND_HINTS - 1);
+}
+
+static uint64_t recall(const struct pl_register *reg, size_t hint)
+{
+    const uint64_t seen = reg->hints ? reg->hints[hint] : 0;
+    return seen >> 32 == reg->by.serial ? seen & UINT32_MAX : 0;
+}
+
+/* Records share hints, so a very high promise would keep others from being dropped. */
+static void remember(const struct pl_register *reg, size_t hint, uint64_t round)
+{
+    if (reg->hints && round > recall(reg, hint) && round < PL_ROUND_DROPPED / 2)
+        reg->hints[hint] = reg->by.serial << 32 | round;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b) { return a > b ? a : b; }
+
+/* ---- The last committed value that this process has read ------------------------------------- */
+
+/* A majority had that value under its ballot. If a majority still shows the ballot, no newer value
+ * has been committed, so it does not matter that a vault's claim to have the value is unproven. */
+static void recall_value(struct pl_poll *v)
+{
+    v->recalled = pl_wr_heap(sizeof(v->known.ballot) + PL_LIMIT_RECORD_BYTES);
+    if (!pl_recent_get(&v->recalled, v->p->reg->recent, v->id))
+        return;
+    struct pl_rd r = pl_rd(pl_wr_span(&v->recalled));
+    pl_rd_copy(&r, (uint8_t *)&v->known.ballot, sizeof(v->known.ballot));
+    v->known.value = pl_rd_bytes(&r, pl_rd_left(&r));
+}
+
+static void remember_value(const struct pl_poll *v, size_t vault, bool committed)
+{
+    const struct pl_value *value = &v->reply[vault].value;
+    const struct pl_span stored = pl_guarded_stored(value);
+    const struct pl_span parts[] = {pl_span(&value->ballot, sizeof(value->ballot)), stored};
+    if (!committed || (v->unproven >> vault & 1) || stored.n <= SMALL_BYTES)
+        pl_recent_remove(v->p->reg->recent, v->id);
+    else if (pl_ballot_compare(value->ballot, v->known.ballot) != 0)
+        pl_recent_put(v->p->reg->recent, v->id, parts, 2);
+}
+
+/* Puts back the value that a vault has left out. */
+static struct pl_api_record_slot complete(const struct pl_poll *v, struct pl_api_record_slot slot)
+{
+    const struct pl_ballot ballot = {slot.serial, slot.round};
+    if (!slot.has_value && pl_ballot_compare(ballot, v->known.ballot) == 0)
+        slot.value = v->known.value;
+    return slot;
+}
+
+/* ---- Answers --------------------------------------------------------------------------------- */
+
+static void take_promises(struct pl_poll *v, size_t i)
+{
+    const struct pl_api_record_page *m = &v->reply[i].page;
+    const struct pl_register *reg = v->p->reg;
+    struct pl_cell *cell = v->p->cell;
+    const uint64_t unused = m->mark.n ? m->mark.v->promised : 0;
+    if (m->serial != reg->by.serial)
+        return;
+    cell->promised[i] = m->slots.n ? m->slots.v->promised : unused;
+    cell->dropped = larger(cell->dropped, unused);
+    remember(reg, hint_of(v->id), cell->promised[i]);
+    remember(reg, 0, unused);
+}
+
+static pl_err take_value(struct pl_poll *v, size_t i)
+{
+    const struct pl_api_record_page *m = &v->reply[i].page;
+    struct pl_value *value = &v->reply[i].value;
+    bool authentic = true;
+    if (!m->slots.n || !m->slots.v->serial) {
+        PL_TRY(m->mark.n ? pl_value_open(value, v->p->reg, i, m->mark.v) : PL_OK);
+        PL_REQUIRE(!*value->name, RECORD_ALTERED);
+        value->removed = true;
+        value->payload = (struct pl_span){0};
+        return PL_OK;
+    }
+    const struct pl_api_record_slot slot = complete(v, *m->slots.v);
+    PL_TRY(slot.guarded ? pl_guarded_open(value, &v->vote[i], &authentic, v->p->reg, &slot)
+                        : pl_value_open(value, v->p->reg, i, &slot));
+    PL_REQUIRE(strcmp(value->name, v->p->cell->name) == 0, RECORD_ALTERED);
+    v->vote[i].ballot = value->ballot;
+    v->unproven |= (uint64_t)!authentic << i;
+    return PL_OK;
+}
+
+/* Vaults that agree on a guarded value usually send the same bytes, which are parsed once. */
+static pl_err read_page(struct pl_poll *v, size_t i)
+{
+    const struct pl_hsm_result *answer = v->x.answer[i];
+    const size_t other = v->answered ? (size_t)__builtin_ctzll(v->answered) : i;
+    const struct pl_hsm_result *known = v->x.answer[other];
+    if (other == i || answer->error != PL_OK ||
+        !pl_span_eq(pl_span(answer->bytes, answer->n), pl_span(known->bytes, known->n)))
+        return pl_page_read(&v->reply[i].page, &v->reply[i].memory, answer);
+    v->reply[i].page = v->reply[other].page;
+    return PL_OK;
+}
+
+static pl_err take_answer(struct pl_poll *v, size_t i)
+{
+    struct reply *r = &v->reply[i];
+    PL_TRY(read_page(v, i));
+    take_promises(v, i);
+    v->p->cell->upgraded |= r->page.upgraded;
+    PL_TRY(v->x.op == PL_REGISTER_ACCEPT ? PL_OK : take_value(v, i));
+    const bool promises = v->x.op == PL_REGISTER_PREPARE && v->p->copies && r->page.granted;
+    PL_REQUIRE(!promises || r->page.promise.n == 1, VAULT_ANSWER);
+    v->answered |= UINT64_C(1) << i;
+    v->granted |= (uint64_t)(r->page.granted && !r->page.pending) << i;
+    v->pending |= (uint64_t)r->page.pending << i;
+    return PL_OK;
+}
+
+/* Whether this vault's value yields to the newest one that has a right MAC, or includes it. */
+static bool loses_nothing(const struct pl_poll *v, size_t vault)
+{
+    const uint64_t proven = v->answered & ~v->unproven;
+    if (!proven)
+        return false;
+    const size_t top = pl_votes_tally(pl_register_voters(v->p->reg), v->vote, proven).top;
+    const struct pl_span newest = pl_changes_of(&v->reply[top].value).ids;
+    return !v->vote[top].ballot.serial ||
+           pl_ballot_compare(v->vote[vault].ballot, v->vote[top].ballot) < 0 ||
+           (newest.n && pl_value_follows(&v->reply[vault].value, newest.p));
+}
+
+/* A wrong MAC comes from a vault that makes an old value look new, or from a member who has spoilt
+ * a copy. It is the member if a majority has that body, or half of the vaults have such a MAC. */
+static uint64_t credible(const struct pl_poll *v, uint64_t among)
+{
+    if (v->p->reg->accept_loss || 2 * (size_t)__builtin_popcountll(v->unproven) >= v->n)
+        return among;
+    for (size_t i = 0; i < v->n; i++) {
+        uint64_t same = 0;
+        if (!(v->unproven >> i & 1) || loses_nothing(v, i))
+            continue;
+        for (size_t j = 0; j < v->n; j++)
+            same |= (uint64_t)(memcmp(v->vote[i].digest, v->vote[j].digest, 32) == 0) << j;
+        if (!pl_is_majority(same & v->answered, v->n))
+            among &= ~(UINT64_C(1) << i);
+    }
+    return among;
+}
+
+/* ---- Verdicts -------------------------------------------------------------------------------- */
+
+struct verdict {
+    struct pl_vote_tally tally;
+    uint64_t among; /* the vaults whose answers were judged */
+    bool newest, committed;
+};
+
+/* Marks take no part in a tally. Without a guarded value, their ballots count as for plain ones. */
+static size_t with_marks(const struct pl_poll *v, uint64_t among, size_t top)
+{
+    for (size_t i = 0; !*v->vote[top].header.policy && i < v->n; i++)
+        if ((among >> i & 1) && !v->vote[i].ballot.serial &&
+            pl_ballot_compare(v->reply[i].value.ballot, v->reply[top].value.ballot) > 0)
+            top = i;
+    return top;
+}
+
+static bool is_absence(const struct pl_poll *v, const struct verdict *d)
+{
+    return !v->vote[d->tally.top].ballot.serial;
+}
+
+/* One administrator can give the mark to vaults that lack records. An absence therefore outweighs a
+ * secret that another vault shows only if it also has a majority of that secret's sets. */
+static bool hides_secret(const struct pl_poll *v, const struct verdict *d)
+{
+    const uint64_t lacking = pl_votes_like(v->vote, v->answered, d->tally.top);
+    for (size_t i = 0; is_absence(v, d) && i < v->n; i++) {
+        const struct pl_record_header *h = &v->vote[i].header;
+        if (((v->answered & ~v->unproven) >> i & 1) && *h->policy && !h->removed &&
+            !pl_sets_covered(v->p->reg, h->sets, lacking))
+            return true;
+    }
+    return false;
+}
+
+/* Anybody's mark or plain value can name any sets, so a majority of the roster is needed too. */
+static void consider(struct verdict *d, const struct pl_poll *v, uint64_t among, size_t vault)
+{
+    const size_t top = d->tally.top = with_marks(v, among, vault);
+    const struct pl_span sets = v->reply[top].value.sets;
+    const uint64_t holders = pl_votes_like(v->vote, d->tally.counted, top) & ~v->pending;
+    d->tally.holders = holders;
+    d->committed = pl_is_majority(holders, v->n) && pl_sets_covered(v->p->reg, sets, holders);
+    d->newest =
+        pl_is_majority(d->among, v->n) && pl_sets_covered(v->p->reg, sets, d->tally.counted);
+    if (hides_secret(v, d))
+        d->committed = d->newest = false;
+}
+
+/* A reader takes a committed value even if a few vaults have a newer one. A writer must not. */
+static struct verdict judge_among(const struct pl_poll *v, uint64_t among)
+{
+    struct verdict d = {.among = among};
+    if (!pl_is_majority(among, v->n))
+        return d;
+    d.tally = pl_votes_tally(pl_register_voters(v->p->reg), v->vote, among);
+    consider(&d, v, among, d.tally.top);
+    const bool settles = v->x.op == PL_REGISTER_READ && !v->p->thorough;
+    for (size_t i = 0; settles && !d.committed && i < v->n; i++) {
+        struct verdict older = d;
+        if (d.tally.counted >> i & 1)
+            consider(&older, v, pl_votes_like(v->vote, among, i), i);
+        d = older.committed ? older : d;
+    }
+    return d;
+}
+
+/* Answers with a wrong MAC are used only if the others are too few. */
+static struct verdict judge(const struct pl_poll *v)
+{
+    const uint64_t among = v->x.op == PL_REGISTER_READ ? v->answered : v->granted;
+    const struct verdict d = judge_among(v, among & ~v->unproven);
+    return d.newest || !v->unproven ? d : judge_among(v, credible(v, among));
+}
+
+static enum pl_patience hear(struct pl_asked *x, size_t i)
+{
+    struct pl_poll *v = (struct pl_poll *)(void *)x;
+    const struct pl_proposal *p = v->p;
+    v->error[i] = take_answer(v, i);
+    bool done, retries = v->answered != v->granted;
+    if (p->thorough || !pl_is_majority(v->answered, v->n))
+        return PL_WAIT_FULLY;
+    if (x->op == PL_REGISTER_ACCEPT) {
+        done = pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted);
+    } else {
+        const struct verdict d = judge(v);
+        done = x->op == PL_REGISTER_READ ? d.committed : d.newest;
+        retries = x->op == PL_REGISTER_READ ? d.newest && !v->pending : retries;
+        if (done && is_absence(v, &d)) /* a further answer may show a hidden secret */
+            return PL_WAIT_BRIEFLY;
+    }
+    if (done)
+        return PL_WAIT_NO_LONGER;
+    return retries && p->attempt < PATIENT_ATTEMPT ? PL_WAIT_BRIEFLY : PL_WAIT_FULLY;
+}
+
+static void adopt(struct pl_cell *cell, struct pl_poll *v, const struct verdict *d)
+{
+    pl_value_free(&cell->value);
+    cell->value = v->reply[d->tally.top].value;
+    v->reply[d->tally.top].value = (struct pl_value){0};
+    cell->newest = d->newest;
+    cell->committed = d->committed;
+    cell->holders = d->tally.holders;
+    cell->lacking = v->answered & ~cell->holders;
+    cell->altered = v->unproven | (d->among & ~d->tally.counted);
+    cell->round = 0;
+}
+
+/* A freeze is final only if the vaults that obey it leave no majority. */
+static pl_err check_restrictions(const struct pl_poll *v)
+{
+    size_t frozen = 0;
+    for (size_t i = 0; i < v->n; i++) {
+        const struct pl_hsm_result *answer = v->x.answer[i];
+        if (answer && answer->error != PL_OK && answer->diagnosis.cause == PL_API_CAUSE_SUSPENDED)
+            return pl_result_check(answer);
+        frozen += pl_err_code(v->error[i]) == PL_E_STATE;
+    }
+    if (!v->p->writer || 2 * frozen < v->n)
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(STATE),
+        "no secret of the policy %s can be changed while its KV key, or that of a "
+        "replaced policy, is frozen or deleted; `pleiad status` names the key",
+        v->p->writer->name);
+}
+
+static pl_err too_few(struct pl_poll *v)
+{
+    uint64_t outdated = 0;
+    PL_TRY(check_restrictions(v));
+    for (size_t i = 0; i < v->n; i++) {
+        outdated |= (uint64_t)pl_older_lacks(v->error[i], PL_NEW_MEMBER) << i;
+        if (v->unproven >> i & 1)
+            v->error[i] = PL_FAIL(RECORD_ALTERED);
+    }
+    /* During an update, a majority may need vaults of both releases. */
+    const bool mixed =
+        !pl_is_majority(v->answered, v->n) && pl_is_majority(v->answered | outdated, v->n);
+    PL_REQUIRE(2 * (size_t)__builtin_popcountll(outdated) < v->n && !mixed, RECORD_UNSUPPORTED);
+    return pl_register_no_majority(v->p->reg, v->error, v->answered);
+}
+
+/* Explains why a newer value cannot be ruled out. */
+static pl_err undecided(struct pl_poll *v, const struct verdict *d)
+{
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+    const struct pl_value *top = &v->reply[d->tally.top].value;
+    if (!pl_is_majority(d->among, v->n))
+        return too_few(v);
+    PL_REQUIRE(top->ballot.serial, RECORD_UNFILLED);
+    PL_TRY(pl_sets_join(&sets, v->p->reg, top->sets, 0));
+    if (v->answered == pl_first_vaults(v->n))
+        return pl_hsm_explain(PL_FAIL(RECORD_LOST), "another has a rival or altered record");
+    return too_few(v);
+}
+
+/* ---- Rounds ---------------------------------------------------------------------------------- */
+
+static pl_err poll_new(struct pl_poll **out, struct pl_proposal *p, enum pl_register_op op)
+{
+    struct pl_poll *v = *out = calloc(1, sizeof(*v) + p->reg->n * sizeof(*v->reply));
+    PL_REQUIRE(v, NO_MEMORY);
+    v->p = p;
+    v->n = p->reg->n;
+    v->x.op = op;
+    v->x.vaults = pl_first_vaults(v->n);
+    v->x.heard = hear;
+    v->x.skips_down = !p->thorough && p->attempt == 0;
+    v->x.meanwhile = p->meanwhile;
+    p->meanwhile.run = NULL;
+    for (size_t i = 0; i < v->n; i++)
+        v->error[i] = PL_FAIL(NET_DEADLINE);
+    return pl_guarded_id(v->id, p->reg, p->cell->name);
+}
+
+static pl_err write_requests(struct pl_poll *v, struct pl_api_record_request *m)
+{
+    const struct pl_proposal *p = v->p;
+    m->has_address = m->has_id = true;
+    m->has_roster = m->has_round = m->round > 0;
+    m->has_policy = p->writer != NULL;
+    if (p->writer)
+        m->policy = p->writer->policy;
+    memcpy(m->id, v->id, sizeof(m->id));
+    memcpy(m->roster, p->reg->by.roster, sizeof(m->roster));
+    for (size_t i = 0; i < v->n; i++) {
+        v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        PL_TRY(pl_register_address(m->address, p->reg, i, p->cell->name));
+        pl_register_offer_known(m, p->reg, i, v->known.ballot);
+        const pl_err e = pl_api_write_record_request(&v->x.body[i], m);
+        PL_TRY(pl_err_code(e) == PL_E_NO_SPACE ? PL_FAIL(RECORD_SIZE) : e);
+    }
+    return PL_OK;
+}
+
+pl_err pl_proposal_read(struct pl_proposal *p)
+{
+    struct pl_poll *v PL_CLEANUP(poll_free) = NULL;
+    PL_TRY(poll_new(&v, p, PL_REGISTER_READ));
+    recall_value(v);
+    PL_TRY(write_requests(v, &(struct pl_api_record_request){0}));
+    PL_TRY(p->reg->exchange(p->reg, &v->x));
+    const struct verdict d = judge(v);
+    if (!d.newest)
+        return undecided(v, &d);
+    remember_value(v, d.tally.top, d.committed);
+    adopt(p->cell, v, &d);
+    return PL_OK;
+}
+
+/* Notes what the answers to a prepare mean for the accept. */
+static pl_err plan_accept(struct pl_proposal *p, struct pl_poll *v, const struct verdict *d)
+{
+    const struct pl_value *now = &p->cell->value;
+    v->granted = d->among;
+    for (size_t i = 0; i < v->n; i++) {
+        const char *policy = v->vote[i].header.policy;
+        const uint64_t room = v->reply[i].page.room_bytes;
+        uint64_t as_much = 0;
+        for (size_t j = 0; j < v->n; j++)
+            as_much |= (uint64_t)(v->reply[j].page.room_bytes >= room) << j;
+        if (pl_is_majority(as_much, v->n))
+            p->room_bytes = larger(p->room_bytes, room);
+        p->contested |= *policy && strcmp(policy, now->policy) != 0;
+    }
+    p->sets = pl_wr_heap(PL_SETS_BYTES);
+    pl_voters_next_sets(&p->sets, pl_register_voters(p->reg), now->sets,
+                        *now->policy ? d->tally.holders : 0);
+    PL_REQUIRE(pl_wr_end(&p->sets) == PL_OK, RECORD_LOST);
+    return PL_OK;
+}
+
+pl_err pl_proposal_prepare(struct pl_proposal *p)
+{
+    const struct pl_register *reg = p->reg;
+    PL_TRY(poll_new(&p->prepared, p, PL_REGISTER_PREPARE));
+    struct pl_poll *v = p->prepared;
+    /* A later attempt skips rounds, or it would always trail a writer who does not pause. */
+    const uint64_t lead = p->attempt > 1 ? UINT64_C(8) * p->attempt : 0;
+    const uint64_t hinted = larger(recall(reg, 0), recall(reg, hint_of(v->id))) + 1;
+    struct pl_api_record_request m = {
+        .round = larger(hinted, pl_register_next_round(reg, p->cell, p->attempt)) + lead,
+        .has_copies = p->copies != NULL};
+    if (m.round > PL_ROUND_CREATOR)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a member has used up the record's ballots, "
+                                                   "which any change of the roster renews");
+    if (p->copies)
+        memcpy(m.copies, p->copies, sizeof(m.copies));
+    PL_TRY(write_requests(v, &m));
+    PL_TRY(reg->exchange(reg, &v->x));
+    const struct verdict d = judge(v);
+    if (!d.newest && !(reg->accept_loss && d.among == pl_first_vaults(v->n)))
+        return v->answered != v->granted && pl_is_majority(v->answered, v->n) ? PL_OK
+                                                                              : undecided(v, &d);
+    adopt(p->cell, v, &d);
+    PL_TRY(plan_accept(p, v, &d));
+    p->round = m.round;
+    return PL_OK;
+}
+
+/* A vault that answers with a higher promise may have accepted an earlier transmission. */
+static bool all_refuse(const struct pl_poll *v)
+{
+    for (size_t i = 0; i < v->n; i++) {
+        const enum pl_code code = pl_err_code(v->error[i]);
+        if (code != PL_E_RECORD_WRITER && code != PL_E_RECORD_DENIED && code != PL_E_SECRETS_FULL &&
+            code != PL_E_STATE)
+            return false;
+    }
+    return true;
+}
+
+static pl_err send_value(struct pl_poll *v, struct pl_span value, uint64_t round)
+{
+    struct pl_proposal *p = v->p;
+    struct pl_api_record_promise promise[PL_VAULTS_MAX];
+    struct pl_api_record_request m = {.has_label = p->label.n > 0,
+                                      .label = pl_wr_span(&p->label),
+                                      .has_promises = p->copies != NULL,
+                                      .promises.v = promise,
+                                      .round = round,
+                                      .has_value = true,
+                                      .value = value};
+    for (size_t i = 0; p->copies && i < v->n; i++)
+        if (p->prepared->granted >> i & 1)
+            promise[m.promises.n++] = *p->prepared->reply[i].page.promise.v;
+    PL_TRY(write_requests(v, &m));
+    const pl_err e = p->reg->exchange(p->reg, &v->x);
+    p->stored = !all_refuse(v);
+    return e;
+}
+
+pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_value *v)
+{
+    struct pl_poll *poll PL_CLEANUP(poll_free) = NULL;
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_value next = *v;
+    next.sets = pl_wr_span(&p->sets);
+    next.ballot = (struct pl_ballot){p->reg->by.serial, p->round};
+    p->round = 0;
+    PL_TRY(pl_guarded_encode(&value, p->reg, &next));
+    PL_TRY(poll_new(&poll, p, PL_REGISTER_ACCEPT));
+    PL_TRY(send_value(poll, pl_wr_span(&value), next.ballot.round));
+    if (!pl_sets_covered(p->reg, next.sets, poll->granted))
+        return poll->answered != poll->granted ? PL_OK : too_few(poll);
+    const struct pl_api_record_slot sent = {
+        .serial = next.ballot.serial, .round = next.ballot.round, .value = pl_wr_span(&value)};
+    PL_TRY(pl_guarded_open(&poll->reply->value, poll->vote, &(bool){0}, p->reg, &sent));
+    adopt(p->cell, poll,
+          &(struct verdict){.tally.holders = poll->granted, .newest = true, .committed = true});
+    p->round = next.ballot.round;
+    return PL_OK;
+}

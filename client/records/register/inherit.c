@@ -1,0 +1,242 @@
+/* Records that came with a backup. A vault cannot read them, so it keeps them at its predecessor's
+ * addresses and under that vault's key. An administrator's desk writes each again under its name,
+ * and drops the originals after the confirmation. Their pins come with them, and decide which value
+ * is written. */
+#include "client/records/sync/bundle.h"
+#include "client/records/register/pins.h"
+#include "client/vault_list/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void wipe_register(struct pl_register *reg) { pl_wipe(reg, sizeof(*reg)); }
+
+static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
+
+/* A slot may have only a pin, whose name *out then gets as a removed value. Free both in any case.
+ */
+static pl_err open_as(struct pl_value *out, struct pl_shown_pin *out_pin,
+                      const struct pl_register *reg, const uint8_t from[static PL_ID_BYTES],
+                      const struct pl_api_record_slot *slot)
+{
+    struct pl_register then PL_CLEANUP(wipe_register) = *reg;
+    memcpy(then.vault_id[0], from, PL_ID_BYTES);
+    PL_TRY(pl_pin_read(out_pin, &then, 0, slot));
+    const pl_err e = pl_value_open(out, &then, 0, slot);
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED && *out_pin->value.name) {
+        pl_value_free(out);
+        *out = (struct pl_value){.removed = true, .ballot = out_pin->value.ballot};
+        memcpy(out->name, out_pin->value.name, sizeof(out->name));
+        memcpy(out->id, slot->address, sizeof(out->id));
+        return PL_OK;
+    }
+    PL_TRY(e);
+    PL_REQUIRE(*out->name, RECORD_ALTERED);
+    return PL_OK;
+}
+
+static pl_err add(struct pl_inherited **out, struct pl_listing *l)
+{
+    if (l->inheritances % 1024 == 0) {
+        struct pl_inherited *more =
+            reallocarray(l->inherited, l->inheritances + 1024, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        l->inherited = more;
+    }
+    *out = &l->inherited[l->inheritances++];
+    return PL_OK;
+}
+
+pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         const struct pl_api_record_slot *slot)
+{
+    const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
+    for (size_t i = 0; roster && i < roster->m.successors.n; i++) {
+        const struct pl_api_succession *s = &roster->m.successors.v[i];
+        struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+        struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+        struct pl_inherited *record;
+        bool same = false;
+        if (memcmp(s->to, reg->vault_id[vault], PL_ID_BYTES) != 0 ||
+            open_as(&v, &pin, reg, s->from, slot) != PL_OK)
+            continue;
+        const bool doubted = pin.live && !(pl_pin_protects(&same, &pin, &v) && same);
+        PL_TRY(add(&record, l));
+        *record = (struct pl_inherited){.vault = vault,
+                                        .from = s->from,
+                                        .ballot = v.ballot,
+                                        .admin = slot->admin,
+                                        .claim = slot->claim,
+                                        .removed = v.removed,
+                                        .doubted = doubted};
+        memcpy(record->name, v.name, sizeof(record->name));
+        memcpy(record->address, slot->address, sizeof(record->address));
+        memcpy(record->id, v.id, sizeof(record->id));
+        memcpy(record->maker, v.maker, sizeof(record->maker));
+        return PL_OK;
+    }
+    return PL_FAIL(RECORD_ALTERED);
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+    const struct pl_inherited *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order ? order : pl_ballot_compare(x->ballot, y->ballot);
+}
+
+void pl_inherited_sort(struct pl_listing *l)
+{
+    if (l->inheritances)
+        qsort(l->inherited, l->inheritances, sizeof(*l->inherited), oldest_first);
+    for (struct pl_inherited *first = l->inherited, *end;
+         l->inheritances && first < l->inherited + l->inheritances; first = end) {
+        bool doubted = false;
+        for (end = first; end < l->inherited + l->inheritances && !strcmp(end->name, first->name);)
+            doubted |= end++->doubted;
+        for (struct pl_inherited *each = first; each < end; each++) {
+            each->first = first;
+            each->end = end;
+            each->doubted = doubted;
+        }
+    }
+}
+
+/* A creator can store any value at an unused address, so theirs does not displace another's. */
+const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at)
+{
+    const struct pl_inherited *best = &l->inherited[*at];
+    for (; *at < l->inheritances && strcmp(l->inherited[*at].name, best->name) == 0; ++*at) {
+        const struct pl_inherited *later = &l->inherited[*at];
+        if (later->admin || best->claim ||
+            memcmp(later->maker, best->maker, sizeof(best->maker)) == 0)
+            best = later;
+    }
+    return best;
+}
+
+static pl_err read_one(struct pl_value *out, struct pl_shown_pin *out_pin,
+                       const struct pl_register *reg, const struct pl_inherited *record)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_READ,
+                                                   .vaults = UINT64_C(1) << record->vault};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_record_request request = {
+        .has_address = true, .has_pins = reg->by.pins, .pins = true};
+    struct pl_api_record_page m;
+    memcpy(request.address, record->address, sizeof(request.address));
+    x.body[record->vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    PL_TRY(pl_api_write_record_request(&x.body[record->vault], &request));
+    PL_TRY(reg->exchange(reg, &x));
+    PL_TRY(pl_page_read(&m, &memory, x.answer[record->vault]));
+    PL_REQUIRE(m.slots.n == 1, RECORD_ALTERED);
+    PL_TRY(open_as(out, out_pin, reg, record->from, m.slots.v));
+    PL_REQUIRE(strcmp(out->name, record->name) == 0 &&
+                   memcmp(out->id, record->id, sizeof(out->id)) == 0,
+               RECORD_ALTERED);
+    return PL_OK;
+}
+
+struct shown {
+    struct pl_shown_pin pin[PL_VAULTS_MAX];
+};
+
+static void shown_free(struct shown **s)
+{
+    for (size_t i = 0; *s && i < PL_VAULTS_MAX; i++)
+        pin_free(&(*s)->pin[i]);
+    free(*s);
+}
+
+static pl_err judge(struct pl_cell *cell, const struct pl_register *reg,
+                    const struct pl_inherited *record)
+{
+    struct shown *s PL_CLEANUP(shown_free) = calloc(1, sizeof(*s));
+    uint64_t heard = 0;
+    PL_REQUIRE(s, NO_MEMORY);
+    for (const struct pl_inherited *each = record->first; each < record->end; each++) {
+        struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+        struct pl_shown_pin *pin = &s->pin[each->vault];
+        heard |= UINT64_C(1) << each->vault;
+        PL_TRY(pin->live ? PL_OK : read_one(&v, pin, reg, each));
+    }
+    return pl_pins_judge(cell, reg, s->pin, heard);
+}
+
+/* Makes *out a value without its lease, its wanted state and its lists of former copies. */
+static pl_err take_lasting(struct pl_value *out, const struct pl_register *reg,
+                           const struct pl_value *v)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    *out = *v;
+    out->sets = (struct pl_span){0};
+    out->plain = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    PL_TRY(pl_bundle_parse(&b, reg->crypto, v->payload));
+    pl_bundle_keep_lasting(&b);
+    PL_TRY(pl_bundle_write(&out->plain, &b));
+    out->payload = pl_wr_span(&out->plain);
+    out->hold_s = pl_bundle_has_key(&b) ? PL_HOLD_FOREVER : v->hold_s;
+    return pl_entropy(out->id, sizeof(out->id));
+}
+
+/* Such a split may have finished after the backup, so its shares must not count as retired. */
+static pl_err lists_unfinished_split(bool *out, const struct pl_register *reg,
+                                     const struct pl_cell *cell)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    *out = false;
+    PL_TRY(pl_bundle_parse(&b, reg->crypto, cell->value.payload));
+    for (size_t i = 0; !pl_bundle_has_key(&b) && i < b.n; i++) {
+        struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+        *out |= pl_bundled_split(&d, &b.file[i], cell->name);
+    }
+    return PL_OK;
+}
+
+pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
+                         const struct pl_inherited *record)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    memcpy(cell.name, record->name, sizeof(cell.name));
+    PL_TRY(read_one(&cell.value, &pin, reg, record));
+    PL_TRY(record->doubted ? judge(&cell, reg, record) : PL_OK);
+    if (cell.pins.state >= PL_PINS_CONTESTED)
+        return take_lasting(out, reg, cell.pins.key);
+    bool is_splitting;
+    PL_TRY(lists_unfinished_split(&is_splitting, reg, &cell));
+    if (is_splitting)
+        return take_lasting(out, reg, &cell.value);
+    *out = cell.value;
+    cell.value = (struct pl_value){0};
+    return PL_OK;
+}
+
+pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherited *record,
+                          const struct pl_listed *listed)
+{
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    memcpy(cell.name, record->name, sizeof(cell.name));
+    if (listed)
+        memcpy(cell.value.id, listed->id, sizeof(listed->id));
+    PL_TRY(pl_inherited_read(&value, reg, record));
+    return pl_register_swap(reg, &cell, &value);
+}
+
+pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const struct pl_listing *l,
+                           const struct pl_listing *guarded)
+{
+    for (size_t at = 0; at < l->inheritances;) {
+        const struct pl_inherited *record = pl_inherited_next(l, &at);
+        const struct pl_listed *listed = pl_listing_find(l, record->name);
+        if (pl_listing_find(guarded, record->name)) /* converted since the backup */
+            continue;
+        if (listed ? !record->admin || pl_ballot_compare(listed->ballot, record->ballot) >= 0
+                   : record->removed && !record->doubted)
+            continue;
+        PL_TRY(pl_inherited_write(reg, record, listed));
+        ++*out_n;
+    }
+    return PL_OK;
+}

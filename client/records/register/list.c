@@ -1,0 +1,617 @@
+/* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
+#include "client/hsm/round.h"
+#include "client/hsm/compat/older.h"
+#include "client/records/sync/bundle.h"
+#include "client/records/register/given_up.h"
+#include "client/records/guarded/internal.h"
+#include "client/records/register/parallel.h"
+#include "client/records/register/pins.h"
+#include "client/vault_list/team.h"
+#include "policy/backup/backup.h"
+
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PAGES_MAX = 8192 };
+
+static int by_name(const void *a, const void *b) { return strcmp(a, b); }
+
+static int by_listed(const void *a, const void *b)
+{
+    return strcmp((*(struct pl_listed *const *)a)->name, (*(struct pl_listed *const *)b)->name);
+}
+
+const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name)
+{
+    struct pl_listed **node = (struct pl_listed **)tfind(name, &l->tree, by_name);
+    return node ? *node : NULL;
+}
+
+void pl_listing_free(struct pl_listing *l)
+{
+    tdestroy(l->tree, free);
+    free((void *)l->name);
+    free(l->stray);
+    free(l->inherited);
+    pl_value_free(&l->mark);
+}
+
+/* ---- Listing --------------------------------------------------------------------------------- */
+
+static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const char *name)
+{
+    struct pl_listed **node = (struct pl_listed **)tfind(name, &l->tree, by_name);
+    *out = node ? *node : NULL;
+    if (node)
+        return PL_OK;
+    if (l->names % 1024 == 0) {
+        void *more = reallocarray((void *)l->name, l->names + 1024, sizeof(struct pl_listed *));
+        PL_REQUIRE(more, NO_MEMORY);
+        l->name = (struct pl_listed **)more;
+    }
+    struct pl_listed *listed = calloc(1, sizeof(*listed));
+    PL_REQUIRE(listed, NO_MEMORY);
+    snprintf(listed->name, sizeof(listed->name), "%s", name);
+    if (!tsearch(listed, &l->tree, by_name)) {
+        free(listed);
+        return PL_FAIL(NO_MEMORY);
+    }
+    *out = l->name[l->names++] = listed;
+    pl_steps_count(l->steps, "fetching records");
+    return PL_OK;
+}
+
+static pl_err add_stray(struct pl_listing *l, size_t vault, const struct pl_api_record_slot *slot)
+{
+    if (l->strays % 1024 == 0) {
+        struct pl_stray *more = reallocarray(l->stray, l->strays + 1024, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        l->stray = more;
+    }
+    struct pl_stray *s = &l->stray[l->strays++];
+    *s = (struct pl_stray){.vault = vault, .promised = slot->promised, .altered = slot->serial > 0};
+    memcpy(s->address, slot->address, sizeof(s->address));
+    return PL_OK;
+}
+
+/* A record from a backup stays until the restore is confirmed, since the review reads it. */
+static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                              const struct pl_api_record_slot *slot)
+{
+    const pl_err e = pl_inherited_take(l, reg, vault, slot);
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED)
+        return add_stray(l, vault, slot);
+    if (e != PL_OK || !pl_roster_restored(pl_anchor_roster(reg->anchor), reg->vault_id[vault]))
+        return e;
+    PL_TRY(add_stray(l, vault, slot));
+    l->stray[l->strays - 1].altered = false;
+    return PL_OK;
+}
+
+static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
+
+/* The holders of a key usually show the same pin and value, so the last judgement is kept. */
+static pl_err judge_pin(struct pl_pin_verdict *last, const struct pl_register *reg,
+                        const struct pl_shown_pin *pin, const struct pl_value *value)
+{
+    const uint64_t numbers[] = {pin->threshold, pin->lifted_n, pin->value.payload.n,
+                                value->removed};
+    const struct pl_span inputs[] = {PL_ARR(numbers), PL_ARR(pin->handle),
+                                     pl_span(pin->lifted, pin->lifted_n), pin->value.payload,
+                                     value->payload};
+    uint8_t digest[sizeof(last->inputs)];
+    struct pl_pin_order order;
+    PL_TRY(pl_sha256(reg->crypto, digest, inputs, sizeof(inputs) / sizeof(*inputs)));
+    if (memcmp(digest, last->inputs, sizeof(digest)) == 0)
+        return PL_OK;
+    memcpy(last->inputs, digest, sizeof(digest));
+    last->protects = pl_pin_protects(&last->same, pin, value);
+    pl_pin_order_of(&order, reg, value->payload);
+    last->holders = order.vaults;
+    return PL_OK;
+}
+
+/* A pin keeps its name listed even if the value is unreadable or dropped. */
+static pl_err take_pin(struct pl_slot_facts *facts, struct pl_listing *l,
+                       const struct pl_register *reg, size_t vault,
+                       const struct pl_api_record_slot *slot)
+{
+    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    const struct pl_value *value = facts->value;
+    struct pl_listed *listed;
+    PL_TRY(pl_pin_read(&pin, reg, vault, slot));
+    const char *name = value ? value->name : pin.value.name;
+    if (!pin.live || !pl_pins_apply(reg, name))
+        return PL_OK;
+    PL_TRY(find_or_add(&listed, l, name));
+    if (!value) {
+        listed->doubted = true;
+        return PL_OK;
+    }
+    const struct pl_pin_verdict *verdict = &listed->pin;
+    PL_TRY(judge_pin(&listed->pin, reg, &pin, value));
+    facts->pinned = verdict->protects;
+    facts->doubted = !verdict->protects || !verdict->same || !(verdict->holders >> vault & 1);
+    return PL_OK;
+}
+
+static void take_newer(struct pl_listing *l, struct pl_listed *listed,
+                       const struct pl_register *reg, const struct pl_value *v)
+{
+    struct pl_pin_order order;
+    listed->restoring = pl_pins_apply(reg, v->name) && !pl_transit_is_complete(v->payload);
+    if (l->fenced && pl_pins_apply(reg, v->name)) {
+        pl_pin_order_of(&order, reg, v->payload);
+        listed->to_pin = order.vaults & ~(l->before_repair ? order.awaiting : 0);
+    }
+    if (l->newer)
+        l->newer(l->arg, v);
+}
+
+/* A writer can send different values under one ballot, so the descriptors are compared too. */
+static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_register *reg,
+                                  const struct pl_value *v, int order)
+{
+    uint8_t digest[sizeof(listed->descriptor)];
+    if (*v->policy || !pl_pins_apply(reg, v->name))
+        return PL_OK;
+    const struct pl_span files[] = {pl_payload_file(v->payload, PL_STORE_KEY), PL_LIT("\0"),
+                                    pl_payload_file(v->payload, PL_STORE_TRANSIT)};
+    PL_TRY(pl_sha256(reg->crypto, digest, files, 3));
+    listed->doubted |= order == 0 && memcmp(digest, listed->descriptor, sizeof(digest)) != 0;
+    memcpy(listed->descriptor, digest, sizeof(digest));
+    return PL_OK;
+}
+
+/* A guarded value with a wrong MAC, or of another policy, is left to a read, which can judge it. */
+static void take_judgement(struct pl_listed *listed, size_t vault,
+                           const struct pl_slot_facts *facts)
+{
+    const struct pl_value *v = facts->value;
+    listed->pinned |= (uint64_t)facts->pinned << vault;
+    listed->doubted |=
+        facts->doubted || (*v->policy && *listed->policy && strcmp(listed->policy, v->policy) != 0);
+    if (*v->policy && pl_ballot_compare(v->ballot, listed->ballot) > 0) {
+        memcpy(listed->policy, v->policy, sizeof(listed->policy));
+        memcpy(listed->descriptor, facts->digest, sizeof(facts->digest));
+    }
+}
+
+static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         const struct pl_slot_facts *facts, uint64_t promised)
+{
+    const struct pl_value *v = facts->value;
+    struct pl_cell cell = {.value = *v}; /* it only borrows the value */
+    struct pl_listed *listed;
+    PL_TRY(find_or_add(&listed, l, v->name));
+    take_judgement(listed, vault, facts);
+    listed->promised = promised > listed->promised ? promised : listed->promised;
+    const int order = pl_ballot_compare(v->ballot, listed->ballot);
+    if (order < 0)
+        return PL_OK;
+    listed->holders = (order > 0 ? 0 : listed->holders) | UINT64_C(1) << vault;
+    listed->ballot = v->ballot;
+    struct pl_rd payload = pl_rd(v->payload);
+    listed->removed = v->removed && pl_rd_be64(&payload) < PL_VERSION_GIVEN_UP;
+    listed->joint = !pl_sets_are_current(reg, v->sets);
+    memcpy(listed->id, v->id, sizeof(listed->id));
+    memcpy(cell.name, v->name, sizeof(cell.name));
+    cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
+    cell.pins.too_few =
+        pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
+    PL_TRY(compare_descriptors(listed, reg, v, order));
+    if (order > 0)
+        take_newer(l, listed, reg, v);
+    if (l->agreed && listed->holders == l->vaults && !listed->doubted)
+        l->agreed(l->arg, &cell);
+    return PL_OK;
+}
+
+static pl_err open_guarded(struct pl_slot_facts *facts, struct pl_value *value,
+                           const struct pl_register *reg, const struct pl_api_record_slot *slot)
+{
+    struct pl_vote vote;
+    bool authentic;
+    const pl_err e = pl_guarded_open(value, &vote, &authentic, reg, slot);
+    if (e != PL_OK)
+        return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
+    *facts = (struct pl_slot_facts){.value = value, .doubted = !authentic};
+    memcpy(facts->digest, vote.digest, sizeof(vote.digest));
+    return PL_OK;
+}
+
+pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                      const struct pl_api_record_slot *slot)
+{
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_slot_facts facts = {0};
+    if (l->guarded) {
+        PL_TRY(open_guarded(&facts, &value, reg, slot));
+    } else {
+        const pl_err e = pl_value_open(&value, reg, vault, slot);
+        PL_TRY(pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e);
+        facts.value = e == PL_OK ? &value : NULL;
+        PL_TRY(take_pin(&facts, l, reg, vault, slot));
+        facts.value = *value.name ? facts.value : NULL;
+    }
+    if (l->watcher)
+        l->watcher->slot(l->watcher, vault, slot, &facts);
+    if (facts.value)
+        return take_value(l, reg, vault, &facts, slot->promised);
+    return l->guarded ? add_stray(l, vault, slot) : take_unreadable(l, reg, vault, slot);
+}
+
+pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                            const struct pl_slot_facts *facts)
+{
+    return take_value(l, reg, vault, facts, 0);
+}
+
+static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                        const struct pl_api_record_slot *slot)
+{
+    struct pl_value mark PL_CLEANUP(pl_value_free) = {0};
+    PL_TRY(pl_value_open(&mark, reg, vault, slot));
+    PL_REQUIRE(!*mark.name, RECORD_ALTERED);
+    const int order = pl_ballot_compare(mark.ballot, l->mark.ballot);
+    if (order >= 0)
+        l->marked = (order > 0 ? 0 : l->marked) | UINT64_C(1) << vault;
+    if (order > 0) {
+        const struct pl_value older = l->mark;
+        l->mark = mark;
+        mark = older;
+    }
+    return PL_OK;
+}
+
+/* Sets *out_more if the vault has a further page. */
+static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_register *reg,
+                        size_t vault, const struct pl_hsm_result *answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_record_page m;
+    uint64_t *cursor = &l->cursor[vault];
+    PL_TRY(pl_page_read(&m, &memory, answer));
+    PL_REQUIRE(!l->fenced || !m.pending, WITNESSES_AWAY);
+    if (!(l->restarted >> vault & 1) && (*cursor <= m.dropped || m.next < *cursor)) {
+        l->restarted |= UINT64_C(1) << vault;
+        *cursor = 0;
+        *out_more = true;
+        return PL_OK;
+    }
+    if (l->watcher)
+        l->watcher->page(l->watcher, vault, *cursor, &m);
+    PL_TRY(m.mark.n ? take_mark(l, reg, vault, m.mark.v) : PL_OK);
+    for (size_t i = 0; i < m.slots.n; i++)
+        PL_TRY(pl_listing_add(l, reg, vault, &m.slots.v[i]));
+    *out_more = m.more;
+    if (!m.pending || m.more) /* what may still be undone is listed again */
+        *cursor = m.next;
+    return PL_OK;
+}
+
+void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e)
+{
+    char id[9];
+    l->vaults &= ~(UINT64_C(1) << vault);
+    l->error[vault] = e;
+    if (l->failure && pl_err_class(e) != PL_C_DENIED && pl_err_code(e) != PL_E_RECORD_ROSTER)
+        return;
+    pl_hex(id, pl_span(reg->vault_id[vault], 4));
+    l->failure = e;
+    snprintf(l->detail, sizeof(l->detail), "vault %s", id);
+}
+
+/* Released vaults refuse the member `guarded`, so a plain listing sends it only to those that ask
+ * for it. Returns whether to ask the vault again. */
+static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         pl_err e)
+{
+    const uint64_t bit = UINT64_C(1) << vault;
+    if (pl_err_code(e) == PL_E_RECORD_GUARDED && !(l->guarding & bit)) {
+        l->guarding |= bit;
+        return true;
+    }
+    if (!l->guarded || !pl_older_lacks(e, PL_NEW_MEMBER))
+        pl_listing_lose(l, reg, vault, e);
+    return false;
+}
+
+/* Takes a page from each of *open, and leaves those that have more. */
+static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct pl_listing *l)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_LIST, .vaults = *open};
+    struct pl_api_record_request m = {
+        .has_from = true, .has_pins = reg->by.pins, .pins = true, .has_roster = l->fenced};
+    memcpy(m.roster, reg->by.roster, sizeof(m.roster));
+    for (size_t i = 0; i < reg->n; i++) {
+        m.from = l->cursor[i];
+        m.has_guarded = l->guarded || (l->guarding >> i & 1);
+        m.guarded = l->guarded;
+        x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        PL_TRY(pl_api_write_record_request(&x.body[i], &m));
+    }
+    PL_TRY(reg->exchange(reg, &x));
+    *open = 0;
+    for (size_t i = 0; i < reg->n; i++)
+        if (x.answer[i] && x.answer[i]->error != PL_OK)
+            *open |= (uint64_t)take_refusal(l, reg, i, x.answer[i]->error) << i;
+    for (size_t i = 0; i < reg->n; i++) {
+        bool more = false;
+        const pl_err e = x.answer[i] && x.answer[i]->error == PL_OK
+                             ? take_page(&more, l, reg, i, x.answer[i])
+                             : PL_OK;
+        if (e != PL_OK)
+            pl_listing_lose(l, reg, i, e);
+        *open |= (uint64_t)more << i;
+    }
+    return PL_OK;
+}
+
+static pl_err listing_failure(const struct pl_listing *l, const struct pl_register *reg)
+{
+    const enum pl_code code = l->failure ? pl_err_code(l->failure) : PL_E_RECORD_FEW;
+    if (code == PL_E_DENIED || code == PL_E_RECORD_ROSTER || code == PL_E_RECORD_ALTERED)
+        return pl_hsm_explain(l->failure, "%s", l->detail);
+    char count[32];
+    snprintf(count, sizeof(count), "%d of %zu answer", __builtin_popcountll(l->vaults), reg->n);
+    return pl_register_few(reg, l->error, count);
+}
+
+pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg)
+{
+    l->restarted &= l->vaults;
+    if (l->names)
+        qsort((void *)l->name, l->names, sizeof(struct pl_listed *), by_listed);
+    pl_inherited_sort(l);
+    return l->vaults ? PL_OK : listing_failure(l, reg);
+}
+
+pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
+{
+    uint64_t open = l->vaults = pl_first_vaults(reg->n);
+    for (size_t i = 0; i < reg->n; i++) {
+        l->restarted |= (uint64_t)(l->cursor[i] == 0) << i;
+        l->error[i] = PL_OK;
+    }
+    for (unsigned page = 0; open && page < PAGES_MAX; page++)
+        PL_TRY(list_pages(&open, reg, l));
+    l->vaults &= ~open;
+    return pl_listing_finish(l, reg);
+}
+
+/* ---- Filling --------------------------------------------------------------------------------- */
+
+struct fill {
+    const struct pl_register *reg;
+    const struct pl_listing *l, *guarded;
+    struct pl_filled *out;
+    struct pl_parallel work;   /* it counts the copied records */
+    _Atomic uint64_t complete; /* the vaults that have every record */
+    bool garbage;              /* something can be dropped */
+    struct {
+        pl_err error;
+        char detail[PL_DETAIL_SIZE];
+    } first;
+};
+
+static bool needs_copy(void *arg, size_t item)
+{
+    const struct fill *f = arg;
+    const struct pl_listed *listed = f->l->name[item];
+    const struct pl_listed *converted = pl_listing_find(f->guarded, listed->name);
+    if (converted && *converted->policy)
+        return false;
+    /* Without holders it has only a pin, from which it is written again afterwards. */
+    return listed->holders && (listed->joint || (f->l->vaults & ~listed->holders));
+}
+
+static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
+{
+    return listed->removed && !listed->pinned && !listed->doubted && !listed->joint &&
+           listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= PL_ROUND_DROPPED;
+}
+
+static pl_err spread(struct fill *f, const struct pl_register *reg, const struct pl_listed *listed)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    memcpy(cell.name, listed->name, sizeof(cell.name));
+    for (size_t i = 0; i < reg->n; i++)
+        cell.promised[i] = listed->promised;
+    PL_TRY(pl_register_swap(reg, &cell, NULL));
+    if (!pl_sets_are_current(reg, cell.value.sets))
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a vault has stopped answering");
+    f->complete &= cell.holders;
+    return PL_OK;
+}
+
+static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
+{
+    struct fill *f = arg;
+    const struct pl_listed *listed = f->l->name[item];
+    const pl_err e = spread(f, reg, listed);
+    f->work.done += e == PL_OK;
+    return pl_hsm_explain(e, "key %.128s: %.100s", listed->name, pl_hsm_detail());
+}
+
+static pl_err spread_all(struct fill *f)
+{
+    f->work = (struct pl_parallel){.visit = spread_one,
+                                   .is_due = needs_copy,
+                                   .arg = f,
+                                   .items = f->l->names,
+                                   .steps = f->l->steps,
+                                   .doing = "copying records"};
+    const pl_err e = pl_parallel_run(&f->work, f->reg);
+    f->out->copied += f->work.done;
+    for (size_t i = 0; i < f->l->names; i++)
+        f->garbage |= is_garbage(f, f->l->name[i]);
+    return f->first.error ? pl_hsm_explain(f->first.error, "%s", f->first.detail) : e;
+}
+
+static uint64_t granted_by(const struct pl_asked *x)
+{
+    uint64_t granted = 0;
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+        struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+        struct pl_api_record_page m;
+        if (x->answer[i] && pl_page_read(&m, &memory, x->answer[i]) == PL_OK && m.granted)
+            granted |= UINT64_C(1) << i;
+    }
+    return granted;
+}
+
+/* Round 0 has the joint sets, and round 1 the roster's alone. */
+static pl_err send_mark(struct fill *f, struct pl_span sets)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.vaults = f->complete};
+    struct pl_value mark PL_CLEANUP(pl_value_free) = {0};
+    const struct pl_ballot ballot = {f->reg->by.serial, pl_sets_are_current(f->reg, sets)};
+    PL_TRY(pl_value_make(&mark, &(struct pl_value){.removed = true}, "", sets, ballot));
+    PL_TRY(pl_value_send(&x, f->reg, &mark));
+    f->complete = granted_by(&x);
+    if (!pl_sets_covered(f->reg, sets, f->complete))
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%d of %zu have every record",
+                              __builtin_popcountll(f->complete), f->reg->n);
+    return PL_OK;
+}
+
+static pl_err mark(struct fill *f, struct pl_span sets)
+{
+    struct pl_wr current PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_sets_join(&current, f->reg, (struct pl_span){0}, 0));
+    PL_TRY(pl_sets_are_current(f->reg, sets) ? PL_OK : send_mark(f, sets));
+    return send_mark(f, pl_wr_span(&current));
+}
+
+/* ---- Dropping -------------------------------------------------------------------------------- */
+
+static pl_err write_drop(struct pl_asked *x, const struct pl_register *reg, size_t vault,
+                         const uint8_t address[static 32], uint64_t promised)
+{
+    struct pl_api_record_request m = {
+        .has_address = true, .has_roster = true, .has_round = true, .round = promised};
+    memcpy(m.address, address, sizeof(m.address));
+    memcpy(m.roster, reg->by.roster, sizeof(m.roster));
+    x->op = PL_REGISTER_DROP;
+    x->vaults |= UINT64_C(1) << vault;
+    x->body[vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    return pl_api_write_record_request(&x->body[vault], &m);
+}
+
+/* No vault may have accepted anything since it was listed, so each is held to the promise that its
+ * removal made. A later promise keeps the record until the next time. */
+static pl_err drop_removed(struct fill *f, const struct pl_listed *listed)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
+    const uint64_t promised =
+        listed->ballot.serial == f->reg->by.serial ? listed->ballot.round + 1 : 0;
+    uint8_t address[32];
+    if (listed->promised > promised) {
+        PL_TRY(spread(f, f->reg, listed));
+        f->out->copied++;
+        return PL_OK;
+    }
+    for (size_t i = 0; i < f->reg->n; i++) {
+        PL_TRY(pl_register_address(address, f->reg, i, listed->name));
+        PL_TRY(write_drop(&x, f->reg, i, address, promised));
+    }
+    PL_TRY(f->reg->exchange(f->reg, &x));
+    f->out->dropped += granted_by(&x) != 0;
+    return PL_OK;
+}
+
+/* Whether it is at the address of a record that has been copied over it. */
+static bool is_replaced(const struct fill *f, const struct pl_stray *s)
+{
+    uint8_t address[32];
+    for (size_t i = 0; i < f->l->names; i++)
+        if (f->l->name[i]->holders && !(f->l->name[i]->holders >> s->vault & 1) &&
+            pl_register_address(address, f->reg, s->vault, f->l->name[i]->name) == PL_OK &&
+            memcmp(address, s->address, sizeof(address)) == 0)
+            return true;
+    return false;
+}
+
+static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
+    if (s->altered && is_replaced(f, s))
+        return PL_OK;
+    if (s->promised > PL_ROUND_DROPPED ||
+        (s->altered && (!f->reg->accept_loss || f->reg->keeps_unreadable))) {
+        f->out->unreadable += s->altered;
+        return PL_OK;
+    }
+    PL_TRY(write_drop(&x, f->reg, s->vault, s->address, s->promised));
+    return f->reg->exchange(f->reg, &x);
+}
+
+static pl_err drop_garbage(struct fill *f)
+{
+    for (size_t i = 0; i < f->l->names; i++)
+        PL_TRY(is_garbage(f, f->l->name[i]) ? drop_removed(f, f->l->name[i]) : PL_OK);
+    for (size_t i = 0; i < f->l->strays; i++)
+        PL_TRY(drop_stray(f, &f->l->stray[i]));
+    return PL_OK;
+}
+
+static pl_err check_founding(const struct pl_register *reg, const struct pl_listing *l,
+                             enum pl_founding founding)
+{
+    const bool all = l->vaults == pl_first_vaults(reg->n);
+    if (l->mark.ballot.serial || founding == PL_FOUND_NOW || (all && reg->accept_loss))
+        return PL_OK;
+    if (!all)
+        return pl_hsm_explain(PL_FAIL(RECORD_UNFILLED), "%s%s", l->detail,
+                              l->failure ? " is unavailable" : "");
+    if (founding != PL_FOUND_NEVER && !l->names && !l->guarding)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RECORD_LOST), "%s", reg->by.awaiting ? PL_FINISH_RESTORE : "");
+}
+
+/* Copies the records of both kinds, and computes the sets of the next mark. A guarded record that
+ * fails does not hold up the plain ones. */
+static pl_err spread_both(struct pl_wr *out_sets, struct fill *f, struct pl_listing *guarded)
+{
+    const struct pl_register *reg = f->reg;
+    uint64_t complete = f->complete;
+    const pl_err e = f->l->guarding ? pl_guarded_spread(f->out, &complete, reg, guarded) : PL_OK;
+    f->complete = complete;
+    if (e != PL_OK) {
+        f->first.error = e;
+        snprintf(f->first.detail, sizeof(f->first.detail), "%s", pl_hsm_detail());
+    }
+    PL_TRY(spread_all(f));
+    PL_TRY(pl_sets_join(out_sets, reg, f->l->mark.sets, f->l->vaults));
+    if (!pl_sets_covered(reg, pl_wr_span(out_sets), f->l->vaults))
+        return listing_failure(f->l, reg);
+    if (f->l->guarding &&
+        !pl_sets_covered(reg, pl_wr_span(out_sets), f->l->vaults & guarded->vaults))
+        return listing_failure(guarded, reg);
+    return PL_OK;
+}
+
+pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
+                        const struct pl_listing *l, enum pl_founding founding)
+{
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_listing guarded PL_CLEANUP(pl_listing_free) = {
+        .fenced = true, .guarded = true, .steps = l->steps};
+    struct fill f = {.reg = reg, .l = l, .guarded = &guarded, .out = out, .complete = l->vaults};
+    const uint64_t all = pl_first_vaults(reg->n);
+    *out = (struct pl_filled){0};
+    PL_REQUIRE(l->fenced && l->restarted == l->vaults, BUG);
+    if (2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n)
+        return listing_failure(l, reg);
+    PL_TRY(check_founding(reg, l, founding));
+    PL_TRY(spread_both(&sets, &f, &guarded));
+    const bool drops = f.complete == all && !reg->by.awaiting && (f.garbage || l->strays);
+    out->marked = !pl_sets_are_current(reg, l->mark.sets) || (f.complete & ~l->marked);
+    if (out->marked || (drops && l->mark.ballot.serial != reg->by.serial))
+        PL_TRY(mark(&f, pl_wr_span(&sets)));
+    PL_TRY(pl_register_inherit(&out->inherited, reg, l, &guarded));
+    return drops && f.complete == all ? drop_garbage(&f) : PL_OK;
+}

@@ -1,0 +1,392 @@
+/* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
+ * list goes on. */
+#include "client/records/register/parallel.h"
+#include "client/hsm/attempts.h"
+#include "client/records/sync/internal.h"
+#include "client/store/kv_names.h"
+#include "client/vault_list/team.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { CURSORS_BYTES = PL_VAULTS_MAX * (PL_ID_BYTES + 8), PATIENCE_MS = 200 };
+
+struct pass {
+    struct pl_hsm *hsm;
+    struct pl_sync_order *order;
+    struct pl_register reg;
+    struct pl_cache cache;
+    struct pl_listing listing;
+    struct pl_store_list names; /* of the keys that the folder had at the start */
+    struct pl_store_index formers;
+    struct pl_parallel work; /* it counts the pinned names */
+    atomic_bool skipped;     /* a record is left for the next time */
+    pl_err failure;          /* the first; NULL: none */
+    char detail[PL_DETAIL_SIZE];
+};
+
+static void pass_free(struct pass **s)
+{
+    if (!*s)
+        return;
+    pl_store_list_free(&(*s)->names);
+    pl_store_index_free(&(*s)->formers);
+    pl_listing_free(&(*s)->listing);
+    pl_register_close(&(*s)->reg);
+    free(*s);
+}
+
+static void note_skipped(struct pass *s, pl_err e)
+{
+    if (e == PL_OK)
+        return;
+    s->skipped = true;
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || pl_err_may_pass(e))
+        s->order->unfinished = true;
+}
+
+static void note(struct pass *s, pl_err e)
+{
+    note_skipped(s, e);
+    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || s->failure)
+        return;
+    s->failure = e;
+    snprintf(s->detail, sizeof(s->detail), "%s", pl_hsm_detail());
+}
+
+/* ---- Cursors --------------------------------------------------------------------------------- */
+
+static pl_err read_cursors(struct pl_wr *out, struct pass *s)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_cache_path(path, s->cache.folder, PL_CACHE_CURSORS, ""));
+    if (pl_file_read(out, path, CURSORS_BYTES) != PL_OK || s->order->fills || s->order->values)
+        return PL_OK;
+    for (struct pl_rd r = pl_rd(pl_wr_span(out)); pl_rd_left(&r);) {
+        const struct pl_span id = pl_rd_bytes(&r, PL_ID_BYTES);
+        const uint64_t cursor = pl_rd_be64(&r);
+        for (size_t i = 0; i < s->reg.n; i++)
+            if (pl_span_eq(id, PL_ARR(s->reg.vault_id[i])) && cursor <= PL_U53_MAX)
+                s->listing.cursor[i] = cursor;
+    }
+    return PL_OK;
+}
+
+static pl_err write_cursors(const struct pass *s, struct pl_span before)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = 0; i < s->reg.n; i++) {
+        pl_wr_bytes(&text, PL_ARR(s->reg.vault_id[i]));
+        pl_wr_be64(&text, s->listing.vaults >> i & 1 ? s->listing.cursor[i] : 0);
+    }
+    PL_TRY(pl_wr_end(&text));
+    PL_TRY(pl_store_cache_path(path, s->cache.folder, PL_CACHE_CURSORS, ""));
+    if (s->skipped || pl_span_eq(before, pl_wr_span(&text)))
+        return PL_OK;
+    return pl_hsm_explain(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
+                          path);
+}
+
+/* ---- One name -------------------------------------------------------------------------------- */
+
+static pl_err note_former(void *record, const char *path, bool temporary)
+{
+    if (!temporary)
+        pl_sync_note(record, path);
+    return PL_OK;
+}
+
+static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_path(path, s->cache.folder, name, PL_STORE_KEY));
+    PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
+    (*out)->reg.accept_loss = s->order->accept_loss;
+    (*out)->pins_restored = s->order->pins_restored;
+    return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
+}
+
+struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
+                                 const char *name, const uint8_t *id)
+{
+    struct pl_sync *r = calloc(1, sizeof(*r));
+    if (!r)
+        return (struct pl_glance){.unsent = true};
+    r->reg = *reg;
+    r->cache = *cache;
+    (void)snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
+    pl_cached_read(r);
+    const struct pl_glance g = {r->cached.exists, pl_sync_is_unsent(r),
+                                id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
+    pl_bundle_free(&r->cached.bundle);
+    pl_wipe(&r->reg, sizeof(r->reg));
+    free(r);
+    return g;
+}
+
+/* There may be very many secrets, and using one needs no file. */
+static bool gets_files(const struct pass *s, const char *name)
+{
+    const enum pl_kv_name kind = pl_kv_name_kind(pl_span_str(name));
+    return kind == PL_KV_OTHER || (kind == PL_KV_PART && s->order->values);
+}
+
+/* A value from the list is taken only if it is the next that this folder sees. A command may have
+ * written a later one since the list was read; then the pull below looks again. */
+static void take_agreed(void *arg, struct pl_cell *cell)
+{
+    struct pass *s = arg;
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (s->order->entry && pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY)
+        s->order->entry(s->order->arg, cell);
+    if (!gets_files(s, cell->name))
+        return;
+    const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, cell->value.id);
+    if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
+        r->depth > 1)
+        return;
+    struct pl_rd payload = pl_rd(cell->value.payload);
+    if (pl_rd_be64(&payload) <= r->cached.bundle.version)
+        return;
+    r->cell = *cell;
+    (void)!pl_sync_follow(r);
+    r->cell.value = (struct pl_value){0}; /* it is the listing's */
+}
+
+static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *listed)
+{
+    return listed &&
+           (pl_listed_is_doubted(listed) || (listed->to_pin & s->listing.vaults & ~listed->pinned));
+}
+
+/* Only a vault that has a copy takes a pin. A repair of the keys finds out which have one, and so
+ * adds the pins that are missing at only some vaults. */
+static uint64_t presumed_holders(const struct pass *s, const struct pl_sync *r)
+{
+    struct pl_pin_order order;
+    if (!s->order->values)
+        return UINT64_MAX;
+    pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
+    return r->cell.pins.state == PL_PINS_NONE ? ~order.moved : 0;
+}
+
+static pl_err upload(struct pass *s, struct pl_sync *r)
+{
+    /* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
+    const bool may_pin = r->reg.by.awaiting ? r->pins_restored : !s->order->confirms_restore;
+    const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r, presumed_holders(s, r));
+    if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
+        return PL_OK;
+    PL_TRY(pl_sync_keep(r));
+    s->work.done += pins;
+    return PL_OK;
+}
+
+static pl_err sync_name(struct pass *s, const struct pl_register *reg, const char *name)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (!gets_files(s, name))
+        return PL_OK;
+    const struct pl_listed *listed = pl_listing_find(&s->listing, name);
+    const struct pl_glance g = pl_cache_glance(&s->cache, reg, name, listed ? listed->id : NULL);
+    const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
+                                : g.cached && s->listing.restarted == s->listing.vaults;
+    if (!differs && !g.unsent && !has_doubtful_pins(s, listed))
+        return PL_OK;
+    PL_TRY(open_name(&r, s, name));
+    PL_TRY(pl_sync_pull(r));
+    return upload(s, r);
+}
+
+/* ---- All names ------------------------------------------------------------------------------- */
+
+static pl_err sync_listed(void *arg, struct pl_register *reg, size_t item)
+{
+    struct pass *s = arg;
+    const pl_err e = sync_name(s, reg, s->listing.name[item]->name);
+    note_skipped(s, e);
+    return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
+}
+
+static void sync_names(struct pass *s)
+{
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    s->work = (struct pl_parallel){.visit = sync_listed,
+                                   .arg = s,
+                                   .items = s->listing.names,
+                                   .steps = s->order->steps,
+                                   .doing = "pinning names"};
+    if (!s->order->fills) /* little is written then */
+        s->reg.threads = 0;
+    if (!s->order->only_listed || s->listing.restarted == s->listing.vaults)
+        note(s, pl_store_cached_names(&cached, s->cache.folder));
+    for (size_t i = 0; i < cached.n; i++)
+        if (!pl_listing_find(&s->listing, cached.text[i]))
+            note(s, sync_name(s, &s->reg, cached.text[i]));
+    note(s, pl_parallel_run(&s->work, &s->reg));
+    for (size_t i = 0; i < s->names.n; i++) {
+        const char *name = s->names.text[i];
+        if (!pl_store_cache_has(s->cache.folder, PL_CACHE_RECORD, name) &&
+            !pl_listing_find(&s->listing, name))
+            note(s, sync_name(s, &s->reg, name));
+    }
+    s->order->pinned += s->work.done;
+}
+
+/* A replaced vault that no roster has listed was a sole owner's, and had no records. */
+static size_t count_replaced(const struct pl_chain *chain)
+{
+    const struct pl_api_roster *head = &pl_chain_head(chain)->m;
+    size_t replaced = 0;
+    for (size_t i = 0; i < head->successors.n; i++) {
+        size_t at = 0;
+        while (at < chain->n && !pl_roster_vault(chain->roster[at], head->successors.v[i].from))
+            at++;
+        replaced += at < chain->n;
+    }
+    return replaced;
+}
+
+/* The rosters remember replaced vaults, and the folder any record that it has seen. */
+enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
+{
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    const bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n ||
+                             pl_store_cached_names(&cached, cache->folder) != PL_OK || cached.n > 0;
+    return had_records ? PL_FOUND_NEVER : PL_FOUND_IF_ALL;
+}
+
+pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache)
+{
+    struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
+    struct pl_filled filled;
+    PL_TRY(pl_register_list(reg, &listing));
+    return pl_register_fill(&filled, reg, &listing, pl_cache_founding(reg, cache));
+}
+
+static pl_err list_again(struct pass *s)
+{
+    pl_listing_free(&s->listing);
+    s->listing = (struct pl_listing){.agreed = take_agreed, .arg = s};
+    return pl_register_list(&s->reg, &s->listing);
+}
+
+static pl_err list(struct pass *s)
+{
+    s->listing.agreed = take_agreed;
+    s->listing.arg = s;
+    s->listing.steps = s->order->steps;
+    s->listing.before_repair = s->order->before_repair;
+    s->listing.fenced = s->order->fills;
+    const pl_err e = pl_register_list(&s->reg, &s->listing);
+    if (e == PL_OK || !s->order->fills)
+        return e;
+    note(s, e); /* it may still be read without the witnesses */
+    s->order->fills = false;
+    return list_again(s);
+}
+
+/* The quorum that declared vaults lost has accepted what the records lose with them. That holds
+ * until the vaults have a mark that they can be a majority for. */
+static void accept_signed_loss(struct pass *s)
+{
+    const struct pl_roster *roster = pl_anchor_roster(s->reg.anchor);
+    if (s->order->accept_loss || roster->m.lost.n == 0 ||
+        pl_sets_covered(&s->reg, s->listing.mark.sets, UINT64_MAX))
+        return;
+    s->order->accept_loss = s->reg.accept_loss = s->reg.keeps_unreadable = true;
+}
+
+pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
+{
+    struct pl_wr cursors PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
+    if (!pl_sync_has_cache(hsm))
+        return PL_OK;
+    struct pass *s PL_CLEANUP(pass_free) = calloc(1, sizeof(*s));
+    PL_REQUIRE(s, NO_MEMORY);
+    s->hsm = hsm;
+    s->order = order;
+    s->reg.accept_loss = order->accept_loss;
+    PL_TRY(pl_register_open(&s->reg, hsm, 0));
+    s->reg.confirms_restore = order->confirms_restore;
+    PL_REQUIRE(!order->accept_loss || (s->reg.by.admin && !s->reg.by.maintainer), RECORD_DENIED);
+    order->fills &= s->reg.by.admin && !order->dry_run;
+    PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));
+    PL_TRY(read_cursors(&cursors, s));
+    if (!order->only_listed) {
+        note(s, pl_store_names(&s->names, hsm->folder));
+        note(s, pl_store_index_read(&s->formers, hsm->folder));
+    }
+    const enum pl_founding founding =
+        order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
+    PL_TRY(list(s));
+    if (order->fills) {
+        accept_signed_loss(s);
+        note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));
+    }
+    PL_TRY(order->filled.inherited ? list_again(s) : PL_OK);
+    sync_names(s);
+    note(s, write_cursors(s, pl_wr_span(&cursors)));
+    pl_hsm_enter();
+    return s->failure ? pl_hsm_explain(s->failure, "%s", s->detail) : PL_OK;
+}
+
+/* ---- Without a folder ------------------------------------------------------------------------ */
+
+static pl_err read_pinned(const struct pl_value **out, struct pl_register *reg,
+                          struct pl_cell *cell)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do {
+        e = pl_register_read(reg, cell);
+        e = e == PL_OK ? pl_pins_choose(out, reg, cell) : e;
+    } while (pl_register_try_again(reg, cell, &attempts, &e));
+    return e;
+}
+
+pl_err pl_sync_fetch_unchecked(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_value *value = &cell.value;
+    PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(read_pinned(&value, &reg, &cell));
+    const struct pl_span descriptor = pl_payload_file(value->payload, PL_STORE_KEY);
+    PL_REQUIRE(descriptor.n, NAME_UNKNOWN);
+    pl_wr_bytes(out, descriptor);
+    return pl_wr_end(out);
+}
+
+pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    char stored[PL_HSM_NAME_MAX + 1];
+    name = pl_app_name_stored(stored, name);
+    PL_TRY(pl_sync_fetch_unchecked(&descriptor, hsm, name));
+    PL_TRY(pl_application_check_key(hsm, name, pl_wr_span(&descriptor)));
+    pl_wr_bytes(out, pl_wr_span(&descriptor));
+    return pl_wr_end(out);
+}
+
+pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
+    struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_bundle_put(&b, reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));
+    PL_TRY(pl_bundle_write(&payload, &b));
+    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
+    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
+    next.payload = pl_wr_span(&payload);
+    return pl_register_swap_until(&reg, &cell, &next, 0);
+}

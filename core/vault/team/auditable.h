@@ -1,0 +1,45 @@
+/* Which keys' entries a member of the team reads through GET /v1/audit.
+ *
+ * The state forgets a destroyed key, but the log has each of its policies. So the last policy in
+ * the log decides, for live keys too. It is evaluated for the caller's key alone, at an unknown
+ * time. A right that depends on more than that is available only through the key's own route. */
+#ifndef PL_VAULT_TEAM_AUDITABLE_H
+#define PL_VAULT_TEAM_AUDITABLE_H
+
+#include "vault/records/guarded.h"
+#include "vault/vault.h"
+
+struct pl_roster;
+struct pl_auditable;
+
+/* The keys of the caller with this SPKI hash, under one roster. `seed` is random. NO_MEMORY. */
+PL_CHECKED pl_err pl_auditable_new(struct pl_auditable **out, const uint8_t caller[static 32],
+                                   const uint64_t seed[static 2]);
+void pl_auditable_free(struct pl_auditable *a); /* NULL allowed */
+/* Takes the next entry of the log. After an error, the same entry must follow again. */
+PL_CHECKED pl_err pl_auditable_take(struct pl_auditable *a, struct pl_crypto *c,
+                                    const struct pl_roster *roster, const struct pl_entry *entry);
+/* pl_entry_about() for any of these keys. An administrator also gets the changes of secrets that
+ * the vault logged while it had no KV key. */
+bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
+                        const struct pl_entry *entry);
+/* Whether the turn is for this route. If so, it sets the SPKI hash of its caller. */
+bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32]);
+/* The features that the turn's caller has named. */
+uint32_t pl_turn_features(const struct pl_turn *t);
+
+/* A writer's change of a guarded record. Its SECRET entry has the handle of the KV key, or zeros,
+ * the policy's name as its rule, and: 32 id, u8 removed, and the rest is the label. */
+struct pl_secret_change {
+    uint8_t id[32];
+    bool removed;
+    struct pl_span label; /* see client/records/kinds/kv_label.h; it may be empty */
+};
+enum { PL_SECRET_CHANGE_BYTES = 32 + 1 + PL_LABEL_BYTES };
+/* history.c: false for any other entry. *out borrows from it. */
+bool pl_entry_secret(struct pl_secret_change *out, const struct pl_entry *entry);
+
+/* history.c: the handle of the key that an entry is about; zeros if there is none. */
+void pl_entry_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_entry *entry);
+
+#endif
