@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What the agent of commit 3a76c412 stored, and what it gave its clients to store, still works. TAP.
 
-    agent_files.py            opens 3a76c412/agent.tar.gz
+    agent_files.py            opens 0.2.0/agent.tar.gz
     agent_files.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -16,7 +16,7 @@ from released import Commands, Folder
 from harness.agents import Agent, b64, end, ok, play, read, vec, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "3a76c412", "agent.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "agent.tar.gz")
 FROM_VAULT = {name: made for name, made in json.loads(read(migration.RECORDED)).items() if name in ("chacha", "p256")}
 LARGE = b64(bytes(64 * 1024 + 1))  # the smallest plaintext that takes an envelope
 CALLER_IV_TYPE, IV, LABEL = b"\x0a", vec(b"an iv of 12."), b"A label / with spaces"

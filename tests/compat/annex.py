@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A vault's log with an annex, and a request with a custodian's certificate, as commit 4edcbbe2 stored them. TAP.
 
-    annex.py            opens 4edcbbe2/annex.tar.gz
+    annex.py            opens 0.3.0/annex.tar.gz
     annex.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -14,7 +14,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "4edcbbe2", "annex.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "annex.tar.gz")
 
 
 def write(c):

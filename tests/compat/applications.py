@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """An application's record of 6ac567fa, and the tracked generations and the template's text of 9f9f70f5. TAP.
 
-    applications.py COMMIT            opens COMMIT/applications.tar.gz; that of 15b55c0f also has a retirement's record
+    applications.py COMMIT            opens that commit's archive; that of 15b55c0f also has a retirement's record
     applications.py COMMIT --write    wrote it; never write it again
 """
 import json
@@ -15,7 +15,8 @@ from released import Commands, Folder, secret
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, sys.argv[1], "applications.tar.gz")
+ARCHIVES = {"9f9f70f5": "0.3.0/applications.tar.gz", "15b55c0f": "0.3.0/retirement.tar.gz"}
+ARCHIVE = os.path.join(HERE, ARCHIVES[sys.argv[1]])
 PLEIAD = os.environ["PLEIAD"]
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """An audit archive, its record, and a backup's KV secrets, as commit 97004085 stored them. TAP.
 
-    archive.py            opens 97004085/archive.tar.gz
+    archive.py            opens 0.4.0/archive.tar.gz
     archive.py --write    wrote it, with the programs of that commit; never write it again
 
 The secret was removed after the backup.
@@ -16,7 +16,7 @@ from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, keyring, stop_agents
 from released import Commands, Folder
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "97004085", "archive.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "archive.tar.gz")
 
 
 def write(c):

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A backup of the first format is restored, and a vault that had restored one still awaits its confirmation. TAP.
 
-    backup.py            opens 58247a4f/backup.tar.gz
-    backup.py --write    wrote it, with the programs of that commit; never write it again
+    backup.py            opens 0.2.0/backup.tar.gz
+    backup.py --write    wrote it, with the programs of commit 58247a4f; never write it again
 
 The backup has vaults 1 and 2. Vault 3 has restored the first, and has that in a snapshot. The archive also has the
 OpenPGP keys of the two custodians.
@@ -19,7 +19,7 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshot
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "58247a4f", "backup.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "backup.tar.gz")
 NAMES = "Dee", "Eli"
 
 

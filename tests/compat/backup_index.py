@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A backup's index is read, and a key that the backup has twice is restored. TAP.
 
-    backup_index.py            opens dd1b9ec1/backup.tar.gz
+    backup_index.py            opens 0.3.0/backup-index.tar.gz
     backup_index.py --write    wrote it, with TAKE_BACKUP set; never write it again
 
 The key was rotated while the backup was taken. The archive also has the OpenPGP keys of the two custodians.
@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "dd1b9ec1", "backup.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "backup-index.tar.gz")
 NAMES = "Dee", "Eli"
 
 

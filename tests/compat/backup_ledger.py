@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The ledgers of a folder of backups, and the date of a needed one, as commit 04beab88 stored them. TAP.
 
-    backup_ledger.py            opens 04beab88/backups.tar.gz
+    backup_ledger.py            opens 0.4.0/backup-ledger.tar.gz
     backup_ledger.py --write    wrote it, with the programs of that commit; never write it again
 
 The older backup is the last one with the first version of a key.
@@ -17,7 +17,7 @@ from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, keyring, stop_agents
 from released import Commands, Folder
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "04beab88", "backups.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "backup-ledger.tar.gz")
 BACK_UP = "constellation", "backup", "backups", "--keep", "1"
 
 

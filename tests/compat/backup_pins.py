@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A backup whose records have pins is restored. TAP.
 
-    backup_pins.py            opens fe0771fd/backup.tar.gz
+    backup_pins.py            opens 0.3.0/backup-pins.tar.gz
     backup_pins.py --write    wrote it, with OVERWRITE_RECORD set; never write it again
 
 The record of the secret was overwritten, so only its pins have the descriptor. The archive also has the OpenPGP keys of
@@ -18,7 +18,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "fe0771fd", "backup.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "backup-pins.tar.gz")
 NAMES = "Dee", "Eli"
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A list of builds, a retirement, a proposal and a given secret, as commit 64dcfee5 stored them. TAP.
 
-    build_lists.py            opens 64dcfee5/builds.tar.gz
+    build_lists.py            opens 0.4.0/build-lists.tar.gz
     build_lists.py --write    wrote it, with the programs of that commit; never write it again
 
 The application is the `pleiad` command, whose measurement changes, so the test promotes the present one.
@@ -15,7 +15,7 @@ import time
 from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "64dcfee5", "builds.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "build-lists.tar.gz")
 QUORUM = "--sign-with", "ben.pem"
 LIST = "--app", "billing"
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A key with two owners, whose certificates name its handle, and a request with a reason and a file name. TAP.
 
-    co_owners.py            opens 6a6721f2/co-owners.tar.gz
-    co_owners.py --write    wrote it, with the programs of that commit; never write it again
+    co_owners.py            opens 0.2.0/co-owners.tar.gz
+    co_owners.py --write    wrote it, with the programs of commit 6a6721f2; never write it again
 """
 import json
 import os
@@ -14,7 +14,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "6a6721f2", "co-owners.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "co-owners.tar.gz")
 POLICY = {"pleiad_policy": 1, "owner_quorum": 1,
           "principals": {"owner": {"me": {"kind": "key"}, "ben": {"kind": "key", "spki_sha256": "ab" * 32}}},
           "operations": [{"id": "use", "to": ["owner/me"], "allow": ["sign", "describe", "read_policy"]}]}

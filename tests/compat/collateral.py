@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Vaults still know a revocation that their collateral folder lacks. TAP.
 
-    collateral.py            opens 594f60f2/collateral.tar.gz
-    collateral.py --write    wrote it, with the programs of that commit; never write it again
+    collateral.py            opens 0.3.0/collateral.tar.gz
+    collateral.py --write    wrote it, with the programs of commit 594f60f2; never write it again
 
 Vault 1 has the revocation in a snapshot, and vault 2 in its log.
 """
@@ -18,7 +18,7 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshot
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "594f60f2", "collateral.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "collateral.tar.gz")
 
 
 def write(c):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The state directory that the console of commit 8f3c2a0 stored still works, and a newer one is refused. TAP.
 
-    console.py            opens 8f3c2a0/console.tar.gz
+    console.py            opens 0.1.0/console.tar.gz
     console.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -16,7 +16,7 @@ from harness.console_user import PASSKEY, Administrator, must, states, until
 from released import Folder
 
 HERE = Path(__file__).resolve().parent
-ARCHIVE = HERE / '8f3c2a0' / 'console.tar.gz'
+ARCHIVE = HERE / '0.1.0' / 'console.tar.gz'
 OPTIONS = '--data-owners', 'data'
 KEPT = 'home/console/principal.json', 'home/console/token', 'data/console.json'
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What commit 7efe9d24 stored after a shared console had retired an application's last build. TAP.
 
-    console_builds.py            opens 7efe9d24/console_builds.tar.gz
+    console_builds.py            opens 0.4.0/console-builds.tar.gz
     console_builds.py --write    wrote it, with the programs of that commit; never write it again
 
 It has a hold that a passkey signed, an annex with an empty `applications`, a proposal that the console has discarded,
@@ -19,7 +19,7 @@ from harness.consoles import PLEIAD, Console, ok, play
 from harness.passkeys import Passkey
 from released import Commands, Folder
 
-ARCHIVE = Path(__file__).resolve().parent / '7efe9d24' / 'console_builds.tar.gz'
+ARCHIVE = Path(__file__).resolve().parent / '0.4.0' / 'console-builds.tar.gz'
 QUORUM = '--sign-with', 'ben.pem'
 LIST = '--app', 'billing'
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What vaults of commit cf63db5 recorded about replicas and kept children is still in force. TAP.
 
-    copies.py            opens cf63db5/copies.tar.gz
+    copies.py            opens 0.2.0/copies.tar.gz
     copies.py --write    wrote it, with the programs of that commit; never write it again
 
 Keys named early-* are loaded from a snapshot, and those named late-* are replayed from the log.
@@ -17,7 +17,7 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshots
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "cf63db5", "copies.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "copies.tar.gz")
 TRUST = ["--anchor", "anchor.json", "--dev-root", "home/authority/root.pem",
          "--collateral", "home/authority/collateral"]
 

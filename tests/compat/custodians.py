@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A roster with two custodians, of whom one has renewed their key, and a vault with their drills. TAP.
 
-    custodians.py            opens 58247a4f/custodians.tar.gz, which also has their test keys for gpg
-    custodians.py --write    wrote it, with the programs of that commit; never write it again
+    custodians.py            opens 0.2.0/custodians.tar.gz, which also has their test keys for gpg
+    custodians.py --write    wrote it, with the programs of commit 58247a4f; never write it again
 """
 import json
 import os
@@ -15,7 +15,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, path, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "58247a4f", "custodians.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "custodians.tar.gz")
 
 
 def write(c):

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A data owner's grants, descriptor and frozen key, in the formats of 399396a2. TAP.
 
-    data_owners.py            opens 399396a2/data_owners.tar.gz
-    data_owners.py --console  also opens 399396a2/note.declined, the later record of a refusal of its template
+    data_owners.py            opens 0.3.0/data-owners.tar.gz
+    data_owners.py --console  also opens 0.4.0/note.declined, the later record of a refusal of its template
     data_owners.py --write    wrote it; never write it again
 """
 import json
@@ -17,7 +17,7 @@ from harness.consoles import Console
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "399396a2", "data_owners.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "data-owners.tar.gz")
 PLEIAD = os.environ["PLEIAD"]
 APP = "sim", "run", "--as", "notes", "--", PLEIAD
 OWNER = "--key", "alice.key", "--identity", "alice/owner.pem", "--anchor"
@@ -68,7 +68,7 @@ def declined():
     """The console's file for an owner who has declined this template, which has only its digest."""
     os.makedirs(f.path("data/bob"))
     shutil.copy(f.path("template.json"), f.path("data/note.template"))
-    shutil.copy(os.path.join(HERE, "399396a2", "note.declined"), f.path("data/bob"))
+    shutil.copy(os.path.join(HERE, "0.4.0", "note.declined"), f.path("data/bob"))
     os.environ.update(f.env)
     Console.address = f.address
     console = Console(0, "--dir", f.path("home"), "--data-owners", f.path("data"))

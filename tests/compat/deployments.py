@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A sole owner's and a team's folder that a release made keep working, with every kind of item in them. TAP.
 
-    deployments.py COMMIT KIND            opens COMMIT/KIND.tar.gz; KIND is owner, team, reference or full
+    deployments.py COMMIT KIND            opens that commit's KIND.tar.gz; KIND is owner, team, reference or full
     deployments.py COMMIT KIND --write    wrote it, with the programs of that commit; never write it again
 
 All have four vaults, the keys of KEYS, the split secret `db`, and disk.img, which an attested application formatted.
@@ -27,7 +27,8 @@ from write_fixture import HEADER_BYTES, POLICY
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT, KIND = sys.argv[1:3]
-ARCHIVE = os.path.join(HERE, COMMIT, KIND + ".tar.gz")
+FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "3709ba69": "0.4.0", "05ffe1e8": "0.4.0"}
+ARCHIVE = os.path.join(HERE, FOLDERS[COMMIT], KIND + ".tar.gz")
 IS_TEAM, IS_REFERENCE, IS_FULL = KIND != "owner", KIND in ("reference", "full"), KIND == "full"
 KEYS = {"signer": ("ed25519", "--replicas", "3"), "joint-signer": ("ed25519", "--threshold", "2"),
         "cipher": ("aes256_gcm", "--replicas", "3"), "joint-cipher": ("aes256_gcm", "--threshold", "2")}
@@ -148,8 +149,8 @@ def check_status():
     ok("but cannot account for the disk's shares", status["unaccounted"] == 4, status)
     if IS_TEAM:
         f.must("key", "track", "disk.img")
-    else:  # the file that this commit's `key track` wrote for the same disk
-        shutil.copytree(os.path.join(HERE, "c50669cb"), f.path("home/keys"), dirs_exist_ok=True)
+    else:  # the file that `key track` of commit c50669cb wrote for the same disk
+        shutil.copytree(os.path.join(HERE, "0.3.0", "tracked"), f.path("home/keys"), dirs_exist_ok=True)
     status = f.json("status")
     ok("until the disk is tracked", (status["disks"]["ok"], status["unaccounted"]) == (1, 0), status)
 

@@ -20,7 +20,7 @@ enum { WRITTEN = 1798444080 };
 static struct pl_span stored(const char *folder, const char *name)
 {
     char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/tests/compat/8d77d4b9/enrolment/%s/%s", PL_SOURCE_ROOT,
+    (void)snprintf(path, sizeof(path), "%s/tests/compat/0.3.0/enrolment/%s/%s", PL_SOURCE_ROOT,
                    folder, name);
     return test_file(path);
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The keys that the agent of commit f8128cb4 took over from HashiCorp Vault still serve. TAP.
 
-    from_vault.py            opens f8128cb4/transit.tar.gz
+    from_vault.py            opens 0.2.0/transit.tar.gz
     from_vault.py --write    wrote it, with the programs of that commit; never write it again
 """
 import contextlib
@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "f8128cb4", "transit.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "transit.tar.gz")
 HELLO, ROW = "aGVsbG8=", "cm93"
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Ceremonies on a team's frozen keys, as commit 482014d0 logged them. TAP.
 
-    frozen_ceremonies.py            opens 482014d0/frozen-ceremonies.tar.gz
+    frozen_ceremonies.py            opens 0.4.0/frozen-ceremonies.tar.gz
     frozen_ceremonies.py --write    wrote it, with the programs of that commit and its tests/custody/interrupted.c as
                                     $INTERRUPTED; never write it again
 
@@ -19,7 +19,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "482014d0", "frozen-ceremonies.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.4.0", "frozen-ceremonies.tar.gz")
 KEYS = "midway", "lagging"
 
 

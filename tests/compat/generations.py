@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import events, ok, play, until, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "0b5f6c35", "generations.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "generations.tar.gz")
 BEN = "--sign-with", "home/ben/identity.pem"
 
 

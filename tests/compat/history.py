@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 """Stored logs open with their whole audit history, before and after the vault packs them. TAP.
 
-    history.py                      opens every COMMIT/history.tar.gz
+    history.py                      opens each of ARCHIVES
     history.py --write ARCHIVE      wrote that of 5eb86461, with the programs of that release
     history.py --age OLD ARCHIVE    wrote the other from it: packs, PLROOT02 and three log secrets
-
-A committed fixture is never written again.
 """
 import contextlib
 import glob
@@ -20,6 +18,7 @@ from harness.e2e_scene import ok, play, until, work
 from write_fixture import snapshots
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+ARCHIVES = {"5eb86461": "0.1.0/history.tar.gz", "b66d760": "0.2.0/history.tar.gz"}
 DAY = 86400
 MESSAGE = b"a message"
 PLEIAD = os.environ["PLEIAD"]
@@ -84,8 +83,8 @@ def check(name, f):
 
 def test():
     folders = {}
-    for archive in sorted(glob.glob(os.path.join(HERE, "*", "history.tar.gz"))):
-        commit = os.path.basename(os.path.dirname(archive))
+    for commit, name in ARCHIVES.items():
+        archive = os.path.join(HERE, name)
         f = folders[commit] = stack.enter_context(Folder(os.path.join(work, commit), PLEIAD, archive))
         f.must("dev", "up")
         check(commit, f)

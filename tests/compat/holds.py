@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Holds, a KV secret's audit entry and deleted keys, as commit 51bea3ed stored them. TAP.
 
-    holds.py            opens 51bea3ed/holds.tar.gz
+    holds.py            opens 0.4.0/holds.tar.gz
     holds.py --write    wrote it, with the programs of that commit; never write it again
 
 Each hold exists twice: `early` is in the snapshot that a new administrator causes, and `late` in the entries after it.
@@ -16,7 +16,7 @@ from types import SimpleNamespace
 from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "51bea3ed", "holds.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "holds.tar.gz")
 QUORUM = "--sign-with", "ben.pem"
 TIMES = "early", "late"
 

@@ -21,7 +21,7 @@ from released import Folder
 from harness.e2e_scene import WAIT_S, event, ok, path, play, until, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-f = Folder(work, os.environ["PLEIAD"], os.path.join(HERE, "b2a7f388", "image.tar.gz"))
+f = Folder(work, os.environ["PLEIAD"], os.path.join(HERE, "0.2.0", "image.tar.gz"))
 SETTINGS = dict(line.split(" = ") for line in f.read("boot/vault.conf").decode().splitlines() if line[0] != "#")
 TPM, CERTIFICATE = "swtpm:path=" + path("socket"), "data/tpm/tpm.pem"
 MACHINE = {"cwd": work, "env": {**f.env, "PLEIAD_TPM": TPM, "PLEIAD_TPM_PCRS": "4,9,11,12",

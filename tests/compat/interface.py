@@ -17,7 +17,9 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
-RELEASES = ["49fe2ed", "5eb86461", "bbe2c74c", "b91f6dae", "05ffe1e8"]
+# The commit of each record, and its folder.
+RELEASES = {"49fe2ed": "0.1.0/initial", "5eb86461": "0.1.0", "bbe2c74c": "0.2.0", "b91f6dae": "0.3.0",
+            "05ffe1e8": "0.4.0"}
 DAEMONS = ["daemons/vaultd/pleiad-vaultd", "daemons/vaultd/pleiad-vaultd-sim", "daemons/registryd/pleiad-registryd",
            "daemons/witnessd/pleiad-witnessd", "daemons/simd/pleiad-simd", "integrations/locksmith/pleiad-locksmithd",
            "integrations/locksmith/pleiad-keymakerd", "integrations/locksmith/pleiad-locksmith-oneshot"]
@@ -230,7 +232,7 @@ def compiler_errors(kind, recorded):
 
 def read_record(release):
     record = {}
-    with open(os.path.join(HERE, release, "interface.txt")) as f:
+    with open(os.path.join(HERE, RELEASES[release], "interface.txt")) as f:
         for line in f:
             kind, subject, *value = line.rstrip("\n").split("\t")
             record.setdefault(kind, {})[subject] = "".join(value)

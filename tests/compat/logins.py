@@ -3,7 +3,7 @@
 
 A static token's child names its parent as later commits do, by the client's name.
 
-    logins.py            opens b8f6195e/logins.tar.gz
+    logins.py            opens 0.3.0/logins.tar.gz
     logins.py --write    wrote it; never write it again
 """
 import hashlib
@@ -19,7 +19,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "b8f6195e", "logins.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "logins.tar.gz")
 AGENT = "--dir", "agent", "--logins", "main", "--clients", "clients.json", "--listen", "127.0.0.1:18200"
 STATIC = "the-token-of-a-static-client"
 RULES = [{"keys": ["orders"], "operations": ["encrypt"]}]

@@ -9,10 +9,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 def test():
-    done = Commands(work, os.environ["PLEIAD"]).run("approval", "show", f"{HERE}/015163d8/confirmation.json")
+    done = Commands(work, os.environ["PLEIAD"]).run("approval", "show", f"{HERE}/0.3.0/confirmation.json")
     ok("the request names its loss", done.returncode == 0 and b"LOST      cards" in done.stdout + done.stderr, done)
     ok("and says that no signature covers it", b"DO NOT COVER" in done.stdout + done.stderr, done)
-    done = Commands(work, os.environ["PLEIAD"]).run("approval", "show", f"{HERE}/4c8322e7/confirmation.json")
+    done = Commands(work, os.environ["PLEIAD"]).run("approval", "show", f"{HERE}/0.4.0/confirmation.json")
     ok("a roster's group still matches the digest of its report",
        done.returncode == 0 and b"stands for the following report" in done.stdout + done.stderr, done)
 

@@ -17,13 +17,13 @@ c = Commands(work, os.environ["PLEIAD"])
 
 
 def test():
-    with gzip.open(os.path.join(HERE, "98901dc", "luks-header.gz")) as f:
+    with gzip.open(os.path.join(HERE, "0.1.0", "luks-header.gz")) as f:
         c.write("disk.img", f.read().ljust(3 << 20, b"\0"))
     token = c.json("luks", "list", "disk.img")["tokens"][0]
     ok("the token is bound to its header and keyslot", (token["state"], token["keyslots"]) == ("bound", [1]), token)
     descriptor = c.must("luks", "descriptor", "disk.img").stdout
     ok("its descriptor is whole", hashlib.sha256(descriptor).hexdigest() == DESCRIPTOR_SHA256, descriptor)
-    with gzip.open(os.path.join(HERE, "dbfaed2", "luks-unbound-header.gz")) as f:
+    with gzip.open(os.path.join(HERE, "0.1.0", "luks-unbound-header.gz")) as f:
         c.write("unbound.img", f.read().ljust(3 << 20, b"\0"))
     token = c.json("luks", "list", "unbound.img")["tokens"][0]
     ok("a token that was bound beside an unbound keyslot stays bound", token["state"] == "bound", token)

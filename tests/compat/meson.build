@@ -1,118 +1,129 @@
-# What the releases stored and offered still works; docs/FORMATS.md names their commits. A test that uses released.py
+# What the releases stored and offered still works; README.md lists the fixtures. A test that uses released.py
 # takes `compat_env` and `compat_depends`.
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
 compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
-foreach name, commits : {'stored': ['49fe2ed', '5eb86461'], 'typed': ['c95443a', '5eb86461']}
-  foreach commit : commits
-    test('compat_' + name + '_' + commit, simulated,
-      args: [files(name + '.py'), commit], env: compat_env,
-      depends: compat_depends, suite: 'e2e', protocol: 'tap', timeout: 240)
-  endforeach
+
+# Each row is a test. Only `script` is required.
+#   args      the script's arguments
+#   also      programs that the test needs besides compat_depends
+#   only      programs that it needs instead of compat_depends
+#   env       variables besides compat_env
+#   direct    true if it runs outside the simulator
+#   suite     its suites, if they are not e2e and plain
+#   timeout   its time limit, if that is not 240 seconds
+compat_tests = {
+  # Whole folders and deployments
+  'compat_stored_49fe2ed': {'script': 'stored.py', 'args': ['49fe2ed'], 'suite': 'e2e'},
+  'compat_stored_5eb86461': {'script': 'stored.py', 'args': ['5eb86461'], 'suite': 'e2e'},
+  'compat_owner_bbe2c74c': {'script': 'deployments.py', 'args': ['bbe2c74c', 'owner'],
+                            'also': [pleiad_agent, pleiad_secret]},
+  'compat_team_bbe2c74c': {'script': 'deployments.py', 'args': ['bbe2c74c', 'team'],
+                           'also': [pleiad_agent, pleiad_secret]},
+  'compat_full_05ffe1e8': {'script': 'deployments.py', 'args': ['05ffe1e8', 'full'],
+                           'also': [pleiad_agent, pleiad_secret]},
+  'compat_reference_b91f6dae': {'script': 'deployments.py', 'args': ['b91f6dae', 'reference'], 'direct': true,
+                                'also': [pleiad_agent, pleiad_secret]},
+  'compat_reference_3709ba69': {'script': 'deployments.py', 'args': ['3709ba69', 'reference'], 'direct': true,
+                                'also': [pleiad_agent, pleiad_secret]},
+
+  # Keys and secrets
+  'compat_typed_c95443a': {'script': 'typed.py', 'args': ['c95443a'], 'suite': 'e2e'},
+  'compat_typed_5eb86461': {'script': 'typed.py', 'args': ['5eb86461'], 'suite': 'e2e'},
+  'compat_rsa': {'script': 'rsa_keys.py', 'suite': 'e2e'},
+  'compat_post_quantum': {'script': 'post_quantum_keys.py'},
+  'compat_post_quantum_both': {'script': 'post_quantum_keys.py', 'args': ['--both'], 'direct': true, 'timeout': 600},
+  'compat_copies': {'script': 'copies.py'},
+  'compat_co_owners': {'script': 'co_owners.py'},
+  'compat_survivors': {'script': 'survivors.py'},
+  'compat_holds': {'script': 'holds.py', 'also': [pleiad_agent]},
+  'compat_generations': {'script': 'generations.py'},
+  'compat_pins': {'script': 'pins.py'},
+  'compat_shares_bbe2c74c': {'script': 'shares.py', 'args': ['bbe2c74c'], 'direct': true, 'also': [pleiad_secret]},
+  'compat_shares_b02bb76a': {'script': 'shares.py', 'args': ['b02bb76a'], 'direct': true, 'also': [pleiad_secret]},
+  'compat_unfinished': {'script': 'unfinished.py', 'suite': 'e2e'},
+  'compat_rebuild': {'script': 'rebuild.py', 'direct': true, 'suite': 'e2e'},
+
+  # Threshold keys
+  'compat_threshold': {'script': 'threshold_keys.py'},
+  'compat_threshold_epochs': {'script': 'threshold_epochs.py'},
+  'compat_threshold_team': {'script': 'threshold_team.py'},
+  'compat_threshold_backup': {'script': 'threshold_backup.py', 'direct': true, 'also': [pleiad_secret]},
+  'compat_threshold_attestations': {'script': 'threshold_attestations.py', 'direct': true,
+                                    'only': [pleiad, compat_preload], 'suite': 'e2e', 'timeout': 60},
+  'compat_frozen_ceremonies': {'script': 'frozen_ceremonies.py'},
+
+  # Teams and applications
+  'compat_records': {'script': 'records.py'},
+  'compat_annex': {'script': 'annex.py', 'also': [pleiad_secret]},
+  'compat_supplements': {'script': 'supplements.py'},
+  'compat_waiting': {'script': 'waiting_requests.py'},
+  'compat_replies': {'script': 'replies.py', 'direct': true, 'only': [pleiad, pleiad_secret], 'timeout': 60},
+  'compat_applications': {'script': 'applications.py', 'args': ['9f9f70f5']},
+  'compat_retirement': {'script': 'applications.py', 'args': ['15b55c0f']},
+  'compat_build_lists': {'script': 'build_lists.py'},
+  'compat_data_owners': {'script': 'data_owners.py', 'args': get_option('console') ? ['--console'] : [],
+                         'also': get_option('console') ? [pleiad_console] : []},
+
+  # Backups
+  'compat_custodians': {'script': 'custodians.py', 'also': [pleiad_secret]},
+  'compat_backup': {'script': 'backup.py', 'also': [pleiad_secret]},
+  'compat_backup_index': {'script': 'backup_index.py', 'direct': true, 'also': [pleiad_secret]},
+  'compat_backup_pins': {'script': 'backup_pins.py', 'direct': true, 'also': [pleiad_secret]},
+  'compat_backup_ledger': {'script': 'backup_ledger.py'},
+  'compat_restore_bbe2c74c': {'script': 'restore.py', 'args': ['bbe2c74c'], 'also': [pleiad_secret]},
+  'compat_restore_b91f6dae': {'script': 'restore.py', 'args': ['b91f6dae'], 'also': [pleiad_secret]},
+  'compat_restore_52b3173b': {'script': 'restore.py', 'args': ['52b3173b'], 'also': [pleiad_secret]},
+  'compat_loss_report': {'script': 'loss_report.py', 'direct': true, 'only': [pleiad], 'timeout': 60},
+
+  # Vaults and their logs
+  'compat_history': {'script': 'history.py', 'direct': true, 'suite': 'e2e'},
+  'compat_receipts': {'script': 'receipts.py'},
+  'compat_archive': {'script': 'archive.py', 'also': [pleiad_agent]},
+  'compat_collateral': {'script': 'collateral.py'},
+  'compat_vault_list': {'script': 'vault_list.py'},
+  'compat_unlock': {'script': 'unlock.py', 'direct': true, 'also': [pleiad_secret]},
+  'compat_image': {'script': 'image_disks.py', 'direct': true, 'timeout': 120,
+                   'only': [pleiad, vaultd, image_init, enrold, compat_preload],
+                   'env': {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(), 'VAULTD': vaultd.full_path()}},
+
+  # The agent
+  'compat_agent_files': {'script': 'agent_files.py', 'also': [pleiad_agent], 'suite': 'e2e'},
+  'compat_pkcs11_attributes': {'script': 'pkcs11_attributes.py', 'also': [pleiad_agent], 'suite': 'e2e'},
+  'compat_logins': {'script': 'logins.py', 'also': [pleiad_agent]},
+  'compat_roles': {'script': 'roles.py', 'also': [pleiad_agent]},
+  'compat_kv': {'script': 'secrets_by_path.py', 'also': [pleiad_agent]},
+  'compat_kv_new': {'script': 'secrets_by_path.py', 'args': ['--new'], 'also': [pleiad_agent]},
+  'compat_from_vault': {'script': 'from_vault.py', 'also': [pleiad_agent]},
+
+  # Other files
+  'compat_luks_token': {'script': 'luks_token.py', 'direct': true, 'only': [pleiad], 'timeout': 60},
+  'compat_small_files': {'script': 'small_files.py', 'direct': true, 'also': [pleiad_agent, age_plugin],
+                         'env': {'AGE_PLUGIN': age_plugin.full_path()}},
+  'compat_other_files': {'script': 'other_files.py', 'also': [pleiad_secret, locksmithd, witnessd],
+                         'env': {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()}},
+}
+if get_option('console')
+  compat_tests += {
+    'compat_console': {'script': 'console.py', 'also': [pleiad_console]},
+    'compat_console_builds': {'script': 'console_builds.py', 'also': [pleiad_console]},
+  }
+endif
+
+foreach name, row : compat_tests
+  if row.get('direct', false)
+    compat_program = find_program(row['script'])
+    compat_args = row.get('args', [])
+  else
+    compat_program = simulated
+    compat_args = [files(row['script']), row.get('args', [])]
+  endif
+  test(name, compat_program, args: compat_args, env: compat_env + row.get('env', {}),
+    depends: row.get('only', compat_depends) + row.get('also', []), suite: row.get('suite', ['e2e', 'plain']),
+    protocol: 'tap', timeout: row.get('timeout', 240))
 endforeach
-foreach kind, commit : {'owner': 'bbe2c74c', 'team': 'bbe2c74c', 'full': '05ffe1e8'}
-  test('compat_' + kind + '_' + commit, simulated,
-    args: [files('deployments.py'), commit, kind], env: compat_env,
-    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endforeach
-foreach commit : ['b91f6dae', '3709ba69']
-  test('compat_reference_' + commit, find_program('deployments.py'), args: [commit, 'reference'], env: compat_env,
-    depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endforeach
-test('compat_agent_files', simulated, args: files('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: 'e2e', protocol: 'tap', timeout: 240)
-test('compat_pkcs11_attributes', simulated, args: files('pkcs11_attributes.py'), env: compat_env,
-  depends: compat_depends + [pleiad_agent], suite: 'e2e', protocol: 'tap', timeout: 240)
-test('compat_copies', simulated, args: files('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-test('compat_co_owners', simulated, args: files('co_owners.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_survivors', simulated, args: files('survivors.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_custodians', simulated, args: files('custodians.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_annex', simulated, args: files('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_holds', simulated, args: files('holds.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_backup_ledger', simulated, args: files('backup_ledger.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_archive', simulated, args: files('archive.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-foreach commit : ['bbe2c74c', 'b91f6dae', '52b3173b']
-  test('compat_restore_' + commit, simulated, args: [files('restore.py'), commit], env: compat_env,
-    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endforeach
-test('compat_waiting', simulated, args: files('waiting_requests.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_build_lists', simulated, args: files('build_lists.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_logins', simulated, args: files('logins.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_roles', simulated, args: files('roles.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_supplements', simulated, args: files('supplements.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_records', simulated, args: files('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-test('compat_kv', simulated, args: files('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_kv_new', simulated, args: [files('secrets_by_path.py'), '--new'], env: compat_env,
-  depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_from_vault', simulated, args: files('from_vault.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_backup', simulated, args: files('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_backup_index', find_program('backup_index.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_backup_pins', find_program('backup_pins.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-foreach commit : ['bbe2c74c', 'b02bb76a']
-  test('compat_shares_' + commit, find_program('shares.py'), args: commit, env: compat_env,
-    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endforeach
-test('compat_receipts', simulated, args: files('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-test('compat_collateral', simulated, args: files('collateral.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_history', find_program('history.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
-test('compat_rsa', simulated, args: files('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
-test('compat_threshold', simulated, args: files('threshold_keys.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_threshold_epochs', simulated, args: files('threshold_epochs.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_threshold_backup', find_program('threshold_backup.py'), env: compat_env,
-  depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_threshold_team', simulated, args: files('threshold_team.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_frozen_ceremonies', simulated, args: files('frozen_ceremonies.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_other_files', simulated, args: files('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],
-  env: compat_env + {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()},
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_post_quantum', simulated, args: files('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,
-  depends: compat_depends, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
-test('compat_unfinished', simulated, args: files('unfinished.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
-test('compat_small_files', find_program('small_files.py'), env: compat_env + {'AGE_PLUGIN': age_plugin.full_path()},
-  depends: compat_depends + [pleiad_agent, age_plugin], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_threshold_attestations', find_program('threshold_attestations.py'), env: compat_env,
-  depends: [pleiad, compat_preload], suite: 'e2e', protocol: 'tap', timeout: 60)
-test('compat_vault_list', simulated, args: files('vault_list.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_loss_report', find_program('loss_report.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 60)
-test('compat_replies', find_program('replies.py'), env: compat_env, depends: [pleiad, pleiad_secret],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 60)
-test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 60)
-test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e'],
-  protocol: 'tap', timeout: 240)
+
 test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),
   depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim, locksmithd, keymakerd,
             locksmith_oneshot, pkcs11_module, luks_plugin], suite: 'e2e',
@@ -127,34 +138,13 @@ foreach name : ['minimal', 'all-conditions', 'bare-bearer', 'strict-counter', 'g
 endforeach
 foreach name : ['full', 'disk-released', 'disk-sealed', 'disk-quota', 'disk-audited', 'disk-two-of-three-owners',
                 'backup-step-up']
-  signed_policies += files('49fe2ed/policies' / name + '.json')
+  signed_policies += files('0.1.0/initial/policies' / name + '.json')
 endforeach
 test('compat_signed_text', signed_text, suite: 'policy', protocol: 'tap',
   args: ['e34a5ce06665a4f5fa7051025e5bcbf5bf48a29057846ca525f181ae73a38f09', signed_policies])
-if get_option('console')
-  test('compat_console', simulated, args: files('console.py'), env: compat_env, depends: compat_depends + [pleiad_console],
-    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-  test('compat_console_builds', simulated, args: files('console_builds.py'), env: compat_env,
-    depends: compat_depends + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endif
-test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-test('compat_generations', simulated, args: files('generations.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-test('compat_data_owners', simulated, args: [files('data_owners.py')] + (get_option('console') ? ['--console'] : []),
-  env: compat_env, depends: compat_depends + (get_option('console') ? [pleiad_console] : []), suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
-foreach name, commit : {'compat_applications': '9f9f70f5', 'compat_retirement': '15b55c0f'}
-  test(name, simulated, args: [files('applications.py'), commit], env: compat_env, depends: compat_depends,
-    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-endforeach
-test('compat_pins', simulated, args: files('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
-  protocol: 'tap', timeout: 240)
+
 test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_vendor_tests, lib_test] + core_libs, dependencies: [fixture_dep] + crypto_deps), suite: 'kat',
   protocol: 'tap')
 test('compat_position', executable('compat_position', 'position.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs, dependencies: client_sim_dep), suite: 'kat', protocol: 'tap')
-test('compat_image', find_program('image_disks.py'), depends: [pleiad, vaultd, image_init, enrold, compat_preload],
-  env: compat_env + {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(), 'VAULTD': vaultd.full_path()},
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)

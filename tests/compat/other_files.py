@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The remaining kinds of file that release 5eb86461 stored still work. TAP.
 
-    other_files.py            opens 5eb86461/other.tar.gz
+    other_files.py            opens 0.1.0/other.tar.gz
     other_files.py --write    wrote it, with the programs of that release and the KILL_LIBS of commit 56b98f55;
                               never write it again
 
@@ -27,7 +27,7 @@ from harness.e2e_scene import event, ok, path, play, until, work
 from harness.witness_client import Witnessd, request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "5eb86461", "other.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.1.0", "other.tar.gz")
 SEED, ORIGIN, HOLDERS = bytes(range(32)), "log.example", ("Dee", "Eli")
 KEY = Ed25519PrivateKey.from_private_bytes(SEED)
 PUBLIC = KEY.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)

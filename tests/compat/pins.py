@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, until, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "5e861090", "pins.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "pins.tar.gz")
 AGENT = "--dir", "home/agent1"
 POLICY = "--policy", "home/policies/transit.json"
 

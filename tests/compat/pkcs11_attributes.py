@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The PKCS#11 attributes and the policy with unwrap_pkcs1 that commit f1595e12 stored still apply. TAP.
 
-    pkcs11_attributes.py            opens f1595e12/pkcs11.tar.gz
+    pkcs11_attributes.py            opens 0.4.0/pkcs11.tar.gz
     pkcs11_attributes.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -17,7 +17,7 @@ from harness import native_socket as native
 from released import Commands, Folder
 from harness.agents import Agent, end, ok, play, vec, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "f1595e12", "pkcs11.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "pkcs11.tar.gz")
 RSA2048, NO_SIGN, PKCS1_SCHEME = 7, b"\1", 14 << 4
 LABEL, MECHANISMS = b"two\nlines", (1).to_bytes(4, "big")
 

@@ -3,7 +3,7 @@
 #include "client/backup/position.h"
 #include "tests/test.h"
 
-#define STORED PL_SOURCE_ROOT "/tests/compat/6fa2f905/disk.position"
+#define STORED PL_SOURCE_ROOT "/tests/compat/0.4.0/disk.position"
 
 TEST(it_has_the_time_and_each_log)
 {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What commit 70870e05 stored with OpenSSL 3.5: an ML-DSA key, and an import that is sealed to a hybrid key. TAP.
 
-    post_quantum_keys.py           opens 70870e05/post-quantum.tar.gz with the system's OpenSSL
+    post_quantum_keys.py           opens 0.2.0/post-quantum.tar.gz with the system's OpenSSL
     post_quantum_keys.py --both    and then with OpenSSL 3.5
     post_quantum_keys.py --write   wrote it, with the programs of that commit; never write it again
 """
@@ -16,7 +16,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "70870e05", "post-quantum.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "post-quantum.tar.gz")
 SEED = bytes(range(32))
 
 

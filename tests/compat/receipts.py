@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Vaults still know which copies their last backup has, and which are older than a vault's removal. TAP.
 
-    receipts.py            opens 9345131e/receipts.tar.gz
-    receipts.py --write    wrote it, with the programs of that commit; never write it again
+    receipts.py            opens 0.3.0/receipts.tar.gz
+    receipts.py --write    wrote it, with the programs of commit 9345131e; never write it again
 
 Vault 1 has that knowledge in a snapshot, and vaults 2 and 3 in their logs.
 """
@@ -20,7 +20,7 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshot
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "9345131e", "receipts.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "receipts.tar.gz")
 NAMES = {"frozen", "rotated", "joint", "late"}
 
 

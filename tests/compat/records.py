@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The records that a team's vaults of commit 07bd20f5 kept, and that commit's cache of them, still open. TAP.
 
-    records.py            opens 07bd20f5/records.tar.gz
+    records.py            opens 0.2.0/records.tar.gz
     records.py --write    wrote it, with the programs of that commit; never write it again
 
 Records named early-* are loaded from a snapshot, and those named late-* are replayed from the log.
@@ -18,8 +18,8 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshots
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "07bd20f5", "records.tar.gz")
-LATER = os.path.join(HERE, "15d13268")  # what that commit wrote for the same team
+ARCHIVE = os.path.join(HERE, "0.2.0", "records.tar.gz")
+LATER = os.path.join(HERE, "0.2.0", "roster")  # what commit 15d13268 wrote for the same team
 
 
 def make_keys(c, when):

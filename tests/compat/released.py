@@ -30,7 +30,7 @@ import subprocess
 import sys
 import time
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "49fe2ed", "stored.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.1.0", "initial", "stored.tar.gz")
 
 
 def secret(name):

@@ -6,7 +6,7 @@ import os
 from released import Commands
 from harness.e2e_scene import ok, play, work
 
-FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "2b3bfb6d")
+FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "replies")
 
 
 def test():

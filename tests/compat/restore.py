@@ -26,7 +26,8 @@ NAME, VAULTS, BEN, KEY, BLOB, TEXT = {
                  secret("joint-cipher")),
     "52b3173b": ("restore", "12", "ben.pem", "data", "blob", b"a message"),
 }[COMMIT]
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), COMMIT, NAME + ".tar.gz")
+FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "52b3173b": "0.4.0"}
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDERS[COMMIT], NAME + ".tar.gz")
 QUORUM = ("--sign-with", BEN) if BEN else ()
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A logins document of version 2 in a roster, and a pod's JWT and token, in the format of 40d56fe9. TAP.
 
-    roles.py            opens 40d56fe9/roles.tar.gz
+    roles.py            opens 0.4.0/roles.tar.gz
     roles.py --write    wrote it; never write it again
 """
 import json
@@ -15,7 +15,7 @@ from harness.agents import UnixHTTP
 from harness.e2e_scene import ok, play, work
 from harness.issuers import Key
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "40d56fe9", "roles.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "roles.tar.gz")
 AGENT = "--dir", "agent", "--logins", "main", "--kv", "secret"
 RULES = [{"paths": ["secret/+/dev/*", "secret/{{service_account_namespace}}/*"], "operations": ["read"]},
          {"paths": ["secret/+/dev/root"], "operations": ["deny"]},

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """RSA and P-384 keys that commit d134e40 stored still work, and rotate to the version that it made. TAP.
 
-    rsa_keys.py            opens d134e40/rsa.tar.gz
+    rsa_keys.py            opens 0.2.0/rsa.tar.gz
     rsa_keys.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -14,7 +14,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "d134e40", "rsa.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "rsa.tar.gz")
 TYPES = "rsa2048", "p384"
 
 

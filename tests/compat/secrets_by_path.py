@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The KV secrets that earlier agents stored still open. TAP.
 
-    secrets_by_path.py [--new]            opens 58247a4f/kv.tar.gz, or the new mounts of 4a2241a9/kv.tar.gz
+    secrets_by_path.py [--new]            opens 0.2.0/kv.tar.gz, or the new mounts of 0.3.0/kv.tar.gz
     secrets_by_path.py [--new] --write    wrote it, with the first programs of that format; never write it again
 """
 import json
@@ -15,7 +15,7 @@ from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = "--new" in sys.argv
-ARCHIVE = os.path.join(HERE, "4a2241a9" if NEW else "58247a4f", "kv.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0" if NEW else "0.2.0", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}
 AGENT = "--kv", "secret", "--kv-v1", "old", "--kv-policy", "kv.json"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Split secrets in stored vaults and backups can be repaired without their reader. TAP.
 
-    shares.py COMMIT            opens COMMIT/shares.tar.gz
+    shares.py COMMIT            opens that commit's archive
     shares.py COMMIT --write    wrote it, with the programs of that commit; never write it again
 
 Both secrets are 2 of 3, and only Cy may read them. Vault 2 has `early` in a snapshot. Those of bbe2c74c have no cards.
@@ -19,7 +19,8 @@ from write_fixture import snapshot
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT = sys.argv[1]
-ARCHIVE = os.path.join(HERE, COMMIT, "shares.tar.gz")
+ARCHIVES = {"bbe2c74c": "0.2.0/shares.tar.gz", "b02bb76a": "0.3.0/shares.tar.gz"}
+ARCHIVE = os.path.join(HERE, ARCHIVES[COMMIT])
 CUSTODIANS, SECRETS = ("Dee", "Eli"), ("early", "late")
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The small files that commit 9170f8e9 wrote still mean the same. TAP.
 
-They belong to the constellation in b66d760/history.tar.gz, which has one vault and the key `mac`. Never write them
+They belong to the constellation in 0.2.0/history.tar.gz, which has one vault and the key `mac`. Never write them
 again. These commands made them:
 
     dropped, replicas     dev up --add 1; dev up --replace 2 --replicas 2
@@ -12,9 +12,9 @@ again. These commands made them:
     config.json           vault config --with: post_quantum, log_days 30 and archive_days 7
     constellation.json    constellation add --tcb OutOfDate, in a folder of its own
 
-553cf99c/constellation.json is from that commit: constellation add --min-tcb tcb_snp=2.
+0.2.0/min-tcb/constellation.json is from commit 553cf99c: constellation add --min-tcb tcb_snp=2.
 
-clients.json was written for the agent of that commit. The token of each client is "the-token-of-" and its name.
+clients.json was written for the agent of commit 9170f8e9. The token of each client is "the-token-of-" and its name.
 """
 import glob
 import http.client
@@ -29,11 +29,11 @@ from released import Folder
 from harness.agents import PLEIAD, Agent, b64, end, events, must, ok, play, read, run, start, until, work, write
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-STORED = os.path.join(HERE, "9170f8e9")
+STORED = os.path.join(HERE, "0.2.0", "small-files")
 SEED, MESSAGE, WRITTEN_IN, DAY = bytes(range(32)), "a message", b"/tmp/fixture", 86400
 SNAPSHOT = "--snapshot-every", "16"
 BECH32 = "QPZRY9X8GF2TVDW0S3JN54KHCE6MUA7L"
-f = Folder(work, PLEIAD, os.path.join(HERE, "b66d760", "history.tar.gz"))
+f = Folder(work, PLEIAD, os.path.join(HERE, "0.2.0", "history.tar.gz"))
 
 
 def stored(name):
@@ -128,7 +128,7 @@ def record():
     ok("the record's TCB statuses reach the vault profile",
        sorted(accepted) == ["OutOfDate", "SWHardeningNeeded", "UpToDate"], accepted)
     f.must("constellation", "init", "--dir", "snp")
-    shutil.copy(os.path.join(HERE, "553cf99c", "constellation.json"), "snp")
+    shutil.copy(os.path.join(HERE, "0.2.0", "min-tcb", "constellation.json"), "snp")
     member = json.loads(read("snp/constellation.json"))["vaults"][0]["endpoint"]
     f.run("constellation", "resume", "--dir", "snp", "--skip", member)
     ok("and so does its minimum TCB", json.loads(read("snp/vaults.profile"))["min_tcb"] == {"tcb_snp": 2})

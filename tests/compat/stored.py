@@ -15,7 +15,8 @@ YEAR = 365 * 86400
 FIELDS_ONLY = (["dev", "status"], ["vault", "list"], ["vault", "status"])
 # Likewise for these fields: a receipt ends with the newest checkpoint.
 VOLATILE = {"receipt"}
-f = Folder(work, os.environ["PLEIAD"], os.path.join(os.path.dirname(__file__), sys.argv[1], "stored.tar.gz"))
+ARCHIVES = {"49fe2ed": "0.1.0/initial/stored.tar.gz", "5eb86461": "0.1.0/stored.tar.gz"}
+f = Folder(work, os.environ["PLEIAD"], os.path.join(os.path.dirname(__file__), ARCHIVES[sys.argv[1]]))
 
 
 def losses(old, new, values, at=""):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The supplements of an annex in a log, a snapshot, a folder and a request, in the format of 8bbf16eb. TAP.
 
-    supplements.py            opens 8bbf16eb/supplements.tar.gz
+    supplements.py            opens 0.4.0/supplements.tar.gz
     supplements.py --write    wrote it; never write it again
 """
 import glob
@@ -14,7 +14,7 @@ import time
 from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "8bbf16eb", "supplements.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "supplements.tar.gz")
 QUORUM = "--sign-with", "ben.pem"
 NAMES = [f"policy-{number}" for number in range(65)]
 

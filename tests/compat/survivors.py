@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Vaults that survived a lost quorum: `survivors` in their configuration and log, and `lost` in the roster. TAP.
 
-    survivors.py            opens 58247a4f/survivors.tar.gz
-    survivors.py --write    wrote it, in the formats of that commit; never write it again
+    survivors.py            opens 0.2.0/survivors.tar.gz
+    survivors.py --write    wrote it, in the formats of commit 58247a4f; never write it again
 """
 import json
 import os
@@ -14,7 +14,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "58247a4f", "survivors.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "survivors.tar.gz")
 
 
 def write(c):

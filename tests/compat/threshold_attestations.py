@@ -14,7 +14,7 @@ from released import Folder
 from harness.agents import PLEIAD, end, ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-f = Folder(work, PLEIAD, os.path.join(HERE, "1f0bede0", "attestations.tar.gz"))
+f = Folder(work, PLEIAD, os.path.join(HERE, "0.2.0", "threshold-attestations.tar.gz"))
 
 
 def verify(*arguments):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A backup of threshold keys that release bbe2c74c made is restored, and the keys then derive versions. TAP.
 
-    threshold_backup.py            opens bbe2c74c/threshold-backup.tar.gz
+    threshold_backup.py            opens 0.2.0/threshold-backup.tar.gz
     threshold_backup.py --write    wrote it, with the programs of that commit; never write it again
 
 Both keys are 2 of 3, and that release has rotated them once. The archive also has the OpenPGP keys of the custodians.
@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "bbe2c74c", "threshold-backup.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "threshold-backup.tar.gz")
 NAMES, KEYS, TEXT = ("Dee", "Eli"), ("ed25519", "aes256_gcm"), b"a message"
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Memberships of format 2 and derived versions, as commit 288d343b stores them. TAP.
 
-    threshold_epochs.py            opens 288d343b/threshold-epochs.tar.gz
+    threshold_epochs.py            opens 0.3.0/threshold-epochs.tar.gz
     threshold_epochs.py --write    wrote it; never write it again
 
 Each key has a vacancy and a rule on vendors. The Ed25519 and AES keys also have a derived version.
@@ -17,7 +17,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "288d343b", "threshold-epochs.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.3.0", "threshold-epochs.tar.gz")
 TEXT = b"a message"
 AGREE = "agree", "--key", "x25519", "peer.pem"
 

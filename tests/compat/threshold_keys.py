@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Threshold keys that commit 72eab004 stored still sign, unwrap, rotate and reshare. TAP.
 
-    threshold_keys.py            opens 72eab004/threshold.tar.gz
+    threshold_keys.py            opens 0.2.0/threshold.tar.gz
     threshold_keys.py --write    wrote it, with the programs of that commit; never write it again
 
 Keys named early-* are loaded from a snapshot, and those named late-* are replayed from the log. Each was generated for
@@ -18,7 +18,7 @@ from harness.e2e_scene import ok, play, work
 from write_fixture import snapshots
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "72eab004", "threshold.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "threshold.tar.gz")
 TEXT = b"a message"
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A roster with a default threshold, and a member that joined a key later, as commit e393324a stored them. TAP.
 
-    threshold_team.py            opens e393324a/threshold-team.tar.gz
+    threshold_team.py            opens 0.2.0/threshold-team.tar.gz
     threshold_team.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -14,7 +14,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "e393324a", "threshold-team.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "threshold-team.tar.gz")
 
 
 def descriptor(c, name):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Typed keys and handed-over keys that earlier programs stored still work. TAP.
 
-    typed.py COMMIT            opens COMMIT/typed.tar.gz
+    typed.py COMMIT            opens that commit's archive
     typed.py COMMIT --write    wrote it, with the programs of that commit; never write it again
 
 The archive of c95443a has no replicated key.
@@ -16,7 +16,8 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, sys.argv[1], "typed.tar.gz")
+ARCHIVES = {"c95443a": "0.1.0/typed-unreplicated.tar.gz", "5eb86461": "0.1.0/typed.tar.gz"}
+ARCHIVE = os.path.join(HERE, ARCHIVES[sys.argv[1]])
 MESSAGE = b"a message"
 # Commands whose output is the same every time, with MESSAGE as their input.
 REPEATABLE = [["sign", "--key", "ed25519"], ["mac", "--key", "hmac_sha256"],

@@ -2,11 +2,9 @@
 """Changes that earlier programs recorded and left unfinished are finished by today's. TAP.
 
     unfinished.py                   opens both archives
-    unfinished.py --write-wanted    wrote 35b00c69/wanted.tar.gz, with the programs of that commit
-    unfinished.py --write-journals  wrote 5eb86461/journals.tar.gz, with the programs of that release, and with
+    unfinished.py --write-wanted    wrote 0.2.0/wanted.tar.gz, with the programs of commit 35b00c69
+    unfinished.py --write-journals  wrote 0.1.0/journals.tar.gz, with the programs of commit 5eb86461, and with
                                     KILL_LIBS as in tests/e2e/upgrade/meson.build of commit 56b98f55
-
-A committed fixture is never written again.
 """
 import contextlib
 import glob
@@ -24,8 +22,8 @@ from harness.e2e_scene import ok, path, play
 from write_fixture import SIGNER
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-WANTED = os.path.join(HERE, "35b00c69", "wanted.tar.gz")
-JOURNALS = os.path.join(HERE, "5eb86461", "journals.tar.gz")
+WANTED = os.path.join(HERE, "0.2.0", "wanted.tar.gz")
+JOURNALS = os.path.join(HERE, "0.1.0", "journals.tar.gz")
 MESSAGE = b"a message"
 NEW_RULE = "renamed"
 stack = contextlib.ExitStack()

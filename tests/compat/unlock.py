@@ -18,7 +18,7 @@ from harness.e2e_scene import ok, play, until, work
 from write_fixture import snapshot
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "58247a4f", "unlock.tar.gz")
+ARCHIVE = os.path.join(HERE, "0.2.0", "unlock.tar.gz")
 NAMES = "dee", "eli"
 
 

@@ -11,7 +11,7 @@ from released import Folder, secret
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-STORED = os.path.join(HERE, "c7bb088")
+STORED = os.path.join(HERE, "0.1.0", "vault-list")
 f = Folder(work, os.environ["PLEIAD"])
 
 

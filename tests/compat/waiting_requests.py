@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Requests that wait in a team's records and in a file, as commit 88da67b4 stored them. TAP.
 
-    waiting_requests.py            opens 88da67b4/waiting.tar.gz
+    waiting_requests.py            opens 0.4.0/waiting.tar.gz
     waiting_requests.py --write    wrote it, with the programs of that commit; never write it again
 
 All three administrators must agree. Ann has made each request, and Ben has signed it. Starting the vaults with a
@@ -20,7 +20,7 @@ import time
 from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "88da67b4", "waiting.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "waiting.tar.gz")
 QUORUM = "--sign-with", "ben.pem", "--sign-with", "cy.pem"
 
 

@@ -3,7 +3,7 @@
 
     write_fixture.py BIN ARCHIVE     BIN is build/bin of a checkout of that release
 
-A committed fixture is never written again: a later release adds its own.
+ARCHIVE is stored.tar.gz in the folder of the release, as in 0.1.0/stored.tar.gz.
 
 Each key below exists twice. early-NAME was made before the vaults wrote a snapshot, so its state is loaded
 from the snapshot; late-NAME was made afterwards, so its state is replayed from log entries.

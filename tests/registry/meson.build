@@ -29,5 +29,5 @@ foreach name, suites : {'etcd_store': ['registry', 'promise'], 'etcd_failover': 
     args: executable('test_' + name, 'test_' + name + '.c', kwargs: registry_test_args,
       link_with: [lib_test] + registryd_libs, dependencies: registryd_deps + [fixture_dep]),
     depends: registryd, env: {'PLEIAD_REGISTRYD': registryd.full_path(),
-                              'ETCD_FIXTURE': meson.project_source_root() / 'tests/compat/f6ab401/etcd.json'})
+                              'ETCD_FIXTURE': meson.project_source_root() / 'tests/compat/0.1.0/etcd.json'})
 endforeach

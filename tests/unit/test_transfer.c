@@ -362,7 +362,7 @@ static void start_with_parcel(const char *path)
 TEST(a_parcel_of_release_5eb86461_opens_with_its_quota)
 {
     struct pl_api_released m;
-    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/5eb86461/parcel.json");
+    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/0.1.0/parcel.json");
     NEED(CHECK_OK(receive(&target)));
     CHECK(snprintf(key, sizeof(key), "%s", world_path(&target, "")) > 0);
     CHECK_OK(post(&target, &app, "/export", NULL));
@@ -375,7 +375,7 @@ TEST(a_parcel_of_release_5eb86461_opens_with_its_quota)
 TEST(a_hybrid_parcel_of_commit_70870e05_opens)
 {
     struct pl_api_released m;
-    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/70870e05/parcel.json");
+    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/0.2.0/hybrid-parcel.json");
     if (!pl_has_post_quantum(target.c)) {
         CHECK_ERR(receive(&target), NO_POST_QUANTUM);
     } else if (CHECK_OK(receive(&target))) {

@@ -141,7 +141,7 @@ def update():
 
 def earlier_disks():
     """The machine of tests/compat/image_disks.py gets today's image. Its clock is set back to when it was enrolled."""
-    must(f"mkdir vault6; tar -C vault6 --numeric-owner -xf {SOURCE}/tests/compat/b2a7f388/image.tar.gz;"
+    must(f"mkdir vault6; tar -C vault6 --numeric-owner -xf {SOURCE}/tests/compat/0.2.0/image.tar.gz;"
          f"install -D image/vault.efi vault6/{BOOT_FILE}; mkfs.ext4 -q -d vault6/data vault6/data.img 1G")
     manifest = json.loads(read("vault6/manifest.json"))
     must(f"CLOCK=$(date -ud @{manifest['written']} +%FT%T) start 6")
