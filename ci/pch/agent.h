@@ -1,2 +1,2 @@
 /* What most files of the agent include. The builds of ci/meson.py precompile it. */
-#include "daemons/agent/internal.h"
+#include "daemons/agent/keys/keys.h"

@@ -4,7 +4,7 @@
 The table in docs/ARCHITECTURE.md gives their order, and SEES must agree with it. Only a folder's
 public header, named after the folder, may be included from outside; base offers all of its headers.
 Subfolders (core/attest/snp/, core/vault/ops/, tools/key/) belong to the layer above them. Integrations
-and the agent may use any outside library. rows.py divides client/ and tools/ further.
+and the agent may use any outside library. rows.py divides client/, tools/ and the agent further.
 """
 import os
 import re
@@ -96,7 +96,8 @@ PUBLIC_TOO = {'core/api/route.def', 'core/attest/carrier.h', 'core/attest/entry.
               'core/vault/team/generation.h', 'core/vault/team/holdings.h', 'core/vault/team/lines.h',
               'core/vault/team/policy_voucher.h', 'core/vault/team/retired.h', 'core/vault/team/signer.h',
               'core/vault/team/survivor.h', 'core/vault/team/team.h', 'core/vault/version_limits.h',
-              'core/vault/wait.h', 'daemons/agent/kv.h', 'daemons/common/boot_events.h', 'daemons/common/daemon.h',
+              'core/vault/wait.h', 'daemons/agent/kv/kv.h', 'daemons/agent/transit/transit.h',
+              'daemons/common/boot_events.h', 'daemons/common/daemon.h',
               'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/locksmith/custodian.h',
               'integrations/luks/disk.h', 'integrations/luks/plugin/settings.h', 'platform/net/calls.h',
               'platform/net/lookup.h', 'platform/net/slots.h', 'platform/store/generation.h',
@@ -170,11 +171,15 @@ def main():
                 why = row_include(file, m[2], exceptions)
             if why:
                 bad.append(f'{file}:{source.count(chr(10), 0, m.start()) + 1}: {why}')
-    divided = [f for f in files('.c', '.h', '.def', whole=True) if f.startswith(('client/', 'tools/'))]
+    divided = [f for f in files('.c', '.h', '.def', whole=True) if f.startswith(('client/', 'tools/', 'daemons/agent/'))]
     graph = rows.calls({f: code(f) for f in divided if f.startswith('client/')})
+    agent = rows.calls({f: code(f) for f in divided if f.startswith('daemons/agent/')}, prefix='')
     tap = Tap()
-    tap.check('every file of client/ and tools/ has a row', [*rows.misplaced(divided), *rows.stale(divided)])
+    tap.check('every file of client/, tools/ and the agent has a row', [*rows.misplaced(divided), *rows.stale(divided)])
     tap.check('calls in client/ follow its rows', rows.upward_calls(graph, exceptions.allow) + rows.large_cycles(graph))
+    tap.check('calls in the agent follow its rows',
+              [*rows.upward_calls(agent, exceptions.allow), *rows.large_cycles(agent),
+               *rows.protocol_calls(agent, exceptions.allow, text('docs/ARCHITECTURE.md'))])
     tap.check('layers', bad + exceptions.errors())
     tap.check('ARCHITECTURE lists the layers in their order',
               [*documented_order(), *rows.undocumented(text('docs/ARCHITECTURE.md'))])

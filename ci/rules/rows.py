@@ -1,6 +1,6 @@
-"""The rows of client/ and the families of tools/, for layers.py. docs/ARCHITECTURE.md explains them.
+"""The rows of client/ and of the agent, and the families of tools/, for layers.py. docs/ARCHITECTURE.md explains them.
 
-The tables name folders, and the older files that lie loose in client/ or tools/. A new file belongs in a folder.
+The tables name folders, and the older files that lie loose beside them. A new file belongs in a folder.
 """
 import re
 from collections.abc import Callable, Iterator
@@ -21,6 +21,13 @@ CLIENT_ROWS = [
     'repair/ requests/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
+
+AGENT = 'daemons/agent'
+# The protocols share a row, but use each other only as exceptions.tsv and docs/ARCHITECTURE.md both say.
+AGENT_PROTOCOLS = 'ssh/ native/ kms/ transit/ kv/ auth/'
+AGENT_ROWS = ['clients/ keys/ agent.h capacity.h', 'http/', AGENT_PROTOCOLS, 'server/']
+PROTOCOLS = {f'{AGENT}/{name}' for name in AGENT_PROTOCOLS.split()}
+NO_CROSSINGS = 'No protocol calls another.'
 
 # A family may include itself and the first one.
 TOOL_FAMILIES = [
@@ -63,12 +70,15 @@ TOOL_SEES = {
     'tee/': 'core/attest/ core/crypto/ core/policy/',
 }
 
-ROW = {f'{top}/{name}': number for top, table in (('client', CLIENT_ROWS), ('tools', TOOL_FAMILIES))
+# The heading in docs/ARCHITECTURE.md, the folder and its rows.
+TABLES = [('The library', 'client', CLIENT_ROWS), ('The command', 'tools', TOOL_FAMILIES),
+          ('The agent', AGENT, AGENT_ROWS)]
+ROW = {f'{top}/{name}': number for _, top, table in TABLES
        for number, names in enumerate(table) for name in names.split()}
 # External functions and tables, and the inline functions of headers.
-DEFINITION = re.compile(r'^(?!static (?!inline)|extern |typedef )(?:\w[\w \t*]*[ *])?(pl_\w+)'
+DEFINITION = re.compile(r'^(?!static (?!inline)|extern |typedef )(?:\w[\w \t*]*[ *])?(\w+)'
                         r'(?:\([^;{}]*\)\s*\{|(?:\[\w*\])? =)', re.M)
-USE = re.compile(r'(?<!struct )(?<!enum )\bpl_\w+')
+USE = re.compile(r'(?<!struct )(?<!enum )\b\w+')
 
 Allow = Callable[[str, str], bool]  # whether exceptions.tsv lets a file use a header or a function
 Calls = dict[str, dict[str, str]]  # for each file, the names that it uses and the files that define them
@@ -77,11 +87,16 @@ Calls = dict[str, dict[str, str]]  # for each file, the names that it uses and t
 def unit(path: str) -> str:
     """The name under which the tables list a file: its folder's, unless it is loose or listed itself."""
     parts = path.split('/')
-    return path if path in ROW or len(parts) < 3 else f'{parts[0]}/{parts[1]}/'
+    depth = 3 if path.startswith(f'{AGENT}/') else 2
+    return path if path in ROW or len(parts) <= depth else '/'.join(parts[:depth]) + '/'
 
 
 def is_upward(file: str, other: str) -> bool:
     return unit(file) in ROW and ROW.get(unit(other), 0) > ROW[unit(file)]
+
+
+def crosses_protocols(file: str, other: str) -> bool:
+    return unit(file) != unit(other) and {unit(file), unit(other)} <= PROTOCOLS
 
 
 def misplaced(files: list[str]) -> Iterator[str]:
@@ -101,17 +116,22 @@ def refuses_include(file: str, header: str) -> str | None:
     here = unit(file)
     if here not in ROW:
         return None
-    if file.startswith('client/'):
-        return f'{header} is in a later row' if header.startswith('client/') and is_upward(file, header) else None
+    if crosses_protocols(file, header):
+        return f'{header} belongs to another protocol'
+    for top in 'client/', f'{AGENT}/':
+        if file.startswith(top):
+            return f'{header} is in a later row' if header.startswith(top) and is_upward(file, header) else None
     if header.startswith('tools/'):
         return None if ROW.get(unit(header), 0) in (0, ROW[here]) else f'{header} belongs to another family of commands'
     own = 'core/' if here == file else TOOL_SEES.get(here.removeprefix('tools/'), '')
     return None if header.startswith((*EVERY_TOOL_SEES.split(), *own.split())) else f'{here} must not include {header}'
 
 
-def calls(code: dict[str, str]) -> Calls:
-    """Reads C text without comments and strings. In a header, only the bodies of inline functions count."""
-    home = {name: file for file in code for name in DEFINITION.findall(code[file])}
+def calls(code: dict[str, str], prefix: str = 'pl_') -> Calls:
+    """Finds the uses of names with this prefix, in C text without comments and strings.
+
+    In a header, only the bodies of inline functions count."""
+    home = {name: file for file in code for name in DEFINITION.findall(code[file]) if name.startswith(prefix)}
     bodies = {file: text if file.endswith('.c') else ' '.join(re.findall(r'\) \{[^\n]*|^\{.*?^\}', text, re.M | re.S))
               for file, text in code.items()}
     return {file: {name: home[name] for name in USE.findall(text) if home.get(name, file) != file}
@@ -121,6 +141,19 @@ def calls(code: dict[str, str]) -> Calls:
 def upward_calls(graph: Calls, allow: Allow) -> list[str]:
     return [f'{file}: {name} is defined in a later row, in {home}' for file in graph
             for name, home in graph[file].items() if is_upward(file, home) and not allow(file, name)]
+
+
+def protocol_calls(graph: Calls, allow: Allow, architecture: str) -> Iterator[str]:
+    """A call between protocols needs an exception, and an item "* `FOLDER` calls `NAME`" under "The agent"."""
+    section = section_of(architecture, 'The agent')
+    shown = set(re.findall(r'^\* `(\S+)` calls `(\w+)`', section, re.M))
+    made = [(file, name) for file in graph for name, home in graph[file].items() if crosses_protocols(file, home)]
+    yield from (f'{file}: {name} belongs to another protocol' for file, name in made if not allow(file, name))
+    for folder, name in sorted(shown ^ {(unit(file)[:-1], name) for file, name in made}):
+        fault = 'is no longer true' if (folder, name) in shown else 'is missing'
+        yield f'docs/ARCHITECTURE.md: the item "* `{folder}` calls `{name}`" {fault}'
+    if bool(made) == (NO_CROSSINGS in section):
+        yield f'docs/ARCHITECTURE.md: "The agent" must {"not " if made else ""}say "{NO_CROSSINGS}"'
 
 
 def large_cycles(graph: Calls) -> list[str]:
@@ -136,9 +169,13 @@ def large_cycles(graph: Calls) -> list[str]:
             for cycle in sorted(cycles) if len(cycle) > CYCLE_FILES_MAX]
 
 
+def section_of(architecture: str, heading: str) -> str:
+    return architecture.partition(f'\n## {heading}\n')[2].partition('\n#')[0]
+
+
 def undocumented(architecture: str) -> Iterator[str]:
-    for heading, top, table in ('The library', 'client', CLIENT_ROWS), ('The command', 'tools', TOOL_FAMILIES):
-        section = architecture.partition(f'\n## {heading}\n')[2].partition('\n#')[0]
+    for heading, top, table in TABLES:
+        section = section_of(architecture, heading)
         shown = [re.findall(f'`{top}/(.*?)`', cell) for cell in re.findall(r'^\| (`.*?) \|', section, re.M)]
         if shown != [[name[:-1] for name in names.split() if name.endswith('/')] for names in table]:
             yield f'docs/ARCHITECTURE.md: the table under "{heading}" differs from ci/rules/rows.py'

@@ -1,5 +1,6 @@
-/* Which patterns the rules of version 2 may have. daemons/agent/rules.c matches them. Whatever
- * could be mistaken for a wildcard is refused, since a denial with it would deny nothing. */
+/* Which patterns the rules of version 2 may have. daemons/agent/clients/rules.c matches them.
+ * Whatever could be mistaken for a wildcard is refused, since a denial with it would deny nothing.
+ */
 #include "client/logins/logins.h"
 #include "platform/input/input.h"
 

@@ -2,14 +2,14 @@
 agent_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>=0.9.73'), dependency('gnutls'),
   nghttp2, dependency('libprotobuf-c')]
 lib_agent = static_library('pl_agent',
-  'approvals.c', 'auth.c',
-  'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'faulty.c', 'fields.c', 'files.c', 'frames.c', 'health.c',
-  'http.c', 'import.c', 'input.c', 'keys.c', 'kms.c', 'kv.c', 'kv_data.c', 'kv_json.c', 'kv_metadata.c', 'kv_secret.c',
-  'kv_tidy.c', 'labels.c', 'logins.c', 'mounts.c', 'native.c', 'peers.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c', 'tls.c',
-  'transit.c', 'transit_backup.c', 'transit_cipher.c', 'transit_current.c', 'transit_keys.c', 'transit_request.c', 'transit_restore.c',
-  'transit_settings.c', 'transit_tools.c', 'transit_use.c', 'turns.c',
-  'kv_restore.c', 'transit_hmac.c',
-  'membership.c', 'mount_paths.c', 'rules.c',
-  'labels_file.c', 'new_keys.c', 'restrictions.c', 'session_keys.c',
+  'auth/auth.c', 'auth/logins.c', 'auth/peers.c', 'clients/clients.c', 'clients/error.c', 'clients/mount_paths.c',
+  'clients/rights.c', 'clients/rules.c', 'clients/tls.c', 'http/fields.c', 'http/json.c', 'http/response.c',
+  'keys/approvals.c', 'keys/catalog.c', 'keys/certificates.c', 'keys/faulty.c', 'keys/files.c', 'keys/import.c',
+  'keys/input.c', 'keys/keys.c', 'keys/labels_file.c', 'keys/membership.c', 'keys/restrictions.c', 'keys/session.c',
+  'keys/turns.c', 'kms/kms.c', 'kv/data.c', 'kv/json.c', 'kv/kv.c', 'kv/metadata.c', 'kv/restore.c', 'kv/secret.c',
+  'kv/tidy.c', 'native/labels.c', 'native/native.c', 'native/new_keys.c', 'native/session_keys.c', 'server/dispatch.c',
+  'server/frames.c', 'server/health.c', 'server/http.c', 'server/mounts.c', 'server/routes.c', 'server/run.c',
+  'server/sockets.c', 'ssh/ssh.c', 'transit/backup.c', 'transit/cipher.c', 'transit/current.c', 'transit/hmac.c',
+  'transit/keys.c', 'transit/request.c', 'transit/restore.c', 'transit/settings.c', 'transit/tools.c', 'transit/use.c',
   c_pch: pch / 'agent.h', include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon, lib_key_types, lib_secp256k1], dependencies: agent_deps + [client_sim_dep])

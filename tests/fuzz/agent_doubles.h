@@ -4,7 +4,9 @@
 #ifndef PL_TESTS_FUZZ_AGENT_DOUBLES_H
 #define PL_TESTS_FUZZ_AGENT_DOUBLES_H
 
-#include "daemons/agent/kv.h"
+#include "daemons/agent/auth/auth.h"
+#include "daemons/agent/kv/kv.h"
+#include "daemons/agent/server/server.h"
 
 /* Forgets all files, records and values. */
 void doubles_reset(void);

@@ -1,7 +1,7 @@
 /* Messages of the ssh-agent protocol and of the agent's own, and certificate files. */
 #include "fuzz.h"
 
-#include "daemons/agent/internal.h"
+#include "daemons/agent/ssh/ssh.h"
 
 #include <string.h>
 

@@ -1,7 +1,8 @@
 /* A request of the agent's Transit API: the method, a space, the path, a newline and the body. */
 #include "fuzz.h"
 
-#include "daemons/agent/kv.h"
+#include "daemons/agent/kv/kv.h"
+#include "daemons/agent/server/server.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
  * Any signature is valid (any_signature.c). */
 #include "client/logins/logins.h"
 #include "client/approvals/logins_warnings.h"
-#include "daemons/agent/logins.h"
+#include "daemons/agent/auth/auth.h"
 #include "platform/marks.h"
 #include "fuzz.h"
 #include "private/cleanup.h"

@@ -9,9 +9,9 @@
 #include "integrations/console/http.c" // NOLINT(bugprone-suspicious-include)
 
 #include "integrations/console/listen.c" // NOLINT(bugprone-suspicious-include)
-#include "daemons/agent/tls.c"           // NOLINT(bugprone-suspicious-include)
+#include "daemons/agent/clients/tls.c"   // NOLINT(bugprone-suspicious-include)
 
-#include "daemons/agent/transit.h"
+#include "daemons/agent/server/server.h"
 #include "platform/library.h"
 #include "private/cleanup.h"
 

@@ -63,7 +63,7 @@ fuzz_more = {
   'options': {'libs': [lib_daemon], 'deps': [client_sim_dep, locksmith_dep, dependency('libmicrohttpd')],
               'sources': ['readers/absent.c', 'readers/commands.c', 'readers/daemons.c', 'readers/dev_up.c',
                           'readers/pages.c', 'readers/policies.c', 'readers/vaults.c', 'silent_tool.c',
-                          '../../daemons/agent/mount_paths.c',
+                          '../../daemons/agent/clients/mount_paths.c',
                           '../../integrations/locksmith/locksmithd/keys.c', '../../tools/constellation/tcb.c',
                           '../../tools/dev/members.c'],
               'wraps': ['__realpath_chk', 'getaddrinfo', 'getpwnam', 'pl_client_new', 'pl_file_write', 'pl_link_open',

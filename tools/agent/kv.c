@@ -1,5 +1,5 @@
 /* `pleiad kv`. It calls the agent's KV engine in this process, as the folder's member. */
-#include "daemons/agent/kv.h"
+#include "daemons/agent/kv/kv.h"
 #include "base/message.h"
 #include "private/cleanup.h"
 #include "private/saved_secret.h"

@@ -3,7 +3,8 @@
 #ifndef PL_TOOLS_MOVE_ANSWER_H
 #define PL_TOOLS_MOVE_ANSWER_H
 
-#include "daemons/agent/kv.h"
+#include "daemons/agent/kv/kv.h"
+#include "daemons/agent/transit/transit.h"
 
 enum {
     MOVE_ANSWER_MAX = 8 << 20, /* bytes */

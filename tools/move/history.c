@@ -1,4 +1,4 @@
-/* Moves one secret of version 2 through the agent's route `restore` (daemons/agent/kv_restore.c).
+/* Moves one secret of version 2 through the agent's route `restore` (daemons/agent/kv/restore.c).
  * The newest value goes first, so that no client of the agent takes an older one for current. */
 #include "tools/move/move.h"
 

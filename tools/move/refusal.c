@@ -1,5 +1,5 @@
 /* Transit's errors are only sentences, so this is where `pleiad move` reads those of an agent. */
-#include "daemons/agent/kv.h"
+#include "daemons/agent/kv/kv.h"
 #include "tools/move/move.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "readers.h"
 
-#include "daemons/agent/sockets.c"    // NOLINT(bugprone-suspicious-include)
-#include "daemons/vaultd/advertise.c" // NOLINT(bugprone-suspicious-include)
+#include "daemons/agent/server/sockets.c" // NOLINT(bugprone-suspicious-include)
+#include "daemons/vaultd/advertise.c"     // NOLINT(bugprone-suspicious-include)
 
 void fuzz_read_agent_address(const char *text)
 {

@@ -1,0 +1,119 @@
+/* What PKCS#11 stores beside a key's descriptor NAME.key: its certificate chain in NAME.crt, and
+ * the id that its creator chose in NAME.id, in hex. Neither is secret, and no vault sees them. */
+#include "daemons/agent/keys/keys.h"
+#include "private/cleanup.h"
+
+#include <openssl/err.h>
+#include <openssl/x509.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { CERTIFICATE_FILE_MAX = 2 << 20, ID_FILE_MAX = 32 * PL_AGENT_ID_MAX };
+
+static void free_x509(X509 **certificate) { X509_free(*certificate); }
+
+static X509 *decode(struct pl_span der)
+{
+    const uint8_t *p = der.p;
+    X509 *certificate = der.n ? d2i_X509(NULL, &p, (long)der.n) : NULL;
+    ERR_clear_error();
+    if (certificate && p == der.p + der.n)
+        return certificate;
+    X509_free(certificate);
+    return NULL;
+}
+
+pl_err agent_certificates_parse(struct pl_wr *out, struct pl_wr *file)
+{
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    if (file->n == 0)
+        return PL_OK;
+    PL_REQUIRE(pl_wr_take(&der, file->n), INPUT_SIZE);
+    pl_input_pem(file, "CERTIFICATE");
+    struct pl_span rest = pl_wr_span(file);
+    for (size_t i = 0; i == 0 || rest.n > 0; i++) {
+        size_t n = 0;
+        PL_REQUIRE(i < PL_AGENT_CERTIFICATES_MAX, INPUT_SIZE);
+        PL_TRY(pl_unpem(der.p, der.n, &n, &rest, "CERTIFICATE"));
+        X509 *certificate PL_CLEANUP(free_x509) = decode(pl_span(der.p, n));
+        PL_REQUIRE(certificate, ENCODING);
+        pl_wr_vec(out, pl_span(der.p, n));
+    }
+    return PL_OK;
+}
+
+pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
+                               const struct agent_key *key)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    char path[PATH_MAX];
+    PL_TRY(agent_file_path(path, agent, key->name, "crt"));
+    PL_TRY(agent_file_read(&file, path));
+    return agent_explain(agent_certificates_parse(out, &file),
+                         "%s must hold 1 to %d X.509 certificates in PEM, or one in DER", path,
+                         PL_AGENT_CERTIFICATES_MAX);
+}
+
+bool agent_key_is_certified(const struct agent *agent, const char *name)
+{
+    char path[PATH_MAX];
+    return agent_file_path(path, agent, name, "crt") == PL_OK && access(path, F_OK) == 0;
+}
+
+static pl_err check_subject(X509 *certificate, struct agent_key *key)
+{
+    const ASN1_BIT_STRING *bits = X509_get0_pubkey_bitstr(certificate);
+    const struct pl_span subject =
+        pl_span(ASN1_STRING_get0_data(bits), (size_t)ASN1_STRING_length(bits));
+    for (uint32_t version = key->newest; version > 0; version--) {
+        struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
+        const pl_err e = agent_key_public(&point, key, version, PL_HSM_RAW);
+        if (pl_err_code(e) == PL_E_KEY_VERSION) /* a restore has lost it */
+            continue;
+        PL_TRY(e);
+        if (pl_span_eq(agent_result_span(point), subject))
+            return PL_OK;
+    }
+    return agent_explain(PL_FAIL(CALL_ARGUMENT), "the first certificate is for another key");
+}
+
+pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key,
+                                struct pl_span chain)
+{
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    struct pl_rd r = pl_rd(chain);
+    for (size_t i = 0; pl_rd_left(&r) > 0; i++) {
+        const struct pl_span der = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
+        X509 *certificate PL_CLEANUP(free_x509) = decode(der);
+        PL_REQUIRE(i < PL_AGENT_CERTIFICATES_MAX, INPUT_SIZE);
+        if (!certificate)
+            return agent_explain(PL_FAIL(CALL_ARGUMENT), "certificate %zu is malformed", i + 1);
+        if (i == 0)
+            PL_TRY(check_subject(certificate, key));
+        pl_wr_pem(&pem, der, "CERTIFICATE");
+    }
+    PL_TRY(pl_wr_end(&pem));
+    return agent_file_write(agent, key->name, "crt", pl_wr_span(&pem));
+}
+
+pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *name)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(ID_FILE_MAX);
+    char path[PATH_MAX];
+    PL_TRY(agent_file_path(path, agent, name, "id"));
+    PL_TRY(agent_file_read(&file, path));
+    const struct pl_span hex = pl_trimmed(pl_wr_span(&file));
+    if (hex.n == 0)
+        return PL_OK;
+    uint8_t *id = pl_wr_take(out, hex.n / 2);
+    return agent_explain(id ? pl_unhex(id, hex.n / 2, hex) : PL_FAIL(ENCODING), "%s", path);
+}
+
+pl_err agent_id_store(const struct agent *agent, const char *name, struct pl_span id)
+{
+    char hex[2 * PL_AGENT_ID_MAX + 1];
+    PL_ASSERT(id.n <= PL_AGENT_ID_MAX);
+    pl_hex(hex, id);
+    hex[2 * id.n] = '\n';
+    return agent_file_write(agent, name, "id", pl_span(hex, id.n ? 2 * id.n + 1 : 0));
+}

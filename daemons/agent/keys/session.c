@@ -1,0 +1,243 @@
+/* The agent's handle on the constellation. A pl_hsm follows the vault list by itself, but keeps its
+ * anchor, roots and credentials, so a thread replaces it: on request, when no vault answered, and
+ * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
+ * opened. The same thread has the agent follow a restore. */
+#include "daemons/agent/keys/keys.h"
+#include "pleiad/access.h"
+#include "pleiad/restore.h"
+#include "private/aftermath.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <time.h>
+
+enum { RELOAD_MS = 3600000, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a replacement */
+static struct agent_session *_Atomic current;
+static pthread_t reloader;
+static sem_t wake;
+static _Atomic bool running, quiet;
+static _Atomic int64_t retry_after_ms;
+
+struct agent_session *agent_session_get(void)
+{
+    pthread_mutex_lock(&lock);
+    struct agent_session *session = current;
+    session->references++;
+    pthread_mutex_unlock(&lock);
+    return session;
+}
+
+void agent_session_put(struct agent_session **session)
+{
+    if (*session && --(*session)->references == 0) {
+        pl_kv_close((*session)->kv);
+        pl_hsm_close((*session)->hsm);
+        for (size_t i = 0; i < (*session)->furthers; i++)
+            pl_hsm_close((*session)->further[i]);
+        pl_wr_free(&(*session)->grant);
+        agent_policies_free(&(*session)->fetched);
+        free(*session);
+    }
+    *session = NULL;
+}
+
+bool agent_session_is_current(const struct agent_session *session) { return session == current; }
+
+struct pl_hsm *agent_hsm_for(const struct agent_session *session, const char *name)
+{
+    const size_t i = agent_hash(pl_span_str(name)) % (session->furthers + 1);
+    return i ? session->further[i - 1] : session->hsm;
+}
+
+static void replace(struct agent_session *session)
+{
+    pthread_mutex_lock(&lock);
+    struct agent_session *old = current;
+    current = session;
+    pthread_mutex_unlock(&lock);
+    agent_keys_forget(session == NULL);
+    agent_session_put(&old);
+}
+
+/* A reload must not turn an attested agent, or a measured anchor, into anything less. */
+static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config,
+                       const struct agent_session *before)
+{
+    struct pl_app_config app = *config.app;
+    if (before) {
+        app.must_attest |= pl_hsm_attested(before->hsm);
+        config.measured_anchor |= pl_hsm_anchor_measured(before->hsm);
+    }
+    config.app = &app;
+    PL_TRY(agent_sdk(pl_hsm_open(out, &config)));
+    pl_hsm_wait_for_restore(*out);
+    pl_hsm_on_faulty(*out, agent_faulty_count, NULL);
+    pl_hsm_watch_vaults(*out);
+    return PL_OK;
+}
+
+/* One for every two cores. Each locks memory, and a reload needs that twice. */
+static size_t engines_wanted(void)
+{
+    enum { LOCKABLE_BYTES_EACH = 4 << 20 };
+    struct rlimit locked;
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
+        return 1;
+    const size_t n = (size_t)CPU_COUNT(&cores) / 2, fitting = locked.rlim_cur / LOCKABLE_BYTES_EACH;
+    return n < fitting ? n : fitting;
+}
+
+/* The agent serves with fewer if it must. */
+static void open_further(struct agent_session *session, struct pl_hsm_config config)
+{
+    const size_t wanted = engines_wanted();
+    config.parallel_values = 0;
+    for (size_t i = 1; i < wanted && i < AGENT_ENGINES_MAX; i++, session->furthers++) {
+        const pl_err e = open_hsm(&session->further[session->furthers], config, session);
+        if (e != PL_OK) {
+            pl_event_error("fewer-threads", agent_detail(), e);
+            return;
+        }
+    }
+}
+
+static pl_err read_grant(struct pl_wr *out, const char *path)
+{
+    PL_TRY(agent_explain(pl_input_read_document(out, path, GRANT_MAX), "%s", path));
+    return out->n ? PL_OK : agent_explain(PL_FAIL(TRUNCATED), "%s: the file is empty", path);
+}
+
+/* A grant that cannot be read again does not hold up the rest of a reload. */
+static pl_err read_new_key(struct agent_session *session, const struct agent_config *config)
+{
+    const struct agent_session *before = current;
+    session->new_key = config->new_key;
+    if (!config->grant_file)
+        return PL_OK;
+    pl_err e = read_grant(&session->grant, config->grant_file);
+    if (e != PL_OK && before) {
+        pl_event_error("grant-kept", agent_detail(), e);
+        pl_wr_free(&session->grant);
+        session->grant = pl_wr_heap(GRANT_MAX);
+        pl_wr_bytes(&session->grant, pl_wr_span(&before->grant));
+        e = pl_wr_end(&session->grant);
+    }
+    session->new_key.grant = agent_bytes(pl_wr_span(&session->grant));
+    return e;
+}
+
+static struct pl_bytes policy_of(const struct pl_hsm_result *fetched, struct pl_bytes given)
+{
+    if (fetched)
+        given.p = pl_hsm_result_bytes(fetched, &given.n);
+    return given;
+}
+
+static pl_err open_session(const struct agent_config *config)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = calloc(1, sizeof(*session));
+    PL_REQUIRE(session, NO_MEMORY);
+    session->references = 1;
+    PL_TRY(read_new_key(session, config));
+    PL_TRY(open_hsm(&session->hsm, config->hsm, current)); /* only this thread replaces that */
+    open_further(session, config->hsm);
+    PL_TRY(agent_policies_fetch(&session->fetched, session->hsm, config));
+    session->new_key.policy = policy_of(session->fetched.transit, config->new_key.policy);
+    const struct pl_kv_config kv =
+        PL_KV_CONFIG(.policy = policy_of(session->fetched.kv, config->kv_policy));
+    if (config->hsm.parallel_values)
+        PL_TRY(agent_sdk(pl_kv_open(&session->kv, session->hsm, &kv)));
+    if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
+        pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
+                 "it is not measured input of this process, and is trusted as a file", NULL);
+    if (pl_hsm_policy_is_unapproved(session->hsm, session->new_key.policy))
+        pl_event(PL_LOG_WARN, "policy-unapproved", "text",
+                 "the team has not approved the --policy, so this agent also serves keys that one "
+                 "member has planted; approve it with `pleiad team add --policy`",
+                 NULL);
+    replace(session);
+    session = NULL;
+    return PL_OK;
+}
+
+static bool is_woken_within(time_t seconds)
+{
+    struct timespec until = {0};
+    (void)clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += seconds;
+    return sem_clockwait(&wake, CLOCK_MONOTONIC, &until) == 0;
+}
+
+static void await_reload(void)
+{
+    const int64_t due_ms = pl_clock_mono_ms() + RELOAD_MS;
+    time_t pause_s = FOLLOW_S;
+    uint64_t followed = 0;
+    while (pl_clock_mono_ms() < due_ms && !is_woken_within(pause_s)) {
+        const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
+        if (e != PL_OK && pause_s == FOLLOW_S)
+            pl_event_error("restore-not-followed", agent_detail(), e);
+        pause_s = e == PL_OK ? FOLLOW_S : RETRY_MS / 1000;
+    }
+}
+
+static void *reload(void *arg)
+{
+    const struct agent *agent = arg;
+    for (;;) {
+        await_reload();
+        if (!running)
+            return NULL;
+        const pl_err e = open_session(agent->config);
+        const bool announce = !atomic_exchange(&quiet, false);
+        if (e != PL_OK)
+            pl_event_error("reload-failed", agent_detail(), e);
+        else if (announce)
+            pl_event(PL_LOG_INFO, "reloaded", NULL);
+    }
+}
+
+pl_err agent_session_start(struct agent *agent)
+{
+    PL_TRY(open_session(agent->config));
+    sem_init(&wake, 0, 0);
+    running = true;
+    if (pthread_create(&reloader, NULL, reload, agent) != 0)
+        running = false;
+    PL_REQUIRE(running, DAEMON_START);
+    return PL_OK;
+}
+
+void agent_session_reload(bool quietly)
+{
+    quiet = quietly;
+    sem_post(&wake);
+}
+
+void agent_session_note(pl_err e)
+{
+    if (agent_status(e) != PL_AGENT_UNAVAILABLE && pl_err_code(e) != PL_E_STATE)
+        return;
+    const int64_t now_ms = pl_clock_mono_ms();
+    int64_t after_ms = retry_after_ms;
+    if (now_ms >= after_ms &&
+        atomic_compare_exchange_strong(&retry_after_ms, &after_ms, now_ms + RETRY_MS))
+        agent_session_reload(false);
+}
+
+void agent_session_stop(void)
+{
+    if (running) {
+        running = false;
+        sem_post(&wake);
+        pthread_join(reloader, NULL);
+    }
+    replace(NULL);
+}
