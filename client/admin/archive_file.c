@@ -22,26 +22,20 @@ struct pl_span pl_archive_line(struct pl_span *text)
     return line;
 }
 
-static struct pl_json *at_member(struct pl_json *j, struct pl_span object, const char *name)
-{
-    pl_json_init(j, pl_json_member(object, name));
-    return j;
-}
-
 static bool parse_head(struct pl_archive_segment_head *h, struct pl_span line)
 {
     struct pl_json j;
     return pl_span_is(pl_json_member(line, "typ"), "\"" TYP "\"") &&
-           pl_json_u53(at_member(&j, line, "entries"), PL_U53_MAX, &h->entries) &&
-           pl_json_u53(at_member(&j, line, "next"), PL_U53_MAX, &h->next) &&
-           pl_json_u53(at_member(&j, line, "from"), h->next, &h->from) &&
-           pl_json_u53(at_member(&j, line, "size"), PL_U53_MAX, &h->checkpoint.size) &&
-           pl_json_hex_exact(at_member(&j, line, "root"), h->checkpoint.root.v, PL_SHA256_BYTES) &&
-           pl_json_hex_exact(at_member(&j, line, "team"), h->team, sizeof(h->team)) &&
-           pl_json_time(at_member(&j, line, "since"), &h->since_s) &&
-           pl_json_time(at_member(&j, line, "until"), &h->until_s) &&
-           pl_json_time(at_member(&j, line, "lacks_before"), &h->lacks_before_s) &&
-           pl_json_b64u(at_member(&j, line, "key_list"), h->key_list, sizeof(h->key_list),
+           pl_json_u53(pl_json_at(&j, line, "entries"), PL_U53_MAX, &h->entries) &&
+           pl_json_u53(pl_json_at(&j, line, "next"), PL_U53_MAX, &h->next) &&
+           pl_json_u53(pl_json_at(&j, line, "from"), h->next, &h->from) &&
+           pl_json_u53(pl_json_at(&j, line, "size"), PL_U53_MAX, &h->checkpoint.size) &&
+           pl_json_hex_exact(pl_json_at(&j, line, "root"), h->checkpoint.root.v, PL_SHA256_BYTES) &&
+           pl_json_hex_exact(pl_json_at(&j, line, "team"), h->team, sizeof(h->team)) &&
+           pl_json_time(pl_json_at(&j, line, "since"), &h->since_s) &&
+           pl_json_time(pl_json_at(&j, line, "until"), &h->until_s) &&
+           pl_json_time(pl_json_at(&j, line, "lacks_before"), &h->lacks_before_s) &&
+           pl_json_b64u(pl_json_at(&j, line, "key_list"), h->key_list, sizeof(h->key_list),
                         &h->key_list_n);
 }
 

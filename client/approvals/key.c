@@ -6,6 +6,7 @@
 #include "platform/input/input.h"
 #include "pleiad/access.h"
 #include "pleiad/team.h"
+#include "private/requests.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -20,19 +21,6 @@ struct search {
     bool matches;  /* a descriptor of the claimed name has all handles */
     bool misnamed; /* that of another name has one */
 };
-
-/* This spares parsing the descriptors of all other keys. */
-static bool mentions_a_handle(const struct pl_approval *request, struct pl_span text)
-{
-    const struct pl_approval_target *target;
-    char handle[PL_B64U_LEN(16) + 1];
-    for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++) {
-        pl_b64u(handle, PL_ARR(target->handle));
-        if (pl_text_from(text, handle).n)
-            return true;
-    }
-    return false;
-}
 
 /* How many of the request's targets have the handle of one of these entries. A copy keeps its
  * handle and its name when it moves. */
@@ -73,7 +61,7 @@ static void compare(struct search *s, const char *path, const char *name)
     struct pl_entry_verdicts said = {0};
     struct pl_descriptor_info key;
     if (pl_file_read(&text, path, PL_DESCRIPTOR_MAX) != PL_OK ||
-        !mentions_a_handle(s->request, pl_wr_span(&text)))
+        !pl_waiting_names_copy(s->request, pl_wr_span(&text)))
         return;
     const struct pl_recover_order order = {
         .descriptor = text.p, .descriptor_bytes = text.n, .anchor = s->anchor, .name = name};
@@ -151,4 +139,16 @@ pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm)
             return PL_OK;
         (void)!pl_hsm_sync(hsm, NULL); /* without the records, the name stays a claim */
     }
+}
+
+bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor)
+{
+    const struct pl_approval_target *target;
+    char handle[PL_B64U_LEN(16) + 1];
+    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++) {
+        pl_b64u(handle, PL_ARR(target->handle));
+        if (pl_text_from(descriptor, handle).n)
+            return true;
+    }
+    return false;
 }

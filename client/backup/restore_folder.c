@@ -14,7 +14,7 @@ static const char *judge(const struct pl_api_wanted *m, enum pl_hsm_change state
 {
     if (pl_is_removal(state))
         return "stays frozen, because your folder says that it was deleted; delete it again";
-    if (pl_review_has_other_policy(copy, m->policy))
+    if (pl_copy_has_other_policy(copy, m->policy))
         return "stays frozen, because your folder has another policy; repeat that change";
     if (copy->min_version && m->min_version > copy->min_version)
         return "stays frozen, because your folder retires versions that it allows";

@@ -102,12 +102,6 @@ static bool is_restored(const struct review *r, const struct pl_copy *copy)
     return pl_review_is_restored(&r->order, copy->vault_id);
 }
 
-bool pl_review_has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
-{
-    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
-           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
-}
-
 /* Whether the survivor has deleted a KV value only for a later one, which is lost. */
 static bool is_reinstated(const struct review *r, const char *name, const struct pl_copy *survivor)
 {
@@ -122,7 +116,7 @@ static const char *by_survivor(const struct pl_copy *survivor, const struct pl_c
 {
     if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
         return "stays frozen, because a surviving vault has deleted it; delete it again";
-    if (pl_review_has_other_policy(copy, survivor->policy))
+    if (pl_copy_has_other_policy(copy, survivor->policy))
         return "stays frozen, because a surviving vault has another policy; repeat that change";
     if (copy->min_version && survivor->min_version > copy->min_version)
         return "stays frozen, because a surviving vault has retired versions that it allows";
@@ -135,7 +129,7 @@ static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *c
     const enum pl_hsm_change state = c->plan.state;
     if (pl_is_removal(state))
         return "stays frozen, because the team's record says that it was deleted; delete it again";
-    if (pl_review_has_other_policy(copy, c->wanted.m.policy))
+    if (pl_copy_has_other_policy(copy, c->wanted.m.policy))
         return "stays frozen, because the team's record has another policy; repeat that change";
     if (copy->min_version && c->wanted.m.min_version > copy->min_version)
         return "stays frozen, because the team's record retires versions that it allows";

@@ -5,9 +5,6 @@
 #include "client/hsm/round.h"
 #include "client/backup/backup.h"
 
-struct pl_copy;
-
-bool pl_review_has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32]);
 bool pl_review_is_restored(const struct pl_review_order *order, const uint8_t vault_id[static 32]);
 /* The copy is frozen already. A freeze of its own keeps the confirmation from ending that. */
 PL_CHECKED pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy);

@@ -146,11 +146,6 @@ static bool is_text(struct pl_span s)
     return pl_utf8_ok(s);
 }
 
-static bool starts_with(struct pl_span text, const char *word)
-{
-    return text.n >= strlen(word) && memcmp(text.p, word, strlen(word)) == 0;
-}
-
 static size_t count_of(struct pl_span text, const char *word)
 {
     size_t n = 0;
@@ -180,7 +175,7 @@ static pl_err read_hmac_text(struct pl_import_key *key, struct pl_span text)
 static pl_err read_seed_text(struct pl_import_key *key, struct pl_span text)
 {
     struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
-    if (starts_with(text, "xprv")) {
+    if (pl_span_starts(text, "xprv")) {
         if (!pl_decode_extended_key_vartime(&raw, text))
             return unreadable("the xprv has a wrong length, character or checksum");
         return pl_material_store(key, pl_wr_span(&raw), "an xprv");
@@ -200,7 +195,7 @@ static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
     if (pl_decode_base64(&base64, text) &&
         (base64.n == key->row->raw_max || is_pair(key->row, pl_wr_span(&base64))))
         return pl_material_store(key, pl_wr_span(&base64), "base64");
-    if (starts_with(text, "ssh-") || starts_with(text, "ecdsa-sha2-"))
+    if (pl_span_starts(text, "ssh-") || pl_span_starts(text, "ecdsa-sha2-"))
         return unreadable("it is an OpenSSH public key; give the file without .pub");
     if (key->row->family == PL_FAMILY_RSA)
         return unreadable("it is text, but neither PEM, a JSON Web Key nor DER in hex or base64");
@@ -311,7 +306,7 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
         return read_key_set(key, pl_json_member(text, "keys"));
     if (pl_json_member(text, "kty").n)
         return pl_jwk_read(key, text);
-    if (starts_with(text, "["))
+    if (pl_span_starts(text, "["))
         return read_byte_array(key, text);
     if (!unwrap(&inner, text))
         return read_fixed_text(key, text);
@@ -332,7 +327,7 @@ static pl_err refuse_known_forms(struct pl_span file)
          "it is a Java keystore; convert it with `keytool -importkeystore -deststoretype pkcs12`"},
     };
     for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++)
-        if (starts_with(file, forms[i].start))
+        if (pl_span_starts(file, forms[i].start))
             return unreadable(forms[i].why);
     return PL_OK;
 }
@@ -379,7 +374,7 @@ static void restore_spaces(struct pl_wr *text)
     if (!count_of(pl_wr_span(text), "-----BEGIN"))
         return;
     for (size_t i = 0; i < text->n; i++) {
-        const bool no_break = starts_with(pl_span(text->p + i, text->n - i), "\xc2\xa0");
+        const bool no_break = pl_span_starts(pl_span(text->p + i, text->n - i), "\xc2\xa0");
         text->p[n++] = no_break ? ' ' : text->p[i];
         i += no_break;
     }

@@ -299,6 +299,13 @@ static inline bool pl_copy_stays(const struct pl_copy *c)
     return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
 }
 
+static inline bool pl_copy_has_other_policy(const struct pl_copy *copy,
+                                            const uint8_t policy[static 32])
+{
+    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
+           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
+}
+
 static inline bool pl_copy_takes_share(const struct pl_copy *c)
 {
     return c->eligible && (pl_copy_stays(c) || (c->role == PL_ROLE_UNRECORDED && c->accepted));

@@ -140,18 +140,12 @@ static bool is_restored(const struct pl_custody *c, const struct pl_copy *copy)
     return copy->successor && pl_roster_restored(pl_anchor_roster(c->run->anchor), copy->vault_id);
 }
 
-static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
-{
-    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
-           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
-}
-
 static bool lacks_later_policy(const struct pl_plan *p, const struct pl_copy *copy)
 {
     PL_EACH_COPY(other, p)
-        if (pl_copy_stays(other) && has_other_policy(copy, other->policy))
+        if (pl_copy_stays(other) && pl_copy_has_other_policy(copy, other->policy))
             return true;
-    return has_other_policy(copy, p->policy);
+    return pl_copy_has_other_policy(copy, p->policy);
 }
 
 /* The record has only a digest of the later policy, so a person must repeat the change. */

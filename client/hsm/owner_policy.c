@@ -1,26 +1,8 @@
 /* The policy of a key that is created without one. */
 #include "client/owner_grant.h"
+#include "policy/rights.h"
 
 /* The owner may change every part of it later. */
-static const char *const guards[] = {
-    "principals.owner",
-    "principals.managers",
-    "principals.auditors",
-    "principals.apps",
-    "principals.clients",
-    "principals.platforms",
-    "owner_quorum",
-    "profiles",
-    "vault_profiles",
-    "operations",
-    "staging",
-    "quotas",
-    "lifecycle",
-    "mutability",
-    "lifecycle_acts",
-    "narrow",
-};
-
 pl_err pl_owner_policy_allowing(struct pl_wr *out, uint64_t ops)
 {
     pl_wr_str(out, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"owner_quorum\":1,"
@@ -39,9 +21,9 @@ pl_err pl_owner_policy_allowing(struct pl_wr *out, uint64_t ops)
     pl_wr_str(out, "]},{\"id\":\"inspect\",\"to\":[\"owner/*\"],"
                    "\"allow\":[\"describe\",\"list\",\"read_policy\",\"audit\"]}],"
                    "\"staging\":{\"by\":[\"owner/*\"]},\"mutability\":{");
-    for (size_t i = 0; i < sizeof(guards) / sizeof(*guards); i++) {
-        pl_wr_str(out, i ? ",\"" : "\"");
-        pl_wr_str(out, guards[i]);
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_NARROW; g++) {
+        pl_wr_str(out, g > PL_GUARD_OWNER ? ",\"" : "\"");
+        pl_wr_str(out, pl_guard_word(g));
         pl_wr_str(out, "\":{\"by\":[\"owner/*\"]}");
     }
     pl_wr_str(out, "}}");

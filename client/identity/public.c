@@ -60,16 +60,12 @@ static struct pl_span next_field(struct pl_span *line)
     return pl_span(rest.p, n);
 }
 
-static bool starts_with(struct pl_span text, const char *word)
-{
-    return text.n >= strlen(word) && memcmp(text.p, word, strlen(word)) == 0;
-}
-
 /* Finds the algorithm and the base64 that follows it, in a line that is not a comment. */
 static bool find_key_fields(struct pl_span out[static 2], struct pl_span line)
 {
     for (struct pl_span f; (f = next_field(&line)).n && f.p[0] != '#';) {
-        if (!starts_with(f, "ssh-") && !starts_with(f, "ecdsa-sha2-") && !starts_with(f, "sk-"))
+        if (!pl_span_starts(f, "ssh-") && !pl_span_starts(f, "ecdsa-sha2-") &&
+            !pl_span_starts(f, "sk-"))
             continue;
         out[0] = f;
         out[1] = next_field(&line);

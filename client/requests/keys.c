@@ -32,18 +32,6 @@ static const struct state_change *state_change_of(const struct pl_approval *item
     return NULL;
 }
 
-bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor)
-{
-    const struct pl_approval_target *target;
-    char handle[PL_B64U_LEN(16) + 1];
-    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++) {
-        pl_b64u(handle, PL_ARR(target->handle));
-        if (pl_text_from(descriptor, handle).n)
-            return true;
-    }
-    return false;
-}
-
 /* ---- Examining ------------------------------------------------------------------------------- */
 
 /* Sets of the descriptor's vaults. */

@@ -1,28 +1,11 @@
 /* The policies of a team's new keys. */
 #include "client/vault_list/team.h"
+#include "policy/rights.h"
 #include "policy/team/builds.h"
 
 #include <string.h>
 
 #define ZEROS "0000000000000000000000000000000000000000000000000000000000000000"
-
-static const char *const quorum_guards[] = {
-    "principals.owner",
-    "principals.managers",
-    "principals.auditors",
-    "principals.apps",
-    "principals.clients",
-    "principals.platforms",
-    "owner_quorum",
-    "profiles",
-    "vault_profiles",
-    "operations",
-    "staging",
-    "quotas",
-    "lifecycle",
-    "mutability",
-    "lifecycle_acts",
-};
 
 static void put_parts(struct pl_wr *w, const char *const *part)
 {
@@ -87,8 +70,8 @@ static pl_err put_default(struct pl_wr *w, const struct user *u, uint64_t ops, b
     }
     PUT(w, "]}],\"lifecycle\":{\"recoverable\":true},\"staging\":{\"by\":[\"managers/"
            "admins\"]},\"mutability\":{");
-    for (size_t i = 0; i < sizeof(quorum_guards) / sizeof(*quorum_guards); i++)
-        PUT(w, "\"", quorum_guards[i], "\":{\"by\":[\"owner/*\"]},");
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_LIFECYCLE_ACTS; g++)
+        PUT(w, "\"", pl_guard_word(g), "\":{\"by\":[\"owner/*\"]},");
     PUT(w, "\"narrow\":{\"by\":[\"managers/admins\"]},\"transfer\":{\"by\":[\"managers/admins\"");
     if (u->replicates)
         PUT(w, ",\"", u->group, "/", u->name, "\"");

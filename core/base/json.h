@@ -99,6 +99,8 @@ bool pl_json_raw(struct pl_json *j, struct pl_span *out);
 bool pl_json_skip(struct pl_json *j);
 /* The raw value of this member; empty: there is none, or `object` is no object. */
 struct pl_span pl_json_member(struct pl_span object, const char *name);
+/* Makes `j` read that value, and returns `j`. */
+struct pl_json *pl_json_at(struct pl_json *j, struct pl_span object, const char *name);
 struct pl_span pl_json_member_wide(struct pl_span object, const char *name);
 
 /* Sets the error from outside (first one wins), at the value that was read last. */
@@ -143,6 +145,7 @@ void pl_jw_put_i64(struct pl_jw *j, const char *key, int64_t v);
 void pl_jw_put_bool(struct pl_jw *j, const char *key, bool v);
 void pl_jw_put_b64u(struct pl_jw *j, const char *key, struct pl_span s);
 void pl_jw_put_hex(struct pl_jw *j, const char *key, struct pl_span s);
+void pl_jw_put_hex_list(struct pl_jw *w, const char *key, struct pl_span value); /* of one item */
 void pl_jw_put_time(struct pl_jw *j, const char *key, int64_t s);
 void pl_jw_put_raw(struct pl_jw *j, const char *key, struct pl_span json);
 void pl_jw_put_open(struct pl_jw *j, const char *key, char bracket);

@@ -60,3 +60,16 @@ void pl_jw_put_open(struct pl_jw *j, const char *key, char bracket)
     pl_jw_key(j, key);
     pl_jw_open(j, bracket);
 }
+
+void pl_jw_put_hex_list(struct pl_jw *w, const char *key, struct pl_span value)
+{
+    pl_jw_put_open(w, key, '[');
+    pl_jw_hex(w, value);
+    pl_jw_close(w, ']');
+}
+
+struct pl_json *pl_json_at(struct pl_json *j, struct pl_span object, const char *name)
+{
+    pl_json_init(j, pl_json_member(object, name));
+    return j;
+}

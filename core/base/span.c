@@ -21,6 +21,16 @@ bool pl_span_is(struct pl_span a, const char *s)
     return i == a.n;
 }
 
+bool pl_span_has_prefix(struct pl_span a, struct pl_span prefix)
+{
+    return a.n >= prefix.n && pl_span_eq(pl_span(a.p, prefix.n), prefix);
+}
+
+bool pl_span_starts(struct pl_span a, const char *s)
+{
+    return pl_span_has_prefix(a, pl_span_str(s));
+}
+
 bool pl_span_contains(struct pl_span a, const char *s)
 {
     const struct pl_span part = pl_span_str(s);

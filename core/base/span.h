@@ -22,6 +22,8 @@ struct pl_span pl_span_str(const char *s); /* s without its NUL; NULL: empty */
 
 bool pl_span_eq(struct pl_span a, struct pl_span b); /* not constant time: public bytes only */
 bool pl_span_is(struct pl_span a, const char *s);
+bool pl_span_has_prefix(struct pl_span a, struct pl_span prefix); /* not constant time */
+bool pl_span_starts(struct pl_span a, const char *s); /* likewise */
 bool pl_span_contains(struct pl_span a, const char *s); /* not constant time */
 bool pl_span_zero(struct pl_span a); /* all bytes 0 (also when empty); not constant time */
 /* Bytes [from, from + n) of a; out of range aborts (a caller's bug). */

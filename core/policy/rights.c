@@ -57,3 +57,5 @@ void pl_describe_condition(struct pl_wr *w, const struct pl_policy *p, size_t i)
     PL_ASSERT(pl_policy_rule(p, i).conditional);
     pl_render_condition(w, p, p->rule[i].when, false);
 }
+
+const char *pl_guard_word(enum pl_guard guard) { return pl_guards[guard].word; }

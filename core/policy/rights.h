@@ -37,5 +37,7 @@ void pl_describe_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard
                        const struct pl_roster *roster);
 /* The condition of rule i, which must have one. */
 void pl_describe_condition(struct pl_wr *w, const struct pl_policy *p, size_t i);
+/* The name of a guard in `mutability`. */
+const char *pl_guard_word(enum pl_guard guard);
 
 #endif

@@ -4,11 +4,6 @@
 
 #include <string.h>
 
-static bool starts(struct pl_span s, const char *prefix)
-{
-    return s.n >= strlen(prefix) && memcmp(s.p, prefix, strlen(prefix)) == 0;
-}
-
 static bool name_ends(const char *name, const char *suffix)
 {
     return strlen(name) >= strlen(suffix) &&
@@ -43,7 +38,7 @@ const char *pl_collateral_file_at_fault(pl_err e)
     };
     const struct pl_span name = pl_span_str(pl_code_name(pl_err_code(e)));
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-        if (starts(name, rows[i].code))
+        if (pl_span_starts(name, rows[i].code))
             return rows[i].file;
     return NULL;
 }

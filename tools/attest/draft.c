@@ -18,13 +18,6 @@ static const enum pl_claim listed[PL_TEE_COUNT][LISTED_MAX] = {
                           PL_CLAIM_PCR11, PL_CLAIM_PCR12},
 };
 
-static void hex_list(struct pl_jw *w, const char *key, struct pl_span value)
-{
-    pl_jw_put_open(w, key, '[');
-    pl_jw_hex(w, value);
-    pl_jw_close(w, ']');
-}
-
 static void text_list(struct pl_jw *w, const char *key, const char *value)
 {
     pl_jw_put_open(w, key, '[');
@@ -38,7 +31,7 @@ static void program(struct pl_jw *w, const struct pl_claims *c)
     pl_jw_put_open(w, "measurements", '{');
     for (const enum pl_claim *claim = listed[c->tee]; *claim != PL_CLAIM_NONE; claim++)
         if (pl_claim_get(c, *claim).n > 0)
-            hex_list(w, pl_claim_text(*claim), pl_claim_get(c, *claim));
+            pl_jw_put_hex_list(w, pl_claim_text(*claim), pl_claim_get(c, *claim));
     pl_jw_close(w, '}');
     if (pl_claim_get(c, PL_CLAIM_IMAGE).n > 0) {
         pl_hex(image + sizeof("sha256:") - 1, pl_claim_get(c, PL_CLAIM_IMAGE));
@@ -47,7 +40,7 @@ static void program(struct pl_jw *w, const struct pl_claims *c)
     if (c->svn > 0)
         pl_jw_put_u64(w, "min_svn", c->svn);
     if (c->has_pleiad)
-        hex_list(w, "config_root", PL_ARR(c->pleiad.config_root));
+        pl_jw_put_hex_list(w, "config_root", PL_ARR(c->pleiad.config_root));
 }
 
 /* An object of the non-zero claims with this use. Returns false, and writes nothing, without any.
@@ -103,7 +96,7 @@ int attest_draft_profile(const struct attest_result *r)
     pl_jw_open(&w, '{');
     pl_jw_put_text(&w, "tee", c->name);
     if (c->trust != PL_TRUST_VENDOR)
-        hex_list(&w, "roots", PL_ARR(c->root_spki_sha256));
+        pl_jw_put_hex_list(&w, "roots", PL_ARR(c->root_spki_sha256));
     program(&w, c);
     pl_jw_put_text(&w, "platforms", "any");
     claims_used_as(&w, "min_tcb", c, PL_CLAIM_USE_VERSION);

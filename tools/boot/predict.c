@@ -13,7 +13,7 @@
 
 enum { EVIDENCE_TIMEOUT_MS = 30000, PHASES = 4, SYSTEM_PHASE = 2 };
 
-static void prediction_end(struct boot_prediction *p)
+void boot_prediction_end(struct boot_prediction *p)
 {
     free(p->event);
     pl_wr_free(&p->log);
@@ -248,7 +248,8 @@ static int predict_pcrs(struct boot_prediction *p, unsigned input_pcr)
 int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot_images *images,
                  struct pl_wr *out)
 {
-    struct boot_prediction p PL_CLEANUP(prediction_end) = {.t = t, .status = -1, .images = images};
+    struct boot_prediction p PL_CLEANUP(boot_prediction_end) = {
+        .t = t, .status = -1, .images = images};
     struct pl_tee_device *tpm PL_CLEANUP(close_tpm) = NULL;
     uint8_t input[PL_TEE_DIGEST_BYTES];
     unsigned input_pcr = 0;
@@ -293,7 +294,8 @@ static pl_err digest_pcrs(uint8_t out[static PL_SHA256_BYTES], struct boot_predi
 int boot_predict_vault(const struct tool *t, uint8_t out[static PL_SHA256_BYTES])
 {
     struct boot_images images;
-    struct boot_prediction p PL_CLEANUP(prediction_end) = {.t = t, .status = -1, .images = &images};
+    struct boot_prediction p PL_CLEANUP(boot_prediction_end) = {
+        .t = t, .status = -1, .images = &images};
     struct pl_tee_device *tpm PL_CLEANUP(close_tpm) = NULL;
     unsigned input_pcr = 0;
     int code = check_target(t);

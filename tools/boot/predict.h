@@ -117,5 +117,6 @@ int boot_check_loaders(struct boot_prediction *p);
 unsigned long boot_systemd_boot_version(const struct boot_prediction *p);
 /* The file that the next boot starts from: a boot entry, a unified kernel image or grub.cfg. */
 int boot_find_default(struct boot_prediction *p, char out[static PATH_MAX]);
+void boot_prediction_end(struct boot_prediction *p);
 
 #endif

@@ -13,13 +13,6 @@
 
 enum { PCR_DRIVERS = 2, PCR_EXTENSIONS = 13, SEPARATOR_BYTES = 4 };
 
-static void prediction_end(struct boot_prediction *p)
-{
-    free(p->event);
-    pl_wr_free(&p->log);
-    pl_crypto_free(p->crypto);
-}
-
 /* The command line names the selection, except in older images, which lack PCR 2. A vault always
  * adds PCR 13. That one and PCR 12 stay zero unless the stub is given something from outside. */
 static int read_selection(struct boot_prediction *p, uint32_t *out, const char *image)
@@ -161,7 +154,7 @@ int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, 
                         struct pl_replay *out)
 {
     struct boot_images images = {0};
-    struct boot_prediction p PL_CLEANUP(prediction_end) = {
+    struct boot_prediction p PL_CLEANUP(boot_prediction_end) = {
         .t = t, .status = -1, .images = &images, .sha384 = bank == PL_TPM_SHA384};
     const char *events = tool_text(t, "events");
     PL_ASSERT(bank == boot_bank(&p));

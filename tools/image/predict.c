@@ -6,13 +6,6 @@
 #include "tools/image/image.h"
 #include "tools/tee/tee.h"
 
-static void put_measurement(struct pl_jw *j, const char *name, struct pl_span value)
-{
-    pl_jw_put_open(j, name, '[');
-    pl_jw_hex(j, value);
-    pl_jw_close(j, ']');
-}
-
 static int put_tpm(struct pl_jw *j, const struct tool *t)
 {
     uint8_t memory[PL_TPM_PCRS * PL_SHA256_BYTES];
@@ -30,13 +23,13 @@ static int put_tpm(struct pl_jw *j, const struct tool *t)
             continue;
         (void)snprintf(name, sizeof(name), "pcr%u", i);
         pl_wr_bytes(&values, pl_span(pcrs.value[i], PL_SHA256_BYTES));
-        put_measurement(j, name, pl_span(pcrs.value[i], PL_SHA256_BYTES));
+        pl_jw_put_hex_list(j, name, pl_span(pcrs.value[i], PL_SHA256_BYTES));
     }
     pl_err e = pl_crypto_new(&c);
     if (e == PL_OK)
         e = pl_tpm_pcr_digest(c, digest, PL_TPM_SHA256, mask, pl_wr_span(&values));
     pl_crypto_free(c);
-    put_measurement(j, "pcr_digest", PL_ARR(digest));
+    pl_jw_put_hex_list(j, "pcr_digest", PL_ARR(digest));
     return e == PL_OK ? -1 : tool_fail(t, "this process", e);
 }
 
@@ -60,7 +53,7 @@ static int put_snp(struct pl_jw *j, const struct tool *t)
                           t->args[0]);
     const int code = tool_snp_predict(t, measurement, t->args[0], NULL, NULL);
     if (code < 0)
-        put_measurement(j, "measurement", PL_ARR(measurement));
+        pl_jw_put_hex_list(j, "measurement", PL_ARR(measurement));
     return code;
 }
 

@@ -1,5 +1,6 @@
 /* The policy is laid out for people, who are expected to edit it. Names are checked before they are
  * written, and the result is loaded as a vault would load it. */
+#include "policy/rights.h"
 #include "tools/cli/data_grant.h"
 #include "tools/policy/data_owner.h"
 #include "tools/policy_new.h"
@@ -348,22 +349,8 @@ static void put_mutability(struct draft *d)
     put(d, "  \"staging\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &apps, false);
     put(d, "] },\n  \"mutability\": {\n");
-    static const char *const parts[] = {"principals.owner",
-                                        "principals.managers",
-                                        "principals.auditors",
-                                        "principals.apps",
-                                        "principals.clients",
-                                        "principals.platforms",
-                                        "owner_quorum",
-                                        "profiles",
-                                        "vault_profiles",
-                                        "operations",
-                                        "staging",
-                                        "quotas",
-                                        "lifecycle",
-                                        "mutability"};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
-        put(d, "    \"%s\": { \"by\": [\"owner/*\"]%s%s },\n", parts[i],
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
+        put(d, "    \"%s\": { \"by\": [\"owner/*\"]%s%s },\n", pl_guard_word(g),
             d->approvals[0] ? ", " : "", d->approvals);
     put(d, "    \"lifecycle_acts\": { \"by\": [\"owner/*\"%s", is_for_agents(d) ? ", " : "");
     if (is_for_agents(d))

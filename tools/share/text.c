@@ -8,17 +8,13 @@
 enum { SHORTEST_TEXT = 4 }; /* one byte and x, in hex or base64 */
 enum { ESCAPE = 0x1b, DELETE = 0x7f };
 
-static bool begins(struct pl_span s, struct pl_span with)
-{
-    return s.n >= with.n && memcmp(s.p, with.p, with.n) == 0;
-}
-
 /* Appends the characters of an ASCII text saved as UTF-8 or UTF-16. False if it is no such text. */
 static bool read_ascii(struct pl_wr *out, struct pl_span file)
 {
-    const bool big = begins(file, PL_LIT("\xfe\xff")),
-               wide = big || begins(file, PL_LIT("\xff\xfe"));
-    const size_t step = wide ? 2 : 1, mark = begins(file, PL_LIT("\xef\xbb\xbf")) ? 3 : 0;
+    const bool big = pl_span_has_prefix(file, PL_LIT("\xfe\xff")),
+               wide = big || pl_span_has_prefix(file, PL_LIT("\xff\xfe"));
+    const size_t step = wide ? 2 : 1,
+                 mark = pl_span_has_prefix(file, PL_LIT("\xef\xbb\xbf")) ? 3 : 0;
     if (file.n % step)
         return false;
     for (size_t i = wide ? 2 : mark; i < file.n; i += step) {
@@ -91,7 +87,7 @@ const char *tool_share_describe(struct pl_span file)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
-    if (begins(file, PL_LIT("PLSHARE1")))
+    if (pl_span_has_prefix(file, PL_LIT("PLSHARE1")))
         return "a Pleiad share file, which needs neither --plain nor --format";
     if (!read_text(&text, file))
         return NULL;
@@ -100,7 +96,7 @@ const char *tool_share_describe(struct pl_span file)
         return "a share of ssss, which only ssss-combine can read";
     if (!decode(&bytes, pl_wr_span(&text)))
         return "text that is not one share in hex or base64";
-    if (begins(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
+    if (pl_span_has_prefix(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
         return "a Pleiad share file in hex or base64, which needs neither --plain nor --format";
     return "hex or base64 text; use --format vault if it comes from HashiCorp Vault";
 }
@@ -109,10 +105,12 @@ void tool_share_decode(struct pl_wr *file)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
-    if (begins(pl_wr_span(file), PL_LIT("PLSHARE1")) || !read_text(&text, pl_wr_span(file)))
+    if (pl_span_has_prefix(pl_wr_span(file), PL_LIT("PLSHARE1")) ||
+        !read_text(&text, pl_wr_span(file)))
         return;
     strip(&text);
-    if (!decode(&bytes, pl_wr_span(&text)) || !begins(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
+    if (!decode(&bytes, pl_wr_span(&text)) ||
+        !pl_span_has_prefix(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
         return;
     memcpy(file->p, bytes.p, bytes.n);
     file->n = bytes.n;
@@ -128,7 +126,7 @@ pl_err tool_share_parse_vault(struct pl_share *out, struct pl_wr *file)
         PL_REQUIRE(decode(&bytes, pl_wr_span(&text)), SHARE_FORMAT);
         share = pl_wr_span(&bytes);
     }
-    PL_REQUIRE(!begins(share, PL_LIT("PLSHARE1")), SHARE_FORMAT);
+    PL_REQUIRE(!pl_span_has_prefix(share, PL_LIT("PLSHARE1")), SHARE_FORMAT);
     PL_REQUIRE(share.n >= 2, SHARE_LENGTH);
     PL_REQUIRE(share.p[share.n - 1] != 0, SHARE_POINT);
     memmove(file->p, share.p, share.n);

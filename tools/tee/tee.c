@@ -202,13 +202,6 @@ static pl_err find_tpm_authority(struct pins *pins, const struct machine *m)
     return tool_tpm_ca_of(&pins->has_root, pins->root, pl_wr_span(&w));
 }
 
-static void put_list(struct pl_jw *j, const char *name, struct pl_span value)
-{
-    pl_jw_put_open(j, name, '[');
-    pl_jw_hex(j, value);
-    pl_jw_close(j, ']');
-}
-
 /* Registers are listed in place of their digest, so that a refusal can name the one that differs.
  */
 static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const struct pins *pins,
@@ -218,7 +211,7 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
     pl_jw_key(j, "tee");
     if (pins->has_root) {
         tool_tpm_ca_put_tee(j, folder, pins->root);
-        put_list(j, "roots", PL_ARR(pins->root));
+        pl_jw_put_hex_list(j, "roots", PL_ARR(pins->root));
     } else {
         pl_jw_text(j, self->tee);
     }
@@ -228,7 +221,7 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
         const enum pl_claim claim = pl_claim_parse(pl_span_str(value->name));
         if (pl_claim_is_measurement(claim) && claim != PL_CLAIM_PCR_DIGEST &&
             claim != PL_CLAIM_TD_DIGEST && claim != pins->runtime)
-            put_list(j, value->name, pl_span(value->bytes, value->n));
+            pl_jw_put_hex_list(j, value->name, pl_span(value->bytes, value->n));
     }
     pl_jw_close(j, '}');
     if (pins->runtime)
@@ -237,7 +230,7 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
         pl_jw_put_text(j, "memory", memory_of(self));
     pl_jw_put_text(j, "platforms", "any");
     if (pins->has_config)
-        put_list(j, "config_root", PL_ARR(pins->config));
+        pl_jw_put_hex_list(j, "config_root", PL_ARR(pins->config));
     pl_jw_close(j, '}');
 }
 

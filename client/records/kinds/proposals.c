@@ -22,12 +22,6 @@ pl_err pl_proposal_write(struct pl_wr *out, struct pl_span staged, int64_t date_
     return pl_wr_end(out);
 }
 
-static struct pl_json *member(struct pl_json *j, struct pl_span object, const char *name)
-{
-    pl_json_init(j, pl_json_member(object, name));
-    return j;
-}
-
 static bool read_staged(struct pl_proposal *p, struct pl_crypto *c)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
@@ -54,8 +48,9 @@ static bool read_proposal(struct pl_proposal *p, struct pl_crypto *c,
         return false;
     p->by = pl_roster_by_key(roster, signer_sha256);
     p->staged = pl_json_member(statement, "staged");
-    return pl_member_creates(p->by) && pl_json_time(member(&j, statement, "date"), &p->date_s) &&
-           pl_json_hex_exact(member(&j, statement, "team"), team, sizeof(team)) &&
+    return pl_member_creates(p->by) &&
+           pl_json_time(pl_json_at(&j, statement, "date"), &p->date_s) &&
+           pl_json_hex_exact(pl_json_at(&j, statement, "team"), team, sizeof(team)) &&
            memcmp(team, roster->team, sizeof(team)) == 0 && read_staged(p, c);
 }
 

@@ -132,17 +132,12 @@ void pl_request_manifest_write(struct pl_wr *out, const struct pl_waiting_info *
     pl_jw_close(&j, '}');
 }
 
-static struct pl_json *member(struct pl_json *j, struct pl_span object, const char *name)
-{
-    pl_json_init(j, pl_json_member(object, name));
-    return j;
-}
-
 static bool read_hex(uint8_t out[static 32], struct pl_span object, const char *name)
 {
     struct pl_span digits;
     struct pl_json j;
-    return pl_json_plain(member(&j, object, name), &digits) && pl_unhex(out, 32, digits) == PL_OK;
+    return pl_json_plain(pl_json_at(&j, object, name), &digits) &&
+           pl_unhex(out, 32, digits) == PL_OK;
 }
 
 /* The operation is printed, so it may have only the letters of op.def. */
@@ -151,14 +146,15 @@ static bool read_members(struct pl_waiting_info *info, struct pl_request_manifes
 {
     uint64_t bytes = 0, keys = 0;
     struct pl_json j;
-    const bool valid = pl_json_u53(member(&j, text, "body_bytes"), PL_WAITING_FILE_BYTES, &bytes) &&
-                       pl_json_u53(member(&j, text, "keys"), PL_WAITING_ITEMS, &keys) &&
-                       pl_json_u53(member(&j, text, "serial"), PL_U53_MAX, &info->serial) &&
-                       pl_json_time(member(&j, text, "date"), &info->date_s) &&
-                       pl_json_time(member(&j, text, "lapses"), &info->lapses_s) &&
-                       pl_json_str(member(&j, text, "op"), info->op, OP_MAX + 1, 1, NULL) &&
-                       read_hex(m->body_sha256, text, "body_sha256") &&
-                       read_hex(info->id, text, "id") && read_hex(out_team, text, "team");
+    const bool valid =
+        pl_json_u53(pl_json_at(&j, text, "body_bytes"), PL_WAITING_FILE_BYTES, &bytes) &&
+        pl_json_u53(pl_json_at(&j, text, "keys"), PL_WAITING_ITEMS, &keys) &&
+        pl_json_u53(pl_json_at(&j, text, "serial"), PL_U53_MAX, &info->serial) &&
+        pl_json_time(pl_json_at(&j, text, "date"), &info->date_s) &&
+        pl_json_time(pl_json_at(&j, text, "lapses"), &info->lapses_s) &&
+        pl_json_str(pl_json_at(&j, text, "op"), info->op, OP_MAX + 1, 1, NULL) &&
+        read_hex(m->body_sha256, text, "body_sha256") && read_hex(info->id, text, "id") &&
+        read_hex(out_team, text, "team");
     m->body_bytes = (size_t)bytes;
     m->marks = pl_json_member(text, "marks");
     m->has_descriptor = read_hex(m->descriptor_sha256, text, "descriptor_sha256");

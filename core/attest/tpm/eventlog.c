@@ -36,11 +36,6 @@ pl_err pl_tpm_hash(struct pl_crypto *c, uint16_t alg, uint8_t *out, const struct
     return hash->run(c, out, parts, n);
 }
 
-static bool starts_with(struct pl_span s, struct pl_span prefix)
-{
-    return s.n >= prefix.n && memcmp(s.p, prefix.p, prefix.n) == 0;
-}
-
 /* The position of `alg` among the announced banks; log->banks when it is not announced. */
 static unsigned bank_index(const struct pl_eventlog *log, uint16_t alg)
 {
@@ -108,7 +103,7 @@ pl_err pl_eventlog_open(struct pl_eventlog *out, struct pl_span log, uint16_t ba
     PL_REQUIRE(pl_tpm_hash_bytes(bank) > 0, EVENTLOG_BANK);
     read_event(out, &first);
     PL_REQUIRE(!out->rest.bad, EVENTLOG_FORMAT);
-    if (first.type == EV_NO_ACTION && starts_with(first.data, PL_LIT("Spec ID Event03\0")))
+    if (first.type == EV_NO_ACTION && pl_span_has_prefix(first.data, PL_LIT("Spec ID Event03\0")))
         return read_header(out, first.data);
     PL_REQUIRE(bank == PL_TPM_SHA1, EVENTLOG_BANK);
     out->rest = pl_rd(log);
@@ -149,7 +144,7 @@ bool pl_eventlog_next(struct pl_eventlog *log, struct pl_event *out)
 static pl_err startup_locality(struct pl_replay *replay, const struct pl_event *event, size_t bytes)
 {
     const struct pl_span mark = PL_LIT("StartupLocality\0");
-    if (event->index != 0 || !starts_with(event->data, mark))
+    if (event->index != 0 || !pl_span_has_prefix(event->data, mark))
         return PL_OK;
     PL_REQUIRE(event->data.n == mark.n + 1 && !(replay->extended & 1), EVENTLOG_FORMAT);
     replay->value[0][bytes - 1] = event->data.p[mark.n];

@@ -3,15 +3,10 @@
 
 #include <string.h>
 
-static bool begins_with(struct pl_span text, struct pl_span prefix)
-{
-    return text.n >= prefix.n && memcmp(text.p, prefix.p, prefix.n) == 0;
-}
-
 static bool is_personal(struct pl_span name, struct pl_span prefix)
 {
     uint8_t digits[PL_PERSONAL_DIGITS / 2];
-    return name.n == prefix.n + PL_PERSONAL_DIGITS && begins_with(name, prefix) &&
+    return name.n == prefix.n + PL_PERSONAL_DIGITS && pl_span_has_prefix(name, prefix) &&
            pl_unhex(digits, sizeof(digits), pl_span_sub(name, prefix.n, PL_PERSONAL_DIGITS)) ==
                PL_OK;
 }
@@ -36,7 +31,7 @@ bool pl_profile_is_personal(struct pl_span profile)
 
 bool pl_profile_may_be_enrolled(struct pl_span profile)
 {
-    return begins_with(tee_of(profile), PL_LIT(PL_CUSTOM_TEE)) &&
+    return pl_span_has_prefix(tee_of(profile), PL_LIT(PL_CUSTOM_TEE)) &&
            pl_span_contains(pl_json_member(profile, "measurements"), "\"pcr");
 }
 
@@ -48,7 +43,7 @@ bool pl_profile_is_enrolled(struct pl_span profile)
 
 bool pl_profile_lists_platforms(struct pl_span profile)
 {
-    return begins_with(pl_json_member(profile, "platforms"), PL_LIT("["));
+    return pl_span_has_prefix(pl_json_member(profile, "platforms"), PL_LIT("["));
 }
 
 enum pl_tpm_rule pl_tpm_rule_of_roster(struct pl_span statement)

@@ -14,11 +14,6 @@ enum { DER_URI = 0x86, URL_MAX = 512 };
 /* The labels of a provider's built-in roots begin with its name. */
 static const char *const names[PL_PROVIDER_COUNT] = {"none", "aws", "google", "azure"};
 
-static bool begins(struct pl_span s, const char *text)
-{
-    return s.n >= strlen(text) && pl_span_is(pl_span(s.p, strlen(text)), text);
-}
-
 static struct pl_span after(struct pl_span s, size_t n) { return pl_span_sub(s, n, s.n - n); }
 
 static bool ends(struct pl_span s, const char *text)
@@ -53,8 +48,9 @@ enum pl_provider pl_provider_parse(struct pl_span text)
 enum pl_provider pl_provider_of(const struct pl_cert *certificate)
 {
     const struct pl_span unit = pl_name_unit(certificate->subject);
-    return begins(unit, PL_PROVIDER_UNIT) ? pl_provider_parse(after(unit, strlen(PL_PROVIDER_UNIT)))
-                                          : PL_PROVIDER_NONE;
+    return pl_span_starts(unit, PL_PROVIDER_UNIT)
+               ? pl_provider_parse(after(unit, strlen(PL_PROVIDER_UNIT)))
+               : PL_PROVIDER_NONE;
 }
 
 enum pl_provider pl_provider_of_chain(struct pl_span certificates)
@@ -111,7 +107,7 @@ pl_err pl_provider_path(const struct pl_verifier *v, enum pl_provider provider,
     struct pl_claims claims = {0};
     PL_TRY(pl_path_claims(v, &claims, PL_TEE_TPM, path));
     PL_REQUIRE(claims.trust != PL_TRUST_VENDOR ||
-                   begins(pl_span_str(claims.root_label), pl_provider_text(provider)),
+                   pl_span_starts(pl_span_str(claims.root_label), pl_provider_text(provider)),
                UNTRUSTED_ROOT);
     if (provider == PL_PROVIDER_GOOGLE) {
         PL_REQUIRE(leaf->has_usage && leaf->usage == PL_KU_KEY_ENCIPHERMENT, X509_KEY_USAGE);
@@ -132,9 +128,9 @@ static bool split_url(struct pl_span *out_origin, struct pl_span *out_path, stru
     static const char *const hosts[] = {".storage.googleapis.com", "//pki.goog",
                                         ".pki.core.windows.net", "//crl.microsoft.com",
                                         "//www.microsoft.com"};
-    const char *scheme = begins(url, "https") ? "https://" : "http://";
+    const char *scheme = pl_span_starts(url, "https") ? "https://" : "http://";
     size_t n = strlen(scheme);
-    if (!begins(url, scheme) || !is_word(url) || url.n > URL_MAX)
+    if (!pl_span_starts(url, scheme) || !is_word(url) || url.n > URL_MAX)
         return false;
     while (n < url.n && is_in_host_name(url.p[n]))
         n++;
@@ -142,7 +138,7 @@ static bool split_url(struct pl_span *out_origin, struct pl_span *out_path, stru
     *out_path = after(url, n);
     for (size_t i = 0; i < sizeof(hosts) / sizeof(*hosts); i++)
         if (ends(*out_origin, hosts[i]))
-            return begins(*out_path, "/");
+            return pl_span_starts(*out_path, "/");
     return false;
 }
 

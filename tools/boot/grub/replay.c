@@ -14,11 +14,6 @@ enum { EV_IPL = 13, CMDLINE_MAX = 2000, QUOTE_MAX = 120 };
 
 /* ---- This boot's events ---- */
 
-static bool starts_with(struct pl_span text, struct pl_span start)
-{
-    return text.n >= start.n && pl_span_eq(pl_span(text.p, start.n), start);
-}
-
 static bool ends_with(struct pl_span text, struct pl_span end)
 {
     return text.n >= end.n && pl_span_eq(pl_span_sub(text, text.n - end.n, end.n), end);
@@ -28,7 +23,7 @@ static bool ends_with(struct pl_span text, struct pl_span end)
 static struct pl_span text_of(const struct pl_event *event, uint32_t pcr, struct pl_span prefix)
 {
     if (event->index != pcr || event->type != EV_IPL || event->data.n <= prefix.n ||
-        !starts_with(event->data, prefix))
+        !pl_span_has_prefix(event->data, prefix))
         return pl_span(NULL, 0);
     return pl_span_sub(event->data, prefix.n, event->data.n - prefix.n - 1);
 }
@@ -64,7 +59,7 @@ static size_t next_required(const struct grub *g)
 static bool is_named(struct pl_span command, const char *name)
 {
     const size_t n = strlen(name);
-    return starts_with(command, pl_span(name, n)) && (command.n == n || command.p[n] == ' ');
+    return pl_span_has_prefix(command, pl_span(name, n)) && (command.n == n || command.p[n] == ' ');
 }
 
 static int quoted_bytes(struct pl_span text)
@@ -86,9 +81,9 @@ bool grub_is_loaded(const struct grub *g, const char *name)
 static bool is_in_boot(const struct grub *g, struct pl_span *name)
 {
     struct pl_span rest = *name;
-    if (starts_with(rest, g->device))
+    if (pl_span_has_prefix(rest, g->device))
         rest = pl_span_sub(rest, g->device.n, rest.n - g->device.n);
-    if (!starts_with(rest, g->boot) || rest.n == g->boot.n || rest.p[g->boot.n] != '/')
+    if (!pl_span_has_prefix(rest, g->boot) || rest.n == g->boot.n || rest.p[g->boot.n] != '/')
         return false;
     *name = pl_span_sub(rest, g->boot.n, rest.n - g->boot.n);
     return true;
@@ -117,12 +112,12 @@ static bool find_logged_file(struct grub *g, char out[static PATH_MAX], struct p
 {
     char text[PATH_MAX];
     (void)snprintf(text, sizeof(text), "%.*s", (int)name.n, (const char *)name.p);
-    if (starts_with(name, PL_LIT("/usr/")) &&
+    if (pl_span_has_prefix(name, PL_LIT("/usr/")) &&
         snprintf(out, PATH_MAX, "%s%s", g->p->root, text) < PATH_MAX && tool_exists(out))
         return true;
-    if (!starts_with(name, PL_LIT("(")) || starts_with(name, g->device))
+    if (!pl_span_has_prefix(name, PL_LIT("(")) || pl_span_has_prefix(name, g->device))
         return grub_resolve(g, out, name);
-    return !starts_with(name, PL_LIT("(memdisk)")) && strchr(text, ')') &&
+    return !pl_span_has_prefix(name, PL_LIT("(memdisk)")) && strchr(text, ')') &&
            boot_find_in_esp(g->p, out, strchr(text, ')') + 1);
 }
 
@@ -293,8 +288,8 @@ static size_t find_config(struct grub *g)
     for (size_t i = 0; i < g->p->events; i++) {
         const struct pl_span name = file_at(g, i);
         const struct pl_span rest = pl_text_from(name, ")");
-        if (starts_with(name, PL_LIT("(")) && !starts_with(name, PL_LIT("(memdisk)")) &&
-            ends_with(rest, PL_LIT(CONFIG))) {
+        if (pl_span_has_prefix(name, PL_LIT("(")) &&
+            !pl_span_has_prefix(name, PL_LIT("(memdisk)")) && ends_with(rest, PL_LIT(CONFIG))) {
             g->device = pl_span(name.p, name.n - rest.n + 1);
             g->boot = pl_span_sub(rest, 1, rest.n - sizeof(CONFIG));
             return i;
@@ -335,7 +330,7 @@ static int read_config(struct grub *g, struct boot_digest *digest)
     g->line = (const char *)g->text.p;
     if (boot_check(g->p, g->config, pl_wr_end(&g->text)) < 0 &&
         (strlen(g->line) + 1 != g->text.n ||
-         starts_with(pl_wr_span(&file), PL_LIT("\xef\xbb\xbf"))))
+         pl_span_has_prefix(pl_wr_span(&file), PL_LIT("\xef\xbb\xbf"))))
         grub_refuse(g, "GRUB reads only UTF-8 without a byte order mark; run update-grub");
     return boot_digest(g->p, digest, pl_wr_span(&file));
 }
