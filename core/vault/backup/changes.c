@@ -1,4 +1,4 @@
-/* Holding the changes of one moment until a backup has fetched them: see vault/backup/backup.h. */
+/* Holding the changes of one moment until a backup has fetched them: see backup.h. */
 #include "vault/backup/internal.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Taking a backup: see vault/backup/backup.h. */
+/* Taking a backup: see backup.h. */
 #include "vault/backup/internal.h"
 #include "vault/team/holdings.h"
 #include "vault/ops/ops.h"

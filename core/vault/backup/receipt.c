@@ -1,4 +1,4 @@
-/* Receipts for stored backups: see vault/backup/backup.h. */
+/* Receipts for stored backups: see backup.h. */
 #include "vault/backup/internal.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Rehearsing one of the vault's own backups: see vault/backup/backup.h. */
+/* Rehearsing one of the vault's own backups: see backup.h. */
 #include "vault/backup/internal.h"
 #include "vault/team/generation.h"
 

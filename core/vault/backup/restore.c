@@ -1,5 +1,4 @@
-/* Restoring a backup that arrives over the network, and its confirmation: see
- * vault/backup/backup.h. */
+/* Restoring a backup that arrives over the network, and its confirmation: see backup.h. */
 #include "vault/backup/internal.h"
 #include "vault/data_owner.h"
 #include "vault/ops/ops.h"
