@@ -2,12 +2,11 @@
 
     hosts.isolate()
     ...
-    make_site([*FOUR, *SERVICES])
+    make_site([*FOUR, *SERVICES], [AGENT])
     found()
 
 Ann works in the test's folder, and each colleague in a directory of their own, whose `.pleiad` is also linked as `ben`
-or `cy`. The services' machines have the programs and the units as the packages install them, and real Unix users. A
-script takes the place of systemd there: it runs a unit's command as the unit's user, without its sandbox or sockets.
+or `cy`.
 """
 import glob
 import os
@@ -21,49 +20,12 @@ from harness.gnupg import Holder
 from harness.hosts import put
 
 FOUR, SERVICES = ['host1', 'host2', 'host3', 'host4'], ['keeper', 'shop']
-USERS = 'pleiad-backup', 'pleiad-agent', 'www-data'
-SYSTEMCTL = r'''#!/bin/bash
-[ "$1" = restart ] || exit 0
-setting() { sed -n "s|^$1=-\?||p" "/usr/local/lib/$unit"; }
-unit=$2
-user=$(setting User)
-[ ! -e "/run/$unit.pid" ] || { kill "$(cat "/run/$unit.pid")"; tail --pid "$(cat "/run/$unit.pid")" -f /dev/null; }
-[ -z "$(setting RuntimeDirectory)" ] || install -d -m 711 -o "$user" "/run/$(setting RuntimeDirectory)"
-set -af
-eval "$(setting Environment)"
-. "$(setting EnvironmentFile)"
-eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|; s|\${[A-Z_]*}|"&"|g')"
-set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" \
-    setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
-rm -f "/run/$unit.pid"
-setsid --fork "$@" < /dev/null >> journal 2>&1
-until [ -s "/run/$unit.pid" ]; do sleep 0.05; done
-'''
+AGENT = os.environ['PLEIAD'] + '-agent'
 custodians = {}  # each administrator's GnuPG
 
 
 def directory(who):
     return {'Ann': '.', 'Ben': 'bens-computer', 'Cy': 'cys-computer'}.get(who, who)
-
-
-def install_packages(host):
-    os.makedirs(f'{host}/local/lib')
-    for folder, programs in [('bin', [os.environ['PLEIAD'], os.environ['PLEIAD'] + '-agent']),
-                             ('sbin', [ROOT + '/packaging/pleiad-service']),
-                             ('lib', glob.glob(ROOT + '/packaging/systemd/*.service'))]:
-        os.makedirs(f'{host}/local/{folder}', exist_ok=True)
-        for program in programs:
-            shutil.copy(program, f'{host}/local/{folder}')
-    put(f'{host}/local/sbin/systemctl', SYSTEMCTL)
-    with open(f'{host}/etc/passwd', 'a') as users, open(f'{host}/etc/group', 'a') as groups:
-        for number, user in enumerate(USERS, 900):
-            users.write(f'{user}:*:{number}:{number}::/:/bin/false\n')
-            groups.write(f'{user}:*:{number}:\n')
-    os.mkdir(f'{host}/etc/pam.d')
-    put(f'{host}/etc/pam.d/runuser', 'auth sufficient pam_rootok.so\nsession required pam_permit.so\n')
-    subprocess.run(['chmod', '-R', 'a+rX', f'{host}/etc', f'{host}/local'], check=True)
-    subprocess.run(['chmod', '755', f'{host}/local/sbin/systemctl'], check=True)
-    run(host, 'mount --bind local /usr/local; mount -t tmpfs -o mode=755 state /var/lib')
 
 
 def command_of(who, script):
@@ -73,9 +35,7 @@ def command_of(who, script):
         env = {**os.environ, 'GNUPGHOME': custodians[who].home}
         env.pop('PLEIAD_HOME', None)
         return ['env', '-C', directory(who), *shell], env
-    with open(who + '/pid') as f:
-        return (['nsenter', '-t', f.read().strip(), '-n', '-m', 'env', '-C', os.path.abspath(who), *shell],
-                {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'})
+    return ['env', '-C', who, 'machine', 'enter', *shell], os.environ
 
 
 def attempt(who, script):
@@ -141,8 +101,6 @@ def found():
     for who in 'Ann', 'Ben', 'Cy':
         custodians[who] = Holder(who)
         os.makedirs(directory(who), exist_ok=True)
-    for host in SERVICES:
-        install_packages(host)
     commands = steps(*blocks('deployment', 'Set up'))
     screens = follow(commands)
     for who in 'Ben', 'Cy':

@@ -1,63 +1,58 @@
-"""Hosts for the production programs, each with its own network and mount namespaces, swtpm and sshd.
+"""Hosts for the production programs. Each boots the real systemd in its own namespaces, and has swtpm and sshd.
 
 A test calls isolate() before its other imports, since that starts the script again in new namespaces, which end
-with it. It then calls make_site(). From there on, the real `ssh` logs in to each host as root, with a checked host
-key. The programs in STAND_INS take the place of systemd, APT and the firmware: a boot restarts the TPM and measures
-the host's file `image` into it. A host's files are in the folder that has its name.
+with it and have no route out. It then calls make_site(). From there on, the real `ssh` logs in to each host as root,
+with a checked host key. The hosts have the programs, units and users as the packages install them.
+
+Scripts take the place of APT and the firmware: a boot restarts the TPM and measures the host's file `image` into it.
+A host's files are in the folder that has its name. There, `etc`, `var`, `boot` and `home` are what their names say,
+`local` is /usr/local, `units` is /etc/systemd/system, and `state` is the vault's folder.
 """
+import glob
 import os
 import shutil
 import subprocess
 import sys
 import time
+import uuid
 
 from harness import ROOT
 
-SSHD = '/usr/sbin/sshd'
-STAND_INS = {
-    # The host's console, which also works while its network is down.
-    'console': '''host=$SCENE/$1; shift
-exec nsenter -t "$(cat "$host/pid")" -n -m env -C "$host" PLEIAD_TPM="swtpm:path=$host/tpm" \\
-    STATE_DIRECTORY="$host/state" sh -c "$*"''',
+SSHD, SYSTEMD = '/usr/sbin/sshd', '/lib/systemd/systemd'
+TPM, TPM_GROUP = 'swtpm:path=/dev/swtpm/tpm', 101
+SCRIPTS = {
+    # The host's console, which also works while its network is down. A command that uses the power switch runs
+    # beside the machine, as does any command while the machine is off.
+    'console': """cd "$SCENE/$1" || exit; shift
+case $* in *power-o*) ;; *) [ ! -e init.pid ] || exec machine enter sh -c "$*" ;; esac
+exec nsenter -t "$(cat pid)" -n sh -c "$*"
+""",
     # The shell of each login. It keeps a list of the commands, and runs the host's file `on-login` first.
-    'login-shell': '''cd "$HOST_FOLDER" && printf '%s\\n' "$2" >> logins
+    'login-shell': """cd "$HOST_FOLDER" && printf '%s\\n' "$2" >> logins
 [ ! -e on-login ] || . ./on-login
-exec sh "$@"''',
-    'systemctl': '''[ "$*" = 'restart pleiad-vaultd.service' ] || exit 0
-stop-vault TERM
-touch enabled running; : > start.log
-(while [ -e running ] && { sh -c 'echo $$ > vault.pid; exec pleiad-vaultd --system'; [ $? = 75 ]; }; do :; done
- rm -f running) < /dev/null 2>&1 | tee -a vault.log start.log > /dev/null 2>&1 &
-for _ in $(seq 600); do
-    grep -qE '"event":"(ready|locked|waiting-for-witnesses)"' start.log && exit
-    [ -e running ] || exit 1
-    sleep 0.1
-done
-exit 1''',
-    'systemd-sysusers': '',
-    'systemd-tmpfiles': '',
-    'pleiad-hold': '',  # these hosts have no packages to hold
+exec sh "$@"
+""",
     'apt-get': 'cp "$SCENE/archive" image',
-    'power-on': '''swtpm socket --tpm2 --tpmstate dir=chip --flags not-need-init,startup-clear \\
-    --server "type=unixio,path=$PWD/tpm" --ctrl "type=unixio,path=$PWD/tpm.ctrl" < /dev/null > /dev/null 2>&1 &
-echo $! > swtpm.pid
-until tpm2_pcrread -T "$PLEIAD_TPM" sha256:11 > /dev/null 2>&1; do sleep 0.05; done
-tpm2_pcrextend -T "$PLEIAD_TPM" "11:sha256=$(sha256sum < image | cut -c 1-64)"
-ip link set eth0 up
-[ ! -e enabled ] || systemctl restart pleiad-vaultd.service''',
-    'stop-process': '''[ -e "$2" ] || exit 0
-pid=$(cat "$2"); rm "$2"
-kill -"$1" "$pid" 2> /dev/null
-while kill -0 "$pid" 2> /dev/null; do sleep 0.05; done''',
-    'stop-vault': '''[ -e running ] || exit 0
-rm running; stop-process "$1" vault.pid
-sleep 0.1''',
-    'power-off': '''[ "$1" != KILL ] || ip link set eth0 down
-stop-vault "$1"; stop-process "$1" swtpm.pid
-ip link set eth0 down''',
+    'power-on': 'exec machine on',
+    'power-off': 'exec machine off "$1"',  # TERM shuts the host down, and KILL cuts its power
     # The pause lets the login end first.
-    'reboot': '(sleep 0.5; power-off TERM; sleep 2; power-on) < /dev/null > reboot.log 2>&1 &',
+    'reboot': '(sleep 0.5; systemctl reboot) < /dev/null > reboot.log 2>&1 &',
 }
+# Where the packages put the files of packaging/, below /usr.
+PACKAGED = {'sbin': ['pleiad-service', 'pleiad-hold'], 'lib/sysusers.d': ['sysusers/*'], 'lib/tmpfiles.d': ['tmpfiles/*'],
+            'lib/systemd/system': ['systemd/*.service', 'systemd/*.socket', 'systemd/*.timer'],
+            'lib/systemd/user': ['systemd/user/*'], 'share/pleiad/systemd': ['systemd/pleiad-vaultd.service.d/*'],
+            'share/pleiad/agent': ['systemd/pleiad-agent.service.d/*'], 'share/pleiad/gramine': ['gramine/*']}
+# These only cost time, except that tmp.conf would clean the test's folder.
+MASKED = ['tmpfiles.d/tmp.conf', *('systemd/system/' + unit for unit in [
+    'ldconfig.service', 'systemd-journal-catalog-update.service', 'systemd-hwdb-update.service', 'getty.target',
+    'systemd-firstboot.service', 'systemd-logind.service', 'dbus.service', 'dbus.socket'])]
+
+
+def own_cgroup():
+    mounts = subprocess.run(['findmnt', '-nt', 'cgroup2', '-o', 'TARGET'], capture_output=True, text=True).stdout.split()
+    with open('/proc/self/cgroup') as f:
+        return mounts[0] + f.read().rpartition('0::')[2].strip() if mounts else ''
 
 
 def isolate():
@@ -72,7 +67,16 @@ def isolate():
         skip_all('sshd is not installed')
     if os.geteuid() or subprocess.run([*unshare, 'true']).returncode:
         skip_all('no network of its own can be made here')
-    os.execvp('unshare', [*unshare, 'bash', '-c', '"$@"; exit', 'init', sys.executable, *sys.argv])
+    if not os.path.exists(SYSTEMD) or not os.access(own_cgroup(), os.W_OK):
+        skip_all('systemd cannot boot here')
+    os.environ['HOSTS_CGROUP'] = f'{own_cgroup()}/pleiad-hosts-{uuid.uuid4().hex}'
+    in_cgroup = """mkdir "$HOSTS_CGROUP" || exit
+        trap 'find "$HOSTS_CGROUP" -depth -type d -exec rmdir {} +' EXIT
+        trap 'exit 1' INT TERM
+        "$@"
+    """
+    os.execvp('bash', ['bash', '-c', in_cgroup, 'hosts', *unshare, 'bash', '-c', '"$@"; exit', 'init',
+                       sys.executable, *sys.argv])
 
 
 def skip_all(reason):
@@ -110,72 +114,110 @@ def wait_for(condition):
         time.sleep(0.05)
 
 
+def journal(host, unit='pleiad-*'):
+    """What these units have logged in all boots, also while the host is off."""
+    return shell(f"journalctl -q -a -D {host}/var/log/journal -o cat -u '{unit}'").stdout
+
+
 def make_programs():
     os.mkdir('bin')
-    for name, body in STAND_INS.items():
+    for name, body in SCRIPTS.items():
         put('bin/' + name, f'#!/bin/sh\n{body}\n', 0o700)
-    for program in os.environ['PLEIAD'], os.environ['VAULTD'], os.path.join(ROOT, 'packaging', 'pleiad-service'):
-        os.symlink(program, 'bin/' + os.path.basename(program))
-    os.environ.update(PATH=os.path.abspath('bin') + ':/usr/sbin:/usr/bin:/sbin:/bin', SCENE=os.getcwd())
+    os.symlink(os.environ['PLEIAD'], 'bin/pleiad')
+    os.symlink(ROOT + '/tests/harness/machine.sh', 'bin/machine')
+    os.environ.update(PATH=os.path.abspath('bin') + ':/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', SCENE=os.getcwd(),
+                      HOST_TPM=TPM, HOST_TPM_GROUP=str(TPM_GROUP))
+
+
+def make_packages(more_programs):
+    """The folder `packages` is laid over each host's /usr."""
+    files = [(folder, file) for folder, patterns in PACKAGED.items() for pattern in patterns
+             for file in glob.glob(f'{ROOT}/packaging/{pattern}')]
+    for program in os.environ['PLEIAD'], os.environ['VAULTD'], *more_programs:
+        files.append(('sbin' if program.endswith(('vaultd', 'registryd', 'witnessd')) else 'bin', program))
+    for folder, file in files:
+        os.makedirs('packages/' + folder, exist_ok=True)
+        shutil.copy(file, 'packages/' + folder)
+    for name in MASKED:
+        os.symlink('/dev/null', 'packages/lib/' + name)
+    must('chmod -R a+rX packages')
 
 
 def make_etc(hosts):
     """Root's home is the test's folder, so that ssh reads only the configuration in its .ssh."""
     here = os.getcwd()
-    for folder in 'etc', 'etc/pleiad', '.ssh':
+    for folder in 'etc', 'etc/pleiad', 'etc/pam.d', '.ssh':
         os.mkdir(folder, 0o755)
-    shutil.copy('/etc/ld.so.cache', 'etc')
+    must('cp -a /etc/{ld.so.cache,alternatives} etc')
     put('etc/passwd', f'root:*:0:0::{here}:{here}/bin/login-shell\nsshd:*:100:65534::/run/sshd:/bin/false\n')
-    put('etc/group', 'root:*:0:\n')
+    put('etc/group', f'root:*:0:\ntss:*:{TPM_GROUP}:\n')
+    put('etc/pam.d/runuser', 'auth sufficient pam_rootok.so\nsession required pam_permit.so\n')
     put('etc/nsswitch.conf', 'hosts: files\n')
     put('etc/hosts', ''.join(f'203.0.113.{i} {host}\n' for i, host in enumerate(hosts, 1)))
     put('.ssh/config', 'BatchMode yes\nStrictHostKeyChecking yes\nKexAlgorithms curve25519-sha256\n', 0o600)
     must("ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
 
 
-def start_sshd(host):
+def add_service(host, name, settings):
+    """Adds a service of the test's own, which every later boot starts."""
+    units = host + '/local/lib/systemd/system'
+    os.makedirs(units + '/multi-user.target.wants', exist_ok=True)
+    put(f'{units}/{name}.service', f'[Service]\n{settings}\n')
+    os.symlink(f'../{name}.service', f'{units}/multi-user.target.wants/{name}.service')
+
+
+def add_sshd(host):
     here, folder = os.getcwd(), os.path.abspath(host)
     must(f"ssh-keygen -q -t ed25519 -N '' -f {host}/host_key;"
          f'echo {host} $(cat {host}/host_key.pub) >> .ssh/known_hosts')
-    settings = {'PATH': os.environ['PATH'], 'SCENE': here, 'HOST_FOLDER': folder,
-                'PLEIAD_TPM': f'swtpm:path={folder}/tpm', 'STATE_DIRECTORY': folder + '/state'}
+    settings = {'PATH': os.environ['PATH'], 'SCENE': here, 'HOST_FOLDER': folder, 'PLEIAD_TPM': TPM}
     put(host + '/sshd_config', f'HostKey {folder}/host_key\nAuthorizedKeysFile {here}/.ssh/id_ed25519.pub\n'
         'StrictModes no\nAuthenticationMethods publickey\nPidFile /run/sshd.pid\nListenAddress 0.0.0.0\n'
         'SetEnv ' + ' '.join(f'{name}={value}' for name, value in settings.items()) + '\n')
-    on([host], f'mkdir -m 755 /run/sshd && {SSHD} -f {folder}/sshd_config -E {folder}/sshd.log')
-    wait_for(f'grep -q listening {host}/sshd.log')
+    add_service(host, 'sshd', 'Type=notify\nRuntimeDirectory=sshd\n'
+                f'ExecStart={SSHD} -D -f {folder}/sshd_config -E {folder}/sshd.log')
 
 
 def make_host(number, host):
-    shutil.copytree('etc', host + '/etc')
-    holder = subprocess.Popen(['unshare', '--net', '--mount', 'sh', '-ec', f'mount --bind {host}/etc /etc;'
-                               f'mount -t tmpfs run /run; mkdir -p /run/systemd/system; echo $$ > {host}/pid;'
-                               'exec sleep infinity'])
+    shutil.copytree('etc', host + '/etc', symlinks=True)
+    put(host + '/etc/machine-id', uuid.uuid4().hex + '\n')
+    holder = subprocess.Popen(['unshare', '--net', 'sh', '-c', f'echo $$ > {host}/pid; exec sleep infinity'])
     wait_for(f'test -s {host}/pid')
     must(f'ip link add {host} type veth peer name eth0 netns {holder.pid}; ip link set {host} master lan up')
     on([host], f'ip link set lo up && ip address add 203.0.113.{number}/24 dev eth0')
-    install(host)
-    start_sshd(host)
+    add_sshd(host)
+    must(f'chmod -R a+rX {host}/{{etc,local}}')
 
 
-def make_site(hosts):
-    """Makes these hosts in the current directory, with the packages installed and no vault yet."""
+def make_site(hosts, more_programs=()):
+    """Makes these hosts in the current directory, with the packages installed and no vault yet.
+
+    They have `pleiad`, `pleiad-vaultd` and the programs at these further paths."""
     make_programs()
+    make_packages(more_programs)
     make_etc(hosts)
     put('archive', '0')  # what the next installation or update boots
     must(f"mount --bind {os.path.abspath('etc')} /etc; ip link set lo up; ip link add lan type bridge;"
          'ip address add 203.0.113.100/24 dev lan; ip link set lan up')
     for number, host in enumerate(hosts, 1):
         make_host(number, host)
+    install(*hosts)
 
 
-def install(host):
-    on([host], 'mkdir -p -m 700 state chip etc/pleiad && apt-get && power-on')
+def install(*hosts):
+    on(hosts, 'umask 022 && mkdir -p root swtpm boot home units etc/pleiad var/lib/dpkg/updates &&'
+              'mkdir -m 700 state chip && ln -s /run var/run && touch var/lib/dpkg/status && apt-get')
+    power_on(*hosts)
+
+
+def power_on(*hosts):
+    """Boots them at the same time."""
+    must(f'printf "%s\\n" {" ".join(hosts)} | xargs -P 0 -I HOST console HOST power-on')
 
 
 def lose(*hosts):
     """Each burns down, and a new machine gets its name and host key. The remains are in lost-HOST."""
     on(hosts, 'power-off KILL')
     for host in hosts:
-        must(f'rm -rf lost-{host}; mkdir lost-{host}; mv {host}/{{state,chip,etc/pleiad,image,enabled}} lost-{host}')
-        install(host)
+        must(f'rm -rf lost-{host}; mkdir lost-{host}; mv {host}/{{state,chip,etc/pleiad,image,units,var}} lost-{host}')
+    install(*hosts)

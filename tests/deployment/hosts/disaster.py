@@ -15,7 +15,8 @@ if not object_storage.install():
 hosts.isolate()
 from harness.custodians import end, ok, play, read  # noqa: E402
 from harness.agents import start  # noqa: E402
-from harness.founded import FOUR, SERVICES, attempt, blocks, directory, found, run, steps  # noqa: E402
+from harness.founded import AGENT, FOUR, SERVICES, attempt, blocks, directory, found, run, steps  # noqa: E402
+from harness.hosts import journal  # noqa: E402
 from harness.maintainer import eventually  # noqa: E402
 
 ADDRESS = '203.0.113.100:9000'  # the test's own, on the hosts' private network
@@ -33,11 +34,11 @@ def is_safe():
 def upload_backups():
     object_storage.configure(ADDRESS)
     object_storage.serve(start, ADDRESS)
-    shutil.copy(shutil.which('rclone'), 'keeper/local/bin')
+    hosts.must(f"install -D {shutil.which('rclone')} keeper/local/bin/rclone")
     shutil.copy('rclone.conf', 'keeper/etc/pleiad')
     with open('keeper/etc/pleiad/maintain.env', 'a') as settings:
         settings.write(object_storage.from_guide('^(RCLONE_CONFIG=.*?)^```') + 'RCLONE_TRANSFERS=1\n')
-    run('keeper', 'chmod a+rx /usr/local/bin/rclone; chown pleiad-backup /etc/pleiad/rclone.conf;'
+    run('keeper', 'chown pleiad-backup /etc/pleiad/rclone.conf;'
                   'systemctl restart pleiad-maintain.service')
 
 
@@ -57,14 +58,14 @@ def restore():
 
 
 def test():
-    hosts.make_site([*FOUR, *SERVICES])
+    hosts.make_site([*FOUR, *SERVICES], [AGENT])
     found()
     upload_backups()
-    eventually(lambda: '"listening"' in read('shop/journal'))
+    eventually(lambda: '"listening"' in journal('shop'))
     ask_agent('''api secret/data/shop/db -d '{"data": {"password": "correct horse"}}' ''')
     encrypt = '''api transit/encrypt/orders -d '{"plaintext": "aGVsbG8K"}' '''
     ciphertext = re.search(r'vault:v1:[^"]*', ask_agent(encrypt))[0]
-    ok('everything is uploaded', eventually(is_safe), read('keeper/journal'))
+    ok('everything is uploaded', eventually(is_safe), journal('keeper'))
     os.environ['TEAM'] = json.loads(read('cy/team.json'))['team']
 
     hosts.lose(*FOUR)
@@ -73,13 +74,13 @@ def test():
     restore()
 
     ok('the running agent serves again', eventually(lambda: 'correct horse' in ask_agent('api secret/data/shop/db')),
-       read('shop/journal'))
+       journal('shop'))
     answer = ask_agent(f'''api transit/decrypt/orders -d '{{"ciphertext": "{ciphertext}"}}'; {encrypt}''')
     ok('it decrypts and encrypts', 'aGVsbG8K' in answer and 'vault:v1:' in answer, answer)
     run('Ben', 'pleiad team remove ann --out remove.json')
     run('Cy', f'pleiad approve ../{directory("Ben")}/remove.json')
     ok("all is well once the founder's key is removed, and the maintainer has backed up the new vaults",
-       eventually(is_safe), attempt('Cy', 'pleiad status'), read('keeper/journal'))
+       eventually(is_safe), attempt('Cy', 'pleiad status'), journal('keeper'))
 
 
 play(test, end)

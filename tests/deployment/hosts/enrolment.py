@@ -8,7 +8,7 @@ from harness import hosts
 hosts.isolate()
 from harness.agents import events  # noqa: E402
 from harness.desks import at, end, ok, play, pleiad, read, refused, said, write  # noqa: E402
-from harness.hosts import make_site, must, on  # noqa: E402
+from harness.hosts import journal, make_site, must, on  # noqa: E402
 from harness.updates import all_serve, status  # noqa: E402
 
 FOUR = ['host1', 'host2', 'host3', 'host4']
@@ -27,8 +27,12 @@ def identity(host):
     return must(f'cat {host}/etc/pleiad/{{tpm.pem,vaultd.conf}} {host}/state/root.sealed | sha256sum')
 
 
+def invocation(host):
+    return on([host], 'systemctl show -p InvocationID pleiad-vaultd')
+
+
 def is_untouched(host):
-    return not os.listdir(host + '/etc/pleiad') and not os.listdir(host + '/state')
+    return not must(f'find {host}/etc/pleiad {host}/state ! -type d')
 
 
 def bad_names():
@@ -60,7 +64,7 @@ def interruptions():
             os.remove('host3/etc/pleiad/tpm.pem')
         refused(f'an interruption after {step} is reported', add(*FOUR), 'host3: ssh could not', 'repeat')
         os.remove(cut)
-    started = [events(read(host + '/start.log'), 'ready')[0]['vault_id'] for host in FOUR[:3]]
+    started = [events(journal(host), 'ready')[-1]['vault_id'] for host in FOUR[:3]]
     done = add(*FOUR)
     ok('the same command then founds the constellation', done.returncode == 0 and all_serve(), said(done))
     ok('with the vaults that it had started', [vault['vault_id'] for vault in status()[:3]] == started)
@@ -73,12 +77,12 @@ def interruptions():
 
 
 def existing_vaults():
-    before = roster(), [identity(host) for host in FOUR], read('host1/vault.pid')
+    before = roster(), [identity(host) for host in FOUR], invocation('host1')
     done = add(*FOUR)
     ok('repeating it changes nothing, and restarts no vault', done.returncode == 0 and
-       before == (roster(), [identity(host) for host in FOUR], read('host1/vault.pid')), said(done))
+       before == (roster(), [identity(host) for host in FOUR], invocation('host1')), said(done))
     vault = status()[1]['vault_id']
-    on(['host2'], 'stop-vault TERM')
+    on(['host2'], 'systemctl stop pleiad-vaultd')
     done = add('host2', '--replace', 'host2')
     ok('a vault that was only stopped is started, and not replaced', done.returncode == 0 and all_serve() and
        status()[1]['vault_id'] == vault and identity('host2') == before[1][1], said(done))
@@ -86,14 +90,14 @@ def existing_vaults():
     pleiad('team', 'init', 'zoe', '--dir', 'zoe', '--no-passphrase')
     for state in 'running', 'stopped':
         if state == 'stopped':
-            on(['host2'], 'stop-vault TERM')
+            on(['host2'], 'systemctl stop pleiad-vaultd')
         refused(f'another team cannot take a host whose vault is {state}',
                 at('zoe', 'constellation', 'add', '--ssh', '--yes', '--force', 'host2'), 'host2', 'does not know')
         ok('and that vault serves on', all_serve() and identity('host2') == before[1][1])
 
-    on(['host2'], 'power-off TERM; mv chip old-chip; mkdir chip; rm enabled; power-on')
+    on(['host2'], 'power-off TERM; mv chip old-chip; mkdir chip; power-on')
     refused("a vault's disk beside another TPM is refused", add('host2', '--replace', 'host2'), 'not for this host')
-    on(['host2'], 'power-off TERM; rm -r chip; mv old-chip chip; touch enabled; power-on')
+    on(['host2'], 'power-off TERM; rm -r chip; mv old-chip chip; power-on')
     ok('and works again with its own', all_serve() and identity('host2') == before[1][1])
     pleiad('sign', '--key', 'release', '--json', 'archive')
 

@@ -11,7 +11,8 @@ from harness import hosts
 
 hosts.isolate()
 from harness.custodians import end, ok, play, read  # noqa: E402
-from harness.founded import FOUR, SERVICES, attempt, blocks, follow, found, run, steps  # noqa: E402
+from harness.founded import AGENT, FOUR, SERVICES, attempt, blocks, follow, found, run, steps  # noqa: E402
+from harness.hosts import journal  # noqa: E402
 from harness.maintainer import eventually  # noqa: E402
 
 SECRET = '''api secret/data/shop/db -d '{"data": {"password": "correct horse"}}'; api secret/data/shop/db'''
@@ -27,10 +28,10 @@ def roster(who='Cy'):
 
 
 def check_agent(what):
-    ok(what + ' starts by itself', eventually(lambda: '"listening"' in read('shop/journal')), read('shop/journal'))
+    ok(what + ' starts by itself', eventually(lambda: '"listening"' in journal('shop')), journal('shop'))
     answers = ask_agent(SECRET), ask_agent(ENCRYPT)
     ok(what + " stores the shop's secret and encrypts",
-       'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1], answers, read('shop/journal'))
+       'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1], answers, journal('shop'))
 
 
 def check_maintainer(what):
@@ -39,10 +40,10 @@ def check_maintainer(what):
         return status['status'] == 'ok' and status['not_backed_up'] == 0
 
     ok(what + ' backs up every key',
-       eventually(lambda: 'is complete and rehearsed' in read('keeper/journal')) and eventually(is_backed_up),
-       read('keeper/journal'), attempt('Cy', 'pleiad status'))
+       eventually(lambda: 'is complete and rehearsed' in journal('keeper')) and eventually(is_backed_up),
+       journal('keeper'), attempt('Cy', 'pleiad status'))
     listing = 'keeper', 'grep -l receipt /var/lib/pleiad-backup/archive/*/*.jsonl'
-    ok(what + ' archives the logs', eventually(lambda: attempt(*listing)[0] == 0), read('keeper/journal'))
+    ok(what + ' archives the logs', eventually(lambda: attempt(*listing)[0] == 0), journal('keeper'))
 
 
 def the_guide():
@@ -94,8 +95,8 @@ def reinstalled_services():
     run('Ann', 'rm team.json; pleiad team invite --out team.json')
     for host, block, check in [('shop', blocks('connect', 'In production')[0], check_agent),
                                ('keeper', blocks('maintenance', 'Install the service')[0], check_maintainer)]:
-        run(host, 'pid=$(cat /run/*.service.pid); kill $pid; tail --pid $pid -f /dev/null;'
-                  'rm -r /run/*.service.pid /var/lib/pleiad-* /etc/pleiad/*.env journal')
+        run(host, 'systemctl stop "pleiad-*"; rm -rf /var/lib/pleiad-{agent,backup} /etc/pleiad/*.env;'
+                  'journalctl --rotate; rm /var/log/journal/*/*@*')
         follow(steps(block))
         check(f'the new service on {host}')
 
@@ -168,7 +169,7 @@ def test():
     if sys.argv[1:] == ['operators']:
         hosts.make_site(FOUR)
         return separate_operators()
-    hosts.make_site([*FOUR, *SERVICES])
+    hosts.make_site([*FOUR, *SERVICES], [AGENT])
     if sys.argv[1:] == ['restore']:
         return restore_by_operators()
     the_guide()

@@ -1,7 +1,5 @@
 #!/usr/bin/python3
 """A team whose roster accepts any TPM of one authority, as release 0.3.0 founds it, and a team with sealed vaults."""
-import os
-
 from harness import hosts
 
 hosts.isolate()
@@ -36,7 +34,7 @@ def found():
 def without_lists():
     lose('host2')
     refused('another administrator is told how to enrol', at('ben', *REPLACE, '--ssh'), 'tpm-ca.key', '--list-tpms')
-    ok('and the host is left as it was', not os.listdir('host2/etc/pleiad'))
+    ok('and the host is left as it was', not must('find host2/etc/pleiad ! -type d'))
     enrol('host2', 'ben', certify='--personal')
     refused('a personal authority is refused', at('ben', *REPLACE), 'personal authority', '--list-tpms')
     lose('host2')

@@ -14,7 +14,7 @@ from harness.agents import events  # noqa: E402
 from harness.application import Application  # noqa: E402
 from harness.desks import (PLEIAD, Agent, at, does, end, ok, play, pleiad, policy_file, policy_of,  # noqa: E402
                            read, refused, said, until, write)
-from harness.hosts import lose, make_site, must, on  # noqa: E402
+from harness.hosts import journal, lose, make_site, must, on  # noqa: E402
 from harness.tpm_host import altered  # noqa: E402
 
 REPLACE = 'constellation', 'add', '--ssh'
@@ -136,12 +136,12 @@ def separate_operator():
 
 
 def refusals(host):
-    return [event['code'] for event in events(read(host + '/vault.log'), 'peer-refused')]
+    return [event['code'] for event in events(journal(host), 'peer-refused')]
 
 
 def unlisted_tpm():
     """The vault stays the same, but shows another attestation key, which Ben has certified."""
-    on(['host3'], 'stop-vault TERM; tpm2_changeeps -T $PLEIAD_TPM')
+    on(['host3'], 'systemctl stop pleiad-vaultd; tpm2_changeeps -T $PLEIAD_TPM')
     key = on(['host3'], 'pleiad tpm key')
     write('host3/etc/pleiad/tpm.pem', does('ben', 'tpm', 'certify', '--personal', input=key))
     on(['host3'], 'pleiad-service enable vault')
@@ -149,7 +149,7 @@ def unlisted_tpm():
        until(lambda: 'PROFILE_PLATFORM' in said(at('cy', 'status'))), said(at('cy', 'status')))
     ok('no vault has refused a listed TPM', not any('TRANSFER_PROFILE' in refusals(host) for host in FOUR))
     # After a change of administrators, the vaults verify each other again.
-    on(['host3'], 'stop-vault TERM')
+    on(['host3'], 'systemctl stop pleiad-vaultd')
     pleiad('identity', 'new', '--no-passphrase', '--out', 'dee.pem')
     does('ben', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', '--sign-with', 'cy.pem')
     on(['host3'], 'pleiad-service enable vault')
@@ -184,7 +184,9 @@ def policies():
 
 def update():
     write('archive', 'an update')
-    on(['host4'], 'power-off TERM; rm enabled; apt-get && power-on')
+    on(['host4'], 'systemctl disable pleiad-vaultd')
+    on(['host4'], 'power-off TERM; apt-get && power-on')
+    on(['host4'], 'systemctl enable pleiad-vaultd')
     write('next.profile', on(['host4'], 'pleiad tee profile'))
     before = profiles()
     done = at('cy', 'constellation', 'update', '--build', 'next.profile', '--sign-with', 'ben.pem',

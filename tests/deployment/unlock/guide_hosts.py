@@ -9,7 +9,7 @@ from harness.updates import all_serve, status
 
 from harness.custodians import ok, read, roster, said, until, write
 from harness.agents import path
-from harness.hosts import lose, make_site, must, on, shell
+from harness.hosts import journal, lose, make_site, must, on, power_on, shell
 
 from harness.reference import Reference
 from harness.maintainer import Service, eventually, is_safe
@@ -44,7 +44,7 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     os.close(keyboard)
     os.close(terminal)
     if ('nothing has changed yet' not in done.stderr) if awaits_quorum else done.returncode:
-        logs = shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout
+        logs = '\n'.join(line[:240] for host in HOSTS[:4] for line in journal(host).splitlines()[-6:])
         raise RuntimeError(block + done.stdout + done.stderr + logs)
     return block, done
 
@@ -117,12 +117,12 @@ class Hosts:
 
     def power_cut(self):
         on(HOSTS[:4], 'power-off KILL')
-        on(HOSTS[:4], 'power-on')
+        power_on(*HOSTS[:4])
 
     def surprise(self, count):
         self.release()
         on(HOSTS[:count], 'power-off TERM; apt-get')
-        on(HOSTS[:count], 'power-on')
+        power_on(*HOSTS[:count])
 
     def accept(self):
         follow('Update')
@@ -168,10 +168,11 @@ class Hosts:
         self.await_maintainer('the maintainer backs up the restored vaults')
 
     def check_lost_host(self):
-        on(['spare'], 'power-off TERM; rm -r state chip etc/pleiad')
-        must('mv lost-host2/pleiad spare/etc; mv lost-host2/* spare')
+        on(['spare'], 'power-off TERM; rm -r state chip etc/pleiad units var')
+        must('mv lost-host2/pleiad spare/etc; rm -r lost-host2/var/log; mv lost-host2/* spare')
         on(['spare'], 'power-on')
-        refusals = until(lambda: shell('grep \'"witness"\' spare/vault.log | tail -n 3 | grep -v cosigns').stdout)
+        refusals = until(lambda: shell('grep \'"witness"\' | tail -n 3 | grep -v cosigns',
+                                       input=journal('spare')).stdout)
         done = shell('pleiad vault status spare:8443')
         ok('the lost host does not serve when it comes back', refusals and 'WITNESSES_AWAITED' in done.stderr, done)
         on(['spare'], 'power-off TERM')
