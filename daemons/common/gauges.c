@@ -4,7 +4,9 @@
 #include "platform/platform.h"
 
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <sys/sysinfo.h>
 
 bool pl_disk_space(struct pl_disk_space *out, const char *path)
 {
@@ -26,6 +28,18 @@ void pl_metric_disk(struct pl_wr *w, const char *path)
               disk.free_bytes);
     pl_metric(w, "pleiad_disk_size_bytes", "gauge", "size of the file system that holds them",
               disk.size_bytes);
+}
+
+void pl_metric_memory(struct pl_wr *w)
+{
+    struct sysinfo machine;
+    struct rusage own;
+    if (pl_library_os() || sysinfo(&machine) != 0 || getrusage(RUSAGE_SELF, &own) != 0)
+        return;
+    pl_metric(w, "pleiad_memory_peak_bytes", "gauge", "the most resident memory since the start",
+              (uint64_t)own.ru_maxrss * 1024);
+    pl_metric(w, "pleiad_memory_size_bytes", "gauge", "memory of the machine",
+              (uint64_t)machine.totalram * machine.mem_unit);
 }
 
 void pl_metric_collateral(struct pl_wr *w, struct pl_trust_set *_Atomic *set)

@@ -267,5 +267,6 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
         pl_metric(w, rows[i].name, rows[i].kind, rows[i].help, rows[i].v);
     parts_metrics(vd, w);
     pl_metric_disk(w, vd->opt.dir);
+    pl_metric_memory(w);
     pl_metric_collateral(w, &vd->trust);
 }

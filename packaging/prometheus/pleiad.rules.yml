@@ -84,6 +84,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} has less than 256 MiB free. Enlarge it or move archived segments."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiaddiskfull
 
+      - alert: PleiadMemoryLow
+        expr: pleiad_memory_peak_bytes / pleiad_memory_size_bytes > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used more than half of its machine's memory. Give the machine more."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadmemorylow
+
       - alert: PleiadLogLocked
         expr: pleiad_locked == 1
         labels: {severity: critical}

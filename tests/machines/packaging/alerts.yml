@@ -62,6 +62,16 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_memory_peak_bytes{job="pleiad", instance="bad"}', values: 60+0x40}
+      - {series: 'pleiad_memory_peak_bytes{job="pleiad", instance="good"}', values: 40+0x40}
+      - {series: 'pleiad_memory_size_bytes{job="pleiad", instance="bad"}', values: 100+0x40}
+      - {series: 'pleiad_memory_size_bytes{job="pleiad", instance="good"}', values: 100+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadMemoryLow", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_locked{job="pleiad", instance="bad"}', values: 1+0x40}
       - {series: 'pleiad_locked{job="pleiad", instance="good"}', values: 0+0x40}
     promql_expr_test:

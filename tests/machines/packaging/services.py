@@ -145,6 +145,8 @@ def vaults_as_services():
     ok("then all serve", all(v.notified("STATUS=Serving") for v in vaults))
     ok("and no witness lags", until(lambda: first.metrics()["pleiad_witnesses_failing"] == 0), first.metrics())
 
+    ok("it reports its memory",
+       0 < first.metrics()["pleiad_memory_peak_bytes"] < first.metrics()["pleiad_memory_size_bytes"])
     ok("there is no expiry without collateral", "pleiad_collateral_expiry_timestamp_seconds" not in first.metrics())
     shutil.copytree(path("home/authority/collateral"), path("vault0/etc/collateral"))
     first.reload()

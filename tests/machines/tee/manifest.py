@@ -62,11 +62,15 @@ def test():
     ok("the service's files are mounted and allowed", all(under(p, allowed) and under(p, mounts) for p in needed))
     ok("the C library's arenas of 64 MiB take at most an eighth of the enclave",
        int(manifest["loader"]["env"]["MALLOC_ARENA_MAX"]) * 64 <= int(manifest["sgx"]["enclave_size"][:-1]) * 1024 / 8)
+    default, chosen = render()["sgx"], render(enclave_size="1G", edmm="true")["sgx"]
+    ok("the enclave's size and EDMM can be chosen", (default["enclave_size"], default.get("edmm_enable")) == ("2G", None)
+       and (chosen["enclave_size"], chosen["edmm_enable"]) == ("1G", True), default, chosen)
     ok("DNS is configured", manifest["sys"]["enable_extra_runtime_domain_names_conf"])
     for settings in ({"libraries": "/var/lib/pleiad-vaultd/lib"}, {"libraries": "/etc/pleiad/collateral"},
                      {"vaultd": "/etc/pleiad/collateral/vaultd"}, {"state": "/usr"}, {"state": "/usr/lib/"},
                      {"libraries": "/opt/../var/lib/pleiad-vaultd"}, {"libraries": "/var//lib/pleiad-vaultd"},
-                     {"state": "/usr/lib/x86_64-linux-gnu/glibc-hwcaps"}, {"libraries": "lib"}):
+                     {"state": "/usr/lib/x86_64-linux-gnu/glibc-hwcaps"}, {"libraries": "lib"},
+                     {"enclave_size": "3G"}, {"edmm": "yes"}):
         ok(f"{settings} is refused", is_refused(**settings))
     ok("a name that only starts like an allowed one is not", render(libraries="/var/lib/pleiad-vaultd-libraries"))
 
