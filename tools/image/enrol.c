@@ -17,7 +17,7 @@
 #define ROUTE(name) "/v1/enrolment/" name
 
 enum {
-    REQUEST_MS = 30000,
+    REQUEST_MS = 120000, /* a physical TPM may take over 30 seconds to derive its RSA key */
     RETRY_MS = 500,
     DEFAULT_WAIT_S = 120,
     CERTIFICATE_DAYS = 3650,
