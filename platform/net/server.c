@@ -52,11 +52,13 @@ static pl_err listen_on(struct pl_server *s)
 {
     struct sockaddr_storage a;
     socklen_t n;
-    const int on = 1;
+    const int on = 1, off = 0;
     PL_TRY(pl_net_resolve(&a, &n, s->cfg.address));
     s->listener = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     PL_REQUIRE(s->listener >= 0, NET_LISTEN);
     setsockopt(s->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    if (a.ss_family == AF_INET6) /* [::] takes IPv4 too, whatever net.ipv6.bindv6only says */
+        setsockopt(s->listener, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
     PL_REQUIRE(bind(s->listener, (const struct sockaddr *)(const void *)&a, n) == 0 &&
                    listen(s->listener, BACKLOG) == 0,
                NET_LISTEN);

@@ -6,11 +6,14 @@
 #include "tools/proc.h"
 #include "tools/tee/tpm_ca.h"
 
+#include <netdb.h>
 #include <string.h>
 
 /* The commands that run on a host. Only a certificate, an operator's digest and a port are ever
- * added to them. */
+ * added to them. The account's shell may be fish or csh, so each is passed to sh in single quotes,
+ * and has no such quote, exclamation mark or line break. */
 #define CERTIFICATE      "/etc/pleiad/tpm.pem"
+#define SETTINGS         "/etc/pleiad/vaultd.conf"
 #define STATE            "/var/lib/pleiad-vaultd"
 #define READ_KEY         "pleiad tpm key"
 #define READ_CERTIFICATE "if test -e " CERTIFICATE "; then cat " CERTIFICATE "; fi"
@@ -18,16 +21,30 @@
 #define INSTALL_CERTIFICATE                                                                        \
     " > " CERTIFICATE ".new && sync " CERTIFICATE ".new && ln " CERTIFICATE ".new " CERTIFICATE    \
     " && rm " CERTIFICATE ".new"
-#define HAS_VAULT "test -e \"${STATE_DIRECTORY:-" STATE "}/root.sealed\""
-#define START     "pleiad-service enable vault >&2"
-#define MEASURE   "pleiad tee show --tee tpm --json"
+/* The value of a setting, without quotes, blanks or a comment. */
+#define SETTING(name)                                                                              \
+    "$(sed -n \"s/#.*//; s/^[[:blank:]]*" name "[[:blank:]]*=//p\" " SETTINGS " 2> /dev/null | "   \
+    "tr -d \"\\042\\047[:space:]\")"
+#define HAS_VAULT                                                                                  \
+    "dir=" SETTING("dir") "; test -e \"${dir:-${STATE_DIRECTORY:-" STATE "}}/root.sealed\""
+#define START   "pleiad-service enable vault >&2"
+#define MEASURE "pleiad tee show --tee tpm --json"
+#define REQUIRE_HOST                                                                               \
+    "test \"$(id -u)\" = 0 || exit 77; command -v pleiad-vaultd > /dev/null || exit 127; "
+/* Runs its argument as root if sudo allows that without a password. */
+#define AS_ROOT                                                                                    \
+    "sh -c 'test \"$(id -u)\" = 0 || { sudo -n true 2> /dev/null && exec sudo -n sh -c \"$1\"; };" \
+    " exec sh -c \"$1\"' sh "
 
-enum { TEXT_BYTES = 64 * 1024, HOST_SIZE = 128, NAME_SIZE = 65, SSH_FAILED = 255 };
+/* Exit statuses of those commands, and of ssh itself. */
+enum { NOT_ROOT = 77, NOT_INSTALLED = 127, SSH_FAILED = 255 };
+enum { TEXT_BYTES = 64 * 1024, HOST_SIZE = 128, NAME_SIZE = 65, SHOWN_BYTES = 200 };
 
 struct login {
     const struct tool *t;
     char host[HOST_SIZE]; /* as ssh takes it */
     const char *port;     /* the vault's, in decimal */
+    bool has_ipv6;        /* whether clients may come over IPv6 */
 };
 
 bool ssh_is_wanted(const struct tool *t) { return tool_nth_if_taken(t, "ssh", 0) != NULL; }
@@ -54,40 +71,86 @@ static int login_for(struct login *out, const struct tool *t, const char *endpoi
     return -1;
 }
 
-/* The host gets neither the user's agent nor any other forwarding, since a request may name it. */
-static int run(struct pl_wr *out, const struct login *at, const char *command, const char *doing)
-{
-    const char *const argv[] = {"ssh", "-a",     "-x",    "-T", "-o", "ClearAllForwardings=yes",
-                                "--",  at->host, command, NULL};
-    const int status = tool_proc_capture(out, argv);
-    if (status == 0)
-        return -1;
-    if (status == SSH_FAILED) {
-        tool_fail_as(at->t, at->host, PL_FAIL(NET_CONNECT),
-                     "ssh could not log in, or lost its connection; make `ssh %s` log in as root, "
-                     "and repeat this command",
-                     at->host);
-        return TOOL_UNREACHABLE;
-    }
-    tool_fail_as(at->t, at->host, PL_FAIL(CONSTELLATION_MEMBER),
-                 status < 0 ? "ssh is not installed, was killed, or printed too much while %s"
-                            : "the host failed while %s; you must be root there, and it needs a "
-                              "TPM and the packages pleiad and pleiad-vault",
-                 doing);
-    return TOOL_REFUSED;
-}
-
 static int refuse(const struct login *at, const char *why)
 {
     tool_fail_as(at->t, at->host, PL_FAIL(CONSTELLATION_MEMBER), "%s", why);
     return TOOL_REFUSED;
 }
 
+/* ssh may know a name that only its own configuration defines, but no client of the vault does. */
+static int resolve(struct login *at)
+{
+    struct addrinfo *found = NULL;
+    const int error = getaddrinfo(at->host, NULL, NULL, &found);
+    if (error) {
+        tool_fail_as(
+            at->t, at->host, PL_FAIL(NET_ADDRESS),
+            "this computer cannot resolve the name (%s); give a DNS name or an IP address, "
+            "since the vault's clients do not read ssh's configuration",
+            gai_strerror(error));
+        return tool_exit_of(PL_E_NET_ADDRESS);
+    }
+    for (const struct addrinfo *a = found; a; a = a->ai_next)
+        at->has_ipv6 |= a->ai_family == AF_INET6;
+    freeaddrinfo(found);
+    return -1;
+}
+
+/* An account that may not log in usually says so on its standard output. */
+static int explain_status(const struct login *at, int status, struct pl_span said,
+                          const char *doing)
+{
+    if (status == SSH_FAILED) {
+        tool_fail_as(at->t, at->host, PL_FAIL(NET_CONNECT),
+                     "ssh could not log in, or lost its connection; make `ssh %s` work, and repeat "
+                     "this command",
+                     at->host);
+        return TOOL_UNREACHABLE;
+    }
+    if (status == NOT_ROOT)
+        return refuse(at, "the account there is not root, and cannot use sudo without a password; "
+                          "set another User for this host in ~/.ssh/config");
+    if (status == NOT_INSTALLED)
+        return refuse(at,
+                      "a program is missing there; install the packages pleiad and pleiad-vault");
+    while (said.n && (said.p[said.n - 1] == '\n' || said.p[said.n - 1] == '\r'))
+        said.n--;
+    const uint8_t *line = said.n ? memrchr(said.p, '\n', said.n) : NULL;
+    if (line)
+        said = pl_span(line + 1, said.n - (size_t)(line + 1 - said.p));
+    if (status < 0)
+        tool_fail_as(at->t, at->host, PL_FAIL(CONSTELLATION_MEMBER),
+                     "ssh is not installed, was killed, or printed too much while %s", doing);
+    else
+        tool_fail_as(at->t, at->host, PL_FAIL(CONSTELLATION_MEMBER),
+                     "the host failed with status %d while %s; correct what it has reported%s%.*s",
+                     status, doing, said.n ? ", which ends with: " : " above",
+                     (int)(said.n < SHOWN_BYTES ? said.n : SHOWN_BYTES),
+                     said.n ? (const char *)said.p : "");
+    return TOOL_REFUSED;
+}
+
+/* The host gets neither the user's agent nor any other forwarding, since a request may name it. */
+static int run(struct pl_wr *out, const struct login *at, struct pl_span script, const char *doing)
+{
+    struct pl_wr command PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    pl_wr_str(&command, AS_ROOT "'PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin; ");
+    pl_wr_bytes(&command, script);
+    pl_wr_bytes(&command, PL_LIT("'\0"));
+    if (pl_wr_end(&command) != PL_OK)
+        return tool_fail(at->t, at->host, pl_wr_end(&command));
+    const char *const argv[] = {
+        "ssh", "-axT",   "-oClearAllForwardings=yes", "-oRemoteCommand=none",
+        "--",  at->host, (const char *)command.p,     NULL};
+    const int status = tool_proc_capture(out, argv);
+    return status == 0 ? -1 : explain_status(at, status, pl_wr_span(out), doing);
+}
+
 static int read_tpm(struct ssh_tpm *out, char out_digest[static HEX_SIZE], const struct login *at,
                     const char *command)
 {
     struct pl_wr reply PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
-    const int code = run(&reply, at, command, "reading its TPM's key");
+    const int code = run(&reply, at, pl_span_str(command), "reading its TPM's key");
     if (code >= 0)
         return code;
     if (ssh_reply_tpm(out, pl_wr_span(&reply)) != PL_OK)
@@ -147,6 +210,7 @@ static int check_shared_authority(const struct constellation *c)
 static int put_enrolment(struct pl_wr *command, const struct constellation *c,
                          const struct login *at, const struct ssh_tpm *tpm)
 {
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     char name[NAME_SIZE];
     const struct pl_span spki = pl_span(tpm->spki, tpm->spki_n);
     const bool personal = tpms_are_listed(c);
@@ -154,11 +218,13 @@ static int put_enrolment(struct pl_wr *command, const struct constellation *c,
     if (code >= 0)
         return code;
     snprintf(name, sizeof(name), "%.*s", NAME_SIZE - 1, at->host);
-    pl_wr_str(command, "umask 022 && mkdir -p /etc/pleiad && printf %s '");
     const pl_err e =
-        personal ? tool_tpm_personal_certify(&c->h, command, spki, name, TOOL_TPM_DAYS)
-                 : tool_tpm_ca_certify(&c->h, command, spki, name, PL_PROVIDER_NONE, TOOL_TPM_DAYS);
-    pl_wr_str(command, "'" INSTALL_CERTIFICATE " && ");
+        personal ? tool_tpm_personal_certify(&c->h, &pem, spki, name, TOOL_TPM_DAYS)
+                 : tool_tpm_ca_certify(&c->h, &pem, spki, name, PL_PROVIDER_NONE, TOOL_TPM_DAYS);
+    pl_wr_str(command, "umask 022 && mkdir -p /etc/pleiad && printf -- \"");
+    for (size_t i = 0; i < pem.n; i++)
+        pl_wr_bytes(command, pem.p[i] == '\n' ? PL_LIT("\\n") : pl_span(pem.p + i, 1));
+    pl_wr_str(command, "\"" INSTALL_CERTIFICATE " && ");
     return e == PL_OK ? -1 : tool_fail(c->t, personal ? TOOL_TPM_PERSONAL_KEY : TOOL_TPM_CA_KEY, e);
 }
 
@@ -175,7 +241,8 @@ static bool starts_sealed(const struct constellation *c)
     return !c->team.team || (seen && sealed == seen);
 }
 
-/* A vault that exists is started with the settings that it has. */
+/* A vault that exists is started with the settings that it has. So is a new one on the default
+ * port, if the host's settings name an address. */
 static int put_start(struct pl_wr *command, const struct constellation *c, const struct login *at)
 {
     char operator_id[HEX_SIZE], failed[PATH_MAX] = "";
@@ -184,11 +251,15 @@ static int put_start(struct pl_wr *command, const struct constellation *c, const
         e = tool_operator_unlockable(operator_id);
     if (e != PL_OK)
         return tool_fail(c->t, failed, e);
-    pl_wr_str(command, "if " HAS_VAULT "; then " START "; else " START " --tee tpm --operator ");
+    pl_wr_str(command, "if listen=" SETTING("listen") "; " HAS_VAULT "; then " START "; else " START
+                                                      " --tee tpm --operator ");
     pl_wr_str(command, operator_id);
-    if (strcmp(at->port, "8443") != 0) {
-        pl_wr_str(command, " --listen 0.0.0.0:");
+    const bool is_default = strcmp(at->port, "8443") == 0;
+    if (!is_default || at->has_ipv6) {
+        pl_wr_str(command, is_default ? " --listen \"${listen:-" : " --listen \"");
+        pl_wr_str(command, at->has_ipv6 ? "[::]:" : "0.0.0.0:");
         pl_wr_str(command, at->port);
+        pl_wr_str(command, is_default ? "}\"" : "\"");
     }
     pl_wr_str(command, "; fi && ");
     return -1;
@@ -202,6 +273,26 @@ static pl_err probe(struct member *scratch, const struct constellation *c, const
     const pl_err e = member_inspect(scratch, c->app, true);
     pl_app_redial(c->app, !c->order.unattended);
     return e;
+}
+
+/* The host has started its vault, so either the vault listens elsewhere or a firewall is between.
+ */
+static int explain_silence(const struct login *at, const char *endpoint, pl_err e)
+{
+    struct pl_wr reply PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    const int code = run(&reply, at, PL_LIT("printf \"listen = %s\" \"" SETTING("listen") "\""),
+                         "reading its settings");
+    if (code >= 0)
+        return code;
+    struct pl_span set = pl_text_from(pl_wr_span(&reply), "listen = ");
+    if (set.n <= strlen("listen = ") || set.n > SHOWN_BYTES)
+        set = PL_LIT("the default, listen = 0.0.0.0:8443");
+    tool_fail_as(
+        at->t, at->host, e,
+        "its vault is running, but does not answer at %s. " SETTINGS " there has %.*s. "
+        "Correct that, or open port %s in the firewalls on the way, and repeat this command",
+        endpoint, (int)set.n, (const char *)set.p, at->port);
+    return TOOL_UNREACHABLE;
 }
 
 static int check_authority(const struct login *at, pl_err answer)
@@ -220,7 +311,7 @@ static int enrol_one(struct ssh_host *out, const struct constellation *c, const 
     struct pl_wr reply PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct member scratch = {0};
     struct ssh_tpm tpm;
-    int code = read_tpm(&tpm, out->tpm, at, READ_KEY " && " READ_CERTIFICATE);
+    int code = read_tpm(&tpm, out->tpm, at, REQUIRE_HOST READ_KEY " && " READ_CERTIFICATE);
     if (code >= 0)
         return code;
     if (tpm.certificate == SSH_CERTIFICATE_OTHER)
@@ -233,17 +324,20 @@ static int enrol_one(struct ssh_host *out, const struct constellation *c, const 
     if (starts && code < 0)
         code = put_start(&command, c, at);
     pl_wr_str(&command, MEASURE);
-    pl_wr_u8(&command, 0);
     if (code < 0 && pl_wr_end(&command) != PL_OK)
         code = tool_fail(c->t, at->host, pl_wr_end(&command));
     if (code < 0)
-        code = run(&reply, at, (const char *)command.p,
+        code = run(&reply, at, pl_wr_span(&command),
                    starts ? "starting its vault" : "measuring itself");
     if (code >= 0)
         return code;
     if (ssh_reply_measurement(out->measurement, pl_wr_span(&reply)) != PL_OK)
         return refuse(at, "`" MEASURE "` printed no pcr_digest there; check what it prints");
-    return check_authority(at, probe(&scratch, c, out->endpoint));
+    pl_err e = probe(&scratch, c, out->endpoint);
+    if (pl_code_is_silence(pl_err_code(e)))
+        e = member_inspect(&scratch, c->app, true); /* it may be restarting for a configuration */
+    return pl_code_is_silence(pl_err_code(e)) ? explain_silence(at, out->endpoint, e)
+                                              : check_authority(at, e);
 }
 
 int ssh_enrol(struct ssh_hosts *out, const struct constellation *c, const char *const *address,
@@ -255,8 +349,13 @@ int ssh_enrol(struct ssh_hosts *out, const struct constellation *c, const char *
     out->n = n;
     for (size_t i = 0; i < n; i++) { /* No host is touched unless all addresses are valid. */
         if (!endpoint_of(out->host[i].endpoint, address[i]))
-            return tool_usage(c->t, "%s is not an address; give HOST or HOST:PORT", address[i]);
-        const int code = login_for(&at[i], c->t, out->host[i].endpoint);
+            return tool_usage(c->t,
+                              "%s is not an address; give HOST or HOST:PORT, and set the account "
+                              "as User in ~/.ssh/config",
+                              address[i]);
+        int code = login_for(&at[i], c->t, out->host[i].endpoint);
+        if (code < 0)
+            code = resolve(&at[i]);
         if (code >= 0)
             return code;
     }

@@ -166,7 +166,7 @@ static pl_err listen_tcp(struct agent *agent)
     const char *text = agent->config->listen;
     struct addrinfo *a PL_CLEANUP(free_addresses) = NULL;
     char host[64], port[8];
-    const int on = 1;
+    const int on = 1, off = 0;
     PL_TRY(agent_explain(parse_address(&a, text), "%s", text));
     if (!is_loopback(a) && !agent->config->tls_cert)
         return agent_explain(PL_FAIL(NET_ADDRESS),
@@ -175,6 +175,8 @@ static pl_err listen_tcp(struct agent *agent)
     fall_back_to_ipv4(a);
     const int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     agent->listener[AGENT_TCP] = fd;
+    if (fd >= 0 && a->ai_family == AF_INET6) /* whatever net.ipv6.bindv6only says */
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         bind(fd, a->ai_addr, a->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0 ||
         getsockname(fd, a->ai_addr, &a->ai_addrlen) != 0 ||
