@@ -285,7 +285,9 @@ int constellation_add(struct constellation *c, const char *const *address, size_
 
 int constellation_replace_lost(struct constellation *c, const char *const *address, size_t n)
 {
-    int code = plan_additions(c, address, n);
+    int code = tcb_choose(c);
+    if (code < 0)
+        code = plan_additions(c, address, n);
     for (struct member *m = c->r.member; code < 0 && m < c->r.member + c->r.members; m++)
         code = m->unseen ? plan_removal(c, m, successor_for(&c->r, m)) : -1;
     if (code < 0)
@@ -435,16 +437,6 @@ static int status(struct tool *t)
     {                                                                                              \
         .name = "pin-witnesses", .arg = TOOL_FLAG,                                                 \
         .help = "freeze all keys whenever a vault is added or removed, until their owners agree"   \
-    }
-#define TCB_OPT                                                                                    \
-    {                                                                                              \
-        .name = "tcb", .arg = TOOL_TEXT, .meta = "STATUS", .repeats = true,                        \
-        .help = "accept vaults with this Intel TCB status too; replaces the earlier choice"        \
-    }
-#define MIN_TCB_OPT                                                                                \
-    {                                                                                              \
-        .name = "min-tcb", .arg = TOOL_TEXT, .meta = "NAME=N", .repeats = true,                    \
-        .help = "refuse SEV-SNP vaults with a lower version of this component, as in tcb_snp=24"   \
     }
 #define FORCE_OPT                                                                                  \
     {                                                                                              \

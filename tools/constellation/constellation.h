@@ -295,6 +295,16 @@ int constellation_update(struct tool *t);
 /* ---- tcb.c ---- */
 
 bool tcb_accepted(const struct record *r, const char *status);
+#define TCB_OPT                                                                                    \
+    {                                                                                              \
+        .name = "tcb", .arg = TOOL_TEXT, .meta = "STATUS", .repeats = true,                        \
+        .help = "accept vaults with this Intel TCB status too; replaces the earlier choice"        \
+    }
+#define MIN_TCB_OPT                                                                                \
+    {                                                                                              \
+        .name = "min-tcb", .arg = TOOL_TEXT, .meta = "NAME=N", .repeats = true,                    \
+        .help = "refuse SEV-SNP vaults with a lower version of this component, as in tcb_snp=24"   \
+    }
 /* The member "tcb" of the record and of Intel profiles. It is left out for the default statuses. */
 PL_CHECKED pl_err tcb_read(struct record *r, struct pl_span list);
 void tcb_put(struct pl_jw *j, const struct record *r);

@@ -123,6 +123,33 @@ int tcb_choose(struct constellation *c)
     return choose_minimum(c);
 }
 
+static const char *command_for_tcb(const struct tool *t)
+{
+    return tool_takes(t, "tcb") ? "this command" : "`pleiad constellation set`";
+}
+
+/* --tcb replaces the earlier choice, so the remedy names every status that a vault needs. */
+static int refuse_status(const struct constellation *c, const struct member *refused,
+                         const char *status)
+{
+    char options[512] = "";
+    struct pl_wr w = pl_wr_fixed(options, sizeof(options) - 1);
+    unsigned needed = c->r.tcb;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        const struct health h = member_health(c, m);
+        if (!m->leaves && h.error == PL_OK)
+            needed |= PL_TCB_BIT(pl_tcb_parse(pl_span_str(h.tcb)));
+    }
+    for (enum pl_tcb tcb = PL_TCB_NONE; tcb < PL_TCB_COUNT; tcb++)
+        if (needed & ~PL_TCB_FLOOR & PL_TCB_BIT(tcb) && pl_tcb_nameable(tcb)) {
+            pl_wr_str(&w, " --tcb ");
+            pl_wr_str(&w, pl_tcb_text(tcb));
+        }
+    return tool_fail_with(c->t, refused->endpoint, PL_FAIL(PROFILE_TCB),
+                          "it is %s; to accept this vault, give%s to %s", status, options,
+                          command_for_tcb(c->t));
+}
+
 int tcb_check(const struct constellation *c)
 {
     bool has_snp = false;
@@ -134,18 +161,15 @@ int tcb_check(const struct constellation *c)
         has_snp |= m->unseen || min_tcb_applies(m->evidence);
         if (min_tcb_missed(missed, &c->r, h.evidence)) {
             tool_fail_as(c->t, m->endpoint, PL_FAIL(PROFILE_TCB),
-                         "it has %s; update its host's firmware, or give a lower --min-tcb to add "
-                         "or set",
-                         missed);
+                         "it has %s; update its host's firmware, or give a lower --min-tcb to %s",
+                         missed, command_for_tcb(c->t));
             return tool_exit_of(PL_E_PROFILE_TCB);
         }
         if (h.error != PL_OK || tcb_accepted(&c->r, h.tcb))
             continue;
         if (!pl_tcb_nameable(pl_tcb_parse(pl_span_str(h.tcb))))
             return tool_fail(c->t, m->endpoint, PL_FAIL(PROFILE_REVOKED));
-        return tool_fail_with(c->t, m->endpoint, PL_FAIL(PROFILE_TCB),
-                              "it is %s; to accept this vault, give --tcb %s to add or set", h.tcb,
-                              h.tcb);
+        return refuse_status(c, m, h.tcb);
     }
     if (!has_snp && has_minimum(&c->r) && tool_nth_if_taken(c->t, "min-tcb", 0))
         return tool_usage(c->t, "--min-tcb is for SEV-SNP, and no vault runs on it");

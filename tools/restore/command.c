@@ -1,5 +1,6 @@
 /* pleiad restore: the options. */
 #include "tools/cli/keys.h"
+#include "tools/constellation/constellation.h"
 #include "tools/constellation/ssh.h"
 #include "tools/constellation/tpms.h"
 #include "tools/custodian/custodian.h"
@@ -7,9 +8,9 @@
 
 static int restore(struct tool *t)
 {
-    static const char *const leaders[] = {"from",      "out",         "ssh",
-                                          "list-tpms", "measurement", "build",
-                                          "sign-with", "reason",      "identity"};
+    static const char *const leaders[] = {"from",        "out",   "ssh",       "list-tpms",
+                                          "measurement", "build", "sign-with", "reason",
+                                          "identity",    "tcb",   "min-tcb"};
     if (!tool_text(t, "open") && tool_text(t, "custodian"))
         return tool_usage(t, "--custodian goes with --open");
     if (!tool_text(t, "open"))
@@ -53,6 +54,8 @@ static const struct tool_opt restore_opts[] = {
      .meta = "PROFILE",
      .repeats = true,
      .help = "the same from a profile, such as that of a vault image"},
+    TCB_OPT,
+    MIN_TCB_OPT,
     {.name = "open",
      .arg = TOOL_FILE,
      .meta = "FILE",
