@@ -1,6 +1,7 @@
 #include "tools/constellation/ssh.h"
 #include "attest/entry.h"
 #include "base/message.h"
+#include "platform/input/input.h"
 #include "tools/constellation/ssh_reply.h"
 #include "tools/constellation/tpms.h"
 #include "tools/proc.h"
