@@ -15,6 +15,7 @@ from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.reference import (APP, CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said,
                                until, works, write)
+from harness.vault_host import Host
 from stepped import once, take
 
 FILE = 'restore.json'
@@ -313,6 +314,28 @@ def elsewhere():
     turn('done', team.lead('laptop', *hosts, *team.quorum()))
     for who in 'ann', 'agent1':
         team.does(who, 'join', FILE)
+    team.check_keys()
+
+
+def rated():
+    """Intel rates the new hosts in two ways, neither of which the roster accepts."""
+    team = Disaster()
+    team.back_up()
+    for vault in vaults():
+        stop(vault)
+    ratings = 'ConfigurationAndSWHardeningNeeded', 'OutOfDate'
+    hosts = [Host(11 + i, admin_folder=team.folder('ann'), tcb=ratings[i % 2]).endpoint for i in range(4)]
+    both = [word for rating in ratings for word in ('--tcb', rating)]
+    refused('the error names both options', team.lead('ann', *hosts), ' '.join(both) + ' to this command')
+    refused('one is not enough', team.lead('ann', *hosts, *both[:2]), 'PROFILE_TCB')
+    refused('a custodian takes none', team.open(CUSTODIANS[0], *both), '--tcb does not go with --open')
+    turn('approve', team.lead('ann', *hosts, *both))
+    done = team.approve()
+    ok('the colleague sees the ratings', done.returncode == 0 and all(map(said(done).count, ratings)), said(done))
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[1]))
+    turn('done', team.lead('ann', *hosts, *both, *team.quorum()))
+    team.does('agent1', 'join', FILE)
     team.check_keys()
 
 

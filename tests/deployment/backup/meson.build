@@ -41,7 +41,7 @@ foreach part : ['vanished', 'ages', 'hours', 'rate', 'full_disk', 'restrictions'
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach
 foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_survivors', 'outage', 'elsewhere', 'kills',
-    'misled', 'false_invitation', 'roots', 'late_split', 'absent', 'dated_ahead', 'lost_keys']
+    'misled', 'false_invitation', 'roots', 'late_split', 'absent', 'dated_ahead', 'lost_keys', 'rated']
   test('restore_' + story, simulated, args: [files('leading.py'), story], suite: ['e2e', 'plain'],
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: reference_programs + [take_backup], protocol: 'tap', timeout: 900)
