@@ -328,7 +328,8 @@ def rated():
     both = [word for rating in ratings for word in ('--tcb', rating)]
     refused('the error names both options', team.lead('ann', *hosts), ' '.join(both) + ' to this command')
     refused('one is not enough', team.lead('ann', *hosts, *both[:2]), 'PROFILE_TCB')
-    refused('a custodian takes none', team.open(CUSTODIANS[0], *both), '--tcb does not go with --open')
+    done = team.open(CUSTODIANS[0], *both)
+    ok('a custodian takes none', done.returncode == 2 and '--tcb does not go with --open' in done.stderr, said(done))
     turn('approve', team.lead('ann', *hosts, *both))
     done = team.approve()
     ok('the colleague sees the ratings', done.returncode == 0 and all(map(said(done).count, ratings)), said(done))

@@ -54,7 +54,8 @@ def dead_host():
     ok('Cy sees the new TPM and authority, and the old TPM', all(text in said(done) for text in (
         'Accept the TPM ' + tpms('host2')[0], 'Drop the TPM ' + old,
         'Accept the enrolment authority ' + authority('ben')[-12:])) and 'BUILD' not in said(done), said(done))
-    ok('and has read its key there', read('host2/logins') == 'pleiad tpm key\n', read('host2/logins'))
+    logins = [line.rpartition("sh 'PATH=")[2].partition('; ')[2] for line in read('host2/logins').splitlines()]
+    ok('and has read its key there', logins == ["pleiad tpm key'"], read('host2/logins'))
     ok("the roster has Ann's and Ben's authorities, for the four present TPMs", lists('.', 'ben'), profiles())
 
 
