@@ -58,7 +58,7 @@ def interruptions():
     """The connection to host3 is lost after each step of the command that changes it."""
     for step in 'sync', 'ln', 'rm', 'pleiad-service':
         os.makedirs('host3/cut', exist_ok=True)
-        cut = write(f'host3/cut/{step}', f'#!/bin/sh\nPATH=${{PATH#*:}}\n{step} "$@"\nkill -9 $LOGIN\n', 0o700)
+        cut = write(f'host3/cut/{step}', f'#!/bin/sh\nPATH=${{PATH#*:}}\n{step} "$@"\nkill -9 $LOGIN $PPID\n', 0o700)
         write('host3/on-login', 'export LOGIN=$$ PATH=$PWD/cut:$PATH')
         if step == 'rm':
             os.remove('host3/etc/pleiad/tpm.pem')
