@@ -14,7 +14,7 @@ endforeach
 tool_sources += files('agent/command.c', 'agent/kv_command.c', 'agent/launch.c', 'agent/waiting.c', 'move/command.c',
   'console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c', 'secret/commands.c')
 tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
-  measure_dep]
+  measure_dep, declare_dependency(link_with: lib_daemon)]
 pleiad = executable('pleiad', tool_sources, 'secret/launch.c', c_pch: pch / 'tools.h', include_directories: root_inc,
   link_with: core_libs + [lib_platform], dependencies: tool_deps, install: true)
 # Commands that need OpenPGP execute this program, which must lie beside it.

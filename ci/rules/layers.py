@@ -32,7 +32,8 @@ SEES = {
     'daemons/simd': LEVEL2 | {'attest', 'platform'},
     'daemons/agent': INTEGRATION | {'daemons/common', 'integrations'},
     'client': CLIENT | {'platform', 'vault'},  # vault: to read entries of a log
-    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent', 'daemons/simd'},  # of client/, only include/
+    # Of client/, the tools see only include/.
+    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent', 'daemons/common', 'daemons/simd'},
     'include': set(),
     'integrations': INTEGRATION | {'daemons/common'},
     'examples': {'include', 'integrations'},

@@ -35,7 +35,7 @@ def command_of(who, script):
         env = {**os.environ, 'GNUPGHOME': custodians[who].home}
         env.pop('PLEIAD_HOME', None)
         return ['env', '-C', directory(who), *shell], env
-    return ['env', '-C', who, 'machine', 'enter', *shell], os.environ
+    return ['env', '-C', who, 'machine', 'enter', 'env', '-u', 'PLEIAD_TPM', *shell], os.environ
 
 
 def attempt(who, script):

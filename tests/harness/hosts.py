@@ -140,6 +140,8 @@ def make_packages(more_programs):
         shutil.copy(file, 'packages/' + folder)
     for name in MASKED:
         os.symlink('/dev/null', 'packages/lib/' + name)
+    os.mkdir('packages/lib/systemd/system/pleiad-vaultd.service.d')
+    put('packages/lib/systemd/system/pleiad-vaultd.service.d/swtpm.conf', f'[Service]\nEnvironment=PLEIAD_TPM={TPM}\n')
     must('chmod -R a+rX packages')
 
 

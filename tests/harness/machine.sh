@@ -38,7 +38,7 @@ boot() {
     cd /
     echo "$pid" > "$folder/init.pid"
     exec setpriv --bounding-set -sys_module,-sys_rawio,-sys_time,-sys_boot env -i container=other \
-        /lib/systemd/systemd --unit=multi-user.target "systemd.setenv=PLEIAD_TPM=$HOST_TPM"
+        /lib/systemd/systemd --unit=multi-user.target
 }
 
 # Like a TPM's device, its socket is below /dev and open only to the group tss.

@@ -1,4 +1,5 @@
 /* The command line and the loop of pleiad maintain. */
+#include "daemons/common/daemon.h"
 #include "pleiad/team.h"
 #include "tools/maintain/maintain.h"
 
@@ -59,6 +60,7 @@ static int maintain(struct tool *t)
     const int code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
     if (code >= 0)
         return code;
+    pl_notify("READY=1");
     maintain_begin(&m);
     if (m.folder)
         (void)maintain_backup_is_due(&m); /* for the metrics, even if no vault answers */
