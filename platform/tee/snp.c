@@ -122,6 +122,20 @@ static pl_err read_fetched_vcek(struct pl_wr *out, struct pl_span report)
     return e;
 }
 
+/* The vault image has no login, so this message is all that its operator learns. */
+static pl_err explain_missing_vcek(struct pl_span report, const char *file)
+{
+    char kds_path[PL_SNP_KDS_PATH_MAX];
+    const char *product = NULL;
+    const bool has_address = pl_snp_kds_path(kds_path, report, &product) == PL_OK;
+    return pl_tee_explain(PL_FAIL(SNP_CERTIFICATES),
+                          "no certificate matches this chip and its firmware version; unless "
+                          "pleiad-collateral.service fetches it, save %s%s as %s, which the vault "
+                          "image takes from boot/snp.pem",
+                          has_address ? PL_SNP_KDS : "the host's VCEK or VLEK",
+                          has_address ? kds_path : "", file);
+}
+
 /* The files are read each time, because a firmware update replaces the VCEK. A fetched one comes
  * before the configured file, since it is known to be for this TCB version. */
 static pl_err snp_evidence(void *dev, struct pl_wr *out, const uint8_t *report_data,
@@ -131,6 +145,7 @@ static pl_err snp_evidence(void *dev, struct pl_wr *out, const uint8_t *report_d
     struct pl_wr table PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     struct pl_wr fetched PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
+    struct pl_wr evidence PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     uint8_t report[REPORT_BYTES];
     (void)dev;
     PL_TRY(get_report(report, &table, report_data, timeout_ms));
@@ -140,11 +155,14 @@ static pl_err snp_evidence(void *dev, struct pl_wr *out, const uint8_t *report_d
     const struct pl_span files[] = {pl_span(fetched.p, has_fetched ? fetched.n : 0),
                                     pl_wr_span(&file)};
     if (e == PL_OK || pl_err_code(e) == PL_E_FILE_MISSING)
-        e = pl_snp_evidence(out, PL_ARR(report), pl_wr_span(&table), files, 2);
-    if (pl_err_code(e) == PL_E_SNP_CERTIFICATES)
-        return pl_tee_explain(
-            e, "run `systemctl start pleiad-collateral`, or put the certificates into %s", path);
-    return e == PL_OK ? e : pl_tee_explain(e, "%s", path);
+        e = pl_snp_evidence(&evidence, PL_ARR(report), pl_wr_span(&table), files, 2);
+    const bool is_stale = e == PL_OK && pl_snp_evidence_is_stale(pl_wr_span(&evidence));
+    if (is_stale || pl_err_code(e) == PL_E_SNP_CERTIFICATES)
+        return explain_missing_vcek(PL_ARR(report), path);
+    if (e != PL_OK)
+        return pl_tee_explain(e, "%s", path);
+    pl_wr_bytes(out, pl_wr_span(&evidence));
+    return pl_wr_end(out);
 }
 
 pl_err pl_tee_snp_report(struct pl_wr *out,

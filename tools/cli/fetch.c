@@ -2,7 +2,17 @@
 
 #include <unistd.h>
 
-enum { WAIT_MAX_S = 120 };
+enum { WAIT_MAX_S = 120, THROTTLED_S = 15 };
+
+/* AMD sends 429 without Retry-After, and can throttle for more than two minutes. */
+static int wait_before_retry(const struct pl_http_call *call, unsigned tried)
+{
+    if (call->retry_after_s > 0)
+        return (int)call->retry_after_s;
+    if (call->status == 429)
+        return THROTTLED_S << (tried < 3 ? tried : 3);
+    return 1 << (tried < 6 ? tried : 6);
+}
 
 static pl_err attempt(struct tool_fetcher *f, struct pl_http_call *call)
 {
@@ -29,8 +39,7 @@ pl_err tool_fetch(struct tool_fetcher *f, struct pl_http_call call)
                      call.retry_after_s);
             return e;
         }
-        const int wait_s =
-            call.retry_after_s > 0 ? (int)call.retry_after_s : 1 << (tried < 6 ? tried : 6);
+        const int wait_s = wait_before_retry(&call, tried);
         tool_note(f->t, "%s: %s; trying again in %d s", call.url, f->detail, wait_s);
         sleep((unsigned)wait_s);
     }

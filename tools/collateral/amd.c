@@ -8,7 +8,9 @@
 
 const char *const amd_products[AMD_PRODUCTS] = {"Milan", "Genoa", "Turin"};
 
-static const char kds[] = "https://kdsintf.amd.com";
+static const char kds[] = PL_SNP_KDS;
+
+enum { VCEK_RENEWAL_S = 30 * 24 * 3600 }; /* before it expires */
 
 static pl_err get_chain(struct collateral_job *j, struct pl_wr *out, const char *key,
                         const char *product)
@@ -38,29 +40,39 @@ static pl_err get_crl(struct collateral_job *j, struct pl_wr *out, const char *p
 }
 
 /* A VCEK is right when the report verifies with it. */
-static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char *product,
-                         struct pl_span report, struct pl_span chain)
+static pl_err check_vcek(const struct collateral_job *j, struct pl_span pem, struct pl_span report,
+                         struct pl_span chain, int64_t at_s)
 {
-    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CERT_MAX);
-    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
     struct pl_claims claims;
-    char name[PL_SNP_FOLDER_MAX], folder[PATH_MAX];
-    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = &der}));
-    pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
-    PL_TRY(pl_wr_end(&pem));
-    const struct collateral_file file = {"vcek.pem", pl_wr_span(&pem)};
-    const struct pl_endorsement both[] = {{file.name, file.bytes}, {"chain.pem", chain}};
-    /* The service dates a VCEK by its own clock, which may be ahead of this one. */
-    const int64_t at_s = j->now_s + 3600;
+    const struct pl_endorsement both[] = {{"vcek.pem", pem}, {"chain.pem", chain}};
     const struct pl_verifier v = {.crypto = j->crypto,
                                   .roots = &j->amd.roots,
                                   .now = {at_s, at_s},
                                   .endorsement = both,
                                   .endorsements = 2};
-    PL_TRY(pl_evidence_verify(&v, &claims, report, pl_report_data_unchecked()));
+    return pl_evidence_verify(&v, &claims, report, pl_report_data_unchecked());
+}
+
+/* Downloads the VCEK unless a good one is stored, since AMD throttles these requests. */
+static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char *product,
+                         struct pl_span report, struct pl_span chain)
+{
+    struct pl_wr stored PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CERT_MAX);
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
+    char name[PL_SNP_FOLDER_MAX], folder[PATH_MAX], file[PATH_MAX];
     PL_TRY(pl_snp_vcek_folder(j->crypto, name, path, product));
     PL_TRY(collateral_path(folder, j->dir, name));
-    return collateral_store(j, folder, &file, 1);
+    PL_TRY(collateral_path(file, folder, "vcek.pem"));
+    if (pl_file_read(&stored, file, PL_PCK_CHAIN_MAX) == PL_OK &&
+        check_vcek(j, pl_wr_span(&stored), report, chain, j->now_s + VCEK_RENEWAL_S) == PL_OK)
+        return PL_OK;
+    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = &der}));
+    pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
+    PL_TRY(pl_wr_end(&pem));
+    /* The service dates a VCEK by its own clock, which may be ahead of this one. */
+    PL_TRY(check_vcek(j, pl_wr_span(&pem), report, chain, j->now_s + 3600));
+    return collateral_store(j, folder, &(struct collateral_file){"vcek.pem", pl_wr_span(&pem)}, 1);
 }
 
 pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struct pl_span report)
@@ -81,10 +93,9 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     if (vlek)
         PL_TRY(get_chain(j, &vlek_chain, "vlek", product));
     PL_TRY(get_crl(j, &crl, product, folder));
-    if (has_vcek)
-        PL_TRY(fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)));
     const struct collateral_file files[] = {{"chain.pem", pl_wr_span(&chain)},
                                             {"crl.der", pl_wr_span(&crl)},
                                             {"asvk.pem", pl_wr_span(&vlek_chain)}};
-    return collateral_store(j, folder, files, vlek ? 3 : 2);
+    PL_TRY(collateral_store(j, folder, files, vlek ? 3 : 2));
+    return has_vcek ? fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)) : PL_OK;
 }

@@ -7,6 +7,8 @@
 #include "attest/attest.h"
 #include "attest/snp/launch.h"
 
+#define PL_SNP_KDS "https://kdsintf.amd.com" /* AMD's key distribution service */
+
 enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256, PL_SNP_FOLDER_MAX = 64 };
 
 /* Appends the evidence for a report. `table` is the host's certificate table and may be empty.
@@ -15,6 +17,9 @@ enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256, PL_SNP_FOLDER_MAX 
  * SNP_CERTIFICATES when one of the three is still missing; SNP_TABLE, SNP_FORMAT, X509_*. */
 PL_CHECKED pl_err pl_snp_evidence(struct pl_wr *out, struct pl_span report, struct pl_span table,
                                   const struct pl_span *files, size_t n);
+/* Whether this result of pl_snp_evidence has a VCEK or VLEK for another TCB version or chip than
+ * its report, as after a firmware update. Every verifier refuses such evidence. */
+bool pl_snp_evidence_is_stale(struct pl_span evidence);
 
 /* The path at which AMD's key distribution service has the report's VCEK, such as
  * "/vcek/v1/Milan/<chip id>?blSPL=...". *product is "Milan", "Genoa" or "Turin". It is read only

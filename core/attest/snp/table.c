@@ -44,18 +44,42 @@ pl_err pl_snp_table_parse(struct pl_span out[static PL_SNP_CHAIN], struct pl_spa
     return PL_OK;
 }
 
-/* Picks the leaf by the kind of key that signed, and each further link by its name. AMD's published
- * issuers complete a pool that has no root. */
-static pl_err pick_chain(struct pl_span out[static PL_SNP_CHAIN], struct pl_span pool, bool vlek)
+static bool is_of_another_tcb_or_chip(const struct pl_cert *leaf,
+                                      const struct pl_snp_report *report)
 {
-    struct pl_span wanted = vlek ? PL_LIT("SEV-VLEK") : PL_LIT("SEV-VCEK");
+    struct pl_snp_key key;
+    const enum pl_code code = pl_err_code(pl_snp_key_match(&key, leaf, report));
+    return code == PL_E_SNP_TCB || code == PL_E_SNP_CHIP;
+}
+
+bool pl_snp_evidence_is_stale(struct pl_span evidence)
+{
+    struct pl_span chain[PL_SNP_CHAIN];
+    struct pl_snp_report report;
+    struct pl_cert leaf;
+    if (pl_snp_report_parse(&report, evidence) != PL_OK)
+        return false;
+    const struct pl_span table =
+        pl_span_sub(evidence, PL_SNP_REPORT_BYTES, evidence.n - PL_SNP_REPORT_BYTES);
+    return pl_snp_table_parse(chain, table, report.vlek) == PL_OK &&
+           pl_cert_parse(&leaf, chain[PL_SNP_LEAF], PL_CERT_MAX, NULL, 0) == PL_OK &&
+           is_of_another_tcb_or_chip(&leaf, &report);
+}
+
+/* Picks each link by its name, and prefers a leaf for the report's chip and TCB version. AMD's
+ * published issuers complete a pool that has no root. */
+static pl_err pick_chain(struct pl_span out[static PL_SNP_CHAIN], struct pl_span pool,
+                         const struct pl_snp_report *report)
+{
+    struct pl_span wanted = report->vlek ? PL_LIT("SEV-VLEK") : PL_LIT("SEV-VCEK");
     bool has_root = false;
     for (size_t role = 0; role < PL_SNP_CHAIN; role++) {
         struct pl_cert cert, found = {0};
         for (struct pl_rd r = pl_rd(pool); pl_rd_left(&r) > 0;) {
             PL_TRY(pl_cert_parse(&cert, pl_certs_next(&r), PL_CERT_MAX, NULL, 0));
             has_root |= cert.ca && pl_span_eq(cert.subject, cert.issuer);
-            if (found.der.n == 0 && pl_span_eq(pl_name_cn(cert.subject), wanted))
+            if (pl_span_eq(pl_name_cn(cert.subject), wanted) &&
+                (found.der.n == 0 || is_of_another_tcb_or_chip(&found, report)))
                 found = cert;
         }
         PL_REQUIRE(found.der.n > 0, SNP_CERTIFICATES);
@@ -81,7 +105,7 @@ pl_err pl_snp_evidence(struct pl_wr *out, struct pl_span report, struct pl_span 
         if (source.n > 0)
             PL_TRY(pl_certs_der(&pool, source));
     }
-    PL_TRY(pick_chain(chain, pl_wr_span(&pool), parsed.vlek));
+    PL_TRY(pick_chain(chain, pl_wr_span(&pool), &parsed));
     pl_wr_bytes(out, report);
     size_t offset = (size_t)(PL_SNP_CHAIN + 1) * ENTRY_BYTES;
     for (size_t role = 0; role < PL_SNP_CHAIN; offset += chain[role++].n) {
