@@ -5,6 +5,7 @@
 #include "client/identity/signing_key.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
+#include "private/expiry.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -142,6 +143,16 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
 }
 
 /* ---- With a grant ---------------------------------------------------------------------------- */
+
+int64_t pl_grant_expiry(struct pl_bytes grant)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_grant_file *file PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*file));
+    if (!file || !grant.n || pl_crypto_new(&c) != PL_OK ||
+        pl_grant_read(c, file, pl_without_bom(pl_span_of(grant))) != PL_OK)
+        return 0;
+    return file->candidate[0].exp_s; /* one command has issued them all */
+}
 
 static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
                          const struct pl_anchor *anchor, struct pl_bytes text)

@@ -9,14 +9,14 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { EXPIRY_WARNING_S = 7 * 24 * 3600, COLLATERAL_WARNING_S = 5 * 24 * 3600 };
+enum { EXPIRY_WARNING_S = 14 * 24 * 3600 }; /* as in packaging/prometheus/pleiad.rules.yml */
 
 static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const char *what,
-                           int64_t expires_s, int64_t warning_s)
+                           int64_t expires_s)
 {
-    char when[PL_TIME_LEN + 1] = "", text[128];
+    char when[PL_TIME_LEN + 1] = "", text[256];
     const int64_t now_s = pl_app_now().latest_s;
-    if (!expires_s || expires_s - warning_s > now_s)
+    if (!expires_s || expires_s - EXPIRY_WARNING_S > now_s)
         return;
     pl_time_format(when, expires_s);
     (void)snprintf(text, sizeof(text), "%s %s at %s", what,
@@ -152,7 +152,11 @@ void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i)
     if (c->expires_s && c->expires_s <= pl_app_now().latest_s)
         pl_holder_fail(v, PL_FAIL(KEY_EXPIRED), "");
     else
-        warn_of_expiry(h, e, "the key", c->expires_s, EXPIRY_WARNING_S);
+        warn_of_expiry(h, e, "the key", c->expires_s);
+    char certificate[200];
+    (void)snprintf(certificate, sizeof(certificate), "the machine certificate of %.128s",
+                   c->vault->place.endpoint);
+    warn_of_expiry(h, e, certificate, c->vault->certified_s);
 }
 
 static const char *disagreement(const struct pl_copy_health *a, const struct pl_copy_health *b)
@@ -450,9 +454,8 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
     if (e->need.to_use == 1)
         follow_refusals(e);
     check_threshold(h, e);
-    warn_of_expiry(h, e, "the vault list", h->expiries.vault_list_s, EXPIRY_WARNING_S);
-    warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s,
-                   COLLATERAL_WARNING_S);
+    warn_of_expiry(h, e, "the vault list", h->expiries.vault_list_s);
+    warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s);
     pl_entry_conclude(h, e);
     pl_entry_check_backup(h, e);
     if (e->kind == PL_KIND_SPLIT)

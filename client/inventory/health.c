@@ -5,6 +5,7 @@
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 #include "policy/backup/backup.h"
+#include "private/expiry.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -59,14 +60,19 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     return copy ? copy : "";
 }
 
+int64_t pl_hsm_collateral_expiry(struct pl_hsm *hsm)
+{
+    struct pl_app *app = pl_hsm_lock(hsm);
+    pl_app_renew(app);
+    const int64_t collateral_s = pl_trust_expiry(&app->trust);
+    pl_hsm_unlock(hsm, PL_OK);
+    return collateral_s == INT64_MAX ? 0 : collateral_s;
+}
+
 static void read_expiries(struct pl_health *h)
 {
     const struct pl_vault_list *list = h->hsm->anchor->list;
-    struct pl_app *app = pl_hsm_lock(h->hsm);
-    pl_app_renew(app);
-    const int64_t collateral_s = pl_trust_expiry(&app->trust);
-    pl_hsm_unlock(h->hsm, PL_OK);
-    h->expiries.collateral_s = collateral_s == INT64_MAX ? 0 : collateral_s;
+    h->expiries.collateral_s = pl_hsm_collateral_expiry(h->hsm);
     h->expiries.vault_list_s = list && list->m.has_not_after ? list->m.not_after : 0;
 }
 

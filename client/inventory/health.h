@@ -75,6 +75,7 @@ struct pl_health_vault {
     const char *refusal; /* why peers refuse its generation; NULL: none does */
     const char *vendor;  /* NULL until it has answered */
     uint8_t machine[32]; /* SHA-256 of its platform id, once it has answered */
+    int64_t certified_s; /* when its machine's certificate expires; 0: never, or unknown */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;

@@ -58,6 +58,7 @@ static bool answered(struct pl_round *r, size_t i)
     if (r->answer[i]->error == PL_OK) {
         memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
         v->vendor = pl_claims_vendor(&r->claims[i]);
+        v->certified_s = r->claims[i].certified_s;
         const struct pl_span platform =
             pl_span(r->claims[i].platform_id, r->claims[i].platform_id_n);
         a->report->no_memory |= pl_sha256_one(a->report->crypto, v->machine, platform) != PL_OK;

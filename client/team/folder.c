@@ -1,4 +1,5 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
+#include "attest/x509.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
 #include "platform/input/input.h"
@@ -296,6 +297,39 @@ static pl_err read_invitation(struct invitation *i, struct pl_bytes text)
     return PL_OK;
 }
 
+/* When Intel's TCB info or AMD's CRL was issued; 0 for any other file. */
+static int64_t issue_date(const char *name, struct pl_span content)
+{
+    struct pl_crl crl;
+    struct pl_json j;
+    int64_t issued_s = 0;
+    if (strcmp(name, "/crl.der") == 0)
+        return pl_crl_parse(&crl, content) == PL_OK ? crl.valid.from_s : 0;
+    if (strcmp(name, "/tcb_info.json") != 0)
+        return 0;
+    pl_json_init(&j, pl_json_member_wide(pl_json_member_wide(content, "tcbInfo"), "issueDate"));
+    return pl_json_time(&j, &issued_s) ? issued_s : 0;
+}
+
+/* Whether the folder has renewed the collateral to which this file of the invitation belongs. The
+ * files of one directory verify only together, so the date of one decides for all. */
+static bool is_outdated(const struct invitation *i, const char *file, const char *folder)
+{
+    const size_t directory_n = (size_t)(strrchr(file, '/') - file);
+    for (size_t n = 0; n < i->m.files.n && pl_is_collateral_path(file); n++) {
+        struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
+        char path[PL_HSM_PATH_SIZE];
+        const char *sibling = i->m.files.v[n].path;
+        if (strncmp(sibling, file, directory_n) != 0)
+            continue;
+        const int64_t issued_s = issue_date(sibling + directory_n, i->m.files.v[n].content);
+        if (issued_s && pl_hsm_join(path, folder, sibling) == PL_OK &&
+            pl_file_read(&own, path, own.max) == PL_OK)
+            return issue_date(sibling + directory_n, pl_wr_span(&own)) > issued_s;
+    }
+    return false;
+}
+
 /* A folder that has the team already accepts only an invitation with the same history. */
 pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
 {
@@ -313,7 +347,8 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
     PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, NULL, i.m.chain));
     PL_TRY(i.known ? pl_chains_agree(&i.known->chain, &i.list->chain) : PL_OK);
     for (size_t n = 0; n < i.m.files.n; n++)
-        PL_TRY(pl_folder_write_trusted(folder, i.m.files.v[n].path, i.m.files.v[n].content));
+        if (!is_outdated(&i, i.m.files.v[n].path, folder))
+            PL_TRY(pl_folder_write_trusted(folder, i.m.files.v[n].path, i.m.files.v[n].content));
     PL_TRY(pl_hsm_explain(pl_team_list_save(i.list, c, folder), "%s", folder));
     return write_line(folder, PL_TEAM_FILE, i.m.anchor);
 }

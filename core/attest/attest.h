@@ -325,6 +325,7 @@ struct pl_claims {
     } collateral;
     int64_t earliest_s, latest_s; /* all of it holds in between (without grace) */
     int64_t firm_s; /* so long does that for which there is no grace: certificates, root CRL */
+    int64_t certified_s; /* when the machine's own certificate or an issuer expires; 0: none does */
     struct pl_claim_list list;
     bool has_pleiad; /* set only by attest/ratls.h: covered by report_data */
     struct pl_pleiad_claims pleiad;

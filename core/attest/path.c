@@ -113,7 +113,7 @@ pl_err pl_path_claims(const struct pl_verifier *v, struct pl_claims *out, enum p
     }
     PL_HOLDS(v->now, valid, CHAIN_EXPIRED);
     out->earliest_s = valid.from_s;
-    out->latest_s = out->firm_s = valid.to_s;
+    out->latest_s = out->firm_s = out->certified_s = valid.to_s;
     out->tcb.status = PL_TCB_NOT_RATED;
     return pl_claims_set_root(v->crypto, out, tee, root);
 }

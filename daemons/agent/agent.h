@@ -52,6 +52,7 @@ struct agent_config {
         *clients_file;  /* for `listen`; with it, there is no token unless token_file is set */
     const char *logins; /* the name of an approved document; it has that effect too; NULL: none */
     const char *tls_cert, *tls_key, *tls_client_ca;
+    const char *metrics;            /* IPv4:PORT; NULL: none */
     struct pl_inbox_config console; /* also receives waiting requests, if it has a url */
     unsigned approval_wait_s, client_timeout_s;
     /* Wait to become a member, and take the policies that are not given from the team. */

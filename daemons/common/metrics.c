@@ -1,4 +1,5 @@
 #include "daemons/common/daemon.h"
+#include "daemons/common/expiry.h"
 #include "platform/platform.h"
 
 #include <arpa/inet.h>
@@ -21,7 +22,7 @@ struct metrics {
 
 static pthread_mutex_t page_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct metrics *listening;
-static bool stopped;
+static bool stopped, is_public;
 static struct in_addr readers[READERS_MAX];
 static size_t reader_count; /* 0: the page is on loopback, for everybody there */
 
@@ -136,7 +137,7 @@ static bool parse(const char *address, struct sockaddr_in *out)
     *out = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     return *end == 0 && end != colon + 1 && port <= 65535 &&
            inet_pton(AF_INET, host, &out->sin_addr) == 1 &&
-           (reader_count || (ntohl(out->sin_addr.s_addr) >> 24) == 127);
+           (reader_count || is_public || (ntohl(out->sin_addr.s_addr) >> 24) == 127);
 }
 
 pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w), void *arg)
@@ -168,4 +169,11 @@ pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_
         close(m->fd);
     free(m);
     return PL_FAIL(DAEMON_METRICS);
+}
+
+pl_err pl_metrics_start_public(const char *address, void (*write)(void *arg, struct pl_wr *w),
+                               void *arg)
+{
+    is_public = true;
+    return pl_metrics_start(address, write, arg);
 }

@@ -13,6 +13,7 @@ struct console_config {
     const char *listen;             /* HOST:PORT */
     const char *url;                /* NULL: http://localhost:PORT */
     const char *tls_cert, *tls_key; /* both or neither */
+    const char *metrics;            /* IPv4:PORT; NULL: none */
     const char *state;              /* NULL: console/ in the folder */
     const char *invite;             /* a role: only print a link for it */
     const char *name;               /* of the person whom that link is for */

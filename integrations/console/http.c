@@ -1,9 +1,11 @@
 /* The HTTP server: guards, routes and headers. A request is checked before its body is read. */
+#include "daemons/common/expiry.h"
 #include "integrations/console/builds.h"
 #include "integrations/console/owners.h"
 #include "integrations/console/waiting.h"
 #include "platform/input/input.h"
 #include "platform/net/slots.h"
+#include "private/expiry.h"
 
 #include <microhttpd.h>
 #include <stdlib.h>
@@ -358,6 +360,16 @@ pl_err server_bind(struct console *c)
     return console_listen(c, &s->fd);
 }
 
+static void write_metrics(void *console, struct pl_wr *page)
+{
+    const struct console *c = console;
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
+    const struct pl_expiries expiries = {
+        .collateral_s = pl_hsm_collateral_expiry(handle->hsm),
+        .certificate_s = pl_certificates_expiry(pl_wr_span(&c->server->cert))};
+    pl_metric_expiries(page, expiries);
+}
+
 pl_err server_start(struct console *c)
 {
     static char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
@@ -384,7 +396,10 @@ pl_err server_start(struct console *c)
                               "%s and %s must be a certificate and its unencrypted key",
                               c->config->tls_cert, c->config->tls_key);
     PL_REQUIRE(s->daemon, DAEMON_START);
-    return PL_OK;
+    if (!c->config->metrics)
+        return PL_OK;
+    return pl_hsm_explain(pl_metrics_start_public(c->config->metrics, write_metrics, c),
+                          "--metrics %s", c->config->metrics);
 }
 
 void server_stop(struct console *c)
@@ -392,6 +407,7 @@ void server_stop(struct console *c)
     struct server *s = c->server;
     if (!s)
         return;
+    pl_metrics_stop();
     if (s->daemon)
         MHD_stop_daemon(s->daemon);
     if (s->fd >= 0)

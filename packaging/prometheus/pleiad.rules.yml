@@ -12,11 +12,11 @@ groups:
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiaddown
 
       - alert: PleiadCollateralExpiring
-        expr: 0 < pleiad_collateral_expiry_timestamp_seconds - time() < 5 * 86400
+        expr: 0 < pleiad_collateral_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Collateral on {{ $labels.instance }} expires within 5 days. Check pleiad-collateral.service."
+          summary: "Collateral on {{ $labels.instance }} expires within 14 days. Check the unit or container that renews it."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralexpiring
 
       - alert: PleiadCollateralExpired
@@ -25,6 +25,30 @@ groups:
         annotations:
           summary: "Collateral on {{ $labels.instance }} has expired. Run pleiad collateral fetch."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralexpired
+
+      - alert: PleiadCertificateExpiring
+        expr: pleiad_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A TLS certificate on {{ $labels.instance }} expires within 14 days, or has expired. Renew it."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcertificateexpiring
+
+      - alert: PleiadSecretIdExpiring
+        expr: pleiad_secret_id_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A secret id that {{ $labels.instance }} accepts expires within 14 days. Run pleiad team secret-id."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadsecretidexpiring
+
+      - alert: PleiadGrantExpiring
+        expr: pleiad_grant_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The grant of {{ $labels.instance }} expires within 14 days, or has expired. Run pleiad grant issue."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadgrantexpiring
 
       - alert: PleiadWitnessLagging
         expr: pleiad_witnesses_failing > 0
@@ -190,10 +214,10 @@ groups:
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadkeysatrisk
 
       - alert: PleiadVaultListExpiring
-        expr: pleiad_vault_list_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: pleiad_vault_list_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The vault list expires within 7 days, or has expired. Run pleiad vault-list sign."
+          summary: "The vault list expires within 14 days, or has expired. Run pleiad vault-list sign."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadvaultlistexpiring
 
       - alert: PleiadRequestWaiting

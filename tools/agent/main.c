@@ -62,6 +62,7 @@ static int read_network(const struct tool *t, struct agent_config *config)
 {
     config->clients_file = tool_text(t, "clients");
     config->logins = tool_text(t, "logins");
+    config->metrics = tool_text(t, "metrics");
     config->tls_cert = tool_text(t, "tls-cert");
     config->tls_key = tool_text(t, "tls-key");
     config->tls_client_ca = tool_text(t, "tls-client-ca");

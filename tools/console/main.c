@@ -62,6 +62,7 @@ int tool_console_run(struct tool *t)
         .url = tool_text(t, "url"),
         .tls_cert = tool_text(t, "tls-cert"),
         .tls_key = tool_text(t, "tls-key"),
+        .metrics = tool_text(t, "metrics"),
         .state = tool_text(t, "state"),
         .invite = tool_text(t, "invite"),
         .name = tool_text(t, "name"),

@@ -99,6 +99,7 @@ static void collateral_claims(struct pl_claims *out, const struct pl_verifier *v
     out->earliest_s = all.from_s;
     out->latest_s = all.to_s;
     out->firm_s = pl_period_both(firm, chains).to_s;
+    out->certified_s = pck->chain.to_s;
 }
 
 /* The name says how the root came to be trusted, now: never what a cache remembers. */

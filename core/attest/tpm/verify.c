@@ -85,7 +85,7 @@ static bool reuse_chain(const struct pl_verifier *v, struct pl_claims *out,
     if (pl_claims_set_root(v->crypto, out, PL_TEE_TPM, root) != PL_OK)
         return false;
     out->earliest_s = known->valid.from_s;
-    out->latest_s = out->firm_s = known->valid.to_s;
+    out->latest_s = out->firm_s = out->certified_s = known->valid.to_s;
     out->tcb.status = PL_TCB_NOT_RATED;
     return pl_span_eq(PL_ARR(out->root_spki_sha256), PL_ARR(known->root_spki_sha256));
 }

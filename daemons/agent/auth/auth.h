@@ -20,6 +20,8 @@ PL_CHECKED pl_err agent_logins_start(const struct agent_config *config);
 void agent_logins_stop(void); /* also after a start that failed */
 /* Whether tokens can be checked. It is always true without --logins. */
 bool agent_logins_are_confirmed(void);
+/* When the next secret id that is still valid expires; 0 if none does. */
+int64_t agent_secret_id_expiry(void);
 
 /* Each returns a reference to what pl_logins_check() says of a token, with the token as `id`. That
  * of a role also has its rules as `allow`, like an entry of --clients, and the document's

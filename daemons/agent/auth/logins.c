@@ -1,6 +1,7 @@
 /* The logins that the team has approved, as a thread follows them, and the tokens that were
  * verified under them. The thread has its own connections, so a silent vault delays no request. */
 #include "daemons/agent/auth/auth.h"
+#include "daemons/common/expiry.h"
 #include "platform/marks.h"
 #include "private/cleanup.h"
 #include "private/holds.h"
@@ -66,6 +67,32 @@ static void replace(struct approved *next)
     current = next;
     pthread_mutex_unlock(&lock);
     put(&old);
+}
+
+static int64_t next_expiry_in_role(const json_t *role)
+{
+    const json_t *ids = json_object_get(role, "secret_ids");
+    int64_t next_s = 0;
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        const char *text = json_string_value(json_object_get(json_array_get(ids, i), "expires"));
+        int64_t at_s = 0;
+        if (text && !pl_input_time(&at_s, pl_span_str(text)) && at_s > time(NULL))
+            next_s = pl_earlier_expiry(next_s, at_s);
+    }
+    return next_s;
+}
+
+int64_t agent_secret_id_expiry(void)
+{
+    struct approved *a PL_CLEANUP(put) = NULL;
+    json_t *mounts = get(&a) == PL_OK ? json_object_get(a->document, "mounts") : NULL;
+    int64_t next_s = 0;
+    for (void *m = json_object_iter(mounts); m; m = json_object_iter_next(mounts, m)) {
+        json_t *roles = json_object_get(json_object_iter_value(m), "roles");
+        for (void *r = json_object_iter(roles); r; r = json_object_iter_next(roles, r))
+            next_s = pl_earlier_expiry(next_s, next_expiry_in_role(json_object_iter_value(r)));
+    }
+    return next_s;
 }
 
 /* ---- Following the roster -------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
  * here, so that a reload gives new connections a renewed certificate. */
 #include "base/der.h"
 #include "daemons/agent/clients/clients.h"
+#include "daemons/common/expiry.h"
 
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
@@ -10,17 +11,19 @@
 #include <string.h>
 #include <time.h>
 
-enum { FILE_MAX = 1 << 20, NAME_BYTES = 512, NAMES_MAX = 64 };
+enum { FILE_MAX = 1 << 20, NAME_BYTES = 512, NAMES_MAX = 64, FOLLOW_MS = 60000 };
 enum { TAG_NUMBER = 0x1f, TAG_DNS_NAME = 0x82, TAG_URI = 0x86 }; /* of a GeneralName, RFC 5280 */
 
 struct agent_credentials {
     gnutls_certificate_credentials_t gnutls;
     bool verifies_clients;
+    int64_t expires_s;
     _Atomic unsigned references;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct agent_credentials *current;
+static uint64_t loaded_stamp; /* of the files, at the last attempt to load them */
 
 void agent_credentials_put(struct agent_credentials **c)
 {
@@ -65,6 +68,7 @@ static pl_err load_own(struct agent_credentials *c, const struct agent_config *c
                              "%s and %s must be a certificate chain and its unencrypted key in "
                              "PEM: %s",
                              config->tls_cert, config->tls_key, gnutls_strerror(status));
+    c->expires_s = pl_certificates_expiry(pl_wr_span(&chain));
     return PL_OK;
 }
 
@@ -76,11 +80,26 @@ static pl_err load_authorities(struct agent_credentials *c, const char *path)
     if (gnutls_certificate_set_x509_trust_mem(c->gnutls, &pem, GNUTLS_X509_FMT_PEM) <= 0)
         return agent_explain(PL_FAIL(ENCODING), "%s must hold CA certificates in PEM", path);
     c->verifies_clients = true;
+    c->expires_s = pl_earlier_expiry(c->expires_s, pl_certificates_expiry(pl_wr_span(&text)));
     return PL_OK;
+}
+
+/* A number that changes when one of the files is written or replaced. */
+static uint64_t stamp_of_files(const struct agent_config *config)
+{
+    const char *const paths[] = {config->tls_cert, config->tls_key, config->tls_client_ca};
+    uint64_t stamp = 0;
+    struct stat st;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
+        if (paths[i] && stat(paths[i], &st) == 0)
+            stamp = 31 * stamp +
+                    (st.st_ino ^ (uint64_t)st.st_ctim.tv_nsec << 32 ^ (uint64_t)st.st_ctim.tv_sec);
+    return stamp;
 }
 
 pl_err agent_tls_load(const struct agent_config *config)
 {
+    loaded_stamp = stamp_of_files(config);
     struct agent_credentials *c PL_CLEANUP(agent_credentials_put) = malloc(sizeof(*c));
     PL_REQUIRE(c, NO_MEMORY);
     *c = (struct agent_credentials){.references = 1};
@@ -91,6 +110,30 @@ pl_err agent_tls_load(const struct agent_config *config)
     replace(c);
     c = NULL;
     return PL_OK;
+}
+
+void agent_tls_follow_files(const struct agent_config *config)
+{
+    static int64_t due_ms;
+    if (!config->tls_cert || pl_clock_mono_ms() < due_ms)
+        return;
+    due_ms = pl_clock_mono_ms() + FOLLOW_MS;
+    if (stamp_of_files(config) == loaded_stamp)
+        return;
+    const pl_err e = agent_tls_load(config);
+    if (e == PL_OK)
+        pl_event(PL_LOG_INFO, "certificate-renewed", NULL);
+    else
+        pl_event_error("certificate-unusable", agent_detail(), e);
+    agent_detail_clear();
+}
+
+int64_t agent_tls_expiry(void)
+{
+    pthread_mutex_lock(&lock);
+    const int64_t expires_s = current ? current->expires_s : 0;
+    pthread_mutex_unlock(&lock);
+    return expires_s;
 }
 
 void agent_tls_forget(void) { replace(NULL); }

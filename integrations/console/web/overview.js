@@ -78,7 +78,7 @@ function vaultCard(vault, index, entries) {
       ['Firmware', evidence && evidence.tcb && evidence.tcb !== 'NotRated' &&
         el('span', evidence.tcb === 'UpToDate' ? '' : 'text-warn', rating(evidence.tcb))],
       ['Witnesses', witnesses(status)],
-      ['Collateral', evidence && evidence.collateral_next_update && expiry(evidence.collateral_next_update, 7 * DAY)],
+      ['Collateral', evidence && evidence.collateral_next_update && expiry(evidence.collateral_next_update, 14 * DAY)],
       ['Registry', entry ? expiry(entry, DAY) : entries && el('span', 'text-warn', 'no entry')],
     ]));
 }
@@ -106,9 +106,9 @@ function constellation({ vaults, counts, summary, expiries, error }) {
     error && notice('bad', `The keys could not be listed: ${error}`),
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
     outage(vaults, counts.unavailable > 0),
-    expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),
-    expiries.collateral > 0 && expiries.collateral - now() < 5 * DAY && notice('warn', 'This console\u2019s collateral ',
-      expiry(expiries.collateral, 5 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),
+    expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 14 * DAY), '.'),
+    expiries.collateral > 0 && expiries.collateral - now() < 14 * DAY && notice('warn', 'This console\u2019s collateral ',
+      expiry(expiries.collateral, 14 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),
     expiries.entries === false && notice('warn', 'The registry does not answer, so its entries were not checked.'),
     summary && [totals(summary), attention(summary)],
     el('div', 'vaults', vaults.map((vault, i) => vaultCard(vault, i, expiries.entries)))];

@@ -16,6 +16,8 @@ logins: main
 kv: [secret]
 # Further options of pleiad-agent(1).
 extraArgs: []
+# Options of `pleiad collateral fetch`, such as --url=PCCS, for vaults on SGX or SEV-SNP.
+collateralArgs: []
 
 # Each replica's volume, which holds its folder and its member key.
 storage: 1Gi

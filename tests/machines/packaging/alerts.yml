@@ -12,8 +12,8 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 86400+0x40}
-      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 864000+0x40}
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 1200000+0x40}
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1300000+0x40}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="PleiadCollateralExpiring", alertstate="firing"})
         eval_time: 40m
@@ -128,8 +128,8 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="bad"}', values: 86400+0x40}
-      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="good"}', values: 864000+0x40}
+      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="bad"}', values: 1200000+0x40}
+      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="good"}', values: 1300000+0x40}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="PleiadVaultListExpiring", alertstate="firing"})
         eval_time: 40m
@@ -385,5 +385,29 @@ tests:
       - {series: 'pleiad_floor_timestamp_seconds{job="pleiad", instance="good"}', values: 60+0x40}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="PleiadApprovalsBlocked", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_certificate_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 1200000+0x40}
+      - {series: 'pleiad_certificate_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1300000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadCertificateExpiring", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_secret_id_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 1200000+0x40}
+      - {series: 'pleiad_secret_id_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1300000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadSecretIdExpiring", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_grant_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 1200000+0x40}
+      - {series: 'pleiad_grant_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1300000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadGrantExpiring", alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]

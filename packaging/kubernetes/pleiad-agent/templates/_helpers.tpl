@@ -3,7 +3,7 @@ app.kubernetes.io/name: pleiad-agent
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{/* What both containers share. */}}
+{{/* What all containers share. */}}
 {{- define "pleiad.container" -}}
 image: {{ required "set image to the image that packaging/kubernetes/build-oci built" .Values.image | quote }}
 resources: {{ toJson .Values.resources }}

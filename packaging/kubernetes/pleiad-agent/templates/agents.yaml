@@ -38,12 +38,14 @@ spec:
         - name: join
           {{- include "pleiad.container" . | nindent 10 }}
           command: [/usr/bin/pleiad-pod-join, /etc/pleiad/team/invitation.json]
+          args: {{ toJson .Values.collateralArgs }}
       containers:
         - name: agent
           {{- include "pleiad.container" . | nindent 10 }}
           args:
             - --socket-dir=/run/pleiad-agent/sockets
             - "--listen=[::]:8200"
+            - --metrics=0.0.0.0:9443
             - --tls-cert=/etc/pleiad/tls/tls.crt
             - --tls-key=/etc/pleiad/tls/tls.key
             - --policy=/etc/pleiad/team/transit.json
@@ -59,6 +61,7 @@ spec:
             {{- end }}
           ports:
             - {name: https, containerPort: 8200}
+            - {name: metrics, containerPort: 9443}
           # Only readiness depends on the vaults, since a restart would not bring them back.
           startupProbe:
             httpGet: {scheme: HTTPS, port: https, path: /v1/sys/init}
@@ -74,6 +77,10 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "5"]}
+        - name: collateral
+          {{- include "pleiad.container" . | nindent 10 }}
+          command: [/usr/bin/pleiad-pod-collateral]
+          args: {{ toJson .Values.collateralArgs }}
       volumes:
         - name: sockets
           emptyDir: {medium: Memory}
