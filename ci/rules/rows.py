@@ -61,6 +61,7 @@ TOOL_SEES = {
     'dev/': 'core/policy/',
     'image/': 'core/attest/',
     'luks/': 'integrations/luks/',
+    'maintain/': 'daemons/common/daemon.h',
     'move/': 'daemons/agent/',
     'policy/': 'core/policy/',
     'profile/': 'core/policy/team/builds.h',

@@ -39,7 +39,8 @@ exec sh "$@"
     'reboot': '(sleep 0.5; systemctl reboot) < /dev/null > reboot.log 2>&1 &',
 }
 # Where the packages put the files of packaging/, below /usr.
-PACKAGED = {'sbin': ['pleiad-service', 'pleiad-hold'], 'lib/sysusers.d': ['sysusers/*'], 'lib/tmpfiles.d': ['tmpfiles/*'],
+PACKAGED = {'sbin': ['pleiad-service', 'pleiad-hold'],
+            'lib/sysusers.d': ['sysusers/*'], 'lib/tmpfiles.d': ['tmpfiles/*'],
             'lib/systemd/system': ['systemd/*.service', 'systemd/*.socket', 'systemd/*.timer'],
             'lib/systemd/user': ['systemd/user/*'], 'share/pleiad/systemd': ['systemd/pleiad-vaultd.service.d/*'],
             'share/pleiad/agent': ['systemd/pleiad-agent.service.d/*'], 'share/pleiad/gramine': ['gramine/*']}
@@ -50,7 +51,7 @@ MASKED = ['tmpfiles.d/tmp.conf', *('systemd/system/' + unit for unit in [
 
 
 def own_cgroup():
-    mounts = subprocess.run(['findmnt', '-nt', 'cgroup2', '-o', 'TARGET'], capture_output=True, text=True).stdout.split()
+    mounts = shell('findmnt -nt cgroup2 -o TARGET').stdout.split()
     with open('/proc/self/cgroup') as f:
         return mounts[0] + f.read().rpartition('0::')[2].strip() if mounts else ''
 
