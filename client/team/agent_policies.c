@@ -3,6 +3,7 @@
 #include "private/agent_policies.h"
 #include "client/vault_list/agents.h"
 #include "client/approvals/approval.h"
+#include "client/holds/holds.h"
 #include "client/records/kinds/template.h"
 #include "client/team/team.h"
 #include "platform/input/input.h"
@@ -186,6 +187,21 @@ pl_err pl_hsm_check_member(const struct pl_hsm *hsm)
     const struct pl_anchor *anchor = hsm->anchor;
     pl_hsm_enter();
     PL_REQUIRE(pl_anchor_roster(anchor) && pl_anchor_member(anchor, hsm->app), TEAM_MEMBER);
+    return PL_OK;
+}
+
+pl_err pl_hsm_check_standing(struct pl_hsm *hsm, unsigned deadline_ms)
+{
+    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
+    pl_hsm_enter();
+    (void)!pl_hsm_holds_within(&set, hsm, deadline_ms, false); /* the set has what is known */
+    const struct pl_anchor *anchor = hsm->anchor;
+    const struct pl_roster_member *self =
+        pl_anchor_roster(anchor) ? pl_anchor_member(anchor, hsm->app) : NULL;
+    PL_REQUIRE(self, TEAM_MEMBER);
+    PL_REQUIRE(!pl_hold_set_suspension(&set, self->name), SUSPENDED);
+    for (size_t i = 0; i < set.n; i++)
+        PL_REQUIRE(set.at[i]->m.subject != PL_API_HOLD_EVERYTHING, SUSPENDED);
     return PL_OK;
 }
 

@@ -21,6 +21,9 @@ pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approv
 
 /* TEAM_MEMBER unless the newest roster lists the caller. */
 pl_err pl_hsm_check_member(const struct pl_hsm *hsm);
+/* The same, and SUSPENDED if a hold stops the caller or the whole team. Vaults that do not answer
+ * within the deadline are no error. Blocks. */
+pl_err pl_hsm_check_standing(struct pl_hsm *hsm, unsigned deadline_ms);
 /* The caller's own policy of this kind, or else the shared one, from the folder or from the
  * records. It has the roster's digest. NAME_UNKNOWN, RECORD_*. */
 pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *kind, struct pl_hsm_result **out);

@@ -78,7 +78,7 @@ FUZZ_DOUBLE(struct agent_session *, agent_session_get, (void))
 
 FUZZ_DOUBLE(void, agent_session_note, (pl_err e)) {}
 FUZZ_DOUBLE(void, pl_event, (enum pl_level level, const char *event, ...)) {}
-FUZZ_DOUBLE(bool, agent_is_healthy, (void)) { return true; }
+FUZZ_DOUBLE(bool, agent_is_healthy, (const struct agent *agent)) { return true; }
 FUZZ_DOUBLE(pl_err, pl_hsm_key_catch_up, (struct pl_hsm_key * key, uint32_t *out_oldest))
 {
     *out_oldest = 0;

@@ -18,7 +18,9 @@ CODE = re.compile(r'\[([A-Z_]+)\]')
 
 
 def is_final(failure):
-    return failure.status not in TEMPORARY + UNANSWERED
+    """A suspended or removed agent answers 503, since only another agent may serve its client."""
+    is_ousted = failure.status == 503 and bool({'SUSPENDED', 'TEAM_MEMBER'} & set(CODE.findall(failure.text)))
+    return is_ousted or failure.status not in TEMPORARY + UNANSWERED
 
 
 class Call(NamedTuple):
@@ -95,8 +97,10 @@ def is_unfinished_split(call):
 
 
 def has_failed_change(call):
-    """Its command has failed, or is still running."""
-    return call.thing and call.thing.is_in_doubt
+    """Its command has failed, or is still running. A repair may be denied only what needs the quorum."""
+    text = call.failure.text
+    is_explained = '[DENIED]' not in text or 'that takes 2 administrators' in text
+    return call.life.is_crowded and call.thing and call.thing.is_in_doubt and is_explained
 
 
 def has_missed_change_of_quorum(call):

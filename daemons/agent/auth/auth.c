@@ -118,13 +118,13 @@ static json_t *metadata_of(const json_t *token)
     return json_pack("{sO*}", "role", json_object_get(token, "role"));
 }
 
-/* Several clients log in again only if a renewable token stops gaining time. */
-static json_t *lease_of(const json_t *token, bool renewable)
+/* No renewal extends a token, so its holder must know that it has to log in again. */
+static json_t *lease_of(const json_t *token)
 {
     return json_pack("{ss ss so so so sI sb ss ss si}", "client_token", text_of(token, "id"),
                      "accessor", text_of(token, "accessor"), "policies", policies_of(token),
                      "token_policies", policies_of(token), "metadata", metadata_of(token),
-                     "lease_duration", remaining_s(token), "renewable", renewable, "token_type",
+                     "lease_duration", remaining_s(token), "renewable", false, "token_type",
                      "batch", "entity_id", "", "num_uses", 0);
 }
 
@@ -135,12 +135,12 @@ static json_t *details_of(const json_t *token)
     char issued[PL_TIME_LEN + 1], expires[PL_TIME_LEN + 1];
     pl_time_format(issued, issued_s);
     pl_time_format(expires, end_s);
-    return json_pack("{ss ss ss++ so so ss ss sb sb sI sI sI}", "type", "batch", "accessor",
+    return json_pack("{ss ss ss++ so so ss ss sb sI sI sI}", "type", "batch", "accessor",
                      text_of(token, "accessor"), "path", "auth/", mount,
                      *mount ? "/login" : "token/create", "meta", metadata_of(token), "policies",
                      policies_of(token), "issue_time", issued, "expire_time", expires, "orphan",
-                     *mount != '\0', "renewable", true, "ttl", remaining_s(token), "creation_ttl",
-                     end_s - issued_s, "creation_time", issued_s);
+                     *mount != '\0', "ttl", remaining_s(token), "creation_ttl", end_s - issued_s,
+                     "creation_time", issued_s);
 }
 
 /* `vault login` stores the `id` as its token. */
@@ -156,12 +156,13 @@ pl_err auth_look_up(json_t **out, const struct agent_client *c, const char *toke
     return PL_OK;
 }
 
-/* Vault refuses so for a token that does not expire, and its clients then stop renewing. */
+/* A token that expires gets its remaining time, for clients that renew whatever they were told.
+ * Vault refuses so for a token that does not expire, and its clients then stop renewing. */
 pl_err auth_renew(json_t **out, const struct agent_client *c)
 {
     if (!c->token)
         return TRANSIT_INVALID("lease is not renewable");
-    *out = lease_of(c->token, true);
+    *out = lease_of(c->token);
     return PL_OK;
 }
 
@@ -192,14 +193,14 @@ pl_err auth_create(json_t **out, const struct agent_client *c, const char *token
     json_auto_t *child = NULL;
     char parent[NAME_SIZE];
     uint32_t ttl_s = 0;
-    bool renewable = true;
+    bool renewable = false; /* as for Vault's batch tokens, asking for it changes nothing */
     PL_TRY(read_lifetime(&ttl_s, body));
     PL_TRY(transit_flag(&renewable, body, "renewable"));
     PL_REQUIRE(c->token || name_credential(parent, c), DENIED);
     PL_TRY(agent_token_of_parent(&child, c->token ? token : parent, ttl_s));
     pl_event(PL_LOG_INFO, "token-created", "accessor", text_of(child, "accessor"), "client",
              agent_client_name(c), "uid", pl_num(c->user), "address", c->address, NULL);
-    *out = lease_of(child, renewable);
+    *out = lease_of(child);
     return PL_OK;
 }
 
@@ -252,12 +253,14 @@ pl_err auth_log_in(json_t **out, char ignored[static TRANSIT_IGNORED_SIZE],
     if (e == PL_OK) {
         pl_event(PL_LOG_INFO, "login", "client", text_of(token, "name"), "address", c->address,
                  NULL);
-        *out = lease_of(token, true);
+        *out = lease_of(token);
         return PL_OK;
     }
-    if (pl_err_code(e) != PL_E_ROSTER_UNCONFIRMED && pl_err_code(e) != PL_E_DENIED)
+    if (pl_err_code(e) != PL_E_ROSTER_UNCONFIRMED && pl_err_code(e) != PL_E_DENIED &&
+        !agent_own_trouble(e))
         e = agent_explain(PL_FAIL(DENIED), "%s%s%s", pl_error_name(e), *agent_detail() ? ": " : "",
                           agent_detail());
+    e = agent_blame(e);
     agent_log_failure(c, "login", mount, e);
     poll(NULL, 0, REFUSAL_MS);
     return e;

@@ -62,7 +62,17 @@ static inline pl_err agent_sdk(pl_err e) { return agent_explain(e, "%s", pl_hsm_
 const char *agent_detail(void);
 void agent_detail_clear(void);
 enum pl_agent_status agent_status(pl_err e);
-/* The message for a client, in printable ASCII. The reason for a denial is left to the log. */
+/* A sentence if the error is the agent's own, and neither its client's nor a vault's; or NULL. */
+const char *agent_own_trouble(pl_err e);
+/* For the outcome of parsing one of the agent's own files, which no client is to blame for. */
+static inline pl_err agent_own_file(pl_err e)
+{
+    return agent_status(e) == PL_AGENT_INVALID ? PL_FAIL(FILE_IO) : e;
+}
+/* Names the agent's folder, before any client is served. The text must stay valid. */
+void agent_hide_folder(const char *path);
+/* The message for a client, in printable ASCII. The reason for a denial and the directories of
+ * files are left to the log. */
 void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e);
 
 /* ---- clients.c ------------------------------------------------------------------------------- */
@@ -137,6 +147,11 @@ bool agent_rules_permit_path(const json_t *token, const char *path, const char *
 
 /* Replaces the credentials for new connections, unless a file has an error. */
 PL_CHECKED pl_err agent_tls_load(const struct agent_config *config);
+/* Loads the credentials again if a file has changed, which it checks once a minute. Only the main
+ * thread may call it. */
+void agent_tls_follow_files(const struct agent_config *config);
+/* When the first certificate of the chain and of the clients' authorities expires; 0: no TLS. */
+int64_t agent_tls_expiry(void);
 void agent_tls_forget(void);
 void agent_credentials_put(struct agent_credentials **c);
 /* Gives a new connection's GnuTLS session the credentials, before its handshake. */

@@ -261,6 +261,8 @@ static pl_err request_and_await(struct wait *w)
     char denial[AGENT_DETAIL_SIZE];
     snprintf(denial, sizeof(denial), "%s", agent_detail());
     pl_err e = publish(w);
+    if (agent_own_trouble(e))
+        return e;
     if (e != PL_OK)
         return agent_explain(PL_FAIL(DENIED), "%s; the agent could not request it: %s [%s]", denial,
                              pl_error_message(e, agent_detail()), pl_error_name(e));

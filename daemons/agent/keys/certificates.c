@@ -49,7 +49,7 @@ pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
     char path[PATH_MAX];
     PL_TRY(agent_file_path(path, agent, key->name, "crt"));
     PL_TRY(agent_file_read(&file, path));
-    return agent_explain(agent_certificates_parse(out, &file),
+    return agent_explain(agent_own_file(agent_certificates_parse(out, &file)),
                          "%s must hold 1 to %d X.509 certificates in PEM, or one in DER", path,
                          PL_AGENT_CERTIFICATES_MAX);
 }
@@ -106,7 +106,8 @@ pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *n
     if (hex.n == 0)
         return PL_OK;
     uint8_t *id = pl_wr_take(out, hex.n / 2);
-    return agent_explain(id ? pl_unhex(id, hex.n / 2, hex) : PL_FAIL(ENCODING), "%s", path);
+    const pl_err e = id ? pl_unhex(id, hex.n / 2, hex) : PL_FAIL(ENCODING);
+    return agent_explain(agent_own_file(e), "%s must hold the key's id in hex", path);
 }
 
 pl_err agent_id_store(const struct agent *agent, const char *name, struct pl_span id)

@@ -198,8 +198,11 @@ static pl_err load(struct agent_key **out, const char *name)
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key *handle = NULL;
     const pl_err e = pl_hsm_key_open(&handle, agent_hsm_for(session, name), name);
-    if (e != PL_OK)
-        return pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_OK : agent_sdk(e);
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_KIND)
+        return PL_OK;
+    if (agent_status(e) == PL_AGENT_INVALID && pl_err_code(e) != PL_E_NAME_FORM)
+        return agent_explain(agent_own_file(e), "%s", pl_error_message(e, pl_hsm_detail()));
+    PL_TRY(agent_sdk(e));
     const struct pl_type_row *type =
         pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(handle))));
     const bool served =
@@ -259,7 +262,10 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
     PL_TRY(agent_key_fetch(agent, name));
     /* Only names count: a client must not choose a file. */
     const pl_err found = pl_hsm_folder_find(path, &named, agent->config->hsm.folder, name);
-    PL_REQUIRE(found == PL_OK && named && stat(path, &file) == 0, NAME_UNKNOWN);
+    PL_REQUIRE(found == PL_OK && named, NAME_UNKNOWN);
+    if (stat(path, &file) != 0)
+        return errno == ENOENT ? PL_FAIL(NAME_UNKNOWN)
+                               : agent_explain(pl_file_err(errno), "%s", path);
     if (recall(out, name, &file))
         return PL_OK;
     const uint64_t stamp = stamp_of(name);
@@ -421,20 +427,27 @@ static void drop_inactive(struct agent_keys *keys)
     keys->n = kept;
 }
 
+/* A key that does not open hides no other, but an outage must not look like an empty folder. */
 static pl_err open_matches(struct agent_keys *out, const struct agent_client *c,
                            const struct agent_matches *matches)
 {
     *out = (struct agent_keys){calloc(matches->n + 1, sizeof(struct agent_key *)), 0};
     PL_REQUIRE(out->key, NO_MEMORY);
+    pl_err outage = PL_OK;
     for (size_t i = 0; i < matches->n; i++) {
         const char *name = matches->at[i]->name;
         struct agent_key *key = NULL;
-        agent_log_failure(c, "list", name, open_key(&key, c->agent, name, true));
+        const pl_err e = open_key(&key, c->agent, name, true);
+        agent_log_failure(c, "list", name, e);
+        if (agent_status(e) == PL_AGENT_UNAVAILABLE)
+            outage = e;
         if (key)
             out->key[out->n++] = key;
     }
     agent_detail_clear();
-    return PL_OK;
+    if (out->n > 0 || matches->n == 0)
+        return PL_OK;
+    return outage == PL_OK ? agent_check_standing() : outage;
 }
 
 pl_err agent_keys_list(struct agent_keys *out, const struct agent_client *c,

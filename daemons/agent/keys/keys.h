@@ -39,6 +39,7 @@ struct agent_session {
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
     struct agent_policies fetched;
+    bool needs_membership; /* it serves as a member of a team, and not as an application */
     _Atomic uint64_t accepted_terms; /* see struct pl_new_key */
     _Atomic unsigned references;
 };
@@ -58,6 +59,17 @@ void agent_session_stop(void); /* also after a start that failed */
 pl_hsm_faulty agent_faulty_count;
 /* Logs the vaults that were counted, each at most once a minute unless `stopping`. */
 void agent_faulty_log(bool stopping);
+
+/* ---- fitness.c ------------------------------------------------------------------------------- */
+
+/* TEAM_MEMBER if the team has removed this agent, and SUSPENDED if it has stopped it. One caller at
+ * a time asks the vaults, and the others get the last verdict. */
+PL_CHECKED pl_err agent_check_standing(void);
+/* Vaults deny such an agent everything, which says nothing about its client's rights. This replaces
+ * a denial by that error, and returns any other outcome as it is. */
+PL_CHECKED pl_err agent_blame(pl_err e);
+/* Whether the agent can use its folder, which also takes a free file descriptor. */
+PL_CHECKED pl_err agent_check_folder(const struct agent *agent);
 
 /* ---- keys.c, import.c ------------------------------------------------------------------------ */
 

@@ -131,7 +131,7 @@ pl_err agent_labels_read(struct agent_labels *out, const struct agent *agent, co
     PL_TRY(agent_file_read(&file, path));
     if (file.n == 0)
         return agent_label_copy(&out->label[out->n++], pl_span_str(name));
-    return agent_explain(agent_labels_parse(out, pl_wr_span(&file)),
+    return agent_explain(agent_own_file(agent_labels_parse(out, pl_wr_span(&file))),
                          "%s must be a JSON object with 1 to %d \"labels\"; correct or remove it",
                          path, AGENT_LABELS_MAX);
 }

@@ -5,7 +5,9 @@
 #include "daemons/agent/keys/keys.h"
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
+#include "pleiad/team.h"
 #include "private/aftermath.h"
+#include "private/agent_policies.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -140,6 +142,15 @@ static struct pl_bytes policy_of(const struct pl_hsm_result *fetched, struct pl_
     return given;
 }
 
+/* An agent that starts after its removal is known by what only a member could serve. */
+static bool needs_membership(const struct agent_session *session, const struct agent_config *config)
+{
+    if ((current && current->needs_membership) || pl_hsm_check_member(session->hsm) == PL_OK)
+        return true;
+    return !config->hsm.anchor && pl_team_is_folder(config->hsm.folder) &&
+           !pl_hsm_attested(session->hsm) && (session->kv || session->new_key.policy.n);
+}
+
 static pl_err open_session(const struct agent_config *config)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = calloc(1, sizeof(*session));
@@ -162,6 +173,7 @@ static pl_err open_session(const struct agent_config *config)
                  "the team has not approved the --policy, so this agent also serves keys that one "
                  "member has planted; approve it with `pleiad team add --policy`",
                  NULL);
+    session->needs_membership = needs_membership(session, config);
     replace(session);
     session = NULL;
     return PL_OK;

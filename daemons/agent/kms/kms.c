@@ -138,12 +138,29 @@ static pl_err wrap(struct call *call, struct pl_span plaintext)
     return PL_OK;
 }
 
+/* The API server decrypts only after its next start, when it would be too late to learn that the
+ * key's policy forbids that. This tries it once for each connection and key id. */
+static pl_err check_unwrap(const struct call *wrapped)
+{
+    static _Thread_local char checked[KEY_ID_SIZE]; /* a connection has its own thread */
+    struct call back = {.client = wrapped->client};
+    if (strcmp(checked, wrapped->key_id) == 0)
+        return PL_OK;
+    const pl_err e = use_key(&back, pl_span_str(wrapped->name), PL_HSM_UNWRAP,
+                             agent_result_span(wrapped->result));
+    pl_hsm_result_free(back.result);
+    if (e == PL_OK)
+        memcpy(checked, wrapped->key_id, sizeof(checked));
+    return e;
+}
+
 /* Encrypting shows the newest version, and that the key can be used. */
 static pl_err report_status(struct call *call, const struct message *request)
 {
     static const uint8_t seed[SEED_BYTES];
     (void)request;
     PL_TRY(wrap(call, PL_ARR(seed)));
+    PL_TRY(check_unwrap(call));
     return write_message(&call->response, PL_LIT("v2"), PL_LIT("ok"), pl_span_str(call->key_id));
 }
 
@@ -233,7 +250,7 @@ static int respond(nghttp2_session *session, int32_t stream, struct call *call)
     char text[AGENT_DETAIL_SIZE] = "";
     agent_detail_clear();
     agent_client_deadline(call->client, 0);
-    const pl_err e = perform(call);
+    const pl_err e = agent_blame(perform(call));
     agent_client_deadline(call->client, 1);
     agent_log_failure(call->client, call->method ? call->method->operation : "unknown", call->name,
                       e);

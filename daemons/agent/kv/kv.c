@@ -152,7 +152,7 @@ struct transit_response kv_respond(struct agent_client *c, const struct transit_
     pl_err e = find_route(&route, &x, rest);
     const char *operation = route ? route->right : "unknown";
     if (e == PL_OK)
-        e = perform(&x, route, rest);
+        e = agent_blame(perform(&x, route, rest));
     json_decref(x.body);
     if (e == PL_OK)
         agent_log_success(c, operation, x.path);

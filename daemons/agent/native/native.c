@@ -96,9 +96,10 @@ static pl_err search(struct agent_matches *out, const struct exchange *x)
 /* A name that stands for no key of this client's is no error. */
 static pl_err list_one(struct exchange *x)
 {
-    const pl_err e = agent_key_get(&x->key, x->client, x->name);
+    const pl_err e = agent_blame(agent_key_get(&x->key, x->client, x->name));
+    const enum pl_agent_status status = agent_status(e);
     if (e != PL_OK)
-        return agent_status(e) == PL_AGENT_FAILED ? e : PL_OK;
+        return status == PL_AGENT_FAILED || status == PL_AGENT_UNAVAILABLE ? e : PL_OK;
     PL_TRY(agent_keys_refresh(&(struct agent_keys){&x->key, 1}, false));
     return x->key->inactive ? PL_OK : write_listed(x, x->key);
 }
@@ -356,7 +357,7 @@ void agent_native_respond(struct agent_client *c, struct pl_span message, struct
     const bool known = x.request.op < sizeof(operations) / sizeof(*operations);
     const struct operation *operation = &operations[known ? x.request.op : 0];
     if (e == PL_OK)
-        e = perform(&x, operation);
+        e = agent_blame(perform(&x, operation));
     struct pl_agent_response response = {(uint8_t)agent_status(e), x.version, pl_wr_span(&x.data)};
     if (e != PL_OK) {
         agent_log_failure(c, operation->name, x.name, e);

@@ -24,15 +24,16 @@ static json_t *status_document(enum transit_op op)
     return json_pack("{sb sb}", "ha_enabled", false, "is_self", false);
 }
 
-/* An agent that is cut off from its vaults answers as a sealed Vault does. */
-static pl_err health(struct transit_response *out, const struct transit_http *http)
+/* An agent that cannot serve answers as a sealed Vault does. */
+static pl_err health(struct transit_response *out, const struct transit_exchange *x)
 {
+    const struct transit_http *http = x->http;
     uint32_t active = 200, cut_off = 503;
     PL_TRY(transit_number(&active, http->query, "activecode"));
     PL_TRY(transit_number(&cut_off, http->query, "sealedcode"));
     if (active < 200 || active > 599 || cut_off < 200 || cut_off > 599)
         return TRANSIT_INVALID("activecode and sealedcode must be 200 to 599");
-    const bool sealed = !agent_is_healthy();
+    const bool sealed = !agent_is_healthy(x->client->agent);
     out->status = sealed ? cut_off : active;
     out->body = json_pack("{sb sb sb ss+}", "initialized", true, "sealed", sealed, "standby", false,
                           "version", API_VERSION, pl_library_version());
@@ -45,7 +46,7 @@ static struct transit_response status_of(struct transit_exchange *x)
     struct transit_response r = {0};
     pl_err e = transit_fields_check(x->ignored, transit_fields_of(op), x->http, NULL);
     if (e == PL_OK && op == TRANSIT_HEALTH)
-        e = health(&r, x->http);
+        e = health(&r, x);
     else if (e == PL_OK)
         r.body = status_document(op);
     if (e == PL_OK && *x->ignored)
@@ -186,7 +187,7 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
         return status_of(&x);
     c->operation = x.request.operation;
     if (e == PL_OK)
-        e = perform(&x);
+        e = agent_blame(perform(&x));
     transit_end_exclusion(&x);
     transit_settings_free(&x.settings);
     json_decref(x.request.body);

@@ -1,6 +1,6 @@
-/* Whether the agent can serve: it has its logins, and reaches enough vaults. It asks those itself,
- * since an agent that a load balancer has dropped gets no other request from which it could learn
- * of their return. */
+/* Whether the agent can serve: it has its folder and its logins, reaches enough vaults, and is
+ * neither suspended nor removed. It tries all that itself, since an agent that a load balancer has
+ * dropped gets no other request from which it could learn that its trouble has passed. */
 #include "daemons/agent/server/server.h"
 #include "daemons/agent/auth/auth.h"
 #include "pleiad/admin.h"
@@ -47,18 +47,34 @@ static bool enough_vaults_serve(void)
     return serving >= needed;
 }
 
-bool agent_is_healthy(void)
+static pl_err examine(const struct agent *agent)
+{
+    PL_TRY(agent_check_folder(agent));
+    PL_REQUIRE(enough_vaults_serve(), NET_CONNECT);
+    return agent_check_standing();
+}
+
+static void log_change(pl_err verdict)
+{
+    if (verdict == PL_OK)
+        pl_event(PL_LOG_INFO, "healthy", NULL);
+    else if (pl_err_code(verdict) == PL_E_NET_CONNECT)
+        pl_event(PL_LOG_WARN, "too-few-vaults", NULL);
+    else
+        pl_event_error("unhealthy", agent_detail(), verdict);
+}
+
+bool agent_is_healthy(const struct agent *agent)
 {
     static _Atomic int64_t due_ms;
-    static _Atomic bool cut_off;
+    static _Atomic enum pl_code last = PL_E_OK;
     int64_t due = due_ms;
-    if (pl_clock_mono_ms() < due || !atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX))
-        return !cut_off && agent_logins_are_confirmed();
-    const bool healthy = enough_vaults_serve();
-    if (atomic_exchange(&cut_off, !healthy) == healthy)
-        pl_event(healthy ? PL_LOG_INFO : PL_LOG_WARN, healthy ? "healthy" : "too-few-vaults", NULL);
-    if (!healthy) /* they may have been replaced */
-        agent_session_note(PL_FAIL(NET_CONNECT));
-    due_ms = pl_clock_mono_ms() + VERDICT_MS;
-    return healthy && agent_logins_are_confirmed();
+    if (pl_clock_mono_ms() >= due && atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX)) {
+        const pl_err verdict = examine(agent);
+        if (atomic_exchange(&last, pl_err_code(verdict)) != pl_err_code(verdict))
+            log_change(verdict);
+        agent_session_note(verdict); /* the vaults may have been replaced */
+        due_ms = pl_clock_mono_ms() + VERDICT_MS;
+    }
+    return last == PL_E_OK && agent_logins_are_confirmed();
 }

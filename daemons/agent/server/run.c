@@ -91,9 +91,17 @@ static void raise_descriptor_limit(void)
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-static void accept_one(const struct agent *agent, enum agent_socket socket)
+/* With the spare descriptor, an agent that has no other can still tell a client so. */
+static void accept_one(const struct agent *agent, enum agent_socket socket, int *spare)
 {
-    const int fd = accept4(agent->listener[socket], NULL, NULL, SOCK_CLOEXEC);
+    if (*spare < 0)
+        *spare = fcntl(agent->dir_fd, F_DUPFD_CLOEXEC, 0);
+    int fd = accept4(agent->listener[socket], NULL, NULL, SOCK_CLOEXEC);
+    if (fd < 0 && errno == EMFILE && *spare >= 0) {
+        close(*spare);
+        *spare = -1;
+        fd = accept4(agent->listener[socket], NULL, NULL, SOCK_CLOEXEC);
+    }
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
         poll(NULL, 0, PAUSE_MS); /* the listener stays readable */
     else if (fd >= 0 && socket >= AGENT_TRANSIT)
@@ -117,24 +125,28 @@ static void reload(const struct agent *agent)
 static void serve(const struct agent *agent, int signals)
 {
     struct pollfd fds[AGENT_SOCKETS + 1] = {[AGENT_SOCKETS] = {.fd = signals, .events = POLLIN}};
+    int spare = -1;
     for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++)
         fds[s] = (struct pollfd){.fd = agent->listener[s], .events = POLLIN};
     for (int64_t sweep_ms = 0;;) {
         if (pl_clock_mono_ms() >= sweep_ms) {
             agent_clients_sweep(false);
             agent_faulty_log(false);
+            agent_tls_follow_files(agent->config);
             sweep_ms = pl_clock_mono_ms() + SWEEP_MS;
         }
         if (pl_daemon_poll(fds, AGENT_SOCKETS + 1, SWEEP_MS) <= 0)
             continue;
         if (fds[AGENT_SOCKETS].revents && pl_daemon_ends(signals))
-            return;
+            break;
         if (fds[AGENT_SOCKETS].revents)
             reload(agent);
         for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++)
             if (fds[s].revents)
-                accept_one(agent, s);
+                accept_one(agent, s, &spare);
     }
+    if (spare >= 0)
+        close(spare);
 }
 
 /* Sends the log to a file, and releases the terminal or pipe of whoever started the agent. */
@@ -165,6 +177,7 @@ static pl_err start(struct agent *agent, int ready)
     PL_TRY(agent_approvals_start(agent));
     PL_TRY(kv_tidy_start(config));
     PL_TRY(agent_http_start(agent));
+    PL_TRY(agent_metrics_start(config));
     PL_TRY(config->detach ? redirect_output(agent) : print_variables(agent));
     pl_event(PL_LOG_INFO, "listening", "directory", agent->dir, "address", agent->address, "as",
              config->hsm.as_owner ? "owner" : "app", NULL);
@@ -175,6 +188,7 @@ static pl_err start(struct agent *agent, int ready)
 /* Requests that are with a vault get their response; those that wait for approval are refused. */
 static void stop(struct agent *agent)
 {
+    pl_metrics_stop();
     agent_sockets_close(agent);
     while (agent_clients_sweep(true) > 0)
         poll(NULL, 0, PAUSE_MS);
@@ -195,8 +209,11 @@ static pl_err run(const struct agent_config *config, int ready)
     const int signals = pl_daemon_signals();
     PL_REQUIRE(signals >= 0, DAEMON_START);
     agent_wipe_json();
+    agent_hide_folder(config->hsm.folder);
     raise_descriptor_limit();
     pl_err e = agent_sockets_open(&agent);
+    if (e == PL_OK) /* A faulty file must fail the start, which the wait reports as done. */
+        e = agent_http_load(config);
     const bool starts = e == PL_OK && agent_await_team(config, signals);
     if (starts)
         e = start(&agent, ready);

@@ -30,7 +30,9 @@ PL_CHECKED pl_err transit_list_mounts(struct transit_exchange *x);
 PL_CHECKED pl_err transit_read_mount(struct transit_exchange *x);
 PL_CHECKED pl_err transit_find_mount(struct transit_exchange *x);
 PL_CHECKED pl_err transit_enable_mount(struct transit_exchange *x);
-/* Whether enough vaults served a moment ago. It may wait for them. */
-bool agent_is_healthy(void);
+/* Whether the agent could serve a moment ago. It may wait for the vaults. */
+bool agent_is_healthy(const struct agent *agent);
+/* Serves the expiry dates at config->metrics, if that is set, until pl_metrics_stop(). */
+PL_CHECKED pl_err agent_metrics_start(const struct agent_config *config);
 
 #endif

@@ -63,7 +63,7 @@ pl_err transit_settings_read(struct transit_exchange *x)
         return PL_OK;
     x->settings.file = json_loadb((const char *)text.p, text.n, 0, NULL);
     if (read_members(&x->settings) != PL_OK)
-        return agent_explain(PL_FAIL(ENCODING), "%s is damaged; restore it from a backup", path);
+        return agent_explain(PL_FAIL(FILE_IO), "%s is damaged; restore it from a backup", path);
     return PL_OK;
 }
 

@@ -83,7 +83,8 @@ def agents():
        and user.put('decrypt/orders', ciphertext=sealed['ciphertext'])[0] >= 400 and user.stop())
     change('remove', 'dev')
     ok('a running agent loses the key when its member leaves',
-       until(lambda: agent.put('decrypt/orders', ciphertext=sealed['ciphertext'])[0] == 403) and agent.stop())
+       until(lambda: 'TEAM_MEMBER' in str(agent.put('decrypt/orders', ciphertext=sealed['ciphertext'])))
+       and agent.stop())
 
 
 def ci_job():

@@ -57,7 +57,8 @@ def settings(agent, client):
     transit.update_key_configuration('releases', min_encryption_version=2)
     refused('an older version then does not sign', agent.put('sign/releases', input=HELLO, key_version=1), 'below')
     write('.pleiad/keys/releases.transit', read('.pleiad/keys/releases.transit')[:-3])
-    refused('damaged settings are not ignored', agent.put('sign/releases', input=HELLO), 'releases.transit is damaged')
+    refused('damaged settings are not ignored', agent.put('sign/releases', input=HELLO), 'releases.transit is damaged',
+            503)
     os.remove('.pleiad/keys/releases.transit')
 
 

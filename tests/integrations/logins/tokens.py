@@ -112,6 +112,9 @@ def children(site, token):
     renewed = site.ask(1, 'auth/token/renew-self', token, {'increment': '9h'})[1]['auth']
     ok('renewing gives the same token and no more time', about['type'] == 'batch' and about['policies'] == ['shop']
        and renewed['client_token'] == token and 0 < renewed['lease_duration'] <= about['ttl'] <= 3600)
+    child = site.ask(1, 'auth/token/create', token, {'renewable': True})[1]['auth']
+    login = site.log_in('jwt', role='deploy', jwt=site.issuer.jwt())[1]['auth']
+    ok('so no answer calls a token renewable', [a['renewable'] for a in (login, about, renewed, child)] == [False] * 4)
     ok('a child ends with its parent',
        site.ask(1, SELF, site.child(token, ttl='9h'))[1]['data']['expire_time'] == about['expire_time'])
     ok('a revocation and an unsupported restriction are refused', all(
