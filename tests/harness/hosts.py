@@ -44,8 +44,9 @@ PACKAGED = {'sbin': ['pleiad-service', 'pleiad-hold'],
             'lib/systemd/system': ['systemd/*.service', 'systemd/*.socket', 'systemd/*.timer'],
             'lib/systemd/user': ['systemd/user/*'], 'share/pleiad/systemd': ['systemd/pleiad-vaultd.service.d/*'],
             'share/pleiad/agent': ['systemd/pleiad-agent.service.d/*'], 'share/pleiad/gramine': ['gramine/*']}
-# These only cost time, except that tmp.conf would clean the test's folder.
-MASKED = ['tmpfiles.d/tmp.conf', *('systemd/system/' + unit for unit in [
+# What the hosts lack of this system's /usr. Only container images have policy-rc.d, tmp.conf would clean the test's
+# folder, and the units cost time.
+MASKED = ['sbin/policy-rc.d', 'lib/tmpfiles.d/tmp.conf', *('lib/systemd/system/' + unit for unit in [
     'ldconfig.service', 'systemd-journal-catalog-update.service', 'systemd-hwdb-update.service', 'getty.target',
     'systemd-firstboot.service', 'systemd-logind.service', 'dbus.service', 'dbus.socket'])]
 
@@ -140,7 +141,7 @@ def make_packages(more_programs):
         os.makedirs('packages/' + folder, exist_ok=True)
         shutil.copy(file, 'packages/' + folder)
     for name in MASKED:
-        os.symlink('/dev/null', 'packages/lib/' + name)
+        os.symlink('/dev/null', 'packages/' + name)
     os.mkdir('packages/lib/systemd/system/pleiad-vaultd.service.d')
     put('packages/lib/systemd/system/pleiad-vaultd.service.d/swtpm.conf', f'[Service]\nEnvironment=PLEIAD_TPM={TPM}\n')
     must('chmod -R a+rX packages')
