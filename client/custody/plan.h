@@ -20,6 +20,8 @@
 #include "client/records/kinds/derived.h"
 #include "pleiad/key.h"
 
+#include <string.h>
+
 enum pl_copy_role {
     PL_ROLE_UNRECORDED = 0, /* nothing records a copy in this vault */
     PL_ROLE_HOLDER,         /* the descriptor names it */
