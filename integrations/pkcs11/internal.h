@@ -6,6 +6,7 @@
 
 #include "integrations/agent_protocol/agent_protocol.h"
 
+#include <openssl/sha.h>
 #include <p11-kit/pkcs11.h>
 
 #define P11_TRY(expr)                                                                              \
@@ -84,9 +85,24 @@ void p11_reply_free(struct p11_reply *reply);
 /* Whether the agent has answered since C_Initialize, or does now. */
 bool p11_agent_is_present(void);
 
-/* ---- slots.c --------------------------------------------------------------------------------- */
+/* ---- hash.c ---------------------------------------------------------------------------------- */
 
-enum p11_hash { P11_UNHASHED, P11_SHA256, P11_SHA384, P11_SHA512 };
+enum p11_hash { P11_UNHASHED, P11_SHA256, P11_SHA384, P11_SHA512, P11_SHA1, P11_SHA224 };
+
+union p11_hash_state {
+    SHA_CTX sha1;
+    SHA256_CTX sha256;
+    SHA512_CTX sha512;
+};
+
+/* Only these two take P11_UNHASHED. */
+size_t p11_hash_bytes(enum p11_hash kind);
+void p11_hash_start(union p11_hash_state *h, enum p11_hash kind);
+void p11_hash_update(union p11_hash_state *h, enum p11_hash kind, struct pl_span part);
+/* Writes p11_hash_bytes() to `out`, and returns them. */
+struct pl_span p11_hash_finish(uint8_t *out, union p11_hash_state *h, enum p11_hash kind);
+
+/* ---- slots.c --------------------------------------------------------------------------------- */
 
 struct p11_mechanism {
     CK_MECHANISM_TYPE type;
@@ -107,6 +123,7 @@ uint32_t p11_newest_type(void);
 /* Finds a mechanism that the slot offers for `use`, a flag such as CKF_SIGN. */
 CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
                          const CK_MECHANISM *wanted, CK_FLAGS use);
+CK_RV p11_random(uint8_t *out, size_t n);
 
 /* ---- rsa.c ----------------------------------------------------------------------------------- */
 
@@ -116,6 +133,17 @@ CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struc
                      const CK_MECHANISM *given);
 /* Replaces the input of CKM_RSA_PKCS, a DigestInfo, by its digest, and finds its scheme. */
 CK_RV p11_rsa_digest_info(enum pl_scheme *out, struct pl_span *input);
+
+/* ---- public_rsa.c ---------------------------------------------------------------------------- */
+
+enum { P11_RSA_BYTES_MAX = 512, P11_PKCS1_PADDING_BYTES = 11 };
+
+/* n is the length of the key's modulus, and must leave room for the padding. */
+CK_RV p11_rsa_encrypt(uint8_t *out, size_t n, const struct pl_agent_key *key,
+                      struct pl_span plaintext);
+/* Finds what was signed, which borrows from `block`. The signature is as long as the modulus. */
+CK_RV p11_rsa_recover(struct pl_span *out, uint8_t block[static P11_RSA_BYTES_MAX],
+                      const struct pl_agent_key *key, struct pl_span signature);
 
 /* ---- certificates.c -------------------------------------------------------------------------- */
 
@@ -266,7 +294,7 @@ CK_RV p11_key_persist(struct pl_agent_key *key, struct p11_reply *reply);
 
 /* ---- sessions.c and operations.c ------------------------------------------------------------- */
 
-enum p11_use { P11_SIGN, P11_VERIFY, P11_ENCRYPT, P11_DECRYPT, P11_USES };
+enum p11_use { P11_SIGN, P11_VERIFY, P11_ENCRYPT, P11_DECRYPT, P11_RECOVER, P11_DIGEST, P11_USES };
 
 struct p11_operation;
 

@@ -1,14 +1,9 @@
-/* Signing, verifying, encrypting and decrypting. Input is hashed or collected here, and the last
- * call makes one request. Output lengths are known beforehand, so asking for one uses no key. */
-
-/* OpenSSL's plain hash functions neither initialise that library nor read its configuration, which
- * may be what is loading this module. */
-#define OPENSSL_SUPPRESS_DEPRECATED
-
+/* Signing, verifying, encrypting, decrypting and digesting. Input is hashed or collected here, and
+ * the last call makes at most one request. Output lengths are known beforehand, so asking for one
+ * uses no key. */
 #include "base/secret.h"
 #include "integrations/pkcs11/internal.h"
 
-#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +14,6 @@ enum {
     MESSAGE_MAX = 128 * 1024,
     IV_BYTES = 12,
     TAG_BYTES = 16,
-    PKCS1_PADDING_BYTES = 11,
     PLAINTEXT_MAX = 64 * 1024,
     ASSOCIATED_MAX = 4 * 1024,
 };
@@ -27,18 +21,20 @@ enum {
 struct p11_operation {
     enum p11_use use;
     const struct p11_mechanism *mechanism;
-    const struct pl_agent_key *key;
-    struct p11_object *object; /* a reference to the one that has `key` */
+    CK_OBJECT_HANDLE key_handle;
+    const struct pl_agent_key *key; /* NULL for a digest */
+    struct p11_object *object;      /* a reference to the one that has `key` */
     struct pl_wr input, associated;
     size_t iv_prefix;      /* bytes at the start of `input` that hold the caller's IV, as a vec */
     uint8_t *iv_out;       /* the application's buffer, only with P11_IV_WRITE_BACK */
     enum pl_scheme scheme; /* of RSA */
-    size_t proof_bytes;    /* of a signature or MAC */
-    union {
-        SHA256_CTX sha256;
-        SHA512_CTX sha512;
-    } hash;
+    CK_RSA_PKCS_PSS_PARAMS pss; /* zeros for another scheme */
+    size_t proof_bytes;         /* of a signature or MAC */
+    union p11_hash_state hash;
 };
+
+static const CK_FLAGS use_flags[P11_USES] = {CKF_SIGN,    CKF_VERIFY,         CKF_ENCRYPT,
+                                             CKF_DECRYPT, CKF_VERIFY_RECOVER, CKF_DIGEST};
 
 void p11_operation_free(struct p11_operation **operation)
 {
@@ -128,8 +124,10 @@ static CK_RV start_rsa(struct p11_operation *op, const CK_MECHANISM *m)
 {
     struct pl_span label = {0};
     P11_TRY(p11_rsa_scheme(&op->scheme, &label, op->mechanism, m));
-    if (m->mechanism == CKM_RSA_PKCS && op->use == P11_DECRYPT)
+    if (m->mechanism == CKM_RSA_PKCS && (op->use == P11_ENCRYPT || op->use == P11_DECRYPT))
         op->scheme = PL_SCHEME_PKCS1;
+    if (pl_scheme_row(op->scheme)->padding == PL_PADDING_PSS)
+        memcpy(&op->pss, m->pParameter, sizeof(op->pss));
     P11_REQUIRE(label.n <= ASSOCIATED_MAX, CKR_MECHANISM_PARAM_INVALID);
     op->associated = pl_wr_heap(ASSOCIATED_MAX);
     pl_wr_bytes(&op->associated, label);
@@ -173,45 +171,53 @@ static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
     }
     op->proof_bytes = bytes;
     op->input = pl_wr_heap(m->mechanism == CKM_ECDSA ? SHA512_DIGEST_LENGTH : MESSAGE_MAX);
-    switch (op->mechanism->hash) {
-    case P11_UNHASHED:
-        break;
-    case P11_SHA256:
-        SHA256_Init(&op->hash.sha256);
-        break;
-    case P11_SHA384:
-        SHA384_Init(&op->hash.sha512);
-        break;
-    case P11_SHA512:
-        SHA512_Init(&op->hash.sha512);
-        break;
-    }
     return CKR_OK;
 }
 
+static CK_RV start_with_key(struct p11_operation *op, struct p11_session *s,
+                            const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key_handle)
+{
+    const bool is_private = op->use == P11_SIGN || op->use == P11_DECRYPT;
+    struct p11_object *o = p11_object_get(s, key_handle);
+    P11_REQUIRE(o && o->kind != CKO_CERTIFICATE, CKR_KEY_HANDLE_INVALID);
+    P11_REQUIRE(p11_key_takes(&o->key, op->mechanism), CKR_KEY_TYPE_INCONSISTENT);
+    P11_REQUIRE(o->kind != (is_private ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY),
+                CKR_KEY_FUNCTION_NOT_PERMITTED);
+    P11_TRY(p11_key_check_use(&o->key, op->mechanism, use_flags[op->use]));
+    op->key = &o->key;
+    op->object = o;
+    o->references++;
+    return (mechanism->mechanism == CKM_AES_GCM ? start_gcm : start_proof)(op, mechanism);
+}
+
+/* The caller frees *out, also after an error. */
+static CK_RV create(struct p11_operation **out, struct p11_session *s, enum p11_use use,
+                    const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key_handle)
+{
+    const struct p11_mechanism *m = NULL;
+    P11_TRY(p11_mechanism_find(&m, s->slot, mechanism, use_flags[use]));
+    *out = malloc(sizeof(**out));
+    P11_REQUIRE(*out, CKR_HOST_MEMORY);
+    **out = (struct p11_operation){use, m, .key_handle = key_handle};
+    p11_hash_start(&(*out)->hash, m->hash);
+    if (use == P11_DIGEST)
+        return mechanism->ulParameterLen == 0 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+    return start_with_key(*out, s, mechanism, key_handle);
+}
+
+/* As in PKCS#11 3.0, a call without a mechanism ends the active operation. A digest is replaced,
+ * because OpenSSL's pkcs11-provider leaves unfinished ones in the sessions that it reuses. */
 static CK_RV start(CK_SESSION_HANDLE handle, enum p11_use use, const CK_MECHANISM *mechanism,
                    CK_OBJECT_HANDLE key_handle)
 {
-    static const CK_FLAGS flags[P11_USES] = {CKF_SIGN, CKF_VERIFY, CKF_ENCRYPT, CKF_DECRYPT};
-    const struct p11_mechanism *m = NULL;
     P11_SESSION(s, handle);
-    P11_REQUIRE(!s->operations[use], CKR_OPERATION_ACTIVE);
-    P11_TRY(p11_mechanism_find(&m, s->slot, mechanism, flags[use]));
-    struct p11_object *o = p11_object_get(s, key_handle);
-    P11_REQUIRE(o && o->kind != CKO_CERTIFICATE, CKR_KEY_HANDLE_INVALID);
-    P11_REQUIRE(p11_key_takes(&o->key, m), CKR_KEY_TYPE_INCONSISTENT);
-    P11_REQUIRE(o->kind !=
-                    (use == P11_SIGN || use == P11_DECRYPT ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY),
-                CKR_KEY_FUNCTION_NOT_PERMITTED);
-    P11_TRY(p11_key_check_use(&o->key, m, flags[use]));
-    struct p11_operation *op = malloc(sizeof(*op));
-    P11_REQUIRE(op, CKR_HOST_MEMORY);
-    *op = (struct p11_operation){use, m, .key = &o->key, .object = o};
-    o->references++;
-    const CK_RV rv = (m->type == CKM_AES_GCM ? start_gcm : start_proof)(op, mechanism);
+    struct p11_operation **op = &s->operations[use];
+    const bool cancels = *op && !mechanism;
+    P11_REQUIRE(!*op || cancels || use == P11_DIGEST, CKR_OPERATION_ACTIVE);
+    p11_operation_free(op);
+    const CK_RV rv = cancels ? CKR_OK : create(op, s, use, mechanism, key_handle);
     if (rv != CKR_OK)
-        p11_operation_free(&op);
-    s->operations[use] = op;
+        p11_operation_free(op);
     return rv;
 }
 
@@ -234,40 +240,19 @@ static CK_RV check_input(const struct p11_operation *op, struct pl_span part)
 static CK_RV absorb(struct p11_operation *op, struct pl_span part)
 {
     P11_TRY(check_input(op, part));
-    switch (op->mechanism->hash) {
-    case P11_UNHASHED:
+    if (op->mechanism->hash == P11_UNHASHED)
         pl_wr_bytes(&op->input, part);
-        break;
-    case P11_SHA256:
-        SHA256_Update(&op->hash.sha256, part.p, part.n);
-        break;
-    case P11_SHA384:
-        SHA384_Update(&op->hash.sha512, part.p, part.n);
-        break;
-    case P11_SHA512:
-        SHA512_Update(&op->hash.sha512, part.p, part.n);
-        break;
-    }
+    else
+        p11_hash_update(&op->hash, op->mechanism->hash, part);
     return op->input.bad ? CKR_HOST_MEMORY : CKR_OK;
 }
 
 static struct pl_span digest_or_input(struct p11_operation *op,
                                       uint8_t digest[static SHA512_DIGEST_LENGTH])
 {
-    switch (op->mechanism->hash) {
-    case P11_UNHASHED:
+    if (op->mechanism->hash == P11_UNHASHED)
         return pl_wr_span(&op->input);
-    case P11_SHA256:
-        SHA256_Final(digest, &op->hash.sha256);
-        return pl_span(digest, SHA256_DIGEST_LENGTH);
-    case P11_SHA384:
-        SHA384_Final(digest, &op->hash.sha512);
-        return pl_span(digest, SHA384_DIGEST_LENGTH);
-    case P11_SHA512:
-        SHA512_Final(digest, &op->hash.sha512);
-        break;
-    }
-    return pl_span(digest, SHA512_DIGEST_LENGTH);
+    return p11_hash_finish(digest, &op->hash, op->mechanism->hash);
 }
 
 /* An error ends the operation. */
@@ -357,7 +342,7 @@ static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct p
 static CK_RV rsa_cipher_length(size_t *out, const struct p11_operation *op, size_t input)
 {
     const size_t padding = op->scheme == PL_SCHEME_PKCS1
-                               ? PKCS1_PADDING_BYTES
+                               ? P11_PKCS1_PADDING_BYTES
                                : 2 * pl_scheme_row(op->scheme)->digest_n + 2;
     const size_t plaintext_max = op->proof_bytes - padding;
     *out = op->use == P11_ENCRYPT ? op->proof_bytes : plaintext_max;
@@ -372,7 +357,9 @@ static CK_RV output_length(size_t *out, const struct p11_operation *op, struct p
     const size_t input = op->input.n - op->iv_prefix + last.n;
     if (is_rsa_cipher(op))
         return rsa_cipher_length(out, op, input);
-    if (op->use == P11_SIGN) {
+    if (op->use == P11_DIGEST) {
+        *out = p11_hash_bytes(op->mechanism->hash);
+    } else if (op->use == P11_SIGN) {
         *out = op->proof_bytes;
     } else if (op->use == P11_ENCRYPT) {
         *out = input + expansion(op);
@@ -388,6 +375,12 @@ static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out
     const bool rsa = is_rsa_cipher(op);
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     P11_TRY(absorb(op, last));
+    if (op->use == P11_DIGEST) {
+        p11_hash_finish(out, &op->hash, op->mechanism->hash);
+        return CKR_OK;
+    }
+    if (op->use == P11_ENCRYPT && op->scheme == PL_SCHEME_PKCS1)
+        return p11_rsa_encrypt(out, *n, op->key, pl_wr_span(&op->input));
     P11_TRY(rsa ? perform_rsa_cipher(&reply, op) : perform(&reply, op, pl_span(NULL, 0)));
     if (rsa && reply.response.data.n < *n)
         *n = reply.response.data.n;
@@ -426,7 +419,105 @@ static CK_RV finish_verify(CK_SESSION_HANDLE handle, struct pl_span last, struct
     P11_REQUIRE(proof.p, CKR_ARGUMENTS_BAD);
     P11_REQUIRE(proof.n == op->proof_bytes, CKR_SIGNATURE_LEN_RANGE);
     P11_TRY(absorb(op, last));
-    return perform(&reply, op, proof);
+    if (op->mechanism->type != CKM_RSA_PKCS)
+        return perform(&reply, op, proof);
+    /* The input may be of any hash, which the application could not say when it began. */
+    uint8_t block[P11_RSA_BYTES_MAX];
+    struct pl_span recovered;
+    P11_TRY(p11_rsa_recover(&recovered, block, op->key, proof));
+    return pl_span_eq(recovered, pl_wr_span(&op->input)) ? CKR_OK : CKR_SIGNATURE_INVALID;
+}
+
+static CK_RV recover(const struct p11_operation *op, struct pl_span proof, CK_BYTE *out,
+                     CK_ULONG *out_bytes)
+{
+    uint8_t block[P11_RSA_BYTES_MAX];
+    struct pl_span recovered;
+    P11_REQUIRE(proof.p && out_bytes, CKR_ARGUMENTS_BAD);
+    P11_REQUIRE(proof.n == op->proof_bytes, CKR_SIGNATURE_LEN_RANGE);
+    P11_TRY(p11_rsa_recover(&recovered, block, op->key, proof));
+    const bool fits = out && *out_bytes >= recovered.n;
+    *out_bytes = recovered.n;
+    P11_REQUIRE(fits, out ? CKR_BUFFER_TOO_SMALL : CKR_OK);
+    memcpy(out, recovered.p, recovered.n);
+    return CKR_OK;
+}
+
+/* ---- Saved states ---------------------------------------------------------------------------- */
+
+/* OpenSSL and Java copy a hash in progress this way, as TLS needs for its transcript. */
+struct saved_state {
+    enum p11_use use;
+    CK_MECHANISM_TYPE mechanism;
+    CK_OBJECT_HANDLE key_handle;
+    CK_RSA_PKCS_PSS_PARAMS parameter;
+    CK_ULONG parameter_bytes;
+    union p11_hash_state hash;
+    uint8_t checksum[SHA256_DIGEST_LENGTH]; /* OpenSSL trusts the lengths in `hash` */
+};
+
+static struct pl_span checksum_of(uint8_t out[static SHA256_DIGEST_LENGTH],
+                                  const struct saved_state *saved)
+{
+    union p11_hash_state h;
+    p11_hash_start(&h, P11_SHA256);
+    p11_hash_update(&h, P11_SHA256, pl_span(saved, offsetof(struct saved_state, checksum)));
+    return p11_hash_finish(out, &h, P11_SHA256);
+}
+
+CK_RV C_GetOperationState(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG *out_bytes)
+{
+    const struct p11_operation *op = NULL;
+    struct saved_state saved;
+    size_t active = 0;
+    P11_SESSION(s, handle);
+    P11_REQUIRE(out_bytes, CKR_ARGUMENTS_BAD);
+    for (size_t use = 0; use < P11_USES; use++)
+        if (s->operations[use]) {
+            op = s->operations[use];
+            active++;
+        }
+    P11_REQUIRE(op, CKR_OPERATION_NOT_INITIALIZED);
+    P11_REQUIRE(active == 1 && op->mechanism->hash != P11_UNHASHED, CKR_STATE_UNSAVEABLE);
+    const bool fits = out && *out_bytes >= sizeof(saved);
+    *out_bytes = sizeof(saved);
+    P11_REQUIRE(fits, out ? CKR_BUFFER_TOO_SMALL : CKR_OK);
+    memset(&saved, 0, sizeof(saved)); /* also its padding */
+    saved.use = op->use;
+    saved.mechanism = op->mechanism->type;
+    saved.key_handle = op->key_handle;
+    saved.parameter = op->pss;
+    saved.parameter_bytes = op->pss.sLen ? sizeof(op->pss) : 0;
+    saved.hash = op->hash;
+    checksum_of(saved.checksum, &saved);
+    memcpy(out, &saved, sizeof(saved));
+    return CKR_OK;
+}
+
+/* The state names its key, so one that the application passes is ignored. */
+CK_RV C_SetOperationState(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n,
+                          CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE authentication_key)
+{
+    struct p11_operation *op PL_CLEANUP(p11_operation_free) = NULL;
+    struct saved_state saved;
+    uint8_t checksum[SHA256_DIGEST_LENGTH];
+    (void)encryption_key, (void)authentication_key;
+    P11_SESSION(s, handle);
+    P11_REQUIRE(in, CKR_ARGUMENTS_BAD);
+    P11_REQUIRE(n == sizeof(saved), CKR_SAVED_STATE_INVALID);
+    memcpy(&saved, in, sizeof(saved));
+    P11_REQUIRE(pl_span_eq(checksum_of(checksum, &saved), PL_ARR(saved.checksum)) &&
+                    saved.use < P11_USES,
+                CKR_SAVED_STATE_INVALID);
+    const CK_MECHANISM mechanism = {saved.mechanism, &saved.parameter, saved.parameter_bytes};
+    P11_REQUIRE(create(&op, s, saved.use, &mechanism, saved.key_handle) == CKR_OK,
+                CKR_SAVED_STATE_INVALID);
+    op->hash = saved.hash;
+    for (size_t use = 0; use < P11_USES; use++)
+        p11_operation_free(&s->operations[use]);
+    s->operations[saved.use] = op;
+    op = NULL;
+    return CKR_OK;
 }
 
 /* ---- Entry points ---------------------------------------------------------------------------- */
@@ -514,4 +605,54 @@ CK_RV C_DecryptUpdate(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n, CK_BYTE
 CK_RV C_DecryptFinal(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG *out_bytes)
 {
     return finish(handle, P11_DECRYPT, pl_span(NULL, 0), out, out_bytes);
+}
+
+CK_RV C_VerifyRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+{
+    return start(handle, P11_RECOVER, mechanism, key);
+}
+
+CK_RV C_VerifyRecover(CK_SESSION_HANDLE handle, CK_BYTE *proof, CK_ULONG proof_bytes, CK_BYTE *out,
+                      CK_ULONG *out_bytes)
+{
+    P11_SESSION(s, handle);
+    P11_REQUIRE(s->operations[P11_RECOVER], CKR_OPERATION_NOT_INITIALIZED);
+    const CK_RV rv =
+        recover(s->operations[P11_RECOVER], pl_span(proof, proof_bytes), out, out_bytes);
+    const bool asked_for_length = rv == CKR_BUFFER_TOO_SMALL || (rv == CKR_OK && !out);
+    if (!asked_for_length)
+        p11_operation_free(&s->operations[P11_RECOVER]);
+    return rv;
+}
+
+CK_RV C_DigestInit(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism)
+{
+    return start(handle, P11_DIGEST, mechanism, CK_INVALID_HANDLE);
+}
+
+CK_RV C_Digest(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n, CK_BYTE *out, CK_ULONG *out_bytes)
+{
+    return finish(handle, P11_DIGEST, pl_span(in, n), out, out_bytes);
+}
+
+CK_RV C_DigestUpdate(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n)
+{
+    return update(handle, P11_DIGEST, pl_span(in, n));
+}
+
+/* Only a shared secret has a value that the module can read. */
+CK_RV C_DigestKey(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE key)
+{
+    P11_SESSION(s, handle);
+    P11_REQUIRE(s->operations[P11_DIGEST], CKR_OPERATION_NOT_INITIALIZED);
+    const struct p11_object *o = p11_object_get(s, key);
+    if (o && o->secret.n)
+        return absorb(s->operations[P11_DIGEST], o->secret);
+    p11_operation_free(&s->operations[P11_DIGEST]);
+    return o ? CKR_KEY_INDIGESTIBLE : CKR_KEY_HANDLE_INVALID;
+}
+
+CK_RV C_DigestFinal(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG *out_bytes)
+{
+    return finish(handle, P11_DIGEST, pl_span(NULL, 0), out, out_bytes);
 }

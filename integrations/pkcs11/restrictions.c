@@ -12,7 +12,7 @@ static const struct permission {
     CK_FLAGS use;
 } permissions[] = {
     {CKA_SIGN, PL_AGENT_NO_SIGN, CKF_SIGN},
-    {CKA_VERIFY, PL_AGENT_NO_VERIFY, CKF_VERIFY},
+    {CKA_VERIFY, PL_AGENT_NO_VERIFY, CKF_VERIFY | CKF_VERIFY_RECOVER},
     {CKA_ENCRYPT, PL_AGENT_NO_ENCRYPT, CKF_ENCRYPT},
     {CKA_DECRYPT, PL_AGENT_NO_DECRYPT, CKF_DECRYPT},
     {CKA_DERIVE, PL_AGENT_NO_DERIVE, CKF_DERIVE},
@@ -128,6 +128,8 @@ CK_FLAGS p11_key_uses(const struct pl_agent_key *key)
     CK_FLAGS uses = 0;
     if (pl_type_has(row, PL_OP_SIGN) || pl_type_has(row, PL_OP_MAC))
         uses |= CKF_SIGN | CKF_VERIFY;
+    if (row->family == PL_FAMILY_RSA)
+        uses |= CKF_VERIFY_RECOVER;
     if (pl_type_has(row, PL_OP_WRAP) && !(key->flags & PL_AGENT_KEY_THRESHOLD))
         uses |= CKF_ENCRYPT | CKF_DECRYPT;
     if (pl_type_has(row, PL_OP_AGREE) || twin_of(key)->agent)

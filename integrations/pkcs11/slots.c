@@ -7,6 +7,7 @@
 
 #define CURVES (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS)
 #define SIGNS  (CKF_SIGN | CKF_VERIFY)
+#define NO_KEY CK_UNAVAILABLE_INFORMATION
 
 const struct p11_mechanism p11_mechanisms[] = {
     {CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR | CURVES, CKK_EC, P11_UNHASHED, 0},
@@ -21,7 +22,8 @@ const struct p11_mechanism p11_mechanisms[] = {
     {P11_MONTGOMERY_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, P11_MONTGOMERY, P11_UNHASHED, 255},
     {CKM_ECDH1_DERIVE, CKF_DERIVE, P11_MONTGOMERY, P11_UNHASHED, 255},
     {CKM_RSA_PKCS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_RSA, P11_UNHASHED, 0},
-    {CKM_RSA_PKCS, SIGNS | CKF_DECRYPT, CKK_RSA, P11_UNHASHED, 0},
+    {CKM_RSA_PKCS, SIGNS | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_DECRYPT, CKK_RSA, P11_UNHASHED,
+     0},
     {CKM_SHA256_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA256, 0},
     {CKM_SHA384_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA384, 0},
     {CKM_SHA512_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA512, 0},
@@ -37,6 +39,11 @@ const struct p11_mechanism p11_mechanisms[] = {
     {CKM_GENERIC_SECRET_KEY_GEN, CKF_GENERATE, CKK_GENERIC_SECRET, P11_UNHASHED, 256},
     {CKM_SHA256_HMAC, SIGNS, CKK_GENERIC_SECRET, P11_UNHASHED, 32},
     {CKM_SHA256_HMAC_GENERAL, SIGNS, CKK_GENERIC_SECRET, P11_UNHASHED, 32},
+    {CKM_SHA_1, CKF_DIGEST, NO_KEY, P11_SHA1, 0},
+    {CKM_SHA224, CKF_DIGEST, NO_KEY, P11_SHA224, 0},
+    {CKM_SHA256, CKF_DIGEST, NO_KEY, P11_SHA256, 0},
+    {CKM_SHA384, CKF_DIGEST, NO_KEY, P11_SHA384, 0},
+    {CKM_SHA512, CKF_DIGEST, NO_KEY, P11_SHA512, 0},
     {0},
 };
 
@@ -71,7 +78,7 @@ bool p11_mechanism_takes(const struct p11_mechanism *m, unsigned type)
 
 static bool offers(CK_SLOT_ID slot, const struct p11_mechanism *m)
 {
-    return slot == slot_for(m->key_type);
+    return m->key_type == NO_KEY || slot == slot_for(m->key_type);
 }
 
 static void find_key_sizes(CK_MECHANISM_INFO *info, const struct p11_mechanism *m)
@@ -141,7 +148,8 @@ CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 {
     P11_TRY(check_slot(slot, info));
     P11_REQUIRE(p11_agent_is_present(), CKR_TOKEN_NOT_PRESENT);
-    *info = (CK_TOKEN_INFO){.flags = CKF_RNG | CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED,
+    *info = (CK_TOKEN_INFO){.flags = CKF_RNG | CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED |
+                                     CKF_RESTORE_KEY_NOT_NEEDED,
                             .ulMaxPinLen = 255,
                             .ulTotalPublicMemory = CK_UNAVAILABLE_INFORMATION,
                             .ulFreePublicMemory = CK_UNAVAILABLE_INFORMATION,
@@ -176,21 +184,28 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     const struct p11_mechanism *m = NULL;
     P11_TRY(check_slot(slot, info));
     P11_TRY(p11_mechanism_find(&m, slot, &(CK_MECHANISM){.mechanism = type}, ~(CK_FLAGS)0));
-    *info = (CK_MECHANISM_INFO){m->key_size, m->key_size, m->flags | CKF_HW};
+    *info = (CK_MECHANISM_INFO){m->key_size, m->key_size, m->flags};
+    if (m->key_type != NO_KEY)
+        info->flags |= CKF_HW;
     if (!m->key_size)
         find_key_sizes(info, m);
     return CKR_OK;
 }
 
 /* The bytes are the kernel's. Those of a vault would be no more secret once they were here. */
+CK_RV p11_random(uint8_t *out, size_t n)
+{
+    for (size_t filled = 0; filled < n;) {
+        const ssize_t got = TEMP_FAILURE_RETRY(getrandom(out + filled, n - filled, 0));
+        P11_REQUIRE(got > 0, CKR_DEVICE_ERROR);
+        filled += (size_t)got;
+    }
+    return CKR_OK;
+}
+
 CK_RV C_GenerateRandom(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG n)
 {
     P11_SESSION(s, handle);
     P11_REQUIRE(out || n == 0, CKR_ARGUMENTS_BAD);
-    for (CK_ULONG filled = 0; filled < n;) {
-        const ssize_t got = TEMP_FAILURE_RETRY(getrandom(out + filled, n - filled, 0));
-        P11_REQUIRE(got > 0, CKR_DEVICE_ERROR);
-        filled += (CK_ULONG)got;
-    }
-    return CKR_OK;
+    return p11_random(out, n);
 }

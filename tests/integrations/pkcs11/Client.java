@@ -3,6 +3,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.security.Key;
 import java.security.KeyStore;
+import java.security.MessageDigest;
 import java.security.PrivateKey;
 import java.security.Provider;
 import java.security.SecureRandom;
@@ -53,6 +54,10 @@ public class Client {
             signature.initSign((PrivateKey) key(words[1]));
             signature.update(HEX.parseHex(words[2]));
             return HEX.formatHex(signature.sign());
+        case "digest":
+            MessageDigest digest = MessageDigest.getInstance("SHA-256", token);
+            digest.update(HEX.parseHex(words[1]));
+            return HEX.formatHex(((MessageDigest) digest.clone()).digest()) + " " + HEX.formatHex(digest.digest());
         default:
             byte[] random = new byte[32];
             SecureRandom.getInstance("PKCS11", token).nextBytes(random);

@@ -4,6 +4,7 @@
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/rsa.h>
 #include <openssl/x509.h>
 #include <p11-kit/pkcs11.h>
 #include <pthread.h>
@@ -109,7 +110,7 @@ TEST(initialisation_and_sessions)
     GIVES(C_Login(s, CKU_USER, NULL, 0), USER_ALREADY_LOGGED_IN);
     OK(C_GetSessionInfo(s, &info));
     CHECK(info.state == CKS_RW_USER_FUNCTIONS);
-    GIVES(C_DigestInit(s, MECHANISM(SHA256)), FUNCTION_NOT_SUPPORTED);
+    GIVES(C_SignRecoverInit(s, MECHANISM(RSA_PKCS), 1), FUNCTION_NOT_SUPPORTED);
     uint8_t first[32] = {0}, second[32] = {0};
     OK(C_GenerateRandom(s, first, sizeof(first)));
     OK(C_GenerateRandom(s, second, sizeof(second)));
@@ -242,6 +243,11 @@ TEST(a_session_key_derives_and_is_copied_to_the_token)
         OK(C_GetAttributeValue(s, shared, &OF(VALUE, secret[i]), 1));
     }
     CHECK_BYTES(PL_ARR(secret[0]), PL_ARR(secret[1]));
+    OK(C_DigestInit(s, MECHANISM(SHA256)));
+    OK(C_DigestKey(s, shared));
+    OK(C_DigestFinal(s, secret[1], &(CK_ULONG){32}));
+    EVP_Digest(secret[0], 32, signature, NULL, EVP_sha256(), NULL);
+    CHECK_BYTES(pl_span(signature, 32), PL_ARR(secret[1]));
     GIVES(C_DeriveKey(s, WITH(ECDH1_DERIVE, p), pair[0][1], &OF(EXTRACTABLE, no), 1, &copy),
           TEMPLATE_INCONSISTENT);
     GIVES(C_SignInit(s, MECHANISM(SHA256_HMAC), shared), KEY_TYPE_INCONSISTENT);
@@ -295,6 +301,137 @@ TEST(ecdsa)
     GIVES(C_SignInit(s, MECHANISM(SHA256_HMAC), pair[1]), KEY_TYPE_INCONSISTENT);
     GIVES(C_SignInit(s, MECHANISM(RSA_X_509), pair[1]), MECHANISM_INVALID);
     GIVES(C_SignInit(s, MECHANISM(RSA_PKCS), pair[1]), KEY_TYPE_INCONSISTENT);
+}
+
+TEST(digests_and_their_saved_states)
+{
+    const CK_SESSION_HANDLE s = begin();
+    const CK_MECHANISM_TYPE types[] = {CKM_SHA_1, CKM_SHA224, CKM_SHA256, CKM_SHA384, CKM_SHA512};
+    const EVP_MD *hashes[] = {EVP_sha1(), EVP_sha224(), EVP_sha256(), EVP_sha384(), EVP_sha512()};
+    CK_SESSION_HANDLE other = 0;
+    uint8_t state[512], digest[64], expected[64];
+    CK_ULONG state_n = 0;
+    OK(C_OpenSession(1, CKF_SERIAL_SESSION, NULL, NULL, &other));
+    for (size_t i = 0; i < 5; i++) {
+        CK_ULONG n = 0;
+        unsigned expected_n = 0;
+        EVP_Digest(message, LONG_BYTES, expected, &expected_n, hashes[i], NULL);
+        OK(C_DigestInit(s, &(CK_MECHANISM){.mechanism = types[i]}));
+        OK(C_DigestUpdate(s, message, 5));
+        OK(C_GetOperationState(s, NULL, &state_n));
+        GIVES(C_GetOperationState(s, state, &(CK_ULONG){1}), BUFFER_TOO_SMALL);
+        OK(C_GetOperationState(s, state, &state_n));
+        OK(C_DigestInit(s, NULL));
+        OK(C_SetOperationState(other, state, state_n, 0, 0));
+        OK(C_DigestUpdate(other, message + 5, LONG_BYTES - 5));
+        OK(C_DigestFinal(other, NULL, &n));
+        OK(C_DigestFinal(other, digest, &n));
+        CHECK_BYTES(pl_span(digest, n), pl_span(expected, expected_n));
+        OK(C_DigestInit(s, &(CK_MECHANISM){.mechanism = types[i]}));
+        GIVES(C_Digest(s, message, LONG_BYTES, digest, &(CK_ULONG){n - 1}), BUFFER_TOO_SMALL);
+        OK(C_Digest(s, message, LONG_BYTES, digest, &n));
+        CHECK_BYTES(pl_span(digest, n), pl_span(expected, expected_n));
+    }
+    GIVES(C_GetOperationState(s, NULL, &state_n), OPERATION_NOT_INITIALIZED);
+    GIVES(C_SetOperationState(s, state, state_n - 1, 0, 0), SAVED_STATE_INVALID);
+    state[state_n / 2] ^= 1;
+    GIVES(C_SetOperationState(s, state, state_n, 0, 0), SAVED_STATE_INVALID);
+    GIVES(C_DigestInit(s, MECHANISM(MD5)), MECHANISM_INVALID);
+    GIVES(C_DigestInit(s, WITH(SHA256, yes)), MECHANISM_PARAM_INVALID);
+    const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "known-hmac");
+    OK(C_DigestInit(s, MECHANISM(SHA512)));
+    OK(C_DigestInit(s, MECHANISM(SHA256)));
+    GIVES(C_DigestKey(s, key), KEY_INDIGESTIBLE);
+    OK(C_SignInit(s, MECHANISM(SHA256_HMAC), key));
+    GIVES(C_GetOperationState(s, NULL, &state_n), STATE_UNSAVEABLE);
+}
+
+static CK_OBJECT_HANDLE import_public(CK_SESSION_HANDLE s, EVP_PKEY *key, CK_BBOOL verifies)
+{
+    CK_OBJECT_CLASS kind = CKO_PUBLIC_KEY;
+    CK_KEY_TYPE type = CKK_RSA;
+    CK_OBJECT_HANDLE made = 0;
+    uint8_t modulus[256], exponent[] = {1, 0, 1};
+    BIGNUM *n = NULL;
+    EVP_PKEY_get_bn_param(key, "n", &n);
+    BN_bn2binpad(n, modulus, sizeof(modulus));
+    BN_free(n);
+    CK_ATTRIBUTE t[] = {OF(CLASS, kind), OF(KEY_TYPE, type), OF(MODULUS, modulus),
+                        OF(PUBLIC_EXPONENT, exponent), OF(VERIFY, verifies)};
+    OK(C_CreateObject(s, t, 5, &made));
+    return made;
+}
+
+TEST(the_public_side_of_rsa)
+{
+    const CK_SESSION_HANDLE s = begin();
+    EVP_PKEY *key = EVP_RSA_gen(2048);
+    EVP_PKEY_CTX *c = EVP_PKEY_CTX_new(key, NULL);
+    const CK_OBJECT_HANDLE public_key = import_public(s, key, CK_TRUE);
+    uint8_t block[256], opened[256];
+    for (CK_ULONG length = 0; length <= 245; length += 49) {
+        size_t n = sizeof(opened);
+        OK(C_EncryptInit(s, MECHANISM(RSA_PKCS), public_key));
+        OK(C_Encrypt(s, message, length, block, &(CK_ULONG){256}));
+        CHECK(EVP_PKEY_decrypt_init(c) == 1 && EVP_PKEY_decrypt(c, opened, &n, block, 256) == 1);
+        CHECK_BYTES(pl_span(opened, n), pl_span(message, length));
+    }
+    OK(C_EncryptInit(s, MECHANISM(RSA_PKCS), public_key));
+    GIVES(C_Encrypt(s, message, 246, block, &(CK_ULONG){256}), DATA_LEN_RANGE);
+
+    CK_ULONG n = 0;
+    CHECK(EVP_PKEY_sign_init(c) == 1 && EVP_PKEY_sign(c, block, &(size_t){256}, message, 35) == 1);
+    OK(C_VerifyRecoverInit(s, MECHANISM(RSA_PKCS), public_key));
+    OK(C_VerifyRecover(s, block, 256, NULL, &n));
+    GIVES(C_VerifyRecover(s, block, 256, opened, &(CK_ULONG){34}), BUFFER_TOO_SMALL);
+    OK(C_VerifyRecover(s, block, 256, opened, &n));
+    CHECK_BYTES(pl_span(opened, n), pl_span(message, 35));
+    for (CK_ULONG length = 34; length <= 36; length++) {
+        OK(C_VerifyInit(s, MECHANISM(RSA_PKCS), public_key));
+        CHECK(p11->C_Verify(s, message, length, block, 256) ==
+              (length == 35 ? CKR_OK : CKR_SIGNATURE_INVALID));
+    }
+    GIVES(C_VerifyRecoverInit(s, MECHANISM(RSA_PKCS), import_public(s, key, CK_FALSE)),
+          KEY_FUNCTION_NOT_PERMITTED);
+
+    /* Each changes one byte of a valid block: its start, its type, or its padding. */
+    const uint8_t faults[][2] = {{0, 1}, {1, 2}, {5, 0xfe}, {9, 0}, {100, 0xff}};
+    CHECK(EVP_PKEY_CTX_set_rsa_padding(c, RSA_NO_PADDING) == 1);
+    for (size_t i = 0; i < 5; i++) {
+        memset(opened, 0xff, sizeof(opened));
+        opened[0] = opened[100] = 0;
+        opened[1] = 1;
+        opened[faults[i][0]] = faults[i][1];
+        CHECK(EVP_PKEY_sign(c, block, &(size_t){256}, opened, 256) == 1);
+        OK(C_VerifyRecoverInit(s, MECHANISM(RSA_PKCS), public_key));
+        GIVES(C_VerifyRecover(s, block, 256, NULL, &n), SIGNATURE_INVALID);
+    }
+    memset(block, 0xff, sizeof(block));
+    OK(C_VerifyRecoverInit(s, MECHANISM(RSA_PKCS), public_key));
+    GIVES(C_VerifyRecover(s, block, 256, NULL, &n), SIGNATURE_INVALID);
+    EVP_PKEY_CTX_free(c);
+    EVP_PKEY_free(key);
+}
+
+TEST(a_signature_in_progress_is_copied)
+{
+    const CK_SESSION_HANDLE s = begin(), other = open_session(0);
+    CK_RSA_PKCS_PSS_PARAMS pss = {CKM_SHA256, CKG_MGF1_SHA256, 32};
+    CK_OBJECT_HANDLE pair[2] = {0};
+    CK_ULONG bits = 2048, n = 512;
+    uint8_t state[512], signature[256];
+    OK(C_GenerateKeyPair(s, MECHANISM(RSA_PKCS_KEY_PAIR_GEN), &OF(MODULUS_BITS, bits), 1, NULL, 0,
+                         &pair[0], &pair[1]));
+    OK(C_SignInit(s, WITH(SHA256_RSA_PKCS_PSS, pss), pair[1]));
+    OK(C_SignUpdate(s, message, 100));
+    OK(C_GetOperationState(s, state, &n));
+    OK(C_SignInit(s, NULL, 0));
+    OK(C_SetOperationState(other, state, n, 0, 0));
+    OK(C_SignFinal(other, signature, &(CK_ULONG){256}));
+    OK(C_VerifyInit(s, WITH(SHA256_RSA_PKCS_PSS, pss), pair[0]));
+    OK(C_Verify(s, message, 100, signature, 256));
+    OK(C_CloseSession(s));
+    GIVES(C_SetOperationState(other, state, n, 0, 0), SAVED_STATE_INVALID);
 }
 
 TEST(a_handle_does_not_follow_its_name_to_another_key)

@@ -20,8 +20,8 @@ GROUPS = {
     'tls': 'p11tool_generate p11tool_import certtool gnutls_serv openssl_ca cms_sign cms_decrypt s_server nginx',
     'nss': 'nss_list nss_rsa nss_ec nss_request nss_import',
     'system': 'label_with_space label_twice write_pair knot knot_label opendnssec osslsigncode sbsign cryptenroll '
-              'ssh_ca ssh_add p11kit_server',
-    'provider': 'provider_request provider_generate provider_tls provider_decrypt',
+              'beside_a_key ssh_ca ssh_add p11kit_server',
+    'provider': 'provider_request provider_generate provider_tls provider_preferred provider_decrypt',
 }
 # An administrator's agent cannot delete keys, which takes the quorum.
 WITH_SERVICE = {'java': 'keytool_delete keytool_ec keytool_import', 'system': 'delete knot_delete opendnssec_speed'}

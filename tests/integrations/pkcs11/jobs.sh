@@ -23,7 +23,7 @@ await() { for _ in $(seq 300); do "$@" && return; sleep 0.1; done; false; }
 listening() { ss -ltn | grep ":$PORT "; }
 handshake() {
     await listening
-    openssl s_client -connect "127.0.0.1:$PORT" -brief -verify_return_error -CAfile "$BASE/rsa.crt" "$1" < /dev/null
+    openssl s_client -connect "127.0.0.1:$PORT" -brief -verify_return_error -CAfile "$BASE/rsa.crt" "$@" < /dev/null
 }
 outside_store() {
     openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj "/CN=$NEW"
@@ -52,6 +52,12 @@ job_write_pair() {
     tool --write-object public.pem --type pubkey --label "$NEW" --id 77
     tool --sign --id 77 -m ECDSA-SHA256 --signature-format openssl -i message -o signature
     openssl dgst -verify public.pem -signature signature message
+}
+job_beside_a_key() {
+    tool --hash -m SHA256 -i message | cmp - <(openssl dgst -binary message)
+    tool --generate-random 32 | wc -c | grep -x 32
+    tool --sign --id "$(hex rsa)" -m SHA256-RSA-PKCS -i message -o signature
+    tool --verify --id "$(hex rsa)" -m SHA256-RSA-PKCS -i message --signature-file signature | grep 'is valid'
 }
 job_delete() {
     generate gone first
@@ -229,6 +235,13 @@ job_provider_tls() {
     provider_config
     background "${PROVIDED[@]}" s_server -key "$(uri rsa)" -cert "$BASE/rsa.crt" -accept 127.0.0.1:$PORT -www
     handshake -tls1_3
+}
+# The module then hashes the transcript. It has no finite-field groups, so OpenSSL makes each handshake's key.
+job_provider_preferred() {
+    provider_config
+    background "${PROVIDED[@]}" s_server -propquery '?provider=pkcs11' -key "$(uri rsa)" -cert "$BASE/rsa.crt" \
+        -groups ffdhe2048 -accept 127.0.0.1:$PORT -www
+    for _ in 1 2 3; do handshake -tls1_3 -groups ffdhe2048; done
 }
 job_provider_decrypt() {
     provider_config

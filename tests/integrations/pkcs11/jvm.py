@@ -1,5 +1,6 @@
 """keytool and a Java program with SunPKCS11. openssl and python3-cryptography check what they produce."""
 import glob
+import hashlib
 import os
 import re
 import shutil
@@ -91,6 +92,7 @@ def program(agent):
         answer = ask('encrypt', alias, iv, HELLO)
         ok(f'{name} for the key {alias} ends in an exception', re.search('InvalidAlgorithmParameter', str(answer)),
            answer)
+    ok('a digest in progress is cloned', ask('digest', HELLO) == [hashlib.sha256(b'hello').hexdigest()] * 2)
     ok('random numbers differ', len({ask('random')[0], ask('random')[0], '00' * 32}) == 3)
 
     def signs():
