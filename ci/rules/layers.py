@@ -98,7 +98,7 @@ PUBLIC_TOO = {'core/api/route.def', 'core/attest/carrier.h', 'core/attest/entry.
               'core/vault/team/policy_voucher.h', 'core/vault/team/retired.h', 'core/vault/team/signer.h',
               'core/vault/team/survivor.h', 'core/vault/team/team.h', 'core/vault/version_limits.h',
               'core/vault/wait.h', 'daemons/agent/kv/kv.h', 'daemons/agent/transit/transit.h',
-              'daemons/common/boot_events.h', 'daemons/common/daemon.h',
+              'daemons/common/boot_events.h', 'daemons/common/daemon.h', 'daemons/common/expiry.h',
               'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/locksmith/custodian.h',
               'integrations/luks/disk.h', 'integrations/luks/plugin/settings.h', 'platform/net/calls.h',
               'platform/net/lookup.h', 'platform/net/slots.h', 'platform/store/generation.h',

@@ -3,9 +3,11 @@
 #include "client/identity/chain.h"
 #include "attest/issued.h"
 #include "client/identity/identity.h"
+#include "private/expiry.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <time.h>
 
 enum { NAME_BYTES = 160, DER_BYTES = 16 * 1024 };
 
@@ -170,4 +172,16 @@ pl_err pl_identity_chain(struct pl_wr *out, int64_t *out_until_s, struct pl_cryp
     if (key->signer.pub.type != PL_PUB_P256)
         return pl_hsm_explain(PL_FAIL(CLIENT_CHAIN), "the key is Ed25519");
     return check_issued(out_until_s, c, (struct pl_spans){der, n}, now);
+}
+
+int64_t pl_certificates_expiry(struct pl_bytes pem)
+{
+    certificates *all PL_CLEANUP(free_certificates) = sk_X509_new_null();
+    int64_t first_s = 0;
+    struct tm end;
+    (void)!decode(all, pl_span(pem.p, pem.n)); /* it keeps those before a damaged one */
+    for (int i = 0; i < sk_X509_num(all); i++)
+        if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(all, i)), &end) == 1)
+            first_s = pl_earlier_expiry(first_s, timegm(&end));
+    return first_s;
 }

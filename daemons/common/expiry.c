@@ -2,29 +2,6 @@
 
 #include "platform/metrics.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <time.h>
-
-int64_t pl_earlier_expiry(int64_t a_s, int64_t b_s)
-{
-    return !a_s || (b_s && b_s < a_s) ? b_s : a_s;
-}
-
-int64_t pl_certificates_expiry(struct pl_span pem)
-{
-    BIO *text = BIO_new_mem_buf(pem.p, (int)pem.n);
-    int64_t first_s = 0;
-    for (X509 *one; text && (one = PEM_read_bio_X509(text, NULL, NULL, NULL)); X509_free(one)) {
-        struct tm end;
-        if (ASN1_TIME_to_tm(X509_get0_notAfter(one), &end) == 1)
-            first_s = pl_earlier_expiry(first_s, timegm(&end));
-    }
-    BIO_free(text);
-    ERR_clear_error(); /* the end of the text counts as one */
-    return first_s;
-}
-
 static void put_time(struct pl_wr *w, const char *name, const char *help, int64_t at_s)
 {
     if (at_s > 0)

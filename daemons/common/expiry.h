@@ -4,11 +4,6 @@
 
 #include "base/base.h"
 
-/* Returns the earlier of two times, where 0 means never. */
-int64_t pl_earlier_expiry(int64_t a_s, int64_t b_s);
-/* Returns when the first of the certificates in this PEM text expires, or 0 if it has none. */
-int64_t pl_certificates_expiry(struct pl_span pem);
-
 struct pl_expiries {
     int64_t collateral_s, certificate_s, secret_id_s, grant_s; /* 0: it has none that expires */
 };

@@ -1,9 +1,9 @@
 /* The logins that the team has approved, as a thread follows them, and the tokens that were
  * verified under them. The thread has its own connections, so a silent vault delays no request. */
 #include "daemons/agent/auth/auth.h"
-#include "daemons/common/expiry.h"
 #include "platform/marks.h"
 #include "private/cleanup.h"
+#include "private/expiry.h"
 #include "private/holds.h"
 
 #include <pthread.h>

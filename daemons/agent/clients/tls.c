@@ -2,7 +2,7 @@
  * here, so that a reload gives new connections a renewed certificate. */
 #include "base/der.h"
 #include "daemons/agent/clients/clients.h"
-#include "daemons/common/expiry.h"
+#include "private/expiry.h"
 
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
@@ -68,7 +68,7 @@ static pl_err load_own(struct agent_credentials *c, const struct agent_config *c
                              "%s and %s must be a certificate chain and its unencrypted key in "
                              "PEM: %s",
                              config->tls_cert, config->tls_key, gnutls_strerror(status));
-    c->expires_s = pl_certificates_expiry(pl_wr_span(&chain));
+    c->expires_s = pl_certificates_expiry((struct pl_bytes){chain.p, chain.n});
     return PL_OK;
 }
 
@@ -80,7 +80,8 @@ static pl_err load_authorities(struct agent_credentials *c, const char *path)
     if (gnutls_certificate_set_x509_trust_mem(c->gnutls, &pem, GNUTLS_X509_FMT_PEM) <= 0)
         return agent_explain(PL_FAIL(ENCODING), "%s must hold CA certificates in PEM", path);
     c->verifies_clients = true;
-    c->expires_s = pl_earlier_expiry(c->expires_s, pl_certificates_expiry(pl_wr_span(&text)));
+    c->expires_s =
+        pl_earlier_expiry(c->expires_s, pl_certificates_expiry((struct pl_bytes){text.p, text.n}));
     return PL_OK;
 }
 
