@@ -37,6 +37,7 @@ class Service(http.server.BaseHTTPRequestHandler):
     routes = {}   # path -> (body, headers)
     before = []   # (status, headers) of the next answers
     asked = []
+    throttled = None  # a path
 
     def do_GET(self):
         self.asked.append(self.path)
@@ -45,6 +46,8 @@ class Service(http.server.BaseHTTPRequestHandler):
             path += "?early"
         body, headers = self.routes.get(path, (b"", {}))
         status = 200 if path in self.routes else 404
+        if path == self.throttled:
+            status = 429
         if self.before:
             body, (status, headers) = b"busy", self.before.pop(0)
         self.send_response(status)
@@ -205,11 +208,23 @@ def amd(work):
     check(got[0] == 1 and "ROOT_CRL_SIG" in got[2], "refuses a CRL that no trusted root signed", got)
     args += ["--roots", work / "roots"]
     got = fetch(store, *args)
-    check(got[0] == 1 and not store.exists(), "refuses another chip's VCEK", got)
+    check(got[0] == 1 and not list(store.glob("*/vcek.pem")), "refuses another chip's VCEK", got)
+    shutil.rmtree(store)
+    Service.throttled = vcek
+    got = fetch(store, *args, "--retries", 0)
+    check(got[0] == 3 and {p.name for p in contents(store)} == {"chain.pem", "crl.der"},
+          "a throttled request for the VCEK does not discard the chain and the CRL", got)
+    Service.throttled = None
     Service.routes[vcek] = (der(source / "vcek.pem"), {})
     got = fetch(store, *args, "--json")
     check(got[0] == 0 and json.loads(got[1])["vceks"] == 1, "fetch for SEV-SNP", got)
     check(f"snpSPL={want['reported_tcb']['snp']}" in Service.asked[-1], "asks for the reported TCB", Service.asked)
+    Service.asked.clear()
+    got = fetch(store, *args)
+    check(got[0] == 0 and len(Service.asked) == 2, "a stored VCEK is not fetched again", Service.asked)
+    next(store.glob("*/vcek.pem")).write_text((vectors / "snp/genoa-v3-veraison/vcek.pem").read_text())
+    got = fetch(store, *args)
+    check(got[0] == 0 and Service.asked[-1].startswith(vcek), "unless it is wrong", Service.asked)
     Service.asked.clear()
     got = fetch(store, "--roots", work / "roots")
     check(got[0] == 0 and len(Service.asked) == 2, "renews chain and CRL", got)

@@ -19,3 +19,9 @@ foreach name, words : lifetime_runs
     depends: lifetime_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 1800, priority: 1)
 endforeach
 test('lifetime_model', find_program('test_model.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'plain', protocol: 'tap')
+test('expiry_warnings', simulated, args: files('expiry_warnings.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+if simulator_parts.length() > 0
+  test('unattended_year', find_program('unattended.py'), args: simulated, env: reference_env,
+    depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 1800, priority: 1)
+endif

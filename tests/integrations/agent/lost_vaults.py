@@ -4,8 +4,10 @@ import json
 import os
 import shutil
 import signal
+import time
+import urllib.request
 
-from harness.agents import AGENT, PLEIAD, Agent, b64, ok, pleiad, read, run, until, write
+from harness.agents import AGENT, PLEIAD, Agent, b64, free_port, ok, pleiad, read, run, until, write
 
 HELLO = b64(b'hello')
 
@@ -121,8 +123,12 @@ def attested():
     issue = ['grant', 'issue', '--profile', 'v1', '--policy']
     write('readable.json', read('attested.json').replace('"wrap"', '"export", "wrap"'))
     write('grant.json', pleiad(*issue, 'readable.json'))
-    agent = Agent('attested', '--anchor', 'measured.json', '--grant', 'grant.json',
+    metrics = f'127.0.0.1:{free_port()}'
+    agent = Agent('attested', '--anchor', 'measured.json', '--grant', 'grant.json', '--metrics', metrics,
                   command=(PLEIAD, 'sim', 'run', *app))
+    page = urllib.request.urlopen(f'http://{metrics}/metrics').read().decode()
+    expiry = int(page.split('\npleiad_grant_expiry_timestamp_seconds ')[1].split()[0])
+    ok('its metrics say that the grant expires in a day', round((expiry - time.time()) / 86400) == 1, page)
     ok('a grant for split keys creates no typed key', agent.put('encrypt/enclave', plaintext=HELLO)[0] != 200)
     write('grant.json', pleiad(*issue, 'attested.json', '--type', 'aes256_gcm'))
     write('measured.json', 'not what was measured')

@@ -64,7 +64,7 @@ class Pod:
         mounts = []
         for mount in container['volumeMounts']:
             mounts += path(self.name, mount['name']), mount['mountPath'], 'ro' if mount.get('readOnly') else 'rw'
-        args = [arg.replace('[::]', self.address) for arg in container.get('args', [])]
+        args = [arg.replace('[::]', self.address).replace('0.0.0.0', self.address) for arg in container.get('args', [])]
         with open(self.log, 'w') as log:
             self.process = start(
                 'unshare', '--mount', '--pid', '--fork', '--kill-child', 'sh', '-ec', ENTER, 'sh',

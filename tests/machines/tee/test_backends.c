@@ -367,7 +367,29 @@ TEST(snp_gives_a_bare_report_and_finds_the_vcek_fetched_for_it)
     CHECK_OK(evidence(100));
     CHECK_OK(pl_certs_der(&der, vcek));
     CHECK(memmem(out.p, out.n, der.p, der.n) != NULL);
-    CHECK(unlink("snp.pem") == 0 && unlink(path) == 0 && rmdir(fetched) == 0);
+    CHECK(unlink(path) == 0 && rmdir(fetched) == 0);
+    CHECK_ERR(evidence(100), SNP_CERTIFICATES);
+    CHECK_DETAIL("https://kdsintf.amd.com/vcek/v1/Genoa/");
+    CHECK(unlink("snp.pem") == 0);
+}
+
+TEST(snp_refuses_the_vcek_of_earlier_firmware)
+{
+    NEED_VECTORS();
+    enum { REPORTED_MICROCODE = 0x187 };
+    struct pl_wr report PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 16);
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 16);
+    CHECK_OK(pl_file_read(&report, test_shared("vectors/snp/genoa-v5-oak/report.bin"), 1 << 15));
+    CHECK_OK(pl_file_read(&pem, test_shared("vectors/snp/genoa-v3-veraison/vcek.pem"), 1 << 15));
+    CHECK_OK(pl_file_read(&pem, test_shared("vectors/snp/genoa-v5-oak/vcek.pem"), 1 << 15));
+    CHECK_OK(pl_file_write("snp.pem", pl_wr_span(&pem), 0600, PL_FILE_NEW));
+    device = (struct device){.kind = DEVICE_SNP, .evidence = pl_wr_span(&report)};
+    NEED(CHECK_OK(reopen(NULL)));
+    CHECK_OK(evidence(100)); /* with the second certificate */
+    report.p[REPORTED_MICROCODE] = 255;
+    CHECK_ERR(evidence(100), SNP_CERTIFICATES);
+    CHECK_DETAIL("ucodeSPL=255");
+    CHECK(unlink("snp.pem") == 0);
 }
 
 TEST(nitro_sends_the_documented_request)
