@@ -1,5 +1,6 @@
 /* Authenticating a request, and Vault's routes for logins and tokens. */
 #include "daemons/agent/auth/auth.h"
+#include "daemons/agent/keys/keys.h"
 
 #include <ctype.h>
 #include <stdio.h>

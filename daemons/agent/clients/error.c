@@ -98,15 +98,18 @@ static void drop_directories(char *text, bool absolute)
     }
 }
 
+static void describe_own_trouble(char out[static AGENT_DETAIL_SIZE], pl_err e)
+{
+    const char *file = pl_err_is_about(e, PL_TOPIC_FILES) ? thread_detail : "";
+    snprintf(out, AGENT_DETAIL_SIZE, "%s%s%.900s; use another agent, or tell its operator [%s]",
+             agent_own_trouble(e), *file ? ": " : "", file, pl_error_name(e));
+}
+
 void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    const char *trouble = agent_own_trouble(e);
-    const bool names_file = pl_err_is_about(e, PL_TOPIC_FILES) && *thread_detail;
-    if (trouble)
-        snprintf(out, AGENT_DETAIL_SIZE, "%s%s%.900s; use another agent, or tell its operator [%s]",
-                 trouble, names_file ? ": " : "", names_file ? thread_detail : "",
-                 pl_error_name(e));
+    if (agent_own_trouble(e))
+        describe_own_trouble(out, e);
     else if (code == PL_E_STATE && pl_err_may_pass(e))
         snprintf(out, AGENT_DETAIL_SIZE,
                  "the key is not ready in enough of its vaults; try again shortly [%s]",
