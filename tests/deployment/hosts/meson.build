@@ -1,5 +1,5 @@
 # Enrolling and replacing hosts, with the production programs, swtpm and sshd.
-foreach name : ['enrolment', 'replacement', 'released_team']
+foreach name : ['enrolment', 'accounts', 'replacement', 'released_team']
   test('hosts_' + name, find_program(name + '.py'), env: custody_env + {'VAULTD': vaultd.full_path()},
     suite: ['e2e', 'plain'], depends: typed_programs + [pleiad_agent, vaultd], protocol: 'tap', timeout: 900)
 endforeach
