@@ -95,7 +95,9 @@ static bool pause_for(struct pl_attempts *a, pl_err e)
 static void refresh(const struct pl_attempts *a, struct pl_hsm *hsm, pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    if (!a->failed && (pl_code_outlook(code) == PL_OUTLOOK_DOUBTFUL || code == PL_E_RECORD_ROSTER))
+    const bool is_doubtful = pl_code_outlook(code) == PL_OUTLOOK_DOUBTFUL;
+    const bool would_be_final = pl_err_outlook(e) == PL_OUTLOOK_DOUBTFUL && !a->followed_ms;
+    if (would_be_final || (!a->failed && (is_doubtful || code == PL_E_RECORD_ROSTER)))
         pl_hsm_refresh_now(hsm);
     else if (code != PL_E_DESCRIPTOR_BUSY && pl_now_ms() < a->pauses.until_ms)
         pl_hsm_refresh_urgently(hsm);
