@@ -7,7 +7,7 @@ import shutil
 import sys
 import time
 
-from harness.constellation import vaults
+from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.reference import HOME, Reference, end, ok, play, read, refused, said, works, write
 from harness.simulator_control import IS_SIMULATED
@@ -493,6 +493,21 @@ def interrupted():
           lambda _: signs(team, 'ann', 'release') and waiting(team) == [], team, 'ben')
     sweep('an approval of a roster', regrouped, lambda code: ('approve', id_of(team, 'ben', code), '--yes'),
           is_regrouped, team, 'ben')
+
+
+def void_roster():
+    """An unfreeze that ends a hold includes a roster, which another change of the team can overtake."""
+    team = Reference()
+    create(team, 'release')
+    stop(next(iter(vaults())))
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+    team.does('ann', 'repair', '--all')
+    ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'release', typing='yes\n')
+    ann.shows(CODE.pattern)
+    team.does('ben', 'team', 'add', '--group', 'rivals', 'ben', *team.quorum('ben'))
+    ok('the waiting command notices that', ann.ends() == 1 and 'has overtaken it' in ann.screen, ann.screen)
+    ok('and the key stays frozen', not signs(team, 'ann', 'release'))
 
 
 def maintainer():

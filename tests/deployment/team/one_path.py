@@ -63,6 +63,10 @@ def rotation():
     interrupt_rotation('many')
     done = says('so does a list', 0, 'many: an unfinished rotation', 'key', 'rotate', '--key', 'many,one')
     ok('but only of that key', done.stderr.count('no version was added') == 1, said(done))
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'hidden', '--replicas', '3')
+    stop(holders('hidden')[0])
+    says('a member whom the policy does not name is refused, although the first vault is away', 1, 'DENIED',
+         'key', 'rotate', '--key', 'hidden', who='agent1')
 
 
 def advice():
