@@ -32,7 +32,7 @@ class Vendor(http.server.BaseHTTPRequestHandler):
         if self.is_away:
             return self.send_error(503)
         name, header, issuer = self.FILES[self.path.split('?')[0].split('/')[-1]]
-        body = Path(AUTHORITY, 'collateral', name).read_bytes()
+        body = Path(AUTHORITY, 'collateral', 'tdx' if self.path.startswith('/tdx/') else '', name).read_bytes()
         chain = Path(AUTHORITY, issuer).read_bytes() + Path(AUTHORITY, 'root.pem').read_bytes()
         self.send_response(200)
         self.send_header(header + '-Issuer-Chain', urllib.parse.quote(chain))
@@ -142,11 +142,10 @@ class Pod:
     def __init__(self, fetch_options):
         self.folder, self.options = path('pod'), fetch_options
 
-    def container(self, script, *words, folder=None):
-        return subprocess.Popen([PACKAGING / 'kubernetes' / script, *words, *self.options], text=True,
-                                env={**os.environ, 'PLEIAD_HOME': folder or self.folder,
-                                     'PATH': PROGRAMS + ':' + os.environ['PATH']},
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
+    def container(self, script, *words, folder=None, stdout=subprocess.PIPE):
+        env = {**os.environ, 'PLEIAD_HOME': folder or self.folder, 'PATH': PROGRAMS + ':' + os.environ['PATH']}
+        return start(PACKAGING / 'kubernetes' / script, *words, *self.options, text=True, env=env, stdout=stdout,
+                     stderr=subprocess.STDOUT, start_new_session=True)
 
     def run_timers(self):
         """A skip of the clock ends no sleep, so the container is started for each renewal."""

@@ -166,12 +166,12 @@ def late_replica(deployment):
     folder = path('late-pod')
     os.mkdir(folder, 0o700)
     os.symlink('authority/collateral', folder + '/collateral')
-    for name in 'identity.pem', 'identity.pem.pub':
-        shutil.copy(f'{deployment.pod.folder}/{name}', folder)
-    with deployment.pod.container('pleiad-pod-join', deployment.invitation, folder=folder) as container:
-        output = container.stdout.read()
-    ok("a pod joins with the first day's invitation", container.returncode == 0 and '"member":"agent2"' in output,
-       output)
+    with open('late-pod.log', 'w') as log:
+        container = deployment.pod.container('pleiad-pod-join', deployment.invitation, folder=folder, stdout=log)
+    assert until(lambda: 'Waiting' in read(log.name)), read(log.name)
+    deployment.team.does('ann', 'team', 'agents', f'late={folder}/identity.pem.pub', *deployment.team.quorum())
+    ok("a new pod joins with the first day's invitation",
+       until(lambda: container.poll() == 0) and '"member":"late"' in read(log.name), read(log.name))
     done = deployment.team.at(folder, 'collateral', 'status', '--roots', 'roots')
     ok('and the invitation does not undo the renewal', done.returncode == 0, done.stdout, done.stderr)
 
