@@ -7,11 +7,15 @@
 
 #include <stdbool.h>
 
+struct sockaddr;
 struct sockaddr_storage;
 
 /* "host:port" or "[host]:port". A numeric address is there at once; a name blocks. NET_ADDRESS. */
 PL_CHECKED pl_err pl_net_resolve(struct sockaddr_storage *out, unsigned *out_len,
                                  const char *address);
+/* Returns a listening TCP socket that does not block, or -1. [::] stands for every address of both
+ * families, whatever net.ipv6.bindv6only says, and also works on a kernel without IPv6. */
+int pl_net_listen(const struct sockaddr *address, unsigned len, int backlog);
 
 struct pl_lookup;
 /* Begins to ask. NET_ADDRESS for what is none; NO_MEMORY, NET_SYSTEM. */

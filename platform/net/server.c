@@ -52,16 +52,9 @@ static pl_err listen_on(struct pl_server *s)
 {
     struct sockaddr_storage a;
     socklen_t n;
-    const int on = 1, off = 0;
     PL_TRY(pl_net_resolve(&a, &n, s->cfg.address));
-    s->listener = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    s->listener = pl_net_listen((const struct sockaddr *)(const void *)&a, n, BACKLOG);
     PL_REQUIRE(s->listener >= 0, NET_LISTEN);
-    setsockopt(s->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    if (a.ss_family == AF_INET6) /* [::] takes IPv4 too, whatever net.ipv6.bindv6only says */
-        setsockopt(s->listener, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    PL_REQUIRE(bind(s->listener, (const struct sockaddr *)(const void *)&a, n) == 0 &&
-                   listen(s->listener, BACKLOG) == 0,
-               NET_LISTEN);
     n = sizeof(a);
     PL_REQUIRE(getsockname(s->listener, (struct sockaddr *)(void *)&a, &n) == 0, NET_LISTEN);
     s->port = ntohs(a.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)(void *)&a)->sin6_port

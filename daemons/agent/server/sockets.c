@@ -1,5 +1,6 @@
 /* The socket directory, the listening sockets, and the token for TCP. */
 #include "daemons/agent/server/server.h"
+#include "platform/net/lookup.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -145,46 +146,24 @@ static pl_err parse_address(struct addrinfo **out, const char *text)
     return PL_OK;
 }
 
-/* [::] stands for every address of both families, so it also works on a kernel without IPv6. */
-static void fall_back_to_ipv4(struct addrinfo *a)
-{
-    struct sockaddr_in6 given;
-    if (a->ai_family != AF_INET6)
-        return;
-    memcpy(&given, a->ai_addr, sizeof(given));
-    const int trial PL_CLEANUP(pl_fd_cleanup) = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (trial >= 0 || errno != EAFNOSUPPORT || !IN6_IS_ADDR_UNSPECIFIED(&given.sin6_addr))
-        return;
-    const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = given.sin6_port};
-    memcpy(a->ai_addr, &any, sizeof(any));
-    a->ai_addrlen = sizeof(any);
-    a->ai_family = AF_INET;
-}
-
 static pl_err listen_tcp(struct agent *agent)
 {
     const char *text = agent->config->listen;
     struct addrinfo *a PL_CLEANUP(free_addresses) = NULL;
     char host[64], port[8];
-    const int on = 1, off = 0;
     PL_TRY(agent_explain(parse_address(&a, text), "%s", text));
     if (!is_loopback(a) && !agent->config->tls_cert)
         return agent_explain(PL_FAIL(NET_ADDRESS),
                              "%s is not a loopback address, so it needs --tls-cert and --tls-key",
                              text);
-    fall_back_to_ipv4(a);
-    const int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const int fd = pl_net_listen(a->ai_addr, a->ai_addrlen, SOMAXCONN);
     agent->listener[AGENT_TCP] = fd;
-    if (fd >= 0 && a->ai_family == AF_INET6) /* whatever net.ipv6.bindv6only says */
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
-        bind(fd, a->ai_addr, a->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0 ||
-        getsockname(fd, a->ai_addr, &a->ai_addrlen) != 0 ||
+    if (fd < 0 || getsockname(fd, a->ai_addr, &a->ai_addrlen) != 0 ||
         getnameinfo(a->ai_addr, a->ai_addrlen, host, sizeof(host), port, sizeof(port),
                     NI_NUMERICHOST | NI_NUMERICSERV) != 0)
         return agent_explain(PL_FAIL(NET_LISTEN), "%s", text);
-    snprintf(agent->address, sizeof(agent->address), a->ai_family == AF_INET6 ? "[%s]:%s" : "%s:%s",
-             host, port);
+    snprintf(agent->address, sizeof(agent->address),
+             a->ai_addr->sa_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
     return PL_OK;
 }
 
