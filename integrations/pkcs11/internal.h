@@ -133,6 +133,7 @@ CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struc
                      const CK_MECHANISM *given);
 /* Replaces the input of CKM_RSA_PKCS, a DigestInfo, by its digest, and finds its scheme. */
 CK_RV p11_rsa_digest_info(enum pl_scheme *out, struct pl_span *input);
+bool p11_rsa_is_digest_info(struct pl_span input); /* whether that function takes it */
 
 /* ---- public_rsa.c ---------------------------------------------------------------------------- */
 
@@ -195,8 +196,9 @@ struct p11_object {
     CK_OBJECT_HANDLE handle;
     _Atomic bool destroyed;
     _Atomic unsigned references;
-    size_t size;             /* of its allocation */
-    struct p11_object *next; /* among the session objects */
+    size_t size;                 /* of its allocation */
+    struct p11_object *next;     /* among the session objects */
+    _Atomic bool decrypts_pkcs1; /* the vaults have done that once */
 };
 
 struct pl_span p11_object_label(const struct p11_object *o);
@@ -295,6 +297,8 @@ CK_RV p11_key_persist(struct pl_agent_key *key, struct p11_reply *reply);
 /* ---- sessions.c and operations.c ------------------------------------------------------------- */
 
 enum p11_use { P11_SIGN, P11_VERIFY, P11_ENCRYPT, P11_DECRYPT, P11_RECOVER, P11_DIGEST, P11_USES };
+/* Makes C_SetOperationState() refuse all states that have been saved so far. */
+CK_RV p11_states_invalidate(void);
 
 struct p11_operation;
 

@@ -102,8 +102,9 @@ CK_RV C_Initialize(void *init_args)
     pthread_once(&once, watch_forks);
     p11_lock();
     debug = debug || secure_getenv("PLEIAD_PKCS11_DEBUG");
-    const CK_RV rv =
-        initialized && !inherited ? CKR_CRYPTOKI_ALREADY_INITIALIZED : read_iv_setting();
+    CK_RV rv = initialized && !inherited ? CKR_CRYPTOKI_ALREADY_INITIALIZED : read_iv_setting();
+    if (rv == CKR_OK)
+        rv = p11_states_invalidate();
     if (rv == CKR_OK) {
         close_sessions();
         p11_connections_configure();

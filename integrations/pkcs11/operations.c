@@ -301,6 +301,22 @@ static CK_RV perform_rsa_cipher(struct p11_reply *reply, const struct p11_operat
     return rv == CKR_SIGNATURE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
 
+/* Few policies allow decrypting with this padding. So that no data becomes unreadable, a vault's
+ * key encrypts only once the vault has decrypted a trial message with it. */
+static CK_RV encrypt_pkcs1(uint8_t *out, size_t n, const struct p11_operation *op)
+{
+    struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
+    uint8_t block[P11_RSA_BYTES_MAX];
+    struct p11_operation trial = {P11_DECRYPT, .key = op->key, .scheme = op->scheme,
+                                  .input = pl_wr_fixed(block, sizeof(block))};
+    if (!(op->key->flags & PL_AGENT_KEY_SESSION) && !op->object->decrypts_pkcs1) {
+        P11_TRY(p11_rsa_encrypt(pl_wr_take(&trial.input, n), n, op->key, PL_LIT("trial")));
+        P11_TRY(perform_rsa_cipher(&reply, &trial));
+        op->object->decrypts_pkcs1 = true;
+    }
+    return p11_rsa_encrypt(out, n, op->key, pl_wr_span(&op->input));
+}
+
 static CK_RV describe_rsa_input(struct pl_agent_request *request, struct p11_operation *op)
 {
     if (op->mechanism->type == CKM_RSA_PKCS)
@@ -380,7 +396,7 @@ static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out
         return CKR_OK;
     }
     if (op->use == P11_ENCRYPT && op->scheme == PL_SCHEME_PKCS1)
-        return p11_rsa_encrypt(out, *n, op->key, pl_wr_span(&op->input));
+        return encrypt_pkcs1(out, *n, op);
     P11_TRY(rsa ? perform_rsa_cipher(&reply, op) : perform(&reply, op, pl_span(NULL, 0)));
     if (rsa && reply.response.data.n < *n)
         *n = reply.response.data.n;
@@ -419,9 +435,9 @@ static CK_RV finish_verify(CK_SESSION_HANDLE handle, struct pl_span last, struct
     P11_REQUIRE(proof.p, CKR_ARGUMENTS_BAD);
     P11_REQUIRE(proof.n == op->proof_bytes, CKR_SIGNATURE_LEN_RANGE);
     P11_TRY(absorb(op, last));
-    if (op->mechanism->type != CKM_RSA_PKCS)
+    if (op->mechanism->type != CKM_RSA_PKCS || p11_rsa_is_digest_info(pl_wr_span(&op->input)))
         return perform(&reply, op, proof);
-    /* The input may be of any hash, which the application could not say when it began. */
+    /* No vault knows this hash, which the application could not name when it began. */
     uint8_t block[P11_RSA_BYTES_MAX];
     struct pl_span recovered;
     P11_TRY(p11_rsa_recover(&recovered, block, op->key, proof));
@@ -453,14 +469,21 @@ struct saved_state {
     CK_RSA_PKCS_PSS_PARAMS parameter;
     CK_ULONG parameter_bytes;
     union p11_hash_state hash;
-    uint8_t checksum[SHA256_DIGEST_LENGTH]; /* OpenSSL trusts the lengths in `hash` */
+    uint8_t checksum[SHA256_DIGEST_LENGTH];
 };
+
+/* OpenSSL trusts the lengths in `hash`, and handles mean something only until C_Finalize(), so the
+ * checksum is keyed. A state has a fixed length, which rules out extending it. */
+static uint8_t state_key[SHA256_DIGEST_LENGTH];
+
+CK_RV p11_states_invalidate(void) { return p11_random(state_key, sizeof(state_key)); }
 
 static struct pl_span checksum_of(uint8_t out[static SHA256_DIGEST_LENGTH],
                                   const struct saved_state *saved)
 {
     union p11_hash_state h;
     p11_hash_start(&h, P11_SHA256);
+    p11_hash_update(&h, P11_SHA256, PL_ARR(state_key));
     p11_hash_update(&h, P11_SHA256, pl_span(saved, offsetof(struct saved_state, checksum)));
     return p11_hash_finish(out, &h, P11_SHA256);
 }
@@ -506,8 +529,7 @@ CK_RV C_SetOperationState(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n,
     P11_REQUIRE(in, CKR_ARGUMENTS_BAD);
     P11_REQUIRE(n == sizeof(saved), CKR_SAVED_STATE_INVALID);
     memcpy(&saved, in, sizeof(saved));
-    P11_REQUIRE(pl_span_eq(checksum_of(checksum, &saved), PL_ARR(saved.checksum)) &&
-                    saved.use < P11_USES,
+    P11_REQUIRE(pl_ct_eq(checksum_of(checksum, &saved).p, saved.checksum, sizeof(checksum)),
                 CKR_SAVED_STATE_INVALID);
     const CK_MECHANISM mechanism = {saved.mechanism, &saved.parameter, saved.parameter_bytes};
     P11_REQUIRE(create(&op, s, saved.use, &mechanism, saved.key_handle) == CKR_OK,

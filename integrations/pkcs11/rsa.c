@@ -80,12 +80,21 @@ CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struc
     }
 }
 
+static const struct hash *hash_of_digest_info(struct pl_span input)
+{
+    for (const struct hash *h = hashes; h < hashes + P11_COUNT(hashes); h++)
+        if (h->prefix && input.n == PREFIX_BYTES + h->bytes &&
+            memcmp(input.p, h->prefix, PREFIX_BYTES) == 0)
+            return h;
+    return NULL;
+}
+
+bool p11_rsa_is_digest_info(struct pl_span input) { return hash_of_digest_info(input) != NULL; }
+
 CK_RV p11_rsa_digest_info(enum pl_scheme *out, struct pl_span *input)
 {
-    for (const struct hash *h = hashes; h < hashes + P11_COUNT(hashes); h++) {
-        if (!h->prefix || input->n != PREFIX_BYTES + h->bytes ||
-            memcmp(input->p, h->prefix, PREFIX_BYTES) != 0)
-            continue;
+    const struct hash *h = hash_of_digest_info(*input);
+    if (h) {
         *out = pl_scheme_of_rsa(PL_PADDING_PKCS1, h->bytes);
         *input = pl_span_sub(*input, PREFIX_BYTES, h->bytes);
         return CKR_OK;

@@ -336,6 +336,8 @@ TEST(digests_and_their_saved_states)
     GIVES(C_SetOperationState(s, state, state_n - 1, 0, 0), SAVED_STATE_INVALID);
     state[state_n / 2] ^= 1;
     GIVES(C_SetOperationState(s, state, state_n, 0, 0), SAVED_STATE_INVALID);
+    state[state_n / 2] ^= 1;
+    OK(C_SetOperationState(other, state, state_n, 0, 0));
     GIVES(C_DigestInit(s, MECHANISM(MD5)), MECHANISM_INVALID);
     GIVES(C_DigestInit(s, WITH(SHA256, yes)), MECHANISM_PARAM_INVALID);
     const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "known-hmac");
@@ -344,6 +346,8 @@ TEST(digests_and_their_saved_states)
     GIVES(C_DigestKey(s, key), KEY_INDIGESTIBLE);
     OK(C_SignInit(s, MECHANISM(SHA256_HMAC), key));
     GIVES(C_GetOperationState(s, NULL, &state_n), STATE_UNSAVEABLE);
+    other = begin(); /* the checksum has a new key */
+    GIVES(C_SetOperationState(other, state, state_n, 0, 0), SAVED_STATE_INVALID);
 }
 
 static CK_OBJECT_HANDLE import_public(CK_SESSION_HANDLE s, EVP_PKEY *key, CK_BBOOL verifies)
@@ -360,6 +364,24 @@ static CK_OBJECT_HANDLE import_public(CK_SESSION_HANDLE s, EVP_PKEY *key, CK_BBO
                         OF(PUBLIC_EXPONENT, exponent), OF(VERIFY, verifies)};
     OK(C_CreateObject(s, t, 5, &made));
     return made;
+}
+
+TEST(pkcs1_encrypts_only_what_the_vault_would_decrypt)
+{
+    const CK_SESSION_HANDLE s = begin();
+    for (CK_BBOOL decrypts = CK_FALSE; decrypts <= CK_TRUE; decrypts++) {
+        CK_ULONG bits = 2048;
+        char label[] = {'p', 'a', 'd', decrypts ? 'y' : 'n'};
+        CK_ATTRIBUTE t[] = {OF(TOKEN, yes), OF(LABEL, label), OF(DECRYPT, decrypts)};
+        CK_OBJECT_HANDLE pair[2];
+        uint8_t block[256];
+        OK(C_GenerateKeyPair(s, MECHANISM(RSA_PKCS_KEY_PAIR_GEN), &OF(MODULUS_BITS, bits), 1, t,
+                             decrypts ? 3 : 2, &pair[0], &pair[1]));
+        OK(C_EncryptInit(s, MECHANISM(RSA_PKCS), pair[0]));
+        CHECK(p11->C_Encrypt(s, message, 5, block, &(CK_ULONG){256}) ==
+              (decrypts ? CKR_OK : CKR_FUNCTION_REJECTED));
+        OK(C_DestroyObject(s, pair[1]));
+    }
 }
 
 TEST(the_public_side_of_rsa)

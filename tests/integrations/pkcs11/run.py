@@ -30,7 +30,7 @@ def api():
         pleiad('key', 'import', 'known', '--type', kind, '--name', name)
     pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'joint', '--threshold', '2')
     done = run(os.environ['API'], env=agent.env)
-    ok('the checks of api.c pass', done.returncode == 0 and '1..17' in done.stdout, done.stdout, done.stderr)
+    ok('the checks of api.c pass', done.returncode == 0 and '1..18' in done.stdout, done.stdout, done.stderr)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
 
 
