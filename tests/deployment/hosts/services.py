@@ -137,6 +137,9 @@ def reboots_and_crashes():
     hosts.power_on(*MACHINES)
     check_all('after a power cut', new)
     ok('a token that was removed stays invalid', not encrypts(token))
+    run('shop', 'rm /run/pleiad-agent/token')
+    on(['shop'], 'power-off TERM; power-on')
+    ok('also if a reboot follows its removal', eventually(lambda: encrypts(agent_token())) and not encrypts(new))
 
 
 def failed_starts():
