@@ -1,5 +1,6 @@
 /* Errors: their details, and what clients are told. */
 #include "daemons/agent/clients/clients.h"
+#include "platform/failure.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,7 +31,7 @@ const char *agent_own_trouble(pl_err e)
     const enum pl_code code = pl_err_code(e);
     if (pl_err_is_about(e, PL_TOPIC_FILES))
         return "the agent cannot use its own files";
-    if (code == PL_E_DISK_FULL)
+    if (code == PL_E_DISK_FULL && !pl_failure_diagnosis(e).at_vault)
         return "the agent's disk is full";
     if (code == PL_E_NET_SYSTEM)
         return "the agent has no file descriptor or thread left";
