@@ -78,6 +78,10 @@ def set_up():
     install_certificate('shop', 'pleiad-agent')
     starts('the agent starts with a port', 'shop', ENABLE_AGENT + LISTEN)
     ok('and serves there', eventually(lambda: encrypts(agent_token())), journal('shop'))
+    token, options = agent_token(), run('shop', 'cat /etc/pleiad/agent.env')
+    does_not_start('a public address without TLS', 'shop', ENABLE_AGENT + '--listen 0.0.0.0:8200')
+    ok('and the agent serves on with its earlier options',
+       eventually(lambda: encrypts(token)) and run('shop', 'cat /etc/pleiad/agent.env') == options, journal('shop'))
 
 
 def other_services():
