@@ -75,7 +75,7 @@ def service_options():
                            ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'),
                            ('--kv "a b"', 'space'),
                            ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
-                           ('--dir other', 'leave out --dir'), ('--backup /srv', 'sets --backup itself'),
+                           ('--dir other', 'leave out --dir'), ('--socket-dir /srv', 'sets --socket-dir itself'),
                            ('--out', 'needs a value')]:
         status, screen = attempt('shop', enable + options)
         ok(f'{options} is refused', status and cause in screen and read('shop/etc/pleiad/agent.env') == before, screen)
