@@ -4,8 +4,10 @@
 #include "generation.h"
 
 #include "api/api.h"
+#include "daemons/common/expiry.h"
 #include "vault/team/team.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -232,6 +234,26 @@ void peers_closed(struct pl_conn *c, pl_err why)
     (void)why;
     client_free(pl_conn_user(c));
     pl_conn_set_user(c, NULL);
+}
+
+void peers_note_certificate(struct client *cl, uint64_t now_ms)
+{
+    enum { HOUR_MS = 3600 * 1000 };
+    const struct pl_claims *claims = cl->peer.claims;
+    const struct pl_issued *issued = cl->issued;
+    if (now_ms < cl->note_due_ms)
+        return;
+    cl->note_due_ms = now_ms + HOUR_MS;
+    char name[PL_ISSUED_TEXT + 1];
+    if (claims && claims->tee == PL_TEE_TPM) {
+        pl_hex(name, pl_span(claims->platform_id, claims->platform_id_n));
+        pl_callers_note(name, claims->certified_s);
+    }
+    if (issued && issued->names > 0) {
+        snprintf(name, sizeof(name), "%.*s", (int)issued->name[0].n,
+                 (const char *)issued->name[0].p);
+        pl_callers_note_issued(name, issued->valid.from_s, issued->valid.to_s);
+    }
 }
 
 /* ---- the session ---- */

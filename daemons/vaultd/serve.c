@@ -396,6 +396,14 @@ static pl_err admit(struct pl_conn *c, struct worker *w, const struct pl_call *c
     return PL_OK;
 }
 
+/* Call it once a request is allowed. A list or an explanation shows no authorisation, since any
+ * caller may ask for one. */
+static void note_caller(struct worker *w, struct client *cl, const struct pl_call *call)
+{
+    if (call->op != PL_OP_LIST && !call->explain && pl_turn_known(w->turn))
+        peers_note_certificate(cl, pl_worker_now_ms(w->w));
+}
+
 /* A request that the answer to another one turns into: see pl_turn_follow_up(). */
 struct follow_up {
     bool due, witnessed; /* the first request has to wait for witnesses */
@@ -422,6 +430,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     p.repeatable = call->op == PL_OP_EXPORT || call->op == PL_OP_REPLICATE || looks(call);
     const bool shown = e == PL_OK && (call->op != PL_OP_LIST || p.on.size);
     if (e == PL_OK) {
+        note_caller(w, cl, call);
         e = show(w, &p);
         if (e != PL_OK)
             failed(w, e, &p.on.size);

@@ -1,4 +1,5 @@
 /* What is done now and then, by the main thread: lapses, the time for a snapshot, metrics. */
+#include "daemons/common/expiry.h"
 #include "floor.h"
 #include "unlock.h"
 #include "vault/records/guarded.h"
@@ -269,4 +270,5 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
     pl_metric_disk(w, vd->opt.dir);
     pl_metric_memory(w);
     pl_metric_collateral(w, &vd->trust);
+    pl_metric_callers(w);
 }

@@ -349,7 +349,11 @@ struct client {
     /* The log size that its last witnessed answer waited for, and until when that round may confirm
      * the roster for one more request. */
     uint64_t round_size, round_until_ms;
+    uint64_t note_due_ms; /* see peers_note_certificate() */
 };
+/* Records when an authorised caller's certificate expires, at most hourly for each connection. That
+ * is the certificate of its TPM, or the one from its CA. */
+void peers_note_certificate(struct client *cl, uint64_t now_ms);
 pl_err peers_established(struct pl_conn *c, bool *out_resumable);
 void peers_closed(struct pl_conn *c, pl_err why);
 /* Verifies a vault's certificate. `chains` may be NULL. */

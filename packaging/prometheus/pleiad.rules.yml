@@ -16,7 +16,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Collateral on {{ $labels.instance }} expires within 14 days. Check the unit or container that renews it."
+          summary: "Collateral on {{ $labels.instance }} expires within 14 days. Check what renews it, or rebuild the initramfs."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralexpiring
 
       - alert: PleiadCollateralExpired
@@ -33,6 +33,14 @@ groups:
         annotations:
           summary: "A TLS certificate on {{ $labels.instance }} expires within 14 days, or has expired. Renew it."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcertificateexpiring
+
+      # Callers may share a name, and the gauge follows the latest of them. The range finds one that has not renewed.
+      - alert: PleiadCallerCertificateExpiring
+        expr: min_over_time(pleiad_caller_certificate_expiry_timestamp_seconds[1h]) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of a caller of {{ $labels.instance }} expires within 14 days. Its log names the caller."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcallercertificateexpiring
 
       - alert: PleiadSecretIdExpiring
         expr: pleiad_secret_id_expiry_timestamp_seconds - time() < 14 * 86400

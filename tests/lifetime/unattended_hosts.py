@@ -1,63 +1,19 @@
-"""Machines that run the commands of the packaged units, and a mock of Intel's service for them.
+"""Machines that run the commands of the packaged units.
 
 A Machine has its own /etc and /var/lib below the test's folder. It reads each command from its unit file, and ignores
 the unit's user and sandbox, which tests/deployment/hosts tests under the real systemd."""
 import glob
-import http.server
 import os
 import re
 import shlex
 import shutil
 import subprocess
-import threading
-import urllib.parse
 from pathlib import Path
 
 from harness.agents import PLEIAD, path, start, write
-from harness.vault_host import AUTHORITY, start_machine
 
 PACKAGING = Path(__file__).resolve().parents[2] / 'packaging'
 PROGRAMS = os.path.dirname(PLEIAD)
-
-
-class Vendor(http.server.BaseHTTPRequestHandler):
-    """A PCCS that serves what the development authority has published last."""
-    is_away = False
-    FILES = {'tcb': ('tcb_info.json', 'TCB-Info', 'tcb.pem'),
-             'identity': ('qe_identity.json', 'SGX-Enclave-Identity', 'tcb.pem'),
-             'pckcrl': ('pck_crl.der', 'SGX-PCK-CRL', 'ca.pem'),
-             'rootcacrl': ('root_ca_crl.der', 'Root', 'ca.pem')}
-
-    def do_GET(self):
-        if self.is_away:
-            return self.send_error(503)
-        name, header, issuer = self.FILES[self.path.split('?')[0].split('/')[-1]]
-        body = Path(AUTHORITY, 'collateral', 'tdx' if self.path.startswith('/tdx/') else '', name).read_bytes()
-        chain = Path(AUTHORITY, issuer).read_bytes() + Path(AUTHORITY, 'root.pem').read_bytes()
-        self.send_response(200)
-        self.send_header(header + '-Issuer-Chain', urllib.parse.quote(chain))
-        self.send_header('Content-Length', len(body))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *args):
-        pass
-
-    @staticmethod
-    def open():
-        """Returns the options with which `pleiad collateral fetch` uses this service."""
-        server = http.server.HTTPServer(('127.0.0.1', 0), Vendor)
-        threading.Thread(target=server.serve_forever, kwargs={'poll_interval': 3600}, daemon=True).start()
-        os.mkdir('roots')
-        shutil.copy(AUTHORITY + '/root.pem', 'roots')
-        return ['--url', f'http://127.0.0.1:{server.server_port}', '--roots', path('roots')]
-
-    @staticmethod
-    def publish():
-        """A simulated machine has the authority publish at its start, unless it has done so that day."""
-        machine = start_machine(99)
-        machine.terminate()
-        machine.wait()
 
 
 def copy_member(source, folder):

@@ -20,7 +20,8 @@ from harness import simulator_control
 from harness.agents import UnixHTTP, free_port, start
 from harness.reference import PLEIAD, Reference, b64, end, ok, path, play, policy, read, until, write
 from harness.vault_host import AUTHORITY
-from unattended_hosts import Machine, Pod, Vendor, copy_member
+from harness.vendor import Vendor
+from unattended_hosts import Machine, Pod, copy_member
 
 DAY_S = 86400
 WEEKS = int(os.environ.get('WEEKS', 58))

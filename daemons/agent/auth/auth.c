@@ -1,6 +1,7 @@
 /* Authenticating a request, and Vault's routes for logins and tokens. */
 #include "daemons/agent/auth/auth.h"
 #include "daemons/agent/keys/keys.h"
+#include "daemons/common/expiry.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -53,6 +54,13 @@ static bool name_credential(char out[static NAME_SIZE], const struct agent_clien
     return true;
 }
 
+static void take_certificates_rights(struct agent_client *c)
+{
+    c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
+    if (c->peer)
+        pl_callers_note_issued(agent_client_name(c), c->certified_from_s, c->certified_until_s);
+}
+
 /* A child needs the certificate or the user that its parent needs. */
 static pl_err take_parents_rights(struct agent_client *c, const char *parent)
 {
@@ -61,7 +69,7 @@ static pl_err take_parents_rights(struct agent_client *c, const char *parent)
     if (strncmp(parent, CLIENT_PARENT, strlen(CLIENT_PARENT)) == 0 && strlen(parent) >= before_name)
         c->peer = agent_peer_of_name(parent + before_name);
     else if (strncmp(parent, "certificate:", strlen("certificate:")) == 0)
-        c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
+        take_certificates_rights(c);
     if (name_credential(present, c) && strcmp(present, parent) == 0)
         return PL_OK;
     return agent_explain(PL_FAIL(DENIED),
@@ -94,7 +102,7 @@ pl_err agent_authenticate(struct agent_client *c, const char *token)
         return PL_OK;
     c->peer = agent_peer_of_token(token);
     if (!c->peer)
-        c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
+        take_certificates_rights(c);
     return agent_explain(c->peer ? PL_OK : PL_FAIL(DENIED),
                          "the request has no known token or certificate");
 }

@@ -98,7 +98,7 @@ struct agent_client {
     void *tls;             /* the GnuTLS session, or NULL */
     struct agent_credentials *credentials;
     json_t *certified; /* the names in its certificate, once that has been checked */
-    int64_t certified_until_s;
+    int64_t certified_from_s, certified_until_s;
 };
 
 /* Registers a connection. NULL, with the reason in the log, when it is not to be served. */

@@ -209,6 +209,7 @@ static void verify(struct agent_client *c)
         gnutls_x509_crt_init(&certificate) != 0)
         return;
     if (gnutls_x509_crt_import(certificate, chain, GNUTLS_X509_FMT_DER) == 0) {
+        c->certified_from_s = gnutls_x509_crt_get_activation_time(certificate);
         c->certified_until_s = gnutls_x509_crt_get_expiration_time(certificate);
         read_names(c->certified, certificate);
     }

@@ -13,6 +13,7 @@ static void write_page(void *unused, struct pl_wr *page)
                                          .grant_s = pl_grant_expiry(session->new_key.grant)};
     (void)unused;
     pl_metric_expiries(page, expiries);
+    pl_metric_callers(page);
 }
 
 pl_err agent_metrics_start(const struct agent_config *config)

@@ -14,7 +14,7 @@ test('hosts_restore_operators', find_program('founding.py'), args: 'restore',
   depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd], protocol: 'tap', timeout: 900)
 test('hosts_services', find_program('services.py'), env: custody_env + {'VAULTD': vaultd.full_path()},
   args: [pleiad_console.full_path(), registryd.full_path(), witnessd.full_path()], suite: ['e2e', 'plain', 'manual'],
-  depends: typed_programs + [pleiad_agent, pleiad_console, pleiad_secret, registryd, vaultd, witnessd],
+  depends: typed_programs + [pleiad_agent, pleiad_console, pleiad_secret, registryd, simd, vaultd, witnessd],
   protocol: 'tap', timeout: 1800)
 test('hosts_disaster', find_program('disaster.py'), env: custody_env + {'VAULTD': vaultd.full_path()},
   suite: ['e2e', 'plain', 'manual'], depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd],

@@ -12,12 +12,14 @@ import sys
 
 from harness import ROOT, hosts
 
-PROGRAMS = [os.path.abspath(program) for program in sys.argv[1:]]
+PROGRAMS = [os.path.abspath(name) for name in sys.argv[1:]]
 hosts.isolate()
 from harness.custodians import end, ok, play, read  # noqa: E402
 from harness.founded import AGENT, FOUR, SERVICES, attempt, found, run  # noqa: E402
 from harness.hosts import journal, must, on, put, shell  # noqa: E402
 from harness.maintainer import eventually  # noqa: E402
+from harness.vault_host import program  # noqa: E402
+from harness.vendor import Vendor  # noqa: E402
 
 MACHINES = [*FOUR, *SERVICES]
 ENABLE_AGENT = "pleiad-service enable agent --kv secret --manage 'www-data=orders,secret/shop/*' "
@@ -176,18 +178,35 @@ def oneshots():
 
 
 def collateral():
+    """The mock of the vendor listens on the site's own network, which has no route out."""
+    def valid_to(host, folder):
+        status = run(host, f'pleiad collateral status --json --collateral {folder} --roots /etc/pleiad/mock-roots')
+        return json.loads(status)['collateral'][0]['valid_to']
+
+    Vendor.authority = 'vendor'
+    must(f'{program("pleiad-simd")} --new-authority vendor')
+    options = ' '.join(Vendor.open('203.0.113.100')[:2]) + ' --roots /etc/pleiad/mock-roots --retries 0'
     for host, unit, user, folder in [
             ('host1', 'collateral', 'collateral', '/etc/pleiad'),
             ('shop', 'collateral@pleiad-agent', 'agent', '/var/lib/pleiad-agent'),
             ('keeper', 'collateral@pleiad-backup', 'backup', '/var/lib/pleiad-backup/member'),
             ('keeper', 'collateral@pleiad-console', 'console', '/var/lib/pleiad-console')]:
-        put(host + '/etc/pleiad/collateral.env',
-            'PLEIAD_COLLATERAL_OPTIONS=--url http://127.0.0.1:1 --retries 0 --product Milan\n')
-        run(host, f'runuser -u pleiad-{user} -- mkdir -p {folder}/collateral/sgx-0;'
-                  f'systemctl start pleiad-{unit}.service || true; rmdir {folder}/collateral/sgx-0')
-        ok(f"pleiad-{unit}'s timer runs, and its service gets as far as the server, which is down",
-           shows(host, f'pleiad-{unit}.timer', 'ActiveState') == 'active' and
-           shows(host, f'pleiad-{unit}.service', 'ExecMainStatus') == '3', journal(host, 'pleiad-collateral*'))
+        folder, unit = folder + '/collateral', 'pleiad-' + unit
+        put(host + '/etc/pleiad/collateral.env', f'PLEIAD_COLLATERAL_OPTIONS={options}\n')
+        run(host, 'install -D -m 644 -t /etc/pleiad/mock-roots ../roots/root.pem;'
+                  f'runuser -u pleiad-{user} -- pleiad collateral fetch --collateral {folder} {options}'
+                  ' --tee sgx --fmspc 0053494d0000')
+        before, Vendor.is_away = valid_to(host, folder), True
+        ok(f"{unit}'s timer runs, and its service fails while the vendor is away",
+           shows(host, unit + '.timer', 'ActiveState') == 'active' and not succeeds(host, 'systemctl start ' + unit) and
+           shows(host, unit + '.service', 'ExecMainStatus') == '3', journal(host, 'pleiad-collateral*'))
+        must('sleep 1; find vendor/collateral -type f -exec touch -d "2 days ago" {} +')
+        Vendor.publish()
+        Vendor.is_away = False
+        ok('and renews the collateral when the vendor is back',
+           succeeds(host, 'systemctl start ' + unit) and valid_to(host, folder) > before,
+           journal(host, 'pleiad-collateral*'))
+        run(host, f'rm -r {folder}/sgx-*')
 
 
 def agent_settings():

@@ -18,7 +18,7 @@ DIGITAL_SIGNATURE, KEY_AGREEMENT, KEY_CERT_SIGN = 0, 4, 5
 class Holder:
     """A key and its certificate. A name with a dot is a client's, and any other a CA's."""
 
-    def __init__(self, name, issuer=None, key=None, days=(-1, 90), purpose=ExtendedKeyUsageOID.CLIENT_AUTH,
+    def __init__(self, name, issuer=None, key=None, days=(-90, 90), purpose=ExtendedKeyUsageOID.CLIENT_AUTH,
                  usage=None):
         self.key = key or ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
@@ -95,6 +95,16 @@ def test():
     ]:
         done = sign(file)
         ok(f'refused: {what}', done.returncode == 1 and cause in done.stderr, done.stderr)
+
+    team.take_over_hosts()
+    for what, file, named in [
+        ('an unauthorised caller', issued('mail.example', days=(-80, 5)), set()),
+        ('a short-lived certificate', issued(days=(-1, 5)), set()),
+        ('an authorised caller', issued(days=(-80, 5)), {'dns:web.example'}),
+    ]:
+        sign(file)
+        logged = {event['caller'] for host in team.hosts for event in host.events('caller-certificate-expiring')}
+        ok(f'the vaults {"warn" if named else "do not warn"} of the expiry of {what}', logged == named, logged)
 
 
 play(test, end)

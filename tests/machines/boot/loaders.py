@@ -88,6 +88,7 @@ def set_up():
     install(PLEIAD, "/usr/bin/pleiad")
     source = os.path.join(HERE, "../../../")
     install(source + "packaging/stage/stage-next-boot", "/usr/share/pleiad/stage-next-boot")
+    install(source + "packaging/stage/initramfs-expiry", "/usr/share/pleiad/initramfs-expiry")
     install(source + "packaging/stage/kernel-hook", "/etc/kernel/postinst.d/zzz-pleiad")
     for version in OLD, NEW:
         initramfs(f"{ROOT}/new/initrd.img-{version}", version)

@@ -397,6 +397,22 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_caller_certificate_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 9000000+0x50 1200000 9000000+0x40}
+      - {series: 'pleiad_caller_certificate_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1200000+0x20 9000000+0x70}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadCallerCertificateExpiring", alertstate="firing"})
+        eval_time: 90m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="node", instance="web1", initramfs="old"}', values: 1200000+0x40}
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="node", instance="web1", initramfs="new"}', values: 1300000+0x40}
+    promql_expr_test:
+      - expr: count by (initramfs) (ALERTS{alertname="PleiadCollateralExpiring", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{initramfs="old"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_secret_id_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 1200000+0x40}
       - {series: 'pleiad_secret_id_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 1300000+0x40}
     promql_expr_test:

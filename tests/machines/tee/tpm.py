@@ -4,15 +4,19 @@ import base64
 import hashlib
 import json
 import os
+import re
 import shutil
 import socket
+import time
+import urllib.request
 
 from harness.production import KEY, SECRET, Machine, Vault, desk, grant, initialise, read, refused, split_and_recover
 from harness.production import stop, stop_all, write
-from harness.e2e_scene import ok, path, play, until
+from harness.e2e_scene import events, free_port, ok, path, play, until
 
 SIGNING_KEY = ["--anchor", "anchor.json", "--key", "signer.key"]
 STORED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "stored")
+EXPIRING = "caller-certificate-expiring"
 UPDATE = "4:sha256=" + "ee" * 32  # another boot loader
 
 
@@ -134,6 +138,35 @@ def persistent_key(machine):
     ok("a persistent RSA attestation key works too", done.stdout == SECRET, done)
 
 
+def expiring_certificate(vault, app):
+    def days_left():
+        page = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}/metrics").read()
+        return [round((int(at) - time.time()) / 86400)
+                for at in re.findall(rb"^pleiad_caller_certificate_expiry_timestamp_seconds (\d+)$", page, re.M)]
+
+    def for_five_days(machine):
+        write("short.pem", desk.must("tpm", "certify", "--days", "5", stdin=machine.must("tpm", "key")))
+        return machine.but(PLEIAD_TPM_CERTIFICATE="short.pem")
+
+    address = f"127.0.0.1:{free_port()}"
+    stop(vault.process)
+    vault.start("--metrics", address).ready()
+    other = Tpm("unapproved", "another image")
+    other.enrol()
+    other.must("tpm", "measure", "anchor.json")
+    other = for_five_days(other).but(PLEIAD_MEASURED="anchor.json")
+    refused("a machine with another image cannot sign", other.pleiad("sign", *SIGNING_KEY, "message"), "DENIED")
+    other.pleiad("key", "list", "--anchor", "anchor.json")
+    ok("and the vault does not report its certificate", not days_left() and not vault.event(EXPIRING), read(vault.log))
+    for _ in range(2):
+        for_five_days(app).must("sign", *SIGNING_KEY, "--json", "message")
+    ok("it reports that of an authorised machine, and names the machine once", days_left() == [5] and
+       [e["caller"] for e in events(read(vault.log), EXPIRING)] == app.must("tpm", "key", "--digest").split(),
+       days_left(), read(vault.log))
+    app.must("sign", *SIGNING_KEY, "--json", "message")
+    ok("until the machine has a longer one", days_left() == [3650], days_left())
+
+
 def application_refusals(machine, app):
     write("stranger.pem", desk.must("tpm", "certify", "--dir", "other", stdin=app.must("tpm", "key")))
     refused("a TPM that another authority certified is refused",
@@ -218,6 +251,7 @@ def test():
     grant(json.loads(app.must("tee", "profile")), ["export", "describe", "sign"])
     split_and_recover(app)
     typed_key(app, vaults[0])
+    expiring_certificate(vaults[0], app)
     persistent_key(machines[3])
     application_refusals(machines[3], app)
     vault_refusals(vaults, app)
