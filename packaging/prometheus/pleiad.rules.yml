@@ -26,38 +26,6 @@ groups:
           summary: "Collateral on {{ $labels.instance }} has expired. Run pleiad collateral fetch."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralexpired
 
-      - alert: PleiadCertificateExpiring
-        expr: pleiad_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "A TLS certificate on {{ $labels.instance }} expires within 14 days, or has expired. Renew it."
-          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcertificateexpiring
-
-      # Callers may share a name, and the gauge follows the latest of them. The range finds one that has not renewed.
-      - alert: PleiadCallerCertificateExpiring
-        expr: min_over_time(pleiad_caller_certificate_expiry_timestamp_seconds[1h]) - time() < 14 * 86400
-        labels: {severity: warning}
-        annotations:
-          summary: "The certificate of a caller of {{ $labels.instance }} expires within 14 days. Its log names the caller."
-          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcallercertificateexpiring
-
-      - alert: PleiadSecretIdExpiring
-        expr: pleiad_secret_id_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "A secret id that {{ $labels.instance }} accepts expires within 14 days. Run pleiad team secret-id."
-          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadsecretidexpiring
-
-      - alert: PleiadGrantExpiring
-        expr: pleiad_grant_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The grant of {{ $labels.instance }} expires within 14 days, or has expired. Run pleiad grant issue."
-          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadgrantexpiring
-
       - alert: PleiadWitnessLagging
         expr: pleiad_witnesses_failing > 0
         for: 10m
@@ -153,6 +121,41 @@ groups:
         annotations:
           summary: "A log file of {{ $labels.instance }} is damaged. The log-damaged event names it; restore it from a backup."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadlogdamaged
+
+  # These need the metrics of agents and consoles. Vaults report their callers' certificates too.
+  - name: pleiad-agents
+    rules:
+      - alert: PleiadCertificateExpiring
+        expr: pleiad_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A TLS certificate on {{ $labels.instance }} expires within 14 days, or has expired. Renew it."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcertificateexpiring
+
+      # Callers may share a name, and the gauge follows the latest of them. The range finds one that has not renewed.
+      - alert: PleiadCallerCertificateExpiring
+        expr: min_over_time(pleiad_caller_certificate_expiry_timestamp_seconds[1h]) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of a caller of {{ $labels.instance }} expires within 14 days. Its log names the caller."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcallercertificateexpiring
+
+      - alert: PleiadSecretIdExpiring
+        expr: pleiad_secret_id_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A secret id that {{ $labels.instance }} accepts expires within 14 days. Run pleiad team secret-id."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadsecretidexpiring
+
+      - alert: PleiadGrantExpiring
+        expr: pleiad_grant_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The grant of {{ $labels.instance }} expires within 14 days, or has expired. Run pleiad grant issue."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadgrantexpiring
 
   # These need the files that pleiad-hold and pleiad-ratings.timer write for a textfile collector.
   - name: pleiad-hosts

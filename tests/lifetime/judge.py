@@ -97,10 +97,14 @@ def is_unfinished_split(call):
 
 
 def has_failed_change(call):
-    """Its command has failed, or is still running. A repair may be denied only what needs the quorum."""
+    """Its command has failed, or is still running. A repair may be denied only what needs the quorum. After the
+    crowd, it may leave only a freeze on which the vaults and the record differ."""
     text = call.failure.text
-    is_explained = '[DENIED]' not in text or 'that takes 2 administrators' in text
-    return call.life.is_crowded and call.thing and call.thing.is_in_doubt and is_explained
+    if call.life.is_crowded:
+        is_explained = '[DENIED]' not in text or 'that takes 2 administrators' in text
+    else:
+        is_explained = 'differ on whether the key is frozen' in text
+    return call.thing and call.thing.is_in_doubt and is_explained
 
 
 def has_missed_change_of_quorum(call):

@@ -66,7 +66,7 @@ def frozen_keys(team):
         team.by_quorum('key', 'delete', '--key', name)
         ok('the quorum deletes it', team.states(name) == {'deleted'}, team.states(name))
     team.does('ann', 'dev', 'down')
-    team.set_up()
+    Reference.set_up(team)
     team.refuses('after a restart, its destruction by an agent', 'destroy a key that was frozen', 'agent2', 'key',
                  'destroy', '--key', 'whole', '--yes')
     team.by_quorum('key', 'destroy', '--key', 'whole', '--yes')
@@ -299,4 +299,5 @@ class WithoutStrictRules(TeamWithoutStrictRules, Team):
 SCENARIOS = frozen_keys, policies, strict_rules, transit_deletions, replaced_copies, older_team
 scenario, = (each for each in SCENARIOS if each.__name__ == sys.argv[1])
 options = ('--spare', '1') if scenario is strict_rules else ()
-play(lambda: scenario({older_team: Older, strict_rules: WithoutStrictRules}.get(scenario, Team)(*options)), end)
+kinds = {older_team: Older, strict_rules: WithoutStrictRules, frozen_keys: WithoutStrictRules}
+play(lambda: scenario(kinds.get(scenario, Team)(*options)), end)
