@@ -347,7 +347,11 @@ static pl_err print_one(const struct tool *t, struct pl_approval *a, const char 
     struct pl_jw j = pl_jw(&w);
     if (!t->json) {
         tool_approval_show(stdout, a);
-        printf("state      %s\n", pl_approval_state(a));
+        const size_t missing = pl_approval_missing(a);
+        if (missing && strcmp(pl_approval_state(a), "approved") == 0)
+            printf("state      signed, but %zu more must sign\n", missing);
+        else
+            printf("state      %s\n", pl_approval_state(a));
         return PL_OK;
     }
     PL_TRY(tool_approval_json(&j, a, path));
@@ -417,7 +421,9 @@ static pl_err list_one(const struct tool *t, struct listing *l, const char *path
     tool_cell(&l->table, info->op);
     tool_cell(&l->table, pl_team_key_name(shown, info->key));
     tool_cellf(&l->table, "%zu", info->signatures);
-    tool_cell(&l->table, a ? pl_approval_state(a) : pl_error_name(e));
+    const char *state = a ? pl_approval_state(a) : pl_error_name(e);
+    const bool lacks_quorum = a && !info->targets && pl_team_missing(a, NULL);
+    tool_cell(&l->table, lacks_quorum && strcmp(state, "approved") == 0 ? "signed" : state);
     tool_cell(&l->table, until);
     return PL_OK;
 }

@@ -116,7 +116,7 @@ static int take(struct tool *t, const struct tool_opt *o, const char *value)
 /* One option at argv[*i]; moves *i over a value that stands by itself. */
 static int option(struct tool *t, int argc, char **argv, int *i)
 {
-    const char *word = argv[*i], *value = NULL;
+    char *word = argv[*i], *value = NULL;
     const struct tool_opt *o;
     if (word[1] == '-') {
         size_t n = strcspn(word + 2, "=");
@@ -128,13 +128,25 @@ static int option(struct tool *t, int argc, char **argv, int *i)
         o = o ? o : find_letter(tool_common_opts, word[1]);
         value = word[2] ? word + 2 : NULL;
     }
+    if (!o && word[1] != '-' && t->cmd->max_args)
+        return tool_usage(t, "unknown option %s; if it is a name, give it last, after --", word);
     if (!o)
         return tool_usage(t, "unknown option %s", word);
     if (o->arg == TOOL_FLAG)
         return value ? tool_usage(t, "--%s takes no value", o->name) : take(t, o, "");
     if (!value && *i + 1 < argc)
         value = argv[++*i];
-    return value ? take(t, o, value) : tool_usage(t, "--%s needs a value", o->name);
+    return value ? take(t, o, tool_value_tidy(t, o, value))
+                 : tool_usage(t, "--%s needs a value", o->name);
+}
+
+/* Mail and chat programs turn the two hyphens of an option into a dash. */
+static bool is_option_with_dash(const struct tool *t, const char *word)
+{
+    struct pl_span name = pl_span_str(word);
+    const char *plain = pl_input_plain(&name);
+    return plain && *plain == '-' &&
+           find(t->cmd->opts, (const char *)name.p, strcspn((const char *)name.p, "="));
 }
 
 static bool replaced(const struct tool *t, const struct tool_opt *o)
@@ -213,8 +225,10 @@ int tool_parse(struct tool *t, int argc, char **argv)
     for (; i < argc; i++) {
         if (!only_args && strcmp(argv[i], "--") == 0) {
             only_args = true;
+        } else if (!only_args && is_option_with_dash(t, argv[i])) {
+            return tool_usage(t, "%s begins with a typographic dash; type two hyphens", argv[i]);
         } else if (only_args || argv[i][0] != '-' || !argv[i][1]) {
-            t->args[t->n_args++] = argv[i];
+            t->args[t->n_args++] = tool_value_tidy(t, NULL, argv[i]);
         } else if ((code = option(t, argc, argv, &i)) >= 0) {
             return code;
         }

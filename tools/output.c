@@ -90,6 +90,8 @@ static void put_subject(const struct tool *t, const char *what)
     fputs("pleiad: ", stderr);
     if (what && *what) {
         tool_put(stderr, what);
+        if (what[strlen(what) - 1] == '\r')
+            fputs(" (which ends in a carriage return)", stderr);
         fputs(": ", stderr);
     }
 }
@@ -97,6 +99,8 @@ static void put_subject(const struct tool *t, const char *what)
 void tool_fail_as(const struct tool *t, const char *what, pl_err e, const char *text, ...)
 {
     va_list ap;
+    if (t->mutes_failures)
+        return;
     put_subject(t, what);
     va_start(ap, text);
     put_format(stderr, text, ap);
@@ -109,12 +113,15 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
     enum pl_code c = pl_err_code(e);
     struct pl_input_fault fault;
     char detail[sizeof(fault.cause)] = "", message[PL_MESSAGE_SIZE];
+    if (t->mutes_failures)
+        return tool_exit_for(e);
     if (more)
         vsnprintf(detail, sizeof(detail), more, *ap);
     tool_blame(&fault, t, e, what, detail);
+    const bool is_whole = tool_blame_attachment(&fault, t, e);
     put_subject(t, fault.where);
     pl_message(message, sizeof(message), c, fault.cause);
-    tool_put(stderr, message);
+    tool_put(stderr, is_whole ? fault.cause : message);
     put_code(t, e);
     return tool_exit_for(e);
 }
@@ -176,10 +183,32 @@ const char *tool_tint(const struct tool *t, enum tool_tint tint)
     return coloured(t) ? codes[tint] : "";
 }
 
+/* Writes lines of text with a question mark for each other control character, and says so. */
+static pl_err write_to_terminal(struct pl_span text)
+{
+    const uint8_t *p = text.p, *const end = p + text.n, *plain = p;
+    uint32_t c = 0;
+    for (size_t n; p < end; p += n ? n : 1) {
+        n = pl_utf8_one(p, end);
+        const bool is_layout = *p == '\n' || *p == '\t' || (*p == '\r' && p + 1 < end && p[1] == '\n');
+        if (is_layout || (n > 0 && !steers(p, n, &c)))
+            continue;
+        PL_TRY(pl_fd_write(STDOUT_FILENO, pl_span(plain, (size_t)(p - plain))));
+        PL_TRY(pl_fd_write(STDOUT_FILENO, PL_LIT("?")));
+        plain = p + (n ? n : 1);
+    }
+    PL_TRY(pl_fd_write(STDOUT_FILENO, pl_span(plain, (size_t)(end - plain))));
+    if (plain != text.p)
+        fputs("pleiad: control characters are shown as ?; a file or pipe gets them\n", stderr);
+    return PL_OK;
+}
+
 pl_err tool_out_bytes(struct pl_span bytes, bool secret)
 {
     PL_REQUIRE(!secret || !isatty(STDOUT_FILENO), TERMINAL);
     PL_TRY(tool_out_end()); /* past stdio, which would keep a copy of a secret in its buffer */
+    if (bytes.n && isatty(STDOUT_FILENO))
+        return write_to_terminal(bytes);
     return pl_fd_write(STDOUT_FILENO, bytes);
 }
 

@@ -80,6 +80,9 @@ struct tool {
         char spelled[TOOL_SPELLED_BYTES]; /* a time, duration or hex value in its strict form */
     } given[TOOL_VALUES_MAX];
     unsigned n_given;
+    char tidied[2048]; /* the values that tool_value_tidy() has changed */
+    size_t tidied_n;
+    bool mutes_failures; /* a request for approval has taken the place of the call that failed */
     int64_t started_ms; /* monotonic, for progress */
     bool progress_shown;
     unsigned key_traits; /* bits of enum tool_key_trait, which the command sets first */

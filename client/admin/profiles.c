@@ -5,6 +5,7 @@
 #include "client/admin/profiles.h"
 #include "policy/staged.h"
 #include "policy/transfer.h"
+#include "private/new_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,6 +166,7 @@ pl_err pl_staged_compose(struct pl_wr *out, const struct pl_stage_spec *spec)
 static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *out_id)
 {
     PL_REQUIRE(spec->name && (spec->claim || !spec->claims), CALL_ARGUMENT);
+    PL_TRY(pl_check_new_name(spec->name));
     PL_TRY(pl_staged_compose(&a->document, spec));
     if (pl_staged_is_placeholder(a->app->crypto, pl_wr_span(&a->document))) {
         pl_app_say(a->app, "", "its measurement is all zeros, which no program has");

@@ -112,14 +112,24 @@ static void advise_on_hosts(struct advisor *a)
                 add(a, h->vault[i]->place.endpoint, p);
 }
 
+/* The command that gives a constellation its first vaults. Only the simulator makes these files. */
+static const char *first_step(const struct pl_health *h)
+{
+    if (folder_has(h, "/founding"))
+        return "pleiad dev up --team";
+    if (folder_has(h, "/authority"))
+        return "pleiad dev up";
+    return pl_anchor_roster(h->hsm->anchor) ? "pleiad team found REPLY..."
+                                            : "pleiad constellation add ADDRESS...";
+}
+
 static void advise_on_vaults(struct advisor *a)
 {
     const struct pl_health *h = a->report;
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     bool pending = folder_has(h, "/constellation.next.json");
     if (!h->summary.members)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet",
-               "pleiad constellation add ADDRESS...");
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet", first_step(h));
     /* The silent vaults come first, since the others may only lack them as witnesses. */
     for (size_t i = 0; i < h->summary.members; i++)
         if (pl_vault_is_silent(h->vault[i]))

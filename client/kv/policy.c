@@ -3,6 +3,7 @@
 #include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "policy/team/annex.h"
+#include "private/secrets.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -204,4 +205,10 @@ pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const cha
 pl_err pl_kv_find_edit_policy(struct pl_hsm_result **out, struct pl_kv *kv, const char *path)
 {
     return find(out, kv, path, false);
+}
+
+bool pl_kv_caller_is_administrator(const struct pl_kv *kv)
+{
+    const struct pl_roster_member *member = pl_anchor_member(kv->hsm->anchor, kv->hsm->app);
+    return member && member->role == PL_API_ROLE_ADMIN;
 }

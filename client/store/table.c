@@ -1,5 +1,7 @@
 /* The table of a key's files, and parsing their names. */
 #include "client/store/store.h"
+#include "private/explain.h"
+#include "private/new_name.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -65,6 +67,16 @@ pl_err pl_hsm_check_name(const char *name)
 {
     PL_REQUIRE(name && is_name(name, strlen(name)), NAME_FORM);
     return PL_OK;
+}
+
+pl_err pl_check_new_name(const char *name)
+{
+    if (name[0] != '-')
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(POLICY_NAME),
+                          "the new name %.64s begins with a hyphen, so commands would take it for "
+                          "an option; choose another",
+                          name);
 }
 
 /* A name may contain dots. No suffix is the end of another, so at most one dot starts a suffix. */

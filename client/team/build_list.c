@@ -6,6 +6,7 @@
 #include "client/team/builds.h"
 #include "platform/name.h"
 #include "policy/staged.h"
+#include "private/new_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -389,11 +390,15 @@ static pl_err sign_proposal(struct edit *e, struct pl_hsm *hsm, const struct pl_
     PL_TRY(pl_clock_wall(&date_s));
     if (retirement && retirement->m.date >= date_s)
         date_s = retirement->m.date + 1;
-    if (pl_staged_compose(&staged, spec) != PL_OK || staged.n > PL_STAGED_BYTES ||
+    const pl_err composed = pl_staged_compose(&staged, spec);
+    if (pl_err_code(composed) == PL_E_JCS_VALUE)
+        return pl_hsm_explain(composed, "the note or a claim has one, such as a line break");
+    if (composed != PL_OK || staged.n > PL_STAGED_BYTES ||
         pl_parse(&memory, PL_API_staged, &m, pl_wr_span(&staged)) != PL_OK)
         return pl_hsm_explain(PL_FAIL(POLICY_LIMIT),
                               "a proposal has at most %d bytes, with a note of 1 to 512 bytes of "
-                              "printable text, and at most 16 claims of 160",
+                              "printable text, and at most 16 claims of 160; shorten the note, "
+                              "the claims or the profile",
                               PL_STAGED_BYTES);
     PL_TRY(pl_proposal_write(&statement, pl_wr_span(&staged), date_s, e->holds.roster->team));
     e->proposal = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);
@@ -414,6 +419,10 @@ pl_err pl_build_stage(struct pl_hsm *hsm, const struct pl_stage_spec *spec, uint
     for (size_t i = 0; i < n; i++)
         if (takes_name(&listed[i].id, &e.id))
             return refuse_name(&e.id, "");
+    if (!pl_roster_lists(e.holds.roster, e.id.application, e.id.sha256))
+        PL_TRY(pl_check_new_name(spec->name));
+    if (!n)
+        PL_TRY(pl_check_new_name(spec->app));
     PL_TRY(sign_proposal(&e, hsm, spec));
     return finish_edit(&e, hsm);
 }

@@ -6,6 +6,7 @@
 #include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
 #include "policy/config.h"
+#include "private/new_name.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -170,6 +171,8 @@ static pl_err set_member(struct pl_roster_draft *d, const struct pl_team_change 
         return refuse("a new member needs a key or a passkey", c->member);
     if (i == MEMBERS_MAX)
         return refuse("a team has at most 256 members", "");
+    if (i == d->m.members.n)
+        PL_TRY(pl_check_new_name(c->member));
     struct pl_api_team_member *m = &d->member[i];
     if (i == d->m.members.n)
         d->member[d->m.members.n++] =
@@ -215,9 +218,11 @@ static pl_err join_group(struct pl_roster_draft *d, const char *group, const cha
     const size_t g = find_group(d, group);
     if (g == LIST_MAX)
         return refuse("a team has at most 64 groups", "");
-    if (g == d->m.groups.n)
+    if (g == d->m.groups.n) {
+        PL_TRY(pl_check_new_name(group));
         d->group[d->m.groups.n++] =
             (struct pl_api_team_group){{d->in_group[g], 0}, keep_text(d, group)};
+    }
     if (member && find_in_group(d, g, member) == d->group[g].members.n)
         d->in_group[g][d->group[g].members.n++] = pl_draft_keep(d, pl_span_str(member));
     return PL_OK;

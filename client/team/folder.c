@@ -4,6 +4,7 @@
 #include "client/team/state.h"
 #include "platform/input/input.h"
 #include "private/founding.h"
+#include "private/new_name.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
         return pl_hsm_explain(PL_FAIL(ROSTER_FORM),
                               "the member's name is not a valid name: policies refer to it like a "
                               "login name, so use 1 to 31 of a-z A-Z 0-9 - _ .");
+    PL_TRY(pl_check_new_name(s->member));
     PL_TRY(pl_clock_wall(&m.date));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
     if (pl_api_write_roster(&text, &m) != PL_OK)

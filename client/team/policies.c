@@ -8,6 +8,7 @@
 #include "policy/change.h"
 #include "policy/data_owner.h"
 #include "private/agent_policies.h"
+#include "private/new_name.h"
 #include "private/templates.h"
 
 #include <stdio.h>
@@ -60,6 +61,8 @@ pl_err pl_team_change_policy(struct pl_team *team, const struct pl_team_change *
             first = i;
             PL_TRY(pl_team_draft_withdrawal(team, i));
         }
+    if (p && first == n)
+        PL_TRY(pl_check_new_name(entry.name));
     if (p)
         return pl_team_draft_policy(team, first, &entry, pl_policy_text(p));
     return first < n ? PL_OK : refuse("the team has approved no such policy", entry.name);

@@ -13,6 +13,7 @@
 #include "platform/input/input.h"
 #include "private/archive.h"
 #include "private/founding.h"
+#include "private/new_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,9 +98,6 @@ static bool read_statement(struct pl_reply *r, struct pl_span statement)
 static pl_err refuse_other_file(struct pl_span text)
 {
     const struct pl_span typ = pl_json_member(pl_json_member(text, "statement"), "typ");
-    if (pl_span_is(pl_json_member(text, "typ"), "\"pleiad-invitation-1\""))
-        return REFUSE("this is an invitation and not a reply; its recipient writes one with "
-                      "`pleiad join INVITATION --out REPLY`");
     if (pl_span_contains(typ, "pleiad-reply-") && !pl_span_is(typ, "\"" TYP "\""))
         return REFUSE("a later release has written this reply; update this program");
     return REFUSE("this is no reply to an invitation, or it is incomplete; " AGAIN);
@@ -180,6 +178,8 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
                       self->name, role_of(r, self), is_service ? "the" : "a new", role);
     if (self)
         return PL_OK;
+    if (!named)
+        PL_TRY(pl_check_new_name(name));
     if (named && !(is_service && is(role, role_of(r, named))))
         return REFUSE("the member %s has another key; %s joins with --identity and that key, and "
                       "anybody else with another --name",

@@ -14,6 +14,9 @@ pl_err pl_secret_paths(struct pl_hsm *hsm, pl_secret_path_callback *each, void *
 /* Whether the mount of this path has secrets, settings or a key. */
 pl_err pl_kv_mount_exists(bool *out, struct pl_kv *kv, const char *path);
 
+/* Whether the caller is one of the team's administrators. */
+bool pl_kv_caller_is_administrator(const struct pl_kv *kv);
+
 /* The name of the next mount that has secrets in the old format, or nothing after the last. *cursor
  * is 0 at first. The name borrows from the inventory. */
 struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t *cursor);

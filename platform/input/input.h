@@ -98,11 +98,47 @@ const char *pl_input_duration(uint64_t *out_ms, struct pl_span text);
  * sha256:, or of a line that sha256sum or `openssl dgst` printed. Their number may be odd or 0. */
 const char *pl_input_digest(struct pl_wr *out, struct pl_span text);
 
+/* ---- What mail and chat programs do ---- */
+
+/* Takes one of Pleiad's JSON documents out of a message: it removes the text above and below, a
+ * prefix such as "> " and a Markdown fence. It also joins the lines of a signed document that was
+ * cut at a fixed width. pl_input_json_check() names the damage that is left. */
+void pl_input_mail(struct pl_wr *file);
+/* Appends an id or code without line ends and invisible characters, without the spaces and quotes
+ * around it, and with hyphens for typographic dashes. */
+void pl_input_id(struct pl_wr *out, struct pl_span text);
+/* Appends the trimmed text with one space for each line end or tab and the white space after it. */
+void pl_input_one_line(struct pl_wr *out, struct pl_span text);
+/* If *text begins with a typographic dash, space or quote, or an invisible character, moves behind
+ * that and returns its ASCII form, which may be "". Otherwise returns NULL. */
+const char *pl_input_plain(struct pl_span *text);
+
 /* ---- JSON ---- */
 
-/* All that a JSON file needs: pl_input_text() and pl_input_json_check(), then pl_input_values() for
- * a policy, profile, anchor or scenario, or pl_input_canonical() for a descriptor, a grant or a
- * document whose "typ" starts with "pleiad-". An error has a fault with line and column. */
+enum pl_input_kind {
+    PL_INPUT_UNKNOWN = 0,
+    PL_INPUT_OTHER, /* a document of Pleiad's that has no value below */
+    PL_INPUT_INVITATION,
+    PL_INPUT_REPLY,
+    PL_INPUT_REQUEST,
+    PL_INPUT_RESTORE,
+    PL_INPUT_ANCHOR,
+    PL_INPUT_POLICY,
+    PL_INPUT_GRANT,
+    PL_INPUT_PROFILE,
+    PL_INPUT_DESCRIPTOR,
+    PL_INPUT_PUBLIC_KEY,
+    PL_INPUT_PRIVATE_KEY,
+};
+/* What a file claims to be. */
+enum pl_input_kind pl_input_kind_of(struct pl_span text);
+/* Whether the text, which need not be JSON, has the type of one of Pleiad's documents in it. */
+bool pl_input_mentions_type(struct pl_span text);
+
+/* All that a JSON file needs: pl_input_text(), pl_input_mail() and pl_input_json_check(), then
+ * pl_input_values() for a policy, profile, anchor or scenario, or pl_input_canonical() for a
+ * descriptor, a grant or a document whose "typ" starts with "pleiad-". An error has a fault with
+ * line and column. */
 PL_CHECKED pl_err pl_input_document(struct pl_wr *file, const char *path);
 /* Whether it is a document that a program wrote and signed, such as a descriptor or a grant. */
 bool pl_input_is_signed(struct pl_span json);

@@ -16,6 +16,18 @@ static struct pl_input_place place_of(struct pl_span text, const uint8_t *at)
     return place;
 }
 
+static bool has_broken_string(struct pl_span text)
+{
+    bool quoted = false;
+    for (size_t i = 0; i < text.n; i++) {
+        if (quoted && text.p[i] == '\n')
+            return true;
+        quoted ^= text.p[i] == '"';
+        i += quoted && text.p[i] == '\\';
+    }
+    return false;
+}
+
 /* The likely cause of a syntax error at this offset. */
 static const char *syntax_cause(struct pl_span text, size_t at)
 {
@@ -29,6 +41,7 @@ static const char *syntax_cause(struct pl_span text, size_t at)
         {"\xe2\x80\x9c", quotes},
         {"\xe2\x80\x9d", quotes},
         {"`", "remove the Markdown fence"},
+        {">", "the text is quoted; remove the > before each line, or get it as an attachment"},
         {"\xc2\xa0", "replace this no-break space with an ordinary one"},
     };
     const struct pl_span before = pl_trimmed(pl_span(text.p, at));
@@ -36,7 +49,12 @@ static const char *syntax_cause(struct pl_span text, size_t at)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         if (pl_input_skip(&rest, rows[i][0]))
             return rows[i][1];
-    if (rest.n == 0 || before.n == 0)
+    if (before.n == 0)
+        return pl_text_from(rest, "{").n ? "remove the text before the opening brace" : "";
+    if (has_broken_string(text))
+        return "a line ends inside a string; if a mail program has wrapped the lines, get the "
+               "file as an attachment, and otherwise add the missing quote";
+    if (rest.n == 0)
         return "";
     const uint8_t last = before.p[before.n - 1], next = rest.p[0];
     if (last == ',' && (next == '}' || next == ']'))

@@ -18,9 +18,9 @@ static void as_certificates(struct pl_wr *file) { pl_input_pem(file, "CERTIFICAT
 
 static void rewrite(struct pl_span input)
 {
-    void (*const rewriters[])(struct pl_wr *) = {pl_input_text,      pl_input_binary,
-                                                 pl_input_decoded,   as_certificates,
-                                                 pl_input_canonical, pl_input_compact};
+    void (*const rewriters[])(struct pl_wr *) = {
+        pl_input_text,      pl_input_binary,  pl_input_decoded, as_certificates,
+        pl_input_canonical, pl_input_compact, pl_input_mail};
     for (size_t i = 0; i < sizeof(rewriters) / sizeof(*rewriters); i++) {
         struct pl_wr file PL_CLEANUP(pl_wr_free) = copy_of(input);
         rewriters[i](&file);
@@ -48,6 +48,11 @@ static void values(struct pl_span input)
     struct pl_wr digits PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
     int64_t seconds;
     uint64_t milliseconds;
+    pl_input_id(&digits, input);
+    pl_input_one_line(&digits, input);
+    FUZZ_CHECK(!pl_text_from(pl_wr_span(&digits), "\r").n);
+    digits.n = 0;
+    (void)pl_input_kind_of(input);
     (void)pl_input_time(&seconds, input);
     (void)pl_input_duration(&milliseconds, input);
     if (pl_input_digest(&digits, input))

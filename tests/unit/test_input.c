@@ -46,6 +46,35 @@ TEST(text)
     check_rewrite(pl_input_text, test_hex("6100620063006400"), PL_LIT("abcd"));
 }
 
+#define SIGNED "{\"a\":\"b c\",\"typ\":\"pleiad-key-1\"}"
+
+TEST(mail)
+{
+    static const char *const undone[][2] = {
+        {"Hi,\n> > " SIGNED "\n> Ann\n", "\n" SIGNED "\n"},
+        {"```json\n" SIGNED "\n```\n", "\n" SIGNED "\n"},
+        {"`" SIGNED "`", SIGNED "\n"},
+        {"{\"a\":\"b c\",\"t\nyp\":\"pleiad-k\ney-1\"}\n", SIGNED},
+        {"> {\n>\n>  \"pleiad_policy\": 1\n> }\n", "{\n\n \"pleiad_policy\": 1\n}\n"},
+    };
+    static const char *const named[][2] = {
+        {"{\"a\":\"b\nc\",\"typ\":\"pleiad-key-1\"}", "wrapped"},
+        {"{\"a\":\"b c\",\"t=\nyp\":\"pleiad-k=\ney-1\"}", "wrapped"},
+        {"{\"pleiad_p\nolicy\":1,\"\na\":1}", "wrapped"}, /* nothing would reveal a lost space */
+        {"{\"pleiad_policy\":1}\n,\"quotas\":1}", "at the document"},
+        {"\"quotas\":1},\n{\"pleiad_policy\":1}", "at the document"},
+        {"Hi,\n" SIGNED "\n" SIGNED, "text before"},
+        {"> {\"a\":1}", "quoted"},
+    };
+    for (size_t i = 0; i < COUNT(undone); i++)
+        check_rewrite(pl_input_mail, pl_span_str(undone[i][0]), pl_span_str(undone[i][1]));
+    for (size_t i = 0; i < COUNT(named); i++) {
+        struct pl_wr file PL_CLEANUP(pl_wr_free) = file_of(pl_span_str(named[i][0]));
+        const struct pl_input_fault *fault = pl_input_fault(pl_input_document(&file, "file"));
+        CHECK(fault && strstr(fault->cause, named[i][1]));
+    }
+}
+
 #define DER    "30060201fb0201ff"
 #define PEM(b) "-----BEGIN CERTIFICATE-----" b "MAYCAfsCAf8=" b "-----END CERTIFICATE-----"
 static const char *const der_as_text[] = {

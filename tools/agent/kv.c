@@ -315,6 +315,7 @@ static pl_err restore(struct command *c)
     PL_TRY(agent_sdk(pl_saved_secret_read(&found, c->x.store, tool_text(c->t, "from"), c->x.path,
                                           (uint32_t)tool_number(c->t, "version", 0))));
     PL_TRY(kv_secret_parse(&saved, found.entry));
+    c->x.restores = true;
     PL_REQUIRE(kv_value_is_valid(agent_result_span(found.value)), RECORD_ALTERED);
     const bool versioned = !(live.exists ? live.unversioned : saved.unversioned);
     const uint64_t current = live.current;
@@ -369,6 +370,19 @@ static pl_err migrate(struct command *c)
     return PL_OK;
 }
 
+/* The usual policies name only agents, which an administrator need not know. */
+static void advise_administrator(const struct command *c, pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    const bool lacks_policy = code == PL_E_TEAM_CONSENT && !c->policy.n;
+    if ((lacks_policy || code == PL_E_RECORD_WRITER || code == PL_E_DENIED) && c->x.store &&
+        pl_kv_caller_is_administrator(c->x.store))
+        tool_note(c->t,
+                  "by default, only agents store and read KV secrets; on an agent's host, run this "
+                  "command as the agent's user, with --dir /var/lib/pleiad-agent (on the "
+                  "simulator, --dir .pleiad/agent1)");
+}
+
 int tool_kv_run(struct tool *t)
 {
     static const struct verb {
@@ -392,5 +406,9 @@ int tool_kv_run(struct tool *t)
     pl_err e = begin(&c, verb->takes_folder);
     if (e == PL_OK)
         e = verb->run(&c);
-    return e == PL_OK ? TOOL_DONE : fail(t, t->args[0], e, agent_detail());
+    if (e == PL_OK)
+        return TOOL_DONE;
+    const int status = fail(t, t->args[0], e, agent_detail());
+    advise_administrator(&c, e);
+    return status;
 }

@@ -11,10 +11,18 @@
 const char *tool_value_spell(char out[static TOOL_SPELLED_BYTES], const struct tool_opt *o,
                              const char *value);
 
+/* An id without what a chat has done to it, or a note on one line; any other value as it is. `o` is
+ * NULL for an argument. The result lasts as long as `t`. */
+char *tool_value_tidy(struct tool *t, const struct tool_opt *o, char *value);
+
 /* Corrects what an error is said to be about, and adds line and column where they are known.
  * `what` may be NULL; `detail` is the caller's addition to the error's text, or "". */
 void tool_blame(struct pl_input_fault *out, const struct tool *t, pl_err e, const char *what,
                 const char *detail);
+
+/* If fault->where is a file that the command was given, and is of another kind than it takes,
+ * returns true, and fault->cause becomes the whole message. */
+bool tool_blame_attachment(struct pl_input_fault *fault, const struct tool *t, pl_err e);
 
 /* Reads a text file, and a JSON file as pl_input_document() does. */
 PL_CHECKED pl_err tool_document_read(struct pl_wr *out, const char *path, size_t max);

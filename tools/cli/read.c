@@ -8,7 +8,8 @@ static bool is_json(struct pl_span text, const char *path)
 {
     const char *dot = strrchr(path, '.');
     text = pl_trimmed(text);
-    return (text.n && text.p[0] == '{') || (dot && strcmp(dot, ".json") == 0);
+    return (text.n && text.p[0] == '{') || (dot && strcmp(dot, ".json") == 0) ||
+           pl_input_mentions_type(text);
 }
 
 /* Puts the profile's place in the anchor before the pointer of an error. */
@@ -59,6 +60,7 @@ static pl_err find_mistake(struct pl_span written, struct pl_span json, const ch
 pl_err tool_document_read(struct pl_wr *out, const char *path, size_t max)
 {
     PL_TRY(pl_input_read(out, path, max));
+    pl_input_mail(out);
     if (!is_json(pl_wr_span(out), path))
         return PL_OK;
     struct pl_wr written PL_CLEANUP(pl_wr_free) = pl_wr_heap(out->n + 1);

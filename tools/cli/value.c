@@ -2,6 +2,7 @@
 #include "tools/cli/input.h"
 
 #include <string.h>
+#include <unistd.h>
 
 static bool has_meta(const struct tool_opt *o, const char *meta)
 {
@@ -70,4 +71,29 @@ const char *tool_value_spell(char out[static TOOL_SPELLED_BYTES], const struct t
         w.n = 0;
     out[w.bad ? 0 : w.n] = 0;
     return cause;
+}
+
+static bool is_id(const struct tool *t, const struct tool_opt *o, const char *value)
+{
+    if (o)
+        return has_meta(o, "HEX") || has_meta(o, "ID") || has_meta(o, "DIGEST") ||
+               has_meta(o, "NUMBER");
+    const char *args = t->cmd->args ? t->cmd->args : "";
+    return (strstr(args, "ID") || strstr(args, "VAULT") || strcmp(args, "PROFILE") == 0) &&
+           access(value, F_OK) != 0;
+}
+
+char *tool_value_tidy(struct tool *t, const struct tool_opt *o, char *value)
+{
+    char *tidied = t->tidied + t->tidied_n;
+    struct pl_wr w = pl_wr_fixed(tidied, sizeof(t->tidied) - t->tidied_n);
+    if (is_id(t, o, value))
+        pl_input_id(&w, pl_span_str(value));
+    else if (o && strcmp(o->name, "note") == 0)
+        pl_input_one_line(&w, pl_span_str(value));
+    pl_wr_u8(&w, 0);
+    if (w.bad || !*tidied || strcmp(tidied, value) == 0)
+        return value;
+    t->tidied_n += w.n;
+    return tidied;
 }

@@ -139,6 +139,7 @@ static pl_err put_file(struct draft *d, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_input_read(&text, path, PART_MAX));
+    pl_input_mail(&text);
     PL_TRY(pl_input_json_check(pl_wr_span(&text), path));
     PL_TRY(pl_input_json_strict(pl_wr_span(&text), path));
     PL_TRY(pl_input_document(&text, path));

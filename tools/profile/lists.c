@@ -3,6 +3,7 @@
 #include "private/cleanup.h"
 #include "tools/seats.h"
 #include "tools/team/team.h"
+#include "private/new_name.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -324,6 +325,9 @@ static int prepare_file(struct list *l, struct tool *t)
     const pl_err e = tool_read(&profile, t->args[0], PROFILE_FILE_BYTES);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
+    const pl_err named = pl_check_new_name(tool_text(t, "name"));
+    if (named != PL_OK)
+        return tool_use_fail(t, "--name", named);
     return draft_promotion(l, t->args[0], tool_text(t, "name"),
                            (struct pl_bytes){profile.p, profile.n});
 }

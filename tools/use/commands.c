@@ -1,4 +1,6 @@
 /* pleiad sign, verify, wrap, unwrap, mac, mac-verify, derive and agree. */
+#include "platform/failure.h"
+#include "private/retired.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/use/use.h"
@@ -24,6 +26,29 @@ static int produce(struct tool *t, enum pl_hsm_op op, const char *field, enum to
     return e == PL_OK ? tool_use_print(t, &u, field, how) : tool_use_fail(t, u.subject, e);
 }
 
+static int refuse_mismatch(struct tool *t, struct tool_use *u, pl_err e, const char *what)
+{
+    const struct pl_failure refusal = *pl_failure_last();
+    struct pl_hsm_call call = u->call;
+    bool is_proved = false;
+    const bool has_call = !u->message || pl_hsm_message_call(u->message, &call) == PL_OK;
+    const unsigned version = has_call ? pl_hsm_retired_signer(&is_proved, u->key, &call) : 0;
+    (void)pl_failure_restore(&refusal);
+    if (!version)
+        return tool_use_fail(t, u->subject, e);
+    if (is_proved)
+        tool_fail_as(t, u->subject, e,
+                     "version %u of the key has made this signature, and that version is retired; "
+                     "have the data signed again",
+                     version);
+    else
+        tool_fail_as(t, u->subject, e,
+                     "no current version has made this %s, and version %u and older are retired, "
+                     "so they verify nothing; get a new %s before you use the data",
+                     what, version, what);
+    return tool_exit_for(e);
+}
+
 static int check(struct tool *t, enum pl_hsm_op op, const char *what)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -32,6 +57,8 @@ static int check(struct tool *t, enum pl_hsm_op op, const char *what)
         return code;
     const pl_err e = u.message ? pl_hsm_message_finish(u.message, &u.result)
                                : pl_hsm_verify_any(u.key, &u.call, &u.result);
+    if (pl_err_code(e) == PL_E_SIGNATURE || pl_err_code(e) == PL_E_MAC_MISMATCH)
+        return refuse_mismatch(t, &u, e, what);
     if (e != PL_OK)
         return tool_use_fail(t, u.subject, e);
     if (t->json)

@@ -170,8 +170,8 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     PL_TRY(reg->crypto ? PL_OK : pl_crypto_new(&reg->crypto));
     if (!roster || !roster->m.vaults.n)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                              "the team has no vaults yet; add them with `pleiad constellation "
-                              "add`, or try it out with `pleiad dev up`");
+                              "the team has no vaults yet; add them with `pleiad team found`, "
+                              "or try it out with `pleiad dev up`");
     memcpy(reg->team, roster->team, sizeof(reg->team));
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
     for (; reg->n < roster->m.vaults.n; reg->n++) {

@@ -7,7 +7,7 @@
 /* Every value but the first follows a bracket, a brace or a comma. */
 pl_err transit_check_value_count(struct pl_span json)
 {
-    size_t containers = 0, commas = 0;
+    size_t containers = 0, commas = 0, closed = 0;
     bool quoted = false;
     for (size_t i = 0; i < json.n; i++) {
         const uint8_t c = json.p[i];
@@ -15,6 +15,10 @@ pl_err transit_check_value_count(struct pl_span json)
         quoted ^= c == '"';
         containers += !quoted && (c == '{' || c == '[');
         commas += !quoted && c == ',';
+        closed += !quoted && (c == '}' || c == ']');
+        if (containers > closed + JSON_PARSER_MAX_DEPTH)
+            return TRANSIT_INVALID("the JSON is nested more than %d levels deep",
+                                   JSON_PARSER_MAX_DEPTH);
     }
     if (containers > TRANSIT_CONTAINERS_MAX || containers + commas > TRANSIT_VALUES_MAX)
         return TRANSIT_INVALID("a request may have at most %d items and %d JSON values",

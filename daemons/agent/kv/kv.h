@@ -14,6 +14,7 @@ struct kv_exchange {
     struct pl_kv *store;
     char path[PL_KV_PATH_MAX + 1]; /* with the mount's */
     json_t *body;                  /* its numbers are reals; NULL: there is none */
+    bool restores;                 /* the secret comes from a backup, so its path is not new */
 
     unsigned status;   /* 0: 200 */
     struct pl_wr data; /* the JSON text of the response's member; empty: it has none */

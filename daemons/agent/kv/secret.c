@@ -2,6 +2,7 @@
  * mount's settings are those of a secret without versions at the path MOUNT/, which no request for
  * a secret may name. */
 #include "daemons/agent/kv/kv.h"
+#include "platform/name.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>
@@ -142,13 +143,29 @@ struct editor {
     void *arg;
     pl_err result; /* of its last call; the thread's detail is then about that */
     bool removes;
+    const struct kv_exchange *x;
 };
+
+/* A secret that has such a path already stays reachable, and a backup may bring one back. */
+static pl_err check_new_path(const struct kv_exchange *x)
+{
+    char room[PL_KV_PATH_MAX];
+    struct pl_wr shown = pl_wr_fixed(room, sizeof(room));
+    pl_put_safe_text(&shown, x->path);
+    if (x->restores || (x->path[0] != '-' && pl_span_is(pl_wr_span(&shown), x->path)))
+        return PL_OK;
+    return TRANSIT_INVALID("a new path cannot begin with a hyphen or have a control character, "
+                           "such as a carriage return; remove that character");
+}
 
 static pl_err edit_secret(const struct editor *editor, struct pl_kv_entry *entry)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
     PL_TRY(kv_secret_parse(&s, entry));
+    const bool existed = s.exists;
     PL_TRY(editor->edit(editor->arg, &s, entry));
+    if (s.exists && !existed)
+        PL_TRY(check_new_path(editor->x));
     if (s.exists)
         return store(entry, &s);
     pl_kv_drop(entry, 1, UINT32_MAX);
@@ -165,7 +182,7 @@ static pl_err edit_entry(void *arg, struct pl_kv_entry *entry)
 
 pl_err kv_secret_change(const struct kv_exchange *x, struct pl_span value, kv_edit *edit, void *arg)
 {
-    struct editor editor = {edit, arg, PL_OK, false};
+    struct editor editor = {edit, arg, PL_OK, false, x};
     char settings[PL_KV_PATH_MAX + 1];
     const struct agent_config *config = x->client ? x->client->agent->config : NULL;
     if (value.n && config && !config->kv_policy.n && !config->fetches_policies)

@@ -72,7 +72,7 @@ def the_guide():
 def service_options():
     enable, before = 'pleiad-service enable agent ', read('shop/etc/pleiad/agent.env')
     for options, cause in [('--join team.json', 'both'), ('--join none.json --out a.reply', 'none.json'),
-                           ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'),
+                           ('--join shop.reply --out a.reply', 'reply and not an invitation'),
                            ('--kv "a b"', 'space'),
                            ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
                            ('--dir other', 'leave out --dir'), ('--socket-dir /srv', 'sets --socket-dir itself'),

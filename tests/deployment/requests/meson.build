@@ -7,6 +7,8 @@ foreach name : ['scripts', 'two_commands', 'three', 'requesters_turn',
   test('approving_' + name, simulated, args: [files('approving.py'), name], env: reference_env,
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
+test('pasted', simulated, args: [files('pasted.py')], env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 
 # Secrets that the quorum gives to an application.
 descriptor_records = executable('descriptor_records', 'descriptor_records.c', kwargs: records_args)
