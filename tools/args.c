@@ -9,7 +9,7 @@ const struct tool_opt tool_common_opts[] = {
     {.name = "verbose",
      .letter = 'v',
      .arg = TOOL_FLAG,
-     .help = "show the source location of an error"},
+     .help = "show more detail, and the source location of an error"},
     {.name = "help", .letter = 'h', .arg = TOOL_FLAG, .help = "print this help"},
     {0},
 };

@@ -4,8 +4,10 @@
 #include "pleiad/team.h"
 #include "private/deletions.h"
 #include "tools/audit.h"
+#include "tools/audit/acts.h"
 #include "tools/audit_key.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracked.h"
 
 #include <errno.h>
@@ -24,7 +26,20 @@ struct reading {
     struct tool_table table;
     struct pl_wr json;
     bool any; /* an entry of this vault is in json */
+    struct pl_audit_events events; /* for a terminal */
+    struct audit_paths paths;
 };
+
+static pl_err keep(struct reading *r, const struct pl_audit_entry *m)
+{
+    char buffer[PL_HSM_NAME_MAX + 1];
+    const char *name = pl_team_key_name(buffer, r->k->info->name);
+    if (!name || !*name)
+        name = tool_text(r->t, "descriptor");
+    PL_REQUIRE(r->events.n < AUDIT_EVENTS_MAX, AUDIT_LONG);
+    PL_TRY(audit_paths_learn(&r->paths, m, true));
+    return pl_audit_events_add(&r->events, m, name, r->k->info);
+}
 
 static pl_err show(struct reading *r, const struct pl_audit_entry *m)
 {
@@ -143,7 +158,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     struct reading *r = ctx;
     PL_TRY(save(r, m));
     if (!r->t->json)
-        return show(r, m);
+        return tool_columns() ? keep(r, m) : show(r, m);
     pl_wr_str(&r->json, r->any ? "," : "");
     r->any = true;
     put_entry(&r->json, m);
@@ -174,7 +189,12 @@ static pl_err read_all(struct reading *r, struct audit_key *k)
     }
     pl_wr_str(&r->json, "]");
     PL_TRY(pl_wr_end(&r->json));
-    PL_TRY(r->t->json ? tool_json(r->t, pl_wr_span(&r->json)) : tool_table_print(r->t, &r->table));
+    if (r->t->json)
+        PL_TRY(tool_json(r->t, pl_wr_span(&r->json)));
+    else if (tool_columns())
+        PL_TRY(audit_events_print(&r->events, &r->paths, r->t, false));
+    else
+        PL_TRY(tool_table_print(r->t, &r->table));
     return all;
 }
 
@@ -223,6 +243,8 @@ static int read_one(struct tool *t)
                          : tool_job_done(t, &k.s.j, tool_text(t, "descriptor"), e);
         pl_wr_free(&r.table.cells);
         pl_wr_free(&r.json);
+        pl_audit_events_free(&r.events);
+        audit_paths_free(&r.paths);
     }
     audit_key_close(&k);
     return code;

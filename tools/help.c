@@ -1,8 +1,48 @@
 /* Help and completion, from the same rows as the parser. */
 #include "tools/tool.h"
+#include "tools/cli/screen.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+
+enum { TEXT_SIZE = 2048, DESCRIPTION_MIN = 30, NARROW_INDENT = 10 };
+
+/* Continues the line with text that may be wrapped. */
+__attribute__((format(printf, 2, 3))) static void say(struct tool_line *line, const char *format,
+                                                      ...)
+{
+    char text[TEXT_SIZE];
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(text, sizeof(text), format, ap);
+    va_end(ap);
+    tool_line_text(line, text);
+}
+
+/* Prints a name, padded to `width`, and returns the line on which its description follows. */
+static struct tool_line begin_item(const char *name, int width)
+{
+    struct tool_line line = tool_line(width + 3);
+    if (line.columns && line.columns - line.indent < DESCRIPTION_MIN)
+        line.indent = NARROW_INDENT;
+    line.at = printf("  %-*s", width, name);
+    return line;
+}
+
+static void print_item(const char *name, int width, const char *description)
+{
+    struct tool_line line = begin_item(name, width);
+    say(&line, " %s", description);
+    putchar('\n');
+}
+
+static void print_paragraph(const char *text)
+{
+    struct tool_line line = tool_line(0);
+    tool_line_text(&line, text);
+    putchar('\n');
+}
 
 /* Whether another option of the list can replace a required one. */
 static bool has_alternative(const struct tool_opt *o, const struct tool_opt *list)
@@ -21,14 +61,15 @@ static void print_option(const struct tool_opt *o, const struct tool_opt *list)
         snprintf(letter, sizeof(letter), "-%c, ", o->letter);
     snprintf(left, sizeof(left), "%s--%s%s%s", letter, o->name, o->meta ? " " : "",
              o->meta ? o->meta : "");
-    printf("  %-28s %s", left, o->help);
+    struct tool_line line = begin_item(left, 28);
+    say(&line, " %s", o->help);
     if (o->arg == TOOL_CHOICE)
-        printf(" (%s)", o->choices);
+        say(&line, " (%s)", o->choices);
     if (o->arg == TOOL_NUMBER)
-        printf(" (%llu to %llu)", (unsigned long long)o->min, (unsigned long long)o->max);
-    printf("%s%s", o->repeats ? "; may be repeated" : "", o->required ? "; required" : "");
+        say(&line, " (%llu to %llu)", (unsigned long long)o->min, (unsigned long long)o->max);
+    say(&line, "%s%s", o->repeats ? "; may be repeated" : "", o->required ? "; required" : "");
     if (has_alternative(o, list))
-        printf(" without --%s", o->unless);
+        say(&line, " without --%s", o->unless);
     putchar('\n');
 }
 
@@ -40,37 +81,78 @@ static void print_options(const struct tool_opt *list)
 
 static void synopsis(const struct tool_noun *noun, const struct tool_cmd *cmd)
 {
-    printf("pleiad %s%s%s", noun->name, *cmd->verb ? " " : "", cmd->verb);
+    struct tool_line line = tool_line(sizeof("usage: ") + 1);
+    char word[128];
+    say(&line, "usage: pleiad %s%s%s", noun->name, *cmd->verb ? " " : "", cmd->verb);
     for (const struct tool_opt *o = cmd->opts; o && o->name; o++) {
         const bool required = o->required && !has_alternative(o, cmd->opts);
         const char *open = required ? "" : "[", *close = required ? "" : "]";
         if (o->letter)
-            printf(" %s-%c%s%s%s", open, o->letter, o->meta ? " " : "", o->meta ? o->meta : "",
-                   close);
+            snprintf(word, sizeof(word), " %s-%c%s%s%s", open, o->letter, o->meta ? " " : "",
+                     o->meta ? o->meta : "", close);
         else
-            printf(" %s--%s%s%s%s", open, o->name, o->meta ? " " : "", o->meta ? o->meta : "",
-                   close);
+            snprintf(word, sizeof(word), " %s--%s%s%s%s", open, o->name, o->meta ? " " : "",
+                     o->meta ? o->meta : "", close);
+        tool_line_word(&line, word);
     }
-    printf("%s%s\n", *cmd->args ? " " : "", cmd->args);
+    say(&line, "%s%s", *cmd->args ? " " : "", cmd->args);
+    putchar('\n');
+}
+
+/* The length of a shell's word, with the spaces before it. */
+static int shell_word(const char *text)
+{
+    char quote = 0;
+    int n = (int)strspn(text, " ");
+    for (; text[n] && (quote || text[n] != ' '); n++)
+        if (text[n] == quote)
+            quote = 0;
+        else if (!quote && (text[n] == '"' || text[n] == '\''))
+            quote = text[n];
+    return n;
+}
+
+/* Lines are continued with backslashes, so that the example can still be pasted. */
+static void print_example(const char *text)
+{
+    const int columns = tool_columns();
+    int at = printf("  ");
+    for (int n; (n = shell_word(text)) > 0; text += n) {
+        if (columns && *text == ' ' && at + n + (text[n] ? 2 : 0) > columns)
+            at = printf(" \\\n     ") - 3;
+        at += printf("%.*s", n, text);
+    }
 }
 
 static void help_command(const struct tool_noun *noun, const struct tool_cmd *cmd)
 {
-    printf("usage: ");
+    struct tool_line line = tool_line(0);
     synopsis(noun, cmd);
-    printf("\n%s.\n\noptions:\n", cmd->summary);
+    putchar('\n');
+    say(&line, "%s.", cmd->summary);
+    printf("\n\noptions:\n");
     print_options(cmd->opts);
     print_options(tool_common_opts);
-    printf("\nexample:\n  %s\n\nmore: man pleiad-%s\n", cmd->example, noun->name);
+    printf("\nexample:\n");
+    print_example(cmd->example);
+    printf("\n\nmore: man pleiad-%s\n", noun->name);
 }
 
 static void help_noun(const struct tool_noun *noun)
 {
-    printf("pleiad %s: %s\n\n", noun->name, noun->summary);
-    for (const struct tool_cmd *c = noun->cmds; c->verb; c++)
-        printf("  pleiad %s %-12s %s\n", noun->name, c->verb, c->summary);
-    printf("\n`pleiad %s COMMAND --help` has options and an example; more: man pleiad-%s\n",
-           noun->name, noun->name);
+    char text[TEXT_SIZE];
+    snprintf(text, sizeof(text), "pleiad %s: %s", noun->name, noun->summary);
+    print_paragraph(text);
+    putchar('\n');
+    for (const struct tool_cmd *c = noun->cmds; c->verb; c++) {
+        snprintf(text, sizeof(text), "pleiad %s %s", noun->name, c->verb);
+        print_item(text, (int)(strlen("pleiad  ") + strlen(noun->name)) + 12, c->summary);
+    }
+    putchar('\n');
+    snprintf(text, sizeof(text),
+             "`pleiad %s COMMAND --help` has options and an example; more: man pleiad-%s",
+             noun->name, noun->name);
+    print_paragraph(text);
 }
 
 enum { GROUP_WORDS_MAX = 8, COLUMNS = 80 };
@@ -102,7 +184,9 @@ static void print_summary(const char **heading, const struct tool_noun *noun)
     if (*heading)
         printf("\n%s:\n", *heading);
     *heading = NULL;
-    printf("  pleiad %-14s %s\n", noun->name, noun->summary);
+    char name[64];
+    snprintf(name, sizeof(name), "pleiad %s", noun->name);
+    print_item(name, (int)strlen("pleiad ") + 14, noun->summary);
 }
 
 static void print_group(const struct group *g)
@@ -148,9 +232,15 @@ void tool_help_nouns(bool all)
         print_other_summaries();
     else
         print_other_names();
-    printf(
-        "\nexit codes: 0 done, 1 denied, failed or not verified, 2 usage error, 3 too few "
-        "vaults\nreachable, 4 locked. `pleiad NOUN --help` lists its commands; more: man pleiad\n");
+    struct tool_line line = tool_line(0);
+    putchar('\n');
+    say(&line, "exit codes: 0 done, 1 denied, failed or not verified, 2 usage error, 3 too few "
+               "vaults");
+    if (!line.columns)
+        putchar('\n');
+    say(&line, "%sreachable, 4 locked. `pleiad NOUN --help` lists its commands; more: man pleiad",
+        line.columns ? " " : "");
+    putchar('\n');
 }
 
 void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd)

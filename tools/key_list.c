@@ -1,6 +1,7 @@
 /* pleiad key list and describe: what vaults hold, as far as the caller may see it. */
 #include "api/api.h"
 #include "pleiad/team.h"
+#include "tools/cli/screen.h"
 #include "tools/key_rows.h"
 #include "tools/registry.h"
 
@@ -142,12 +143,15 @@ static void key_cells(struct tool_table *tab, const struct pl_key_info *k)
 
 static void print_members(const struct pl_api_key *key)
 {
-    char id[2 * PL_ID_BYTES + 1];
-    printf("\nit is a %llu-of-%zu threshold key with the members",
-           (unsigned long long)key->threshold, key->members.n);
+    char id[2 * PL_ID_BYTES + 1], word[16];
+    struct tool_line line = tool_line(0);
+    putchar('\n');
+    line.at = printf("it is a %llu-of-%zu threshold key with the members",
+                     (unsigned long long)key->threshold, key->members.n);
     for (size_t i = 0; i < key->members.n; i++) {
         pl_hex(id, key->members.v[i]);
-        printf("%s %.8s", i ? "," : "", id);
+        snprintf(word, sizeof(word), " %.8s%s", id, i + 1 < key->members.n ? "," : "");
+        tool_line_word(&line, word);
     }
 }
 

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TABLE_BYTES_MAX = 64 << 20, FLOW_BYTES = 1 << 20 };
+enum { FLOW_BYTES = 1 << 20 };
 
 /* Controls, and what changes the order of text or cannot be seen. */
 static bool steers(const uint8_t *p, size_t n, uint32_t *out)
@@ -243,76 +243,6 @@ pl_err tool_out_end(void)
 {
     PL_REQUIRE(fflush(stdout) == 0 && !ferror(stdout), OUTPUT);
     return PL_OK;
-}
-
-struct tool_table tool_table(unsigned columns, const char *const *heads)
-{
-    struct tool_table tab = {.columns = columns, .cells = pl_wr_heap(TABLE_BYTES_MAX)};
-    PL_ASSERT(columns > 0 && columns <= sizeof(tab.width) / sizeof(tab.width[0]));
-    for (unsigned i = 0; i < columns; i++)
-        tool_cell(&tab, heads[i]);
-    return tab;
-}
-
-void tool_cell(struct tool_table *tab, const char *text)
-{
-    pl_wr_bytes(&tab->cells, pl_span(text, strlen(text) + 1));
-    tab->at = (tab->at + 1) % tab->columns;
-}
-
-void tool_cellf(struct tool_table *tab, const char *format, ...)
-{
-    char text[512];
-    va_list ap;
-    va_start(ap, format);
-    vsnprintf(text, sizeof(text), format, ap);
-    va_end(ap);
-    tool_cell(tab, text);
-}
-
-static void print_rows(const struct tool *t, struct tool_table *tab)
-{
-    struct pl_span s = pl_wr_span(&tab->cells);
-    unsigned column = 0;
-    for (size_t at = 0; at < s.n; column = (column + 1) % tab->columns) {
-        const char *cell = (const char *)s.p + at;
-        size_t n = strlen(cell);
-        bool last = column + 1 == tab->columns;
-        if (column == 0 && !tab->begun)
-            fputs(tool_tint(t, TOOL_BOLD), stdout);
-        tool_put(stdout, cell);
-        if (!last)
-            printf("%*s", tab->width[column] - (int)n + 2, "");
-        else if (!tab->begun)
-            fputs(tool_tint(t, TOOL_PLAIN), stdout);
-        tab->begun |= last;
-        if (last)
-            putchar('\n');
-        at += n + 1;
-    }
-}
-
-pl_err tool_table_print(const struct tool *t, struct tool_table *tab)
-{
-    pl_err e = pl_wr_end(&tab->cells);
-    PL_ASSERT(tab->at == 0);
-    struct pl_span s = pl_wr_span(&tab->cells);
-    unsigned column = 0;
-    for (size_t at = 0; e == PL_OK && at < s.n; column = (column + 1) % tab->columns) {
-        size_t n = strlen((const char *)s.p + at);
-        if ((int)n > tab->width[column])
-            tab->width[column] = (int)n;
-        at += n + 1;
-    }
-    if (e == PL_OK)
-        print_rows(t, tab);
-    pl_wr_free(&tab->cells);
-    return e;
-}
-
-pl_err tool_table_flow(const struct tool *t, struct tool_table *tab)
-{
-    return tab->cells.n < FLOW_BYTES ? PL_OK : tool_table_print(t, tab);
 }
 
 void tool_progress(struct tool *t, const char *doing, uint64_t done, uint64_t total)

@@ -152,10 +152,14 @@ PL_CHECKED pl_err tool_secret(uint8_t *out, size_t cap, size_t *out_n, bool type
 void tool_put(FILE *f, const char *text);
 
 /* A table for people: cells are gathered, then printed with aligned columns. Control characters in
- * cells are shown as '?'. Cells that do not fit in 64 MiB are an error at the end (NO_SPACE). */
+ * cells are shown as '?'. Cells that do not fit in 64 MiB are an error at the end (NO_SPACE). The
+ * rows are wrapped to fit a terminal. The table borrows the texts of its heads. */
 struct tool_table {
     unsigned columns, at;
     int width[16];
+    const char *head[16];
+    unsigned ragged;    /* bits of the columns in which a long cell does not pad the other rows */
+    unsigned minor;     /* bits of those that a narrow terminal shows only with --verbose */
     bool begun;         /* its heads are printed */
     struct pl_wr cells; /* NUL-terminated texts, row by row */
 };

@@ -7,6 +7,9 @@ test('client_combine', executable('test_combine', 'test_combine.c', c_args: test
 test('client_store', executable('test_local_store', 'test_local_store.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: ['client', 'unit'],
   protocol: 'tap')
+test('client_audit_sentences', executable('test_audit_sentences', 'test_audit_sentences.c', c_args: test_args,
+  include_directories: test_inc, dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: ['client', 'unit'],
+  protocol: 'tap')
 relay = executable('relay', 'relay.c', include_directories: test_inc, link_with: core_libs,
   dependencies: crypto_deps + [net_dep, platform_dep])
 strangers = executable('strangers', 'strangers.c', include_directories: test_inc,

@@ -36,6 +36,7 @@ pl_err audit_copies_add(struct audit_copies *all, const char *name,
         *added = copy_at(v->place.vault_id, v->handle, v->signer_sha256);
         added->serial = all->n++;
         added->k = key->k;
+        added->vaults = (unsigned)key->vaults;
         added->name = strdup(name);
         PL_REQUIRE(added->name, NO_MEMORY);
     }

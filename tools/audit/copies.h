@@ -10,7 +10,7 @@ struct audit_copy {
     uint8_t handle[16], vault_id[PL_ID_BYTES], signer_sha256[32];
     size_t serial; /* of two descriptors with one copy, the one that was added first counts */
     char *name;
-    unsigned k;
+    unsigned k, vaults;
     bool shown; /* its vault's whole log includes it */
 };
 

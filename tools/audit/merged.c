@@ -18,9 +18,8 @@
 
 enum {
     EVERY_S = 60,
-    FORMER_S = 3600,      /* a replaced descriptor of a busy key is read this long */
-    BATCH = 50000,        /* entries that a follower takes from one copy before it prints */
-    EVENTS_MAX = 2000000, /* that `read` can sort */
+    FORMER_S = 3600, /* a replaced descriptor of a busy key is read this long */
+    BATCH = 50000,   /* entries that a follower takes from one copy before it prints */
     PROBLEMS_MAX = 64 << 20,
     LINE_BYTES = 8192,
 };
@@ -42,8 +41,8 @@ struct history {
     struct audit_positions positions;
     struct audit_copies copies;
     struct audit_paths paths;
-    struct audit_events ready;
-    struct audit_events unnamed;    /* of copies that no descriptor is known to name */
+    struct pl_audit_events ready;
+    struct pl_audit_events unnamed; /* of copies that no descriptor is known to name */
     struct pl_wr problems, earlier; /* JSON lines, of this pass and of the last */
     struct vault vault[2 * PL_VAULTS_MAX];
     size_t vaults;
@@ -58,7 +57,7 @@ struct reading {
     char name[AUDIT_WORDS]; /* as it is shown */
     struct pl_admin *admin;
     struct pl_audit_reader *reader;
-    struct audit_events events;
+    struct pl_audit_events events;
     pl_err fatal;
     size_t taken;
     struct {
@@ -73,8 +72,8 @@ static void history_end(struct history *h)
     audit_positions_free(&h->positions);
     audit_copies_free(&h->copies);
     audit_paths_free(&h->paths);
-    audit_events_free(&h->ready);
-    audit_events_free(&h->unnamed);
+    pl_audit_events_free(&h->ready);
+    pl_audit_events_free(&h->unnamed);
     pl_wr_free(&h->problems);
     pl_wr_free(&h->earlier);
     pl_hsm_close(h->hsm);
@@ -82,7 +81,7 @@ static void history_end(struct history *h)
 
 static void reading_end(struct reading *r)
 {
-    audit_events_free(&r->events);
+    pl_audit_events_free(&r->events);
     pl_audit_close(r->reader);
     pl_admin_close(r->admin);
 }
@@ -166,8 +165,8 @@ static bool take(void *arg, const struct pl_audit_entry *m)
             return false;
         }
         h->matched = true;
-        r->fatal = h->follows || h->ready.n + r->events.n < EVENTS_MAX
-                       ? audit_events_add(&r->events, m, r->name, pl_admin_key(r->admin))
+        r->fatal = h->follows || h->ready.n + r->events.n < AUDIT_EVENTS_MAX
+                       ? pl_audit_events_add(&r->events, m, r->name, pl_admin_key(r->admin))
                        : PL_FAIL(AUDIT_LONG);
     }
     if (m->receipt)
@@ -281,18 +280,18 @@ static pl_err report_refusals(const struct reading *r)
 static pl_err hold_back(struct reading *r)
 {
     const struct pl_descriptor_info *key = pl_admin_key(r->admin);
-    struct audit_events *before = &r->source->held;
+    struct pl_audit_events *before = &r->source->held;
     int64_t now_s;
     PL_TRY(pl_clock_wall(&now_s));
     for (size_t i = 0; i < before->n; i++)
         before->event[i].held = !is_gone(r, before->event[i].vault);
-    PL_TRY(audit_events_move(&r->h->ready, before));
-    audit_events_merge(&r->events);
-    audit_events_hold(&r->events, now_s);
-    PL_TRY(audit_events_move(&r->h->ready, &r->events));
-    audit_events_free(before);
+    PL_TRY(pl_audit_events_move(&r->h->ready, before));
+    pl_audit_events_merge(&r->events);
+    pl_audit_events_hold(&r->events, now_s);
+    PL_TRY(pl_audit_events_move(&r->h->ready, &r->events));
+    pl_audit_events_free(before);
     *before = r->events;
-    r->events = (struct audit_events){0};
+    r->events = (struct pl_audit_events){0};
     for (size_t i = 0; i < before->n; i++)
         if (before->event[i].index < r->at[before->event[i].vault].next)
             r->at[before->event[i].vault].next = before->event[i].index;
@@ -332,7 +331,7 @@ static pl_err read_source(struct history *h, struct audit_source *source)
         PL_TRY(read_copy(&r, i));
     PL_TRY(report_refusals(&r));
     source->finished &= !h->has_more;
-    return h->follows ? hold_back(&r) : audit_events_move(&h->ready, &r.events);
+    return h->follows ? hold_back(&r) : pl_audit_events_move(&h->ready, &r.events);
 }
 
 static pl_err report_reshares(struct history *h)
@@ -356,7 +355,7 @@ static pl_err report_reshares(struct history *h)
 struct whole_log {
     struct history *h;
     struct pl_descriptor_info key; /* of the current entry, with only this vault */
-    struct audit_events *named;
+    struct pl_audit_events *named;
     pl_err fatal;
 };
 
@@ -373,8 +372,10 @@ static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *m,
     pl_b64u(handle + 1, pl_span(m->handle, 16));
     h->matched = true;
     w->key.k = copy ? copy->k : !m->operation;
-    PL_REQUIRE(w->named->n + h->unnamed.n < EVENTS_MAX, AUDIT_LONG);
-    return audit_events_add(copy ? w->named : &h->unnamed, m, copy ? copy->name : handle, &w->key);
+    w->key.vaults = copy ? copy->vaults : 0;
+    PL_REQUIRE(w->named->n + h->unnamed.n < AUDIT_EVENTS_MAX, AUDIT_LONG);
+    return pl_audit_events_add(copy ? w->named : &h->unnamed, m, copy ? copy->name : handle,
+                               &w->key);
 }
 
 static bool take_any(void *arg, const struct pl_audit_entry *m)
@@ -468,7 +469,7 @@ static pl_err name_archived(struct history *h, const char *archive)
 /* Adds what the live logs have not given, and reports what the history still lacks. */
 static pl_err read_archive(struct history *h)
 {
-    struct audit_events archived PL_CLEANUP(audit_events_free) = {0};
+    struct pl_audit_events archived PL_CLEANUP(pl_audit_events_free) = {0};
     struct whole_log w = {.h = h, .named = &archived};
     const struct pl_archive_order order = {.folder = tool_text(h->t, "archive"),
                                            .since_s = tool_time(h->t, "since", 0),
@@ -480,7 +481,7 @@ static pl_err read_archive(struct history *h)
     h->incomplete |= e != PL_OK;
     if (e != PL_OK)
         PL_TRY(report(h, NULL, NULL, pl_error_name(e), pl_error_message(e, pl_hsm_detail())));
-    return audit_events_move_new(&h->ready, &archived);
+    return pl_audit_events_move_new(&h->ready, &archived);
 }
 
 /* ---- The commands ---------------------------------------------------------------------------- */
@@ -528,7 +529,7 @@ static pl_err read_pass(struct history *h)
     }
     tool_progress_end(h->t);
     PL_TRY(h->follows ? PL_OK : read_archive(h));
-    PL_TRY(audit_events_move_new(&h->ready, &h->unnamed));
+    PL_TRY(pl_audit_events_move_new(&h->ready, &h->unnamed));
     PL_TRY(h->whole ? PL_OK : report_reshares(h));
     return print_ready(h);
 }

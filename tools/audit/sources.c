@@ -14,7 +14,7 @@ static void source_free(struct audit_source *source)
 {
     free(source->name);
     pl_wr_free(&source->descriptor);
-    audit_events_free(&source->held);
+    pl_audit_events_free(&source->held);
 }
 
 void audit_sources_free(struct audit_sources *s)

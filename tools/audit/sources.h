@@ -19,7 +19,7 @@ struct audit_source {
     bool listed;      /* the last listing found it */
     int64_t listed_s; /* when a listing last did */
     bool finished;    /* it is no longer listed, and has been read to the end */
-    struct audit_events held;
+    struct pl_audit_events held;
 };
 
 struct audit_sources {

@@ -177,6 +177,7 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
     /* Scripts that read the table of other deployments expect it to end with the margin. */
     const bool shows_held = r->rows && r->row->key->prefers_threshold;
     struct tool_table tab = tool_table(shows_held ? 8 : 7, heads);
+    tab.minor = 1u << 3; /* the policy's version */
     size_t unwell = 0, repairable = 0;
     for (size_t i = 0; i < r->rows; i++) {
         named_cells(&tab, &r->row[i]);

@@ -17,6 +17,8 @@ foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfini
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
+test('team_terminal', simulated, args: files('terminal.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)

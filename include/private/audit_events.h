@@ -1,0 +1,91 @@
+/* Log entries merged into acts, and acts told as sentences. An act is one request, which each vault
+ * that it reached has logged on its own. Vaults share no id for it, so equal entries of different
+ * vaults are paired by time. Every entry belongs to exactly one act, and an act has at most one
+ * entry of each vault. No function here contacts a vault. */
+#ifndef PL_PRIVATE_AUDIT_EVENTS_H
+#define PL_PRIVATE_AUDIT_EVENTS_H
+
+#include "base/base.h"
+#include "pleiad/audit.h"
+
+enum {
+    PL_AUDIT_APART_S = 120, /* the vaults' clocks may differ by this much */
+    PL_AUDIT_NEAR_S = 5,    /* but an act that is this near is preferred */
+    PL_AUDIT_FIELD_SIZE = 1024,
+    PL_AUDIT_SENTENCE_SIZE = 8192, /* has room for all parts of a sentence */
+};
+
+/* One vault's entry. */
+struct pl_audit_event {
+    char *json;   /* an object with what the entries of one act have in common */
+    char *caller; /* may be NULL; a caller outside a team has another key at each vault */
+    uint8_t vault_id[32];
+    size_t vault; /* its position in the descriptor */
+    uint64_t index;
+    int64_t when_s;
+    unsigned needed, holders; /* the key's threshold and vaults; holders is 0 if they are unknown */
+    bool proved, of_vault;
+    bool alone;         /* such a request goes to one vault only */
+    bool held;          /* it is not printed yet */
+    size_t serial, act; /* the order of arrival, and the smallest `serial` in its act */
+    int64_t act_s;
+};
+
+/* A zeroed list is empty. */
+struct pl_audit_events {
+    struct pl_audit_event *event;
+    size_t n;
+};
+
+/* Copies an entry. `key` is the name to show. Of `info` it reads k, vaults and the id of the
+ * entry's vault. NO_MEMORY, NO_SPACE. */
+PL_CHECKED pl_err pl_audit_events_add(struct pl_audit_events *all,
+                                      const struct pl_audit_entry *entry, const char *key,
+                                      const struct pl_descriptor_info *info);
+/* Forms the acts, and sorts the events by them, oldest first. */
+void pl_audit_events_merge(struct pl_audit_events *all);
+/* In a merged list: the number of events in the act that begins at `first`. */
+size_t pl_audit_act_length(const struct pl_audit_events *all, size_t first);
+/* Returns a text field of the event's JSON, or "" if it has none. */
+const char *pl_audit_field(char out[static PL_AUDIT_FIELD_SIZE], const struct pl_audit_event *event,
+                           const char *name);
+/* For the merged events of one key: holds those without a receipt, for a few minutes the rest of
+ * their acts, and whatever follows a held event in its vault's log. */
+void pl_audit_events_hold(struct pl_audit_events *all, int64_t now_s);
+/* Moves the events that are not held to `to`. */
+PL_CHECKED pl_err pl_audit_events_move(struct pl_audit_events *to, struct pl_audit_events *from);
+/* The same, except for those whose log entries `to` has already, under whatever name. */
+PL_CHECKED pl_err pl_audit_events_move_new(struct pl_audit_events *to,
+                                           struct pl_audit_events *from);
+void pl_audit_events_free(struct pl_audit_events *all); /* leaves an empty list */
+
+/* What somebody did: one act, with the acts that were only its steps. Steps are those of a ceremony
+ * or a creation, and the reads of metadata that accompany a request. A step has the same key and
+ * caller as its act, and no other approvers. One that is doubtful gets a sentence of its own.
+ *
+ * The texts are valid during the callback. Callers and vaults have chosen parts of them, which may
+ * have control characters. */
+struct pl_audit_sentence {
+    int64_t when_s;     /* 0: not known */
+    const char *who;    /* "ann" */
+    const char *what;   /* "created the key release" */
+    const char *vaults; /* "4 vaults agree" */
+    size_t steps;
+    bool proved;   /* so is every entry of the act and of its steps */
+    bool doubtful; /* the vaults disagree, or a passkey may be cloned; the texts say how */
+};
+
+struct pl_audit_wording {
+    bool shows_steps; /* every act gets a sentence */
+    /* Returns the path of a KV secret's record or NULL, and says whether it has only a part. */
+    const char *(*path_of)(const void *paths, const char *record, bool *out_part);
+    const void *paths;
+    pl_err (*each)(void *arg, const struct pl_audit_sentence *sentence);
+    void *arg;
+};
+
+/* Merges the list, and delivers its sentences, oldest first. NO_MEMORY, or the callback's error. */
+PL_CHECKED pl_err pl_audit_sentences(struct pl_audit_events *all,
+                                     const struct pl_audit_wording *order);
+
+#endif
