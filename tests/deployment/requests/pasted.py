@@ -33,7 +33,8 @@ def files(team):
             ('a mail with two requests', ['approve', write('5.txt', in_mail(request + request))], 'remove the text'),
             ('a reply as a request', ['approve', '2.txt'], "member's reply and not a request"),
             ('a private key as a request', ['approve', team.folder('dan') + '/identity.pem'], 'PRIVATE key'),
-            ('a large file as a request', ['approve', write('6.txt', json.dumps({'a': 'x' * 2 ** 21}))], 'not a request'),
+            ('a large file as a request', ['approve', write('6.txt', json.dumps({'a': 'x' * 2 ** 21}))],
+             'not a request'),
             ('an invitation as a policy', ['key', 'create', '--type', 'p256', '--name', 'k', '--policy', 'team.json'],
              'an invitation and not a policy'),
             ("a content as a file's name", ['join', 'x' * 5000], "too long for a file's name")]:
@@ -60,7 +61,8 @@ def names(team):
     key = team.folder('dan') + '/identity.pem.pub'
     profile = write('v1.profile', team.does('ann', 'sim', 'measure', '--as', 'shop', '--', '/bin/true'))
     stage = ['profile', 'stage', profile, '--app']
-    for what, command in [('member', ['team', 'add', '--', '-x=' + key]), ('group', ['team', 'add', '--group=-x', 'cy']),
+    for what, command in [('member', ['team', 'add', '--', '-x=' + key]),
+                          ('group', ['team', 'add', '--group=-x', 'cy']),
                           ('build', [*stage, 'shop', '--name=-x']), ('application', [*stage, '-x', '--name', 'v1']),
                           ('promoted build', ['profile', 'promote', '--app', 'shop', '--name=-x', profile])]:
         refused(f'a hyphen before the name of a new {what}', team.at('ann', *command), 'begins with a hyphen')
@@ -76,8 +78,8 @@ def secrets(team):
     for path in 'secret/db\r', 'secret/db\u009b', 'secret/\u202ebd':
         refused(f'the new path {path!a}', team.at('agent1', 'kv', 'put', path, input=value), 'control character')
     ok('no second secret exists', team.does('agent1', 'kv', 'list', 'secret').split() == ['db'])
-    refused('deep nesting', team.at('agent1', 'kv', 'put', 'secret/deep', input='{"a":' + '[' * 9000 + ']' * 9000 + '}'),
-            'nested')
+    deep = '{"a":' + '[' * 9000 + ']' * 9000 + '}'
+    refused('deep nesting', team.at('agent1', 'kv', 'put', 'secret/deep', input=deep), 'nested')
     refused('an administrator is told how to store a secret', team.at('ann', 'kv', 'put', 'secret/db', input=value),
             "on an agent's host")
     ok('a pipe gets the very value', team.does('agent1', 'kv', 'get', 'secret/db', '--field', 'p') == 'a\x1b[2Jb')
@@ -94,7 +96,8 @@ def retired_versions(team):
         team.does('ann', 'key', 'rotate', '--key', kind)
         team.does('ann', 'key', 'rotate', '--key', kind, '--min-version', '2')
         verify = ['verify', '--key', kind, '--format', 'jws', '--signature']
-        refused(f'a signature by a retired version of {kind}', team.at('ann', *verify, signature, input='message'), cause)
+        refused(f'a signature by a retired version of {kind}', team.at('ann', *verify, signature, input='message'),
+                cause)
         text = read(signature).strip()
         forged = write('forged.jws', text[:-8] + ('B' if text[-8] == 'A' else 'A') + text[-7:])
         refused('and a forged one', team.at('ann', *verify, forged, input='message'),
