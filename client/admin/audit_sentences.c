@@ -77,8 +77,9 @@ struct act {
     const struct verb *verb;
     enum role role;
     char *who, *subject;
-    size_t expected; /* the vaults that should have logged it */
-    bool proved, disputed, finished, is_step;
+    size_t expected;   /* the vaults that should have logged it */
+    struct act *whole; /* of which it is a step; NULL: it has a sentence */
+    bool proved, disputed, finished;
 };
 
 struct acts {
@@ -317,9 +318,6 @@ static void count_vaults(struct act **act, size_t n)
     struct newcomers later = {0};
     for (size_t i = n; i-- > 0;) {
         struct act *a = act[i];
-        const bool is_partial = a->entry->needed > 1 && a->n < a->entry->holders;
-        if (a->role == CREATION && is_partial && (i > 0 || a->n < a->entry->needed))
-            a->role = ARRIVAL;
         a->expected = expected_vaults(a, &later);
         if (a->role == CREATION || a->role == ARRIVAL)
             add_newcomers(&later, a);
@@ -358,7 +356,7 @@ static bool is_step_of(const struct act *step, const struct act *a)
     if (step->role == ARRIVAL)
         return is(step, "kind", "RECEIVED") && is(a, "kind", "TRANSFER");
     if (step->role == LOOK)
-        return a->role < ARRIVAL;
+        return a->role < ARRIVAL || (is(step, "kind", "READ_POLICY") && is(a, "kind", "DESCRIBE"));
     return step->role == PART && is(a, "kind", "SECRET") && a->role != PART;
 }
 
@@ -376,8 +374,10 @@ static struct act *whole_of(struct act **act, size_t n, size_t i)
 
 static void fold(struct act *step, struct act *whole)
 {
-    step->is_step = true;
-    whole->steps++;
+    while (whole->whole)
+        whole = whole->whole;
+    step->whole = whole;
+    whole->steps += 1 + step->steps;
     whole->proved &= step->proved;
 }
 
@@ -414,20 +414,24 @@ static void put_verb(struct pl_wr *w, const struct act *a)
 {
     if (a->role == OPENING && !a->finished) {
         put_field(w, "began to ", a, "ceremony");
+        /* Rebuilding a lost share of a split secret is logged as a reshare without a commit. */
+        pl_wr_str(w, is(a, "ceremony", "reshare") ? " or repair" : "");
     } else if (a->role != OPENING && has(a, "step")) {
         put_field(w, "took the step ", a, "step");
         put_field(w, " to ", a, "ceremony");
-    } else if (a->role == ARRIVAL && a->verb->role == CREATION) {
-        pl_wr_str(w, "added a share of");
+    } else if (is(a, "kind", "RECEIVED") && a->entry->needed > 1) {
+        pl_wr_str(w, "delivered a share of");
     } else {
         pl_wr_str(w, a->verb->text);
         pl_wr_str(w, a->role == PART ? " a part of" : "");
     }
     if (has(a, "times")) {
+        const bool is_once = pl_span_is(raw(a, "times"), "1");
         pl_wr_str(w, " ");
-        pl_wr_bytes(w, raw(a, "times"));
-        put_field(w, " times from ", a, "source");
-        pl_wr_str(w, has(a, "source") ? ", lastly" : " times, lastly");
+        pl_wr_bytes(w, is_once ? PL_LIT("once") : raw(a, "times"));
+        pl_wr_str(w, is_once ? "" : " times");
+        put_field(w, " from ", a, "source");
+        pl_wr_str(w, is_once ? "" : ", lastly");
     }
     if (has(a, "error")) {
         put_field(w, " the operation ", a, "op");
@@ -523,7 +527,7 @@ pl_err pl_audit_sentences(struct pl_audit_events *all, const struct pl_audit_wor
         relate(acts.sorted + i, n, order->shows_steps);
     }
     for (size_t i = 0; i < acts.n; i++)
-        if (!acts.act[i].is_step)
+        if (!acts.act[i].whole)
             PL_TRY(tell(&acts.act[i], order));
     return PL_OK;
 }

@@ -74,6 +74,17 @@ TEST(steps_are_counted_and_shown_on_request)
                 "ann took the step commit to reshare the key k (4 vaults agree)+0\n"));
 }
 
+TEST(reads_of_metadata_are_counted_or_told)
+{
+    TELLS(LOG(AT("0123", ANN("DESCRIBE", "describe", )),
+              AT("0123", ANN("READ_POLICY", "read_policy", ))),
+          "ann read the metadata of the key k (4 vaults agree)+1\n");
+    TELLS(LOG(AT("0123", ANN("DESCRIBE", "describe", )),
+              AT("0123", ANN("READ_POLICY", "read_policy", )),
+              AT("0123", ANN("FREEZE", "freeze", ))),
+          "ann froze the key k (4 vaults agree)+2\n");
+}
+
 TEST(separate_events_stay_apart)
 {
     TELLS(LOG(AT("0123", ANN("EXPORT", "export", )), AT("0123", ANN("EXPORT", "export", ))),
@@ -83,10 +94,10 @@ TEST(separate_events_stay_apart)
           "ann read the value of the key k (4 vaults, 40 seconds apart, so perhaps several "
           "requests)+0\n");
     TELLS(LOG(AT("0123", OPEN), AT("0123", OPEN), AT("0123", STEP("ann", "commit", ))),
-          "ann began to reshare the key k (4 vaults agree)+0\n"
+          "ann began to reshare or repair the key k (4 vaults agree)+0\n"
           "ann reshared the key k (4 vaults agree)+1\n");
     TELLS(LOG(AT("0123", OPEN), AT("0123", STEP("ben", "commit", ))),
-          "ann began to reshare the key k (4 vaults agree)+0\n"
+          "ann began to reshare or repair the key k (4 vaults agree)+0\n"
           "ben took the step commit to reshare the key k (4 vaults agree)+0\n");
     TELLS(LOG(AT("0123", ANN("DESCRIBE", "describe", )),
               AT("0123", ANN("FREEZE", "freeze", .when_s = 60))),
@@ -123,9 +134,9 @@ TEST(disagreement_stands_out)
 TEST(a_vault_that_joined_later_is_not_missed)
 {
     TELLS(LOG(AT("012", ANN("FREEZE", "freeze", )),
-              AT("3", BY("maintainer", "CREATE", "create", .when_s = 600))),
+              AT("3", BY("maintainer", "RECEIVED", "create", .when_s = 600))),
           "ann froze the key k (3 vaults agree)+0\n"
-          "maintainer added a share of the key k (vault 03000000)+0\n");
+          "maintainer delivered a share of the key k (vault 03000000)+0\n");
 }
 
 TEST(the_logs_order_the_events_of_one_second)
