@@ -1,4 +1,5 @@
 /* Tells the acts of a history as sentences, and finds those on which the vaults disagree. */
+#include "base/base.h"
 #include "platform/input/input.h"
 #include "private/audit_events.h"
 
@@ -344,13 +345,20 @@ static bool is_doubtful(const struct act *a)
 
 /* ---- Steps ----------------------------------------------------------------------------------- */
 
+/* Whether `a` has begun a creation or ceremony that is still waiting for this step. */
+static bool continues(const struct act *step, const struct act *a)
+{
+    if (a > step || a->finished || !within(step, a, PL_AUDIT_APART_S))
+        return false;
+    return a->role == CREATION || (a->role == OPENING && share(step, a, "ceremony"));
+}
+
 static bool is_step_of(const struct act *step, const struct act *a)
 {
     if (has(step, "approvers") && !share(step, a, "approvers"))
         return false;
     if (step->role == STEP || step->role == LAST_STEP)
-        return a < step && !a->finished && within(step, a, PL_AUDIT_APART_S) &&
-               (a->role == CREATION || (a->role == OPENING && share(step, a, "ceremony")));
+        return continues(step, a);
     if (!within(step, a, PL_AUDIT_NEAR_S))
         return false;
     if (step->role == ARRIVAL)

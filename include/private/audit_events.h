@@ -5,7 +5,6 @@
 #ifndef PL_PRIVATE_AUDIT_EVENTS_H
 #define PL_PRIVATE_AUDIT_EVENTS_H
 
-#include "base/base.h"
 #include "pleiad/audit.h"
 
 enum {
@@ -39,9 +38,9 @@ struct pl_audit_events {
 
 /* Copies an entry. `key` is the name to show. Of `info` it reads k, vaults and the id of the
  * entry's vault. NO_MEMORY, NO_SPACE. */
-PL_CHECKED pl_err pl_audit_events_add(struct pl_audit_events *all,
-                                      const struct pl_audit_entry *entry, const char *key,
-                                      const struct pl_descriptor_info *info);
+__attribute__((warn_unused_result)) pl_err
+pl_audit_events_add(struct pl_audit_events *all, const struct pl_audit_entry *entry,
+                    const char *key, const struct pl_descriptor_info *info);
 /* Forms the acts, and sorts the events by them, oldest first. */
 void pl_audit_events_merge(struct pl_audit_events *all);
 /* In a merged list: the number of events in the act that begins at `first`. */
@@ -53,10 +52,11 @@ const char *pl_audit_field(char out[static PL_AUDIT_FIELD_SIZE], const struct pl
  * their acts, and whatever follows a held event in its vault's log. */
 void pl_audit_events_hold(struct pl_audit_events *all, int64_t now_s);
 /* Moves the events that are not held to `to`. */
-PL_CHECKED pl_err pl_audit_events_move(struct pl_audit_events *to, struct pl_audit_events *from);
+__attribute__((warn_unused_result)) pl_err pl_audit_events_move(struct pl_audit_events *to,
+                                                                struct pl_audit_events *from);
 /* The same, except for those whose log entries `to` has already, under whatever name. */
-PL_CHECKED pl_err pl_audit_events_move_new(struct pl_audit_events *to,
-                                           struct pl_audit_events *from);
+__attribute__((warn_unused_result)) pl_err pl_audit_events_move_new(struct pl_audit_events *to,
+                                                                    struct pl_audit_events *from);
 void pl_audit_events_free(struct pl_audit_events *all); /* leaves an empty list */
 
 /* What somebody did: one act, with the acts that were only its steps. Steps are those of a ceremony
@@ -85,7 +85,7 @@ struct pl_audit_wording {
 };
 
 /* Merges the list, and delivers its sentences, oldest first. NO_MEMORY, or the callback's error. */
-PL_CHECKED pl_err pl_audit_sentences(struct pl_audit_events *all,
-                                     const struct pl_audit_wording *order);
+__attribute__((warn_unused_result)) pl_err pl_audit_sentences(struct pl_audit_events *all,
+                                                              const struct pl_audit_wording *order);
 
 #endif
