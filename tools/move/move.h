@@ -69,7 +69,7 @@ PL_CHECKED pl_err move_get(struct move_answer *out, struct move_server *s, struc
  * the server has no such route. */
 PL_CHECKED pl_err move_list(json_t **out, struct move_server *s, struct move_address a);
 /* Whether the agent has just given this answer for that reason. */
-enum move_refusal { MOVE_HAS_VALUE, MOVE_KEY_EXISTS, MOVE_RESTORE_UNFINISHED };
+enum move_refusal { MOVE_HAS_VALUE, MOVE_KEY_EXISTS, MOVE_RESTORE_UNFINISHED, MOVE_NEW_PATH };
 bool move_agent_refuses(const struct move_answer *a, enum move_refusal why);
 /* Releases `body`. */
 PL_CHECKED pl_err move_post(struct move_answer *out, struct move_server *s, struct move_address a,

@@ -65,7 +65,12 @@ static pl_err move_unversioned(struct move *m, struct move_address at)
         return PL_OK;
     }
     if (missing) {
-        PL_TRY(move_call(&p.new, &m->agent, at, pl_wr_span(&old)));
+        const pl_err e = move_call(&p.new, &m->agent, at, pl_wr_span(&old));
+        if (move_agent_refuses(&p.new, MOVE_NEW_PATH))
+            return TRANSIT_INVALID(
+                "in KV version 1, the agent takes no path that has a control character or begins "
+                "with a hyphen; give the secret another path in Vault, and repeat the move");
+        PL_TRY(e);
         PL_TRY(move_get(&p.new, &m->agent, at));
     }
     PL_TRY(move_answer_value(&new, &p.new, false));

@@ -243,6 +243,7 @@ pl_err kv_restore(struct kv_exchange *x)
     r.mark = json_pack("{sI}", "undeleting", (json_int_t)undeleting);
     PL_REQUIRE(r.mark, NO_MEMORY);
     x->status = TRANSIT_NO_CONTENT;
+    x->restores = true;
     return kv_secret_change(x, pl_wr_span(&r.value), copy, &r);
 }
 

@@ -146,7 +146,7 @@ struct editor {
     const struct kv_exchange *x;
 };
 
-/* A secret that has such a path already stays reachable, and a backup may bring one back. */
+/* A secret that has such a path already stays reachable, and a restore may bring one in. */
 static pl_err check_new_path(const struct kv_exchange *x)
 {
     char room[PL_KV_PATH_MAX];
