@@ -304,9 +304,11 @@ static void add_newcomers(struct newcomers *later, const struct act *a)
 
 static size_t expected_vaults(const struct act *a, const struct newcomers *later)
 {
-    size_t n = a->role == RELEASE ? a->entry->needed : a->entry->holders;
+    if (a->role == RELEASE)
+        return a->entry->needed;
+    size_t n = a->entry->holders;
     const bool is_shared_step = a->role == LAST_STEP && a->entry->needed > 1;
-    if (a->role != RELEASE && a->role != CHANGE && !is_shared_step)
+    if (a->role != CHANGE && !is_shared_step)
         return 0;
     for (size_t i = 0; n > 0 && i < later->n; i++)
         n -= !entry_at(a, later->id[i]);

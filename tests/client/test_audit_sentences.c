@@ -139,6 +139,18 @@ TEST(a_vault_that_joined_later_is_not_missed)
           "maintainer delivered a share of the key k (vault 03000000)+0\n");
 }
 
+TEST(a_later_repair_does_not_complete_a_use)
+{
+    TELLS(LOG(AT("0", ANN("EXPORT", "export", )),
+              AT("2", BY("maintainer", "RECEIVED", "create", .when_s = 600))),
+          "!ann read the value of the key k (ONLY vault 00000000 logged it, and the key needs "
+          "2)+0\n"
+          "maintainer delivered a share of the key k (vault 02000000)+0\n");
+    TELLS(LOG(AT("0", ANN("USE", "sign", )), AT("2", ANN("RETURNED", "create", .when_s = 600))),
+          "!ann signed with the key k (ONLY vault 00000000 logged it, and the key needs 2)+0\n"
+          "ann restored from a backup the key k (vault 02000000)+0\n");
+}
+
 TEST(the_logs_order_the_events_of_one_second)
 {
     TELLS(LOG(AT("12", ANN("USE", "sign", )), AT("0123", ANN("FREEZE", "freeze", ))),

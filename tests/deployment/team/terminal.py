@@ -41,6 +41,10 @@ def audit(team):
     table = team.does('ann', 'audit', 'read', '--all')
     ok('a pipe gets the table, which a long path does not pad',
        table.startswith('WHEN ') and 'step deal' in table and not re.search('secret/db {50}', table), table)
+    head, *rows = table.splitlines()
+    at = head.index(' BY ')
+    shifted = {row.split()[1] for row in rows if row[at - 1:at + 1] != '  '}
+    ok('and only the rows of that path are shifted', shifted == {LONG_PATH}, shifted)
 
 
 def tables(team):
