@@ -163,10 +163,39 @@ pl_err pl_staged_compose(struct pl_wr *out, const struct pl_stage_spec *spec)
     return pl_jcs(out, pl_wr_span(&text));
 }
 
+static bool matches(const struct pl_api_pending_profile *p, const char *name_or_id)
+{
+    char id[65];
+    const size_t n = strlen(name_or_id);
+    const struct pl_span name = pl_json_member(p->document, "name");
+    pl_hex(id, PL_ARR(p->id));
+    return (name.n == n + 2 && memcmp(name.p + 1, name_or_id, n) == 0) ||
+           (n >= ID_DIGITS_MIN && strncmp(id, name_or_id, n) == 0);
+}
+
+/* Reading needs more rights than staging, so the vaults are asked only if the answer matters. */
+static pl_err check_name_if_new(struct pl_admin *a, const char *name)
+{
+    if (pl_may_be_new_name(name))
+        return PL_OK;
+    PL_TRY(read_staged(a));
+    for (size_t i = 0; i < a->info.vaults; i++) {
+        if (a->update.at[i].was && pl_policy_has_profile(a->update.at[i].was, name))
+            return PL_OK;
+        for (size_t k = 0; k < a->staged[i].m.profiles.n; k++)
+            if (matches(&a->staged[i].m.profiles.v[k], name))
+                return PL_OK;
+    }
+    const pl_err e = pl_check_new_name(name);
+    if (e != PL_OK)
+        pl_app_say(a->app, "", pl_hsm_detail());
+    return e;
+}
+
 static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *out_id)
 {
     PL_REQUIRE(spec->name && (spec->claim || !spec->claims), CALL_ARGUMENT);
-    PL_TRY(pl_check_new_name(spec->name));
+    PL_TRY(check_name_if_new(a, spec->name));
     PL_TRY(pl_staged_compose(&a->document, spec));
     if (pl_staged_is_placeholder(a->app->crypto, pl_wr_span(&a->document))) {
         pl_app_say(a->app, "", "its measurement is all zeros, which no program has");
@@ -215,16 +244,6 @@ static size_t vaults_that_know(const struct pl_admin *a, const struct pl_api_pen
     for (size_t i = 0; i < a->info.vaults; i++)
         n += is_staged(a, i, p->id) || is_promoted(a, i, p->document);
     return n;
-}
-
-static bool matches(const struct pl_api_pending_profile *p, const char *name_or_id)
-{
-    char id[65];
-    const size_t n = strlen(name_or_id);
-    const struct pl_span name = pl_json_member(p->document, "name");
-    pl_hex(id, PL_ARR(p->id));
-    return (name.n == n + 2 && memcmp(name.p + 1, name_or_id, n) == 0) ||
-           (n >= ID_DIGITS_MIN && strncmp(id, name_or_id, n) == 0);
 }
 
 /* Finds the one proposal that `need` vaults know; fewer could have made it up. */

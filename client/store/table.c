@@ -71,7 +71,7 @@ pl_err pl_hsm_check_name(const char *name)
 
 pl_err pl_check_new_name(const char *name)
 {
-    if (name[0] != '-')
+    if (pl_may_be_new_name(name))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(POLICY_NAME),
                           "the new name %.64s begins with a hyphen, so commands would take it for "

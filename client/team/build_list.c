@@ -151,13 +151,17 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     return PL_OK;
 }
 
-bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
+static size_t count_templates(const struct pl_roster *roster, const char *application)
 {
-    const struct pl_roster *roster = builds->holds.roster;
     size_t n = 0;
     for (size_t i = 0; i < roster->approved.n; i++)
         n += strcmp(roster->approved.v[i].name, application) == 0;
-    return n > 1;
+    return n;
+}
+
+bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
+{
+    return count_templates(builds->holds.roster, application) > 1;
 }
 
 static void put_build(struct pl_jw *j, const struct pl_build *b)
@@ -339,11 +343,43 @@ static pl_err sift(struct pl_proposals *all, const struct edit *e)
     return PL_OK;
 }
 
+struct known_names {
+    bool application, build;
+};
+
+static void note_names(struct known_names *known, const struct pl_build_id *id,
+                       const struct pl_build_id *other)
+{
+    if (strcmp(other->application, id->application) != 0)
+        return;
+    known->application = true;
+    known->build |= strcmp(other->name, id->name) == 0;
+}
+
+/* A name exists if a template or a listed, retired or staged build has it. */
+static pl_err check_new_names(const struct edit *e, const struct pl_proposals *all)
+{
+    const struct pl_roster *r = e->holds.roster;
+    struct known_names known = {count_templates(r, e->id.application) > 0,
+                                pl_roster_lists(r, e->id.application, e->id.sha256) != NULL};
+    struct pl_build_id retired;
+    for (size_t i = 0; i < r->listed.n; i++)
+        note_names(&known, &e->id, &r->listed.at[i].id);
+    for (size_t i = 0; i < e->holds.n; i++)
+        if (pl_hold_retires(&retired, e->holds.at[i]))
+            note_names(&known, &e->id, &retired);
+    for (size_t i = 0; i < all->n; i++)
+        note_names(&known, &e->id, &all->at[i].id);
+    PL_TRY(known.build ? PL_OK : pl_check_new_name(e->id.name));
+    return known.application ? PL_OK : pl_check_new_name(e->id.application);
+}
+
 static pl_err swap(struct edit *e)
 {
     struct pl_proposals all;
     PL_TRY(pl_proposals_read(&all, &e->reg, &e->cell));
     const size_t before = all.n;
+    PL_TRY(e->proposal.n ? check_new_names(e, &all) : PL_OK);
     PL_TRY(sift(&all, e));
     if (!e->proposal.n)
         return all.n == before ? PL_OK : pl_proposals_store(&e->reg, &e->cell, &all);
@@ -419,10 +455,6 @@ pl_err pl_build_stage(struct pl_hsm *hsm, const struct pl_stage_spec *spec, uint
     for (size_t i = 0; i < n; i++)
         if (takes_name(&listed[i].id, &e.id))
             return refuse_name(&e.id, "");
-    if (!pl_roster_lists(e.holds.roster, e.id.application, e.id.sha256))
-        PL_TRY(pl_check_new_name(spec->name));
-    if (!n)
-        PL_TRY(pl_check_new_name(spec->app));
     PL_TRY(sign_proposal(&e, hsm, spec));
     return finish_edit(&e, hsm);
 }

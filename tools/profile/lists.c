@@ -230,6 +230,18 @@ static void show_proposal(FILE *f, const struct pl_build *b)
     }
 }
 
+static pl_err check_name_if_new(const struct list *l, const char *name,
+                                const uint8_t sha256[static 32])
+{
+    const struct pl_build *b;
+    for (size_t i = 0; (b = pl_builds_at(l->builds, i)); i++)
+        if (strcmp(b->name, name) == 0)
+            return PL_OK;
+    return pl_builds_find_digest(l->builds, l->application, sha256, PL_BUILD_LISTED)
+               ? PL_OK
+               : pl_check_new_name(name);
+}
+
 /* Only a retirement that the person can see in the list is undone. */
 static int draft_promotion(struct list *l, const char *subject, const char *name,
                            struct pl_bytes profile)
@@ -241,6 +253,8 @@ static int draft_promotion(struct list *l, const char *subject, const char *name
     if (code >= 0)
         return code;
     pl_err e = pl_team_admit(l->team.team, l->application, name, profile, sha256);
+    if (e == PL_OK)
+        e = check_name_if_new(l, name, sha256);
     if (e == PL_OK && pl_builds_find_digest(l->builds, l->application, sha256, PL_BUILD_RETIRED))
         e = pl_team_readmit(l->team.team, l->application, sha256);
     if (e != PL_OK)
@@ -319,17 +333,16 @@ static int prepare_proposal(struct list *l, struct tool *t)
 static int prepare_file(struct list *l, struct tool *t)
 {
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = {0};
-    const int code = read_list(l, t, PL_BUILDS_IN_FORCE);
+    const char *name = tool_text(t, "name");
+    /* A proposal matters here only as proof that the name exists. */
+    const int code =
+        read_list(l, t, pl_may_be_new_name(name) ? PL_BUILDS_IN_FORCE : PL_BUILDS_AND_PROPOSALS);
     if (code >= 0)
         return code;
     const pl_err e = tool_read(&profile, t->args[0], PROFILE_FILE_BYTES);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
-    const pl_err named = pl_check_new_name(tool_text(t, "name"));
-    if (named != PL_OK)
-        return tool_use_fail(t, "--name", named);
-    return draft_promotion(l, t->args[0], tool_text(t, "name"),
-                           (struct pl_bytes){profile.p, profile.n});
+    return draft_promotion(l, t->args[0], name, (struct pl_bytes){profile.p, profile.n});
 }
 
 int tool_list_promote(struct tool *t)

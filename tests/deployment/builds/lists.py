@@ -280,7 +280,7 @@ def proposals():
         return app.profile_command(who, 'stage', '--name', name, app.profile(version))
 
     done = app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'a\x1b[2Jb', app.profile(2))
-    ok('a note cannot steer a terminal', done.returncode and 'printable text' in said(done), said(done))
+    ok('a note cannot steer a terminal', done.returncode and 'the note or a claim' in said(done), said(done))
     refused('a user stages nothing', stage('guest', 'shop-v2', 2), 'role creator')
     refused('the name of a listed build is taken', stage('ci', 'shop-v1', 2), 'a new name')
     ok('a listed build needs no proposal', 'already lists' in works('staging it again', stage('ci', 'again', 1)))

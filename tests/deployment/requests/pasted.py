@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Files, ids, names and paths as they come out of a mail, a chat or a script from Windows."""
+import http.server
 import json
+import os
 import textwrap
+import threading
 
-from harness.reference import Reference, end, ok, play, read, refused, said, works, write
+from harness.reference import Reference, end, ok, play, read, refused, run, said, works, write
 from harness.waiting import Typed, id_of, waiting
 
 
@@ -72,6 +75,35 @@ def names(team):
     ok('a note of several lines becomes one', '"Add cards Fix rounding"' in listed, listed)
 
 
+def existing_names(team):
+    def earlier(*args):
+        done = run(os.environ['OLDER_FOUNDER'], *args, env={'PLEIAD_HOME': team.folder('ann')})
+        assert done.returncode == 0, said(done)
+
+    b1, b2 = (write(name, team.does('ann', 'sim', 'measure', '--as', name, '--', '/bin/true')) for name in ('b1', 'b2'))
+    earlier('profile', 'promote', '--app', 'till', '--name=-b1', b1, *team.quorum())
+    done = team.at('ann', 'profile', 'promote', '--app', 'till', '--name=-b1', b1)
+    ok('a listed build with a hyphen is said to be listed', 'already lists' in done.stdout, said(done))
+    build = '--app', 'till', '--name=-b2', b2
+    earlier('profile', 'stage', *build)
+    works('a staged one is staged again', team.at('ann', 'profile', 'stage', *build))
+    works('and promoted from its file', team.at('ann', 'profile', 'promote', *build, *team.quorum()))
+
+    template = write('old.policy', team.does('ann', 'policy', 'new', 'secret', '--application', 'till'))
+    write(template, read(template).replace('till', '-old'))
+    earlier('team', 'add', '--policy', template, *team.quorum(), '--', '-old')
+    works('an application that has only a template gets its first build',
+          team.at('ann', 'profile', 'stage', '--app=-old', '--name', 'v1', b1))
+
+    team.does('ann', 'policy', 'new', 'mac', '--app', 'till=' + b1, '--out', 'own.policy')
+    team.does('ann', 'team', 'add', '--policy', 'own.policy', 'own', *team.quorum())
+    team.does('ann', 'key', 'create', '--type', 'hmac_sha256', '--name', 'own', '--policy', 'own.policy')
+    stage = 'profile', 'stage', '--key', 'own', '--app', 'till', '--name=-b2', b2
+    refused("a hyphen before the name of a key's new build", team.at('ann', *stage), 'begins with a hyphen')
+    earlier(*stage)
+    works("a key's staged build with a hyphen is staged again", team.at('ann', *stage))
+
+
 def secrets(team):
     value = json.dumps({'p': 'a\x1b[2Jb'})
     team.does('agent1', 'kv', 'put', 'secret/db', input=value)
@@ -85,6 +117,41 @@ def secrets(team):
     ok('a pipe gets the very value', team.does('agent1', 'kv', 'get', 'secret/db', '--field', 'p') == 'a\x1b[2Jb')
     reader = Typed(team, 'agent1', 'kv', 'get', 'secret/db', '--field', 'p')
     ok('a terminal gets no escape', reader.ends() == 0 and 'a?[2Jb' in reader.screen, reader.screen)
+
+
+class VaultDouble(http.server.BaseHTTPRequestHandler):
+    answers = {}
+
+    def do_GET(self):
+        data = self.answers.get(self.path.split('?')[0].removeprefix('/v1/'))
+        self.send_response(404 if data is None else 200)
+        self.end_headers()
+        self.wfile.write(json.dumps({'errors': []} if data is None else {'data': data}).encode())
+
+    def log_message(self, *args):
+        pass
+
+
+def moved_paths(team):
+    agent = team.agent('agent1', '--kv-v1', 'plain')
+    value, listing = {'p': 'moved'}, {'keys': ['old\u202e']}
+    VaultDouble.answers = {
+        'sys/seal-status': {}, 'secret/config': agent.http('GET', '/v1/secret/config')[1]['data'],
+        'sys/mounts': {'secret/': {'type': 'kv', 'options': {'version': '2'}}, 'plain/': {'type': 'kv'}},
+        'secret/metadata/': listing,
+        'secret/metadata/old%E2%80%AE': agent.http('GET', '/v1/secret/metadata/db')[1]['data'],
+        'secret/data/old%E2%80%AE': {'data': value}, 'plain/': listing, 'plain/old%E2%80%AE': value}
+    with http.server.HTTPServer(('127.0.0.1', 0), VaultDouble) as vault:
+        threading.Thread(target=vault.serve_forever, daemon=True).start()
+        done = team.at('agent1', 'move', '--from', f'http://127.0.0.1:{vault.server_port}', '--socket-dir', agent.dir,
+                       '--token-file', write('token', 'token'), '--json', 'secret', 'plain')
+        vault.shutdown()
+    agent.stop()
+    ok("Vault's path with a control character is moved",
+       team.at('agent1', 'kv', 'get', 'secret/old\u202e', '--field', 'p').stdout == 'moved', said(done))
+    left = [item for item in json.loads(done.stdout)['items'] if item['outcome'] == 'left']
+    ok('but in version 1 it is left behind, with a remedy', done.returncode == 1 and len(left) == 1 and
+       left[0]['path'].startswith('plain/old') and 'another path in Vault' in left[0]['reason'], said(done))
 
 
 def retired_versions(team):
@@ -106,7 +173,7 @@ def retired_versions(team):
 
 def main():
     team = Reference()
-    for part in files, ids, names, secrets, retired_versions:
+    for part in files, ids, names, existing_names, secrets, moved_paths, retired_versions:
         part(team)
 
 
