@@ -37,7 +37,8 @@ void pl_redial_note(struct pl_exchange *x, const struct pl_report_vault *seen)
     x->unconfirmed = with_bit(x->unconfirmed, replica, code == PL_E_OUTCOME_UNKNOWN);
 }
 
-/* An unexpected vault is final only in a round that began after the list was read again. */
+/* An unexpected vault is final only in a round that began after the list was read again and found
+ * unchanged. A list that has just changed may already have a successor. */
 bool pl_redial_is_due(struct pl_hsm *hsm, struct pl_exchange *x)
 {
     const bool doubts = x->unexpected && !x->list_checked && pl_hsm_can_refresh(hsm);
@@ -50,8 +51,9 @@ bool pl_redial_is_due(struct pl_hsm *hsm, struct pl_exchange *x)
         return false;
     if (doubts && !x->doubted_ms)
         x->doubted_ms = pl_now_ms();
-    x->list_checked = doubts && hsm->refreshed_ms >= x->doubted_ms;
-    if (x->list_checked)
+    const bool is_read = doubts && hsm->refreshed_ms >= x->doubted_ms;
+    x->list_checked = is_read && hsm->changed_ms < x->doubted_ms;
+    if (is_read)
         x->doubted_ms = 0;
     else
         pl_hsm_refresh_start(hsm, doubts);
