@@ -238,7 +238,7 @@ void peers_closed(struct pl_conn *c, pl_err why)
 
 void peers_note_certificate(struct client *cl, uint64_t now_ms)
 {
-    enum { HOUR_MS = 3600 * 1000 };
+    enum { HOUR_MS = 3600 * 1000, CA_BYTES = 16, NAME_BYTES = 200 };
     const struct pl_claims *claims = cl->peer.claims;
     const struct pl_issued *issued = cl->issued;
     if (now_ms < cl->note_due_ms)
@@ -249,9 +249,13 @@ void peers_note_certificate(struct client *cl, uint64_t now_ms)
         pl_hex(name, pl_span(claims->platform_id, claims->platform_id_n));
         pl_callers_note(name, claims->certified_s);
     }
-    if (issued && issued->names > 0) {
-        snprintf(name, sizeof(name), "%.*s", (int)issued->name[0].n,
-                 (const char *)issued->name[0].p);
+    /* Any CA can certify any name, so the name alone would let one caller hide another's date. */
+    if (issued && issued->names > 0 && issued->cas > 0) {
+        char ca[2 * CA_BYTES + 1];
+        pl_hex(ca, pl_span(issued->ca_sha256[issued->cas - 1], CA_BYTES));
+        snprintf(name, sizeof(name), "%.*s, CA %s",
+                 (int)(issued->name[0].n < NAME_BYTES ? issued->name[0].n : NAME_BYTES),
+                 (const char *)issued->name[0].p, ca);
         pl_callers_note_issued(name, issued->valid.from_s, issued->valid.to_s);
     }
 }

@@ -3,6 +3,7 @@
 import datetime
 import hashlib
 import json
+import re
 
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
@@ -103,7 +104,8 @@ def test():
         ('an authorised caller', issued(days=(-80, 5)), {'dns:web.example'}),
     ]:
         sign(file)
-        logged = {event['caller'] for host in team.hosts for event in host.events('caller-certificate-expiring')}
+        logged = {re.fullmatch('(.*), CA [0-9a-f]{32}', event['caller'])[1]
+                  for host in team.hosts for event in host.events('caller-certificate-expiring')}
         ok(f'the vaults {"warn" if named else "do not warn"} of the expiry of {what}', logged == named, logged)
 
 
