@@ -213,7 +213,7 @@ def test():
     other_services()
     environment_files()
     with open(SOURCE + "/packaging/prometheus/pleiad.rules.yml") as f:
-        used = set(re.findall(r"\bpleiad_\w+", f.read().split("name: pleiad-agents")[0]))  # the rest come from elsewhere
+        used = set(re.findall(r"\bpleiad_\w+", f.read().split("name: pleiad-agents")[0]))  # the first group
     ok("the alert rules use only metrics that exist", used and used <= seen_metrics, used - seen_metrics)
 
 

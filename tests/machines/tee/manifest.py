@@ -63,8 +63,9 @@ def test():
     ok("the C library's arenas of 64 MiB take at most an eighth of the enclave",
        int(manifest["loader"]["env"]["MALLOC_ARENA_MAX"]) * 64 <= int(manifest["sgx"]["enclave_size"][:-1]) * 1024 / 8)
     default, chosen = render()["sgx"], render(enclave_size="1G", edmm="true")["sgx"]
-    ok("the enclave's size and EDMM can be chosen", (default["enclave_size"], default.get("edmm_enable")) == ("2G", None)
-       and (chosen["enclave_size"], chosen["edmm_enable"]) == ("1G", True), default, chosen)
+    ok("the enclave's size and EDMM can be chosen",
+       (default["enclave_size"], default.get("edmm_enable")) == ("2G", None) and
+       (chosen["enclave_size"], chosen["edmm_enable"]) == ("1G", True), default, chosen)
     ok("DNS is configured", manifest["sys"]["enable_extra_runtime_domain_names_conf"])
     for settings in ({"libraries": "/var/lib/pleiad-vaultd/lib"}, {"libraries": "/etc/pleiad/collateral"},
                      {"vaultd": "/etc/pleiad/collateral/vaultd"}, {"state": "/usr"}, {"state": "/usr/lib/"},
