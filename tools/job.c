@@ -201,7 +201,7 @@ int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl
         return TOOL_REFUSED;
     if (is_the_key)
         what = tool_key_given(t);
-    if ((e != PL_OK && !t->mutes_failures) || tool_flag(t, "report"))
+    if (e != PL_OK || tool_flag(t, "report"))
         tool_print_report(t, &j->report);
     return e == PL_OK ? TOOL_DONE : tool_job_fail(t, j, what, e, detail_beyond_report(j));
 }

@@ -99,8 +99,6 @@ static void put_subject(const struct tool *t, const char *what)
 void tool_fail_as(const struct tool *t, const char *what, pl_err e, const char *text, ...)
 {
     va_list ap;
-    if (t->mutes_failures)
-        return;
     put_subject(t, what);
     va_start(ap, text);
     put_format(stderr, text, ap);
@@ -113,8 +111,6 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
     enum pl_code c = pl_err_code(e);
     struct pl_input_fault fault;
     char detail[sizeof(fault.cause)] = "", message[PL_MESSAGE_SIZE];
-    if (t->mutes_failures)
-        return tool_exit_for(e);
     if (more)
         vsnprintf(detail, sizeof(detail), more, *ap);
     tool_blame(&fault, t, e, what, detail);

@@ -82,7 +82,6 @@ struct tool {
     unsigned n_given;
     char tidied[2048]; /* the values that tool_value_tidy() has changed */
     size_t tidied_n;
-    bool mutes_failures; /* a request for approval has taken the place of the call that failed */
     int64_t started_ms; /* monotonic, for progress */
     bool progress_shown;
     unsigned key_traits; /* bits of enum tool_key_trait, which the command sets first */

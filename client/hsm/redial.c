@@ -39,6 +39,18 @@ void pl_redial_note(struct pl_exchange *x, const struct pl_report_vault *seen)
 
 /* An unexpected vault is final only in a round that began after the list was read again and found
  * unchanged. A list that has just changed may already have a successor. */
+static void check_list(struct pl_hsm *hsm, struct pl_exchange *x, bool doubts)
+{
+    if (doubts && !x->doubted_ms)
+        x->doubted_ms = pl_now_ms();
+    const bool is_read = doubts && hsm->refreshed_ms >= x->doubted_ms;
+    x->list_checked = is_read && hsm->changed_ms < x->doubted_ms;
+    if (is_read)
+        x->doubted_ms = 0;
+    else
+        pl_hsm_refresh_start(hsm, doubts);
+}
+
 bool pl_redial_is_due(struct pl_hsm *hsm, struct pl_exchange *x)
 {
     const bool doubts = x->unexpected && !x->list_checked && pl_hsm_can_refresh(hsm);
@@ -49,14 +61,7 @@ bool pl_redial_is_due(struct pl_hsm *hsm, struct pl_exchange *x)
         return false;
     if (x->no_redial || !(doubts || x->restarting))
         return false;
-    if (doubts && !x->doubted_ms)
-        x->doubted_ms = pl_now_ms();
-    const bool is_read = doubts && hsm->refreshed_ms >= x->doubted_ms;
-    x->list_checked = is_read && hsm->changed_ms < x->doubted_ms;
-    if (is_read)
-        x->doubted_ms = 0;
-    else
-        pl_hsm_refresh_start(hsm, doubts);
+    check_list(hsm, x, doubts);
     x->unexpected = x->restarting = false;
     return pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
 }

@@ -542,10 +542,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
     }
     code = send_one(&r, &k, &approvals);
     if (code < 0) {
-        /* The denial's advice is for callers who cannot leave a request in the vaults. */
-        e->t->mutes_failures = r.asking.state == TOOL_ASKED && !k.key->reserved;
         code = c->one.print(&k);
-        e->t->mutes_failures = false;
         (void)fflush(stdout);
         if (r.asking.state == TOOL_ASKED)
             tool_run_say_next(&r, e->t);

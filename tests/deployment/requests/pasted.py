@@ -49,9 +49,7 @@ def files(team):
 def ids(team):
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     team.does('ann', 'key', 'freeze', '--key', 'release')
-    done = team.at('ann', 'key', 'unfreeze', '--key', 'release')
-    ok('a script is told only that its request waits', done.returncode == 1 and 'waits until' in done.stderr and
-       'DENIED' not in done.stderr and 'approval request' not in done.stderr, said(done))
+    refused('a request waits', team.at('ann', 'key', 'unfreeze', '--key', 'release'), 'waits until')
     code, = waiting(team)
     refused('a code with dashes is found', team.at('ben', 'approve', code.replace('-', '\u2013') + '\r'),
             'nothing was signed')
