@@ -21,7 +21,7 @@ quietly() { "$@" > /dev/null 2> "$work/err" || { sed 's/^/# /' "$work/err"; exit
 stop_vault() { kill "$(cut -d' ' -f1 ".pleiad/run/vault-$1.pid")"; }
 rest='[^;]*'
 
-ok "a wrong folder" fails ".pleiad: there is no constellation in this folder; name the right one with --dir$rest" key list
+ok "a wrong folder" fails ".pleiad: no Pleiad folder was found; name yours with --dir$rest" key list
 ok "a key's name in a wrong folder" fails "db: there is no such descriptor file, and no folder $rest; name $rest--dir$rest" key recover --key db
 
 quietly pleiad dev up --witnesses
