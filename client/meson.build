@@ -27,6 +27,7 @@ subdir('custodians')
 subdir('inbox')
 subdir('logins')
 subdir('requests')
+subdir('history')
 subdir('sdk')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   c_pch: pch / 'client.h', include_directories: root_inc,

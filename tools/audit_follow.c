@@ -5,6 +5,7 @@
 #include "tools/audit_key.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -13,17 +14,17 @@ enum { LINE_BYTES = 8192, EVERY_S = 60, TURN_S = 60 };
 struct following {
     struct audit_key k;
     pl_err told[PL_VAULTS_MAX]; /* why a vault was silent when last asked; a change is a line */
-    struct audit_positions positions;
+    struct pl_history_positions positions;
 };
 
 /* ---- where it was ---------------------------------------------------------------------------- */
 
 static pl_err load(struct following *f, const char *path)
 {
-    struct audit_position *at;
+    struct pl_history_position *at;
     PL_TRY(audit_positions_load(&f->positions, path));
     for (size_t i = 0; i < f->k.info->vaults; i++) {
-        PL_TRY(audit_position_of(&at, &f->positions, &f->k.info->vault[i]));
+        PL_TRY(pl_history_position_of(&at, &f->positions, &f->k.info->vault[i]));
         PL_TRY(pl_audit_seek(f->k.reader, i, at->next, at->size, at->root));
     }
     return PL_OK;
@@ -31,10 +32,10 @@ static pl_err load(struct following *f, const char *path)
 
 static pl_err save(struct following *f, const char *path)
 {
-    struct audit_position *at;
+    struct pl_history_position *at;
     for (size_t i = 0; i < f->k.info->vaults; i++) {
         const struct pl_audit_position *now = pl_audit_tell(f->k.reader, i);
-        PL_TRY(audit_position_of(&at, &f->positions, &f->k.info->vault[i]));
+        PL_TRY(pl_history_position_of(&at, &f->positions, &f->k.info->vault[i]));
         at->next = now->next;
         at->size = now->size;
         memcpy(at->root, now->root, sizeof(at->root));
@@ -155,7 +156,7 @@ int audit_follow(struct tool *t)
             pl_err_code(e) == PL_E_AUDIT_STATE ? tool_text(t, "state") : tool_text(t, "descriptor");
         code = tool_job_done(t, &f.k.s.j, what, e);
     }
-    audit_positions_free(&f.positions);
+    free(f.positions.at);
     audit_key_close(&f.k);
     return code;
 }

@@ -27,7 +27,7 @@ struct reading {
     struct pl_wr json;
     bool any; /* an entry of this vault is in json */
     struct pl_audit_events events; /* for a terminal */
-    struct audit_paths paths;
+    struct pl_history_paths paths;
 };
 
 static pl_err keep(struct reading *r, const struct pl_audit_entry *m)
@@ -36,8 +36,8 @@ static pl_err keep(struct reading *r, const struct pl_audit_entry *m)
     const char *name = pl_team_key_name(buffer, r->k->info->name);
     if (!name || !*name)
         name = tool_text(r->t, "descriptor");
-    PL_REQUIRE(r->events.n < AUDIT_EVENTS_MAX, AUDIT_LONG);
-    PL_TRY(audit_paths_learn(&r->paths, m, true));
+    PL_REQUIRE(r->events.n < PL_HISTORY_EVENTS_MAX, AUDIT_LONG);
+    PL_TRY(pl_history_paths_learn(&r->paths, m, true));
     return pl_audit_events_add(&r->events, m, name, r->k->info);
 }
 
@@ -244,7 +244,7 @@ static int read_one(struct tool *t)
         pl_wr_free(&r.table.cells);
         pl_wr_free(&r.json);
         pl_audit_events_free(&r.events);
-        audit_paths_free(&r.paths);
+        pl_history_paths_free(&r.paths);
     }
     audit_key_close(&k);
     return code;

@@ -18,7 +18,7 @@ CLIENT_ROWS = [
     'custody/',
     'creation/ keys/ admin/ approvals/ import/',
     'team/ kv/ backup/ custodians/ inbox/ logins/',
-    'repair/ requests/ sdk/',
+    'repair/ requests/ history/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
 

@@ -269,6 +269,8 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
         .approved_by = approving_members(approved_by, optional(m->has_approvers, m->approvers)),
         .of_vault = said.of_vault,
         .build = shown.build,
+        .target = said.has_target ? said.target : NULL,
+        .gone = pl_bytes_of(said.gone),
         .handle = admin->info.vault[vault].handle,
         .signer_sha256 = admin->info.vault[vault].signer_sha256,
     };

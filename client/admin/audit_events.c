@@ -64,6 +64,24 @@ static pl_err append(struct pl_audit_events *all, const struct pl_audit_event *e
     return PL_OK;
 }
 
+static void event_free(struct pl_audit_event *event)
+{
+    free(event->json);
+    free(event->caller);
+    free(event->transfer);
+}
+
+static pl_err keep_transfer(struct pl_audit_event *event, const struct pl_audit_entry *entry)
+{
+    event->transfer = malloc(PL_ID_BYTES + entry->gone.n);
+    PL_REQUIRE(event->transfer, NO_MEMORY);
+    event->transfer_ids = 1 + entry->gone.n / PL_ID_BYTES;
+    memcpy(event->transfer, entry->target, PL_ID_BYTES);
+    if (entry->gone.n)
+        memcpy(event->transfer + PL_ID_BYTES, entry->gone.p, entry->gone.n);
+    return PL_OK;
+}
+
 pl_err pl_audit_events_add(struct pl_audit_events *all, const struct pl_audit_entry *entry,
                            const char *key, const struct pl_descriptor_info *info)
 {
@@ -83,7 +101,7 @@ pl_err pl_audit_events_add(struct pl_audit_events *all, const struct pl_audit_en
     event->json = strndup((const char *)w.p, w.n);
     event->caller = entry->caller ? strdup(entry->caller) : NULL;
     PL_REQUIRE(event->json && !event->caller == !entry->caller, NO_MEMORY);
-    return PL_OK;
+    return entry->target ? keep_transfer(event, entry) : PL_OK;
 }
 
 pl_err pl_audit_events_move(struct pl_audit_events *to, struct pl_audit_events *from)
@@ -116,8 +134,7 @@ static void drop_duplicates(struct pl_audit_events *all)
             all->event[kept++] = *event;
             continue;
         }
-        free(event->json);
-        free(event->caller);
+        event_free(event);
     }
     all->n = kept;
 }
@@ -146,10 +163,8 @@ pl_err pl_audit_events_move_new(struct pl_audit_events *to, struct pl_audit_even
 
 void pl_audit_events_free(struct pl_audit_events *all)
 {
-    for (size_t i = 0; i < all->n; i++) {
-        free(all->event[i].json);
-        free(all->event[i].caller);
-    }
+    for (size_t i = 0; i < all->n; i++)
+        event_free(&all->event[i]);
     free(all->event);
     *all = (struct pl_audit_events){0};
 }

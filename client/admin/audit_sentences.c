@@ -449,10 +449,21 @@ static void put_verb(struct pl_wr *w, const struct act *a)
     }
 }
 
+static void put_transfer(struct pl_wr *w, const struct pl_audit_event *entry)
+{
+    static const char *const before[] = {" to the vault ",
+                                         "; an owner declared the replica gone at "};
+    char id[9];
+    for (size_t i = 0; i < entry->transfer_ids; i++) {
+        pl_hex(id, pl_span(entry->transfer + i * PL_ID_BYTES, 4));
+        put(w, i < 2 ? before[i] : ", ", id);
+    }
+}
+
 static void put_what(struct pl_wr *w, const struct act *a)
 {
     char buffer[FIELD];
-    const char *text = pl_audit_field(buffer, a->entry, "text"), *detail = strchr(text, ':');
+    const char *text = pl_audit_field(buffer, a->entry, "text");
     if (a->verb->kind) {
         put_verb(w, a);
         put(w, " ", a->subject);
@@ -460,8 +471,7 @@ static void put_what(struct pl_wr *w, const struct act *a)
         put(w, "logged that ", text);
         put(w, ", for ", a->subject);
     }
-    if (is(a, "kind", "TRANSFER") && detail && strstr(detail, " to "))
-        put(w, " to the vault ", strstr(detail, " to ") + strlen(" to "));
+    put_transfer(w, a->entry);
     put_field(w, ", approved by ", a, has(a, "approved_by") ? "approved_by" : "approvers");
     put_field(w, ": ", a, "reason");
     put_field(w, "; THE COUNTER WENT BACK in the passkey of ", a, "counter_back");
@@ -498,18 +508,23 @@ static void put_vaults(struct pl_wr *w, const struct act *a)
 
 static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
 {
-    char what[5 * FIELD] = "", vaults[FIELD / 2] = "";
+    char what[5 * FIELD] = "", vaults[FIELD / 2] = "", key[FIELD];
     struct pl_wr w = pl_wr_fixed(what, sizeof(what) - 1);
     put_what(&w, a);
     w = pl_wr_fixed(vaults, sizeof(vaults) - 1);
     put_vaults(&w, a);
-    return order->each(order->arg, &(struct pl_audit_sentence){.when_s = a->entry->act_s,
-                                                               .who = a->who,
-                                                               .what = what,
-                                                               .vaults = vaults,
-                                                               .steps = a->steps,
-                                                               .proved = a->proved,
-                                                               .doubtful = is_doubtful(a)});
+    return order->each(order->arg,
+                       &(struct pl_audit_sentence){.when_s = a->entry->act_s,
+                                                   .who = a->who,
+                                                   .what = what,
+                                                   .vaults = vaults,
+                                                   .key = pl_audit_field(key, a->entry, "key"),
+                                                   .steps = a->steps,
+                                                   .refused = has(a, "error"),
+                                                   .approved = has(a, "approvers"),
+                                                   .only_reads = a->role == LOOK,
+                                                   .proved = a->proved,
+                                                   .doubtful = is_doubtful(a)});
 }
 
 pl_err pl_audit_sentences(struct pl_audit_events *all, const struct pl_audit_wording *order)

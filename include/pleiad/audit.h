@@ -70,6 +70,10 @@ struct pl_audit_entry {
     bool of_part;     /* with `path`: the record has only a part of one of its values */
     /* The attested caller's build: the name of its profile, "@", and 14 digits of its digest. */
     const char *build;
+    /* Of the kind "TRANSFER": the 32-byte id of the vault that got the copy, and the ids of the
+     * vaults whose replicas an owner declared gone, one after the other. */
+    const uint8_t *target;
+    struct pl_bytes gone;
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */

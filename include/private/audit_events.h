@@ -16,8 +16,10 @@ enum {
 
 /* One vault's entry. */
 struct pl_audit_event {
-    char *json;   /* an object with what the entries of one act have in common */
-    char *caller; /* may be NULL; a caller outside a team has another key at each vault */
+    char *json;        /* an object with what the entries of one act have in common */
+    char *caller;      /* may be NULL; a caller outside a team has another key at each vault */
+    uint8_t *transfer; /* the ids of a transfer's target and of the vaults that it declared gone */
+    size_t transfer_ids;
     uint8_t vault_id[32];
     size_t vault; /* its position in the descriptor */
     uint64_t index;
@@ -70,8 +72,10 @@ struct pl_audit_sentence {
     const char *who;    /* "ann" */
     const char *what;   /* "created the key release" */
     const char *vaults; /* "4 vaults agree" */
+    const char *key;    /* its name; "" for a KV secret or a whole vault */
     size_t steps;
-    bool proved;   /* so is every entry of the act and of its steps */
+    bool refused, approved, only_reads; /* the last: of metadata or a policy */
+    bool proved;                        /* so is every entry of the act and of its steps */
     bool doubtful; /* the vaults disagree, or a passkey may be cloned; the texts say how */
 };
 

@@ -158,6 +158,16 @@ TEST(the_logs_order_the_events_of_one_second)
           "ann froze the key k (4 vaults agree)+0\n");
 }
 
+TEST(a_transfer_names_its_vaults)
+{
+    static const uint8_t ids[96] = {[0] = 0xaa, [32] = 0xbb, [64] = 0xcc};
+    TELLS(LOG(AT("0", ANN("TRANSFER", "replicate", .target = ids, .text = "any: words to read"))),
+          "ann copied the key k to the vault aa000000 (vault 00000000)+0\n");
+    TELLS(LOG(AT("0", ANN("TRANSFER", "replicate", .target = ids, .gone = {ids + 32, 64}))),
+          "ann copied the key k to the vault aa000000; an owner declared the replica gone at "
+          "bb000000, cc000000 (vault 00000000)+0\n");
+}
+
 TEST(callers_have_their_own_names)
 {
     CHECK(tells("shop/token",

@@ -7,13 +7,14 @@
 
 void fuzz_read_positions(void)
 {
-    struct audit_positions positions PL_CLEANUP(audit_positions_free) = {0};
+    struct pl_history_positions positions = {0};
     static struct pl_sync_order order;
     static struct pass pass = {.order = &order, .reg.n = 2};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
     FUZZ_CHECK(read_cursors(&text, &pass) == PL_OK && pass.listing.cursor[0] <= PL_U53_MAX);
     FUZZ_CHECK(pl_err_code(audit_positions_load(&positions, "follow.state")) != PL_E_BUG);
     FUZZ_CHECK(!positions.n == !positions.at);
+    free(positions.at);
 }
 
 void fuzz_read_signature(struct pl_span signature)

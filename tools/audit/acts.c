@@ -16,7 +16,7 @@ void audit_put_text(struct pl_jw *j, const char *name, const char *text)
 
 /* `secret` is NULL unless the act has changed a KV secret whose path is known. */
 static pl_err print_line(const struct tool *t, const struct pl_audit_event *event, size_t n,
-                         const struct audit_path *secret)
+                         const struct pl_history_path *secret)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINE_BYTES);
     struct pl_jw j = pl_jw(&w);
@@ -44,7 +44,7 @@ static pl_err print_line(const struct tool *t, const struct pl_audit_event *even
 }
 
 static void put_subject(struct tool_table *table, const struct pl_audit_event *event,
-                        const struct audit_path *secret)
+                        const struct pl_history_path *secret)
 {
     char text[AUDIT_WORDS];
     if (secret)
@@ -74,7 +74,7 @@ static void put_caller(struct tool_table *table, const struct pl_audit_event *ev
 }
 
 static void put_row(struct tool_table *table, const struct pl_audit_event *event, size_t n,
-                    const struct audit_path *secret)
+                    const struct pl_history_path *secret)
 {
     char text[AUDIT_WORDS], when[PL_TIME_LEN + 1] = "", vaults[9 * PL_VAULTS_MAX] = "";
     bool proved = true;
@@ -98,13 +98,6 @@ static void put_row(struct tool_table *table, const struct pl_audit_event *event
     tool_cell(table, vaults);
     tool_cell(table, proved ? "yes" : "not yet");
     tool_cell(table, pl_audit_field(text, event, "reason"));
-}
-
-static const char *path_of(const void *paths, const char *record, bool *out_part)
-{
-    const struct audit_path *secret = audit_paths_find(paths, record);
-    *out_part = secret && secret->part;
-    return secret ? secret->path : NULL;
 }
 
 struct screen {
@@ -141,12 +134,12 @@ static pl_err print_sentence(void *arg, const struct pl_audit_sentence *s)
     return ferror(stdout) ? PL_FAIL(OUTPUT) : PL_OK;
 }
 
-static pl_err print_sentences(struct pl_audit_events *all, const struct audit_paths *paths,
+static pl_err print_sentences(struct pl_audit_events *all, const struct pl_history_paths *paths,
                               const struct tool *t)
 {
     struct screen screen = {.t = t};
     const struct pl_audit_wording order = {.shows_steps = t->verbose,
-                                           .path_of = path_of,
+                                           .path_of = pl_history_path_of,
                                            .paths = paths,
                                            .each = print_sentence,
                                            .arg = &screen};
@@ -160,7 +153,7 @@ static pl_err print_sentences(struct pl_audit_events *all, const struct audit_pa
     return PL_OK;
 }
 
-pl_err audit_events_print(struct pl_audit_events *all, const struct audit_paths *paths,
+pl_err audit_events_print(struct pl_audit_events *all, const struct pl_history_paths *paths,
                           const struct tool *t, bool json)
 {
     static const char *const heads[COLUMNS] = {"WHEN", "KEY",    "BY",     "APPROVED BY",
@@ -173,8 +166,8 @@ pl_err audit_events_print(struct pl_audit_events *all, const struct audit_paths 
     pl_audit_events_merge(all);
     for (size_t i = 0, n; e == PL_OK && i < all->n; i += n) {
         char record[AUDIT_WORDS];
-        const struct audit_path *secret =
-            audit_paths_find(paths, pl_audit_field(record, &all->event[i], "record"));
+        const struct pl_history_path *secret =
+            pl_history_paths_find(paths, pl_audit_field(record, &all->event[i], "record"));
         n = pl_audit_act_length(all, i);
         if (!json)
             put_row(&table, &all->event[i], n, secret);

@@ -2,14 +2,13 @@
 #ifndef PL_TOOLS_AUDIT_ACTS_H
 #define PL_TOOLS_AUDIT_ACTS_H
 
-#include "private/audit_events.h"
-#include "tools/audit/paths.h"
-
-enum { AUDIT_EVENTS_MAX = 2000000 }; /* that `read` can sort */
+#include "private/history.h"
+#include "tools/tool.h"
 
 /* Merges, prints, and empties the list. */
-PL_CHECKED pl_err audit_events_print(struct pl_audit_events *all, const struct audit_paths *paths,
-                                     const struct tool *t, bool json);
+PL_CHECKED pl_err audit_events_print(struct pl_audit_events *all,
+                                     const struct pl_history_paths *paths, const struct tool *t,
+                                     bool json);
 
 /* Writes a member of an object, unless `text` is NULL. */
 void audit_put_text(struct pl_jw *j, const char *name, const char *text);

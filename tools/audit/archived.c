@@ -31,7 +31,7 @@ static pl_err name_file(char out[static FILE_NAME_SIZE], struct pl_crypto *c, co
 
 /* ---- Writing --------------------------------------------------------------------------------- */
 
-static pl_err keep(struct pl_crypto *c, const char *archive, const struct audit_source *s)
+static pl_err keep(struct pl_crypto *c, const char *archive, const struct pl_history_source *s)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct pl_jw j = pl_jw(&w);
@@ -50,14 +50,14 @@ static pl_err keep(struct pl_crypto *c, const char *archive, const struct audit_
 
 pl_err audit_archive_keep_names(const struct tool *t, struct pl_hsm *hsm, const char *archive)
 {
-    struct audit_sources all PL_CLEANUP(audit_sources_free) = {0};
+    struct pl_history_sources all PL_CLEANUP(pl_history_sources_free) = {0};
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     char path[PATH_MAX];
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(path_of(path, archive, ""));
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return pl_file_err(errno);
-    const pl_err listed = audit_sources_update(&all, t, hsm);
+    const pl_err listed = pl_history_sources_list_all(&all, hsm, tool_home_name(t));
     for (size_t i = 0; i < all.n; i++)
         PL_TRY(keep(c, archive, &all.source[i]));
     return listed;
@@ -66,18 +66,19 @@ pl_err audit_archive_keep_names(const struct tool *t, struct pl_hsm *hsm, const 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 /* Returns whether the key is selected. */
-static bool choose_name(char out[static AUDIT_WORDS], const struct audit_sources *all,
+static bool choose_name(char out[static AUDIT_WORDS], const struct audit_naming *n,
                         const char *stored, const struct pl_descriptor_info *key)
 {
-    bool is_selected = all->items.n == 0;
-    for (const struct audit_source *s = all->source; s < all->source + all->n; s++) {
+    const struct pl_history_sources *all = n->sources;
+    bool is_selected = n->items->n == 0;
+    for (const struct pl_history_source *s = all->source; s < all->source + all->n; s++) {
         if (s->retired || memcmp(s->key_id, key->key_id, sizeof(s->key_id)) != 0)
             continue;
-        audit_name_generation(out, s->name, key, key->generation != s->generation);
+        pl_history_name_generation(out, s->name, key, key->generation != s->generation);
         return true;
     }
-    for (size_t i = 0; i < all->items.n; i++)
-        is_selected |= fnmatch(all->items.item[i], stored, 0) == 0;
+    for (size_t i = 0; i < n->items->n; i++)
+        is_selected |= fnmatch(n->items->item[i], stored, 0) == 0;
     (void)snprintf(out, AUDIT_WORDS, "%.1000s@former", stored);
     return is_selected;
 }
@@ -99,8 +100,8 @@ static pl_err read_file(char out_name[static AUDIT_WORDS], struct pl_wr *out, st
     return PL_OK;
 }
 
-static pl_err add_file(struct audit_copies *out, const struct audit_naming *n, struct pl_crypto *c,
-                       const char *file)
+static pl_err add_file(struct pl_history_copies *out, const struct audit_naming *n,
+                       struct pl_crypto *c, const char *file)
 {
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES + 1);
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
@@ -110,12 +111,12 @@ static pl_err add_file(struct audit_copies *out, const struct audit_naming *n, s
         return n->damaged(n->arg, path);
     /* A member may have put an unusable descriptor into a record. */
     if (pl_admin_load(&admin, n->hsm, descriptor.p, descriptor.n, NULL) != PL_OK ||
-        !choose_name(name, n->sources, stored, pl_admin_key(admin)))
+        !choose_name(name, n, stored, pl_admin_key(admin)))
         return PL_OK;
-    return audit_copies_add(out, name, pl_admin_key(admin));
+    return pl_history_copies_add(out, name, pl_admin_key(admin));
 }
 
-pl_err audit_archive_add_names(struct audit_copies *out, const struct audit_naming *n)
+pl_err audit_archive_add_names(struct pl_history_copies *out, const struct audit_naming *n)
 {
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     char path[PATH_MAX];

@@ -4,7 +4,6 @@
 #ifndef PL_TOOLS_AUDIT_ARCHIVED_H
 #define PL_TOOLS_AUDIT_ARCHIVED_H
 
-#include "tools/audit/copies.h"
 #include "tools/audit/sources.h"
 
 /* Adds the present descriptors of all named and tracked keys to the archive. */
@@ -16,11 +15,13 @@ typedef pl_err audit_damage(void *arg, const char *path);
 struct audit_naming {
     const char *archive;
     struct pl_hsm *hsm;
-    const struct audit_sources *sources; /* they must have been opened */
+    const struct pl_history_sources *sources; /* they must have been opened */
+    const struct tool_key_items *items;       /* that have selected them */
     audit_damage *damaged;
     void *arg;
 };
 /* Adds the archived copies of the selected keys. Those of a key that is gone are NAME@former. */
-PL_CHECKED pl_err audit_archive_add_names(struct audit_copies *out, const struct audit_naming *n);
+PL_CHECKED pl_err audit_archive_add_names(struct pl_history_copies *out,
+                                          const struct audit_naming *n);
 
 #endif

@@ -52,13 +52,10 @@ static void warn_of_nameless(struct audit_filter *f, const struct pl_audit_entry
               key, m->principals, key);
 }
 
-/* Reading the log is logged too, so showing those entries would never end. */
 bool audit_filter_selects(struct audit_filter *f, const struct pl_audit_entry *m)
 {
     const struct tool *t = f->t;
     const char *name;
-    if (strcmp(m->kind, "AUDIT") == 0 || (m->when_s && m->when_s < tool_time(t, "since", 0)))
-        return false;
     for (unsigned i = 0; (name = tool_nth(t, "by", i)); i++)
         if (is_by(m, name))
             return true;

@@ -1,4 +1,4 @@
-/* Selects audit entries by the options --since and --by. */
+/* Selects audit entries by the option --by. */
 #ifndef PL_TOOLS_AUDIT_FILTER_H
 #define PL_TOOLS_AUDIT_FILTER_H
 

@@ -8,16 +8,16 @@
 
 enum { FILE_MAX = 64 << 20, LINE_SIZE = 256, WORDS = 5 };
 
-static pl_err add(struct audit_positions *p, const struct audit_position *at)
+static pl_err add(struct pl_history_positions *p, const struct pl_history_position *at)
 {
-    struct audit_position *more = reallocarray(p->at, p->n + 1, sizeof(*more));
+    struct pl_history_position *more = reallocarray(p->at, p->n + 1, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     p->at = more;
     p->at[p->n++] = *at;
     return PL_OK;
 }
 
-static bool parse_line(struct audit_position *out, const char *line)
+static bool parse_line(struct pl_history_position *out, const char *line)
 {
     struct pl_span word[WORDS];
     size_t n = 0;
@@ -31,13 +31,13 @@ static bool parse_line(struct audit_position *out, const char *line)
            pl_unhex(out->root, sizeof(out->root), word[4]) == PL_OK;
 }
 
-pl_err audit_positions_load(struct audit_positions *p, const char *path)
+pl_err audit_positions_load(struct pl_history_positions *p, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
     const pl_err e = path ? pl_file_read(&text, path, FILE_MAX) : PL_OK;
     PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : e);
     for (size_t start = 0; start < text.n;) {
-        struct audit_position at;
+        struct pl_history_position at;
         uint8_t *end = memchr(text.p + start, '\n', text.n - start);
         PL_REQUIRE(end, AUDIT_STATE);
         *end = '\0';
@@ -48,12 +48,12 @@ pl_err audit_positions_load(struct audit_positions *p, const char *path)
     return PL_OK;
 }
 
-pl_err audit_positions_save(const struct audit_positions *p, const char *path)
+pl_err audit_positions_save(const struct pl_history_positions *p, const char *path)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
     PL_TRY(tool_out_end());
     for (size_t i = 0; path && i < p->n; i++) {
-        const struct audit_position *at = &p->at[i];
+        const struct pl_history_position *at = &p->at[i];
         char line[LINE_SIZE], id[2 * PL_ID_BYTES + 1], handle[PL_B64U_LEN(16) + 1], root[65];
         pl_hex(id, PL_ARR(at->vault_id));
         pl_b64u(handle, PL_ARR(at->handle));
@@ -65,20 +65,3 @@ pl_err audit_positions_save(const struct audit_positions *p, const char *path)
     PL_TRY(pl_wr_end(&w));
     return path ? pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE) : PL_OK;
 }
-
-pl_err audit_position_of(struct audit_position **out, struct audit_positions *p,
-                         const struct pl_descriptor_place *copy)
-{
-    struct audit_position start = {0};
-    size_t i = 0;
-    memcpy(start.vault_id, copy->place.vault_id, sizeof(start.vault_id));
-    memcpy(start.handle, copy->handle, sizeof(start.handle));
-    while (i < p->n && (memcmp(p->at[i].handle, start.handle, sizeof(start.handle)) != 0 ||
-                        memcmp(p->at[i].vault_id, start.vault_id, sizeof(start.vault_id)) != 0))
-        i++;
-    PL_TRY(i == p->n ? add(p, &start) : PL_OK);
-    *out = &p->at[i];
-    return PL_OK;
-}
-
-void audit_positions_free(struct audit_positions *p) { free(p->at); }

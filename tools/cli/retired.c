@@ -16,8 +16,6 @@ static bool is_retired(const char *file)
            fnmatch("?*.key.removed-????????", file, 0) == 0;
 }
 
-static bool is_set_aside(const char *file) { return fnmatch("?*.key.kept-????????", file, 0) == 0; }
-
 /* The length of the key's name in such a file's name. */
 static size_t name_length(const char *file)
 {
@@ -38,8 +36,7 @@ static pl_err add(struct tool_retired *list, const char *directory, const char *
     return PL_OK;
 }
 
-static pl_err list_files(struct tool_retired *out, const struct tool *t,
-                         bool (*wanted)(const char *file))
+pl_err tool_retired_list(struct tool_retired *out, const struct tool *t)
 {
     char any_key[PL_HSM_PATH_SIZE];
     pl_err e = PL_OK;
@@ -50,19 +47,9 @@ static pl_err list_files(struct tool_retired *out, const struct tool *t,
     if (!dir)
         return errno == ENOENT ? PL_OK : pl_file_err(errno);
     for (const struct dirent *file; e == PL_OK && (file = readdir(dir));)
-        e = wanted(file->d_name) ? add(out, directory, file->d_name) : PL_OK;
+        e = is_retired(file->d_name) ? add(out, directory, file->d_name) : PL_OK;
     closedir(dir);
     return e;
-}
-
-pl_err tool_retired_list(struct tool_retired *out, const struct tool *t)
-{
-    return list_files(out, t, is_retired);
-}
-
-pl_err tool_set_aside_list(struct tool_retired *out, const struct tool *t)
-{
-    return list_files(out, t, is_set_aside);
 }
 
 void tool_retired_free(struct tool_retired *list)

@@ -14,8 +14,6 @@ struct tool_retired {
 
 /* Lists those of the command's folder, which need not exist. Free a zeroed *out in any case. */
 PL_CHECKED pl_err tool_retired_list(struct tool_retired *out, const struct tool *t);
-/* The same for keys/NAME.key.kept-DIGEST, which a destroyed or replaced key leaves behind. */
-PL_CHECKED pl_err tool_set_aside_list(struct tool_retired *out, const struct tool *t);
 void tool_retired_free(struct tool_retired *list); /* leaves an empty list */
 
 #endif
