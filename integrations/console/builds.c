@@ -1,22 +1,18 @@
 /* The applications' lists of builds. A route that acts on a build gets its `application`, `name`
  * and `sha256` as the page has shown them, so that it never acts on another one.
  *
- * A promotion is a request for a roster in the console's inbox, which the console's own key never
- * signs. Without an administrator's key, the console has a passkey sign a retirement. It then
- * cannot remove a proposal from the team's records either, and so notes in STATE/discarded up to
- * which `date` it hides the proposals of that build. */
+ * A promotion is a request for a roster, which the console's own key never approves. If it waits in
+ * the team's records, STATE/promotions/BUILD has its id as `request`. Without an administrator's
+ * key, the console has a passkey sign a retirement, and only hides a discarded proposal. */
 #include "integrations/console/builds.h"
-#include "integrations/console/roster.h"
-#include "integrations/console/vaults.h"
+#include "integrations/console/waiting.h"
 #include "private/builds.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { DISCARDED_S = 31 * 24 * 3600 }; /* longer than a proposal lasts */
-
-static const char kind[] = "discarded";
+static const char kind[] = "promotions";
 
 struct lists {
     struct console *console;
@@ -44,10 +40,7 @@ static pl_err lists_open(struct lists *l, struct console *c, enum pl_builds_scop
 
 static bool acts_as_administrator(const struct lists *l)
 {
-    const struct pl_hsm_config *config = &l->console->config->hsm;
-    json_auto_t *own = roster_own(l->console, &l->reading);
-    return config->as_owner && !config->app->client_key &&
-           strcmp(text_of(own, "role"), "admin") == 0;
+    return roster_rights(l->console, &l->reading) == RIGHTS_ADMINISTRATOR;
 }
 
 /* Identifies a build of an application, whatever its name. */
@@ -61,49 +54,59 @@ static void id_of(char out[static ID_SIZE], const struct pl_build *b)
 
 /* ---- Hidden proposals and waiting promotions ------------------------------------------------- */
 
-static int64_t date_of(const json_t *record)
-{
-    return json_integer_value(json_object_get(record, "date"));
-}
-
 static bool is_hidden(const struct console *c, const struct pl_build *b)
 {
     char id[ID_SIZE];
     id_of(id, b);
-    json_auto_t *record = b->state == PL_BUILD_STAGED ? record_read(c, kind, id) : NULL;
-    return record && b->date_s <= date_of(record);
+    return b->state == PL_BUILD_STAGED && discarded_has(c, id, b->date_s);
 }
 
-static pl_err hide(const struct console *c, const struct pl_build *b, int64_t date_s)
+static pl_err hide(const struct console *c, const struct pl_build *b)
 {
-    json_auto_t *all = record_list(c, kind),
-                *record = json_pack("{sI}", "date", (json_int_t)date_s);
-    const char *name;
-    json_t *old;
     char id[ID_SIZE];
-    json_object_foreach(all, name, old)
-    {
-        if (date_of(old) < console_now() - DISCARDED_S)
-            (void)record_remove(c, kind, name);
-    }
     id_of(id, b);
-    return record_write(c, kind, id, record);
+    return discarded_add(c, id, b->date_s);
 }
 
-/* The id of the inbox's request for this build's promotion, as a JSON string; NULL if none waits.
+/* The id of the console's request for this build's promotion, as a JSON string; NULL if none waits.
  */
 static json_t *find_promotion(struct console *c, const struct pl_build *b)
 {
     char id[ID_SIZE];
     id_of(id, b);
+    json_auto_t *record = record_read(c, kind, id);
+    if (record && waiting_is_open(c, text_of(record, "request")))
+        return json_incref(json_object_get(record, "request"));
     return inbox_find_own(c, "build", id);
 }
 
-static void withdraw_promotion(struct console *c, const struct pl_build *b)
+static pl_err withdraw_promotion(struct console *c, const struct pl_build *b)
 {
-    json_auto_t *request = find_promotion(c, b);
-    if (request)
-        json_decref(inbox_settle(c, json_string_value(request), "withdrawn", "").body);
+    char id[ID_SIZE];
+    id_of(id, b);
+    json_auto_t *record = record_read(c, kind, id), *local = inbox_find_own(c, "build", id);
+    if (local)
+        json_decref(inbox_settle(c, json_string_value(local), "withdrawn", "").body);
+    if (record)
+        PL_TRY(waiting_withdraw(c, text_of(record, "request")));
+    (void)record_remove(c, kind, id);
+    return PL_OK;
+}
+
+static struct reply ask_for_promotion(struct console *c, struct pl_approval *request,
+                                      const struct pl_build *b)
+{
+    char id[ID_SIZE];
+    const pl_err e = withdraw_promotion(c, b);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    id_of(id, b);
+    json_auto_t *change = json_pack("{ss}", "build", id);
+    const struct reply r = ask_for_approval(c, request, NULL, change);
+    json_auto_t *record = json_pack("{ss}", "request", text_of(r.body, "id"));
+    if (r.status == 200)
+        (void)!record_write(c, kind, id, record); /* without it, only the card lacks a link */
+    return r;
 }
 
 /* ---- The list -------------------------------------------------------------------------------- */
@@ -189,7 +192,6 @@ struct reply build_promote(const struct call *call)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct lists l PL_CLEANUP(lists_close) = {0};
-    char id[ID_SIZE];
     pl_err e = lists_open(&l, call->console, PL_BUILDS_AND_PROPOSALS);
     if (e != PL_OK)
         return reply_error(e, pl_hsm_detail());
@@ -201,11 +203,8 @@ struct reply build_promote(const struct call *call)
     e = draft_promotion(&request, l.reading.team, b);
     if (e != PL_OK || !request)
         return e == PL_OK ? refuse_changed() : reply_error(e, pl_hsm_detail());
-    withdraw_promotion(call->console, b);
-    id_of(id, b);
-    json_auto_t *change = json_pack("{ss}", "build", id);
     log_change(call, b, "promote");
-    return inbox_add(call->console, request, "", change);
+    return ask_for_promotion(call->console, request, b);
 }
 
 struct reply build_discard(const struct call *call)
@@ -218,10 +217,11 @@ struct reply build_discard(const struct call *call)
     if (!b)
         return refuse_changed();
     e = acts_as_administrator(&l) ? pl_build_revoke(l.handle->hsm, b->application, b->sha256)
-                                  : hide(call->console, b, b->date_s);
+                                  : hide(call->console, b);
+    if (e == PL_OK)
+        e = withdraw_promotion(call->console, b);
     if (e != PL_OK)
         return reply_error(e, pl_hsm_detail());
-    withdraw_promotion(call->console, b);
     log_change(call, b, "discard");
     return reply_ok(json_object());
 }

@@ -1,6 +1,6 @@
 /* Changes that an administrator makes on the page. The page first gets the plan to review, and then
- * sends its digest back. If the vaults ask for approvals, the console puts a request into its own
- * inbox, and applies the change once that is signed. */
+ * sends its digest back. If the vaults ask for approvals, the console makes a request, as
+ * asking.c describes. It applies one from its own inbox here, once that is signed. */
 #include "integrations/console/changes.h"
 
 #include <stdlib.h>

@@ -44,7 +44,7 @@ struct outcome outcome_of_reading(const struct pl_admin *admin);
 /* Applies the plan, unless `planned` is an error. `approval` is a signed file, or "". */
 struct outcome change_apply(struct key *key, const json_t *change, pl_err planned,
                             const char *approval);
-/* Plans the change, and puts a request for its approval into the inbox. */
+/* Plans the change, and asks for its approval. */
 struct reply change_ask(struct key *key, json_t *change);
 struct reply change_error(const struct key *key, const json_t *change, pl_err e);
 const char *change_label(const json_t *change);

@@ -70,6 +70,11 @@ struct reply reply_refuse(unsigned status, const char *code, const char *format,
     __attribute__((format(printf, 3, 4)));
 struct reply reply_error(pl_err e, const char *detail);
 
+/* discarded.c: what this console no longer offers, although the team's records keep it. */
+PL_CHECKED pl_err discarded_add(const struct console *c, const char *id, int64_t date_s);
+/* Whether the item with this id, as it was at that date, is among them. */
+bool discarded_has(const struct console *c, const char *id, int64_t date_s);
+
 /* ---- http.c ---------------------------------------------------------------------------------- */
 
 enum role { ROLE_NONE, ROLE_REQUESTER, ROLE_DATA_OWNER, ROLE_APPROVER, ROLE_ADMINISTRATOR };
@@ -190,6 +195,7 @@ json_t *key_describe(const struct pl_admin *admin);
 /* The error, with what the first vault that failed said. */
 struct reply key_error(const struct pl_admin *admin, pl_err e);
 handler key_list, key_show, key_history;
+handler audit_show; /* audit.c */
 
 handler change_review, change_make, trouble_show, unfinished_retry, unfinished_dismiss;
 /* Applies the change of a request that the console made itself, with the signatures so far. */

@@ -2,14 +2,14 @@
 console_web = files('web/index.html', 'web/style.css', 'web/icon.svg', 'web/api.js', 'web/audit.js',
   'web/builds.js', 'web/change.js', 'web/consent.js', 'web/dom.js', 'web/grants.js', 'web/inbox.js', 'web/key.js', 'web/main.js',
   'web/overview.js', 'web/people.js',
-  'web/request.js', 'web/status.js', 'web/team.js', 'web/trouble.js', 'web/upgrades.js', 'web/waiting.js',
+  'web/request.js', 'web/status.js', 'web/summary.js', 'web/team.js', 'web/trouble.js', 'web/upgrades.js', 'web/waiting.js',
   'web/webauthn.js', 'web/words.js')
 console_assets = custom_target('console_assets', input: console_web, output: 'assets.c',
   command: [find_program('python3'), files('embed.py'), '@OUTPUT@', '@INPUT@'])
 console_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>=0.9.73'),
   dependency('libqrencode')]
 lib_console = static_library('pl_console', console_assets,
-  'builds.c', 'tracked.c',
+  'asking.c', 'audit.c', 'builds.c', 'discarded.c', 'suspensions.c', 'tracked.c',
   'access.c', 'changes.c', 'check.c', 'consent.c', 'expiries.c', 'grants.c', 'handles.c', 'http.c', 'inbox.c', 'keys.c', 'later.c', 'listen.c',
   'obstacles.c', 'overview.c', 'owners.c', 'passkeys.c', 'plans.c', 'policies.c', 'requests.c', 'review.c', 'roster.c',
   'run.c', 'state.c', 'summary.c', 'team.c', 'unfinished.c', 'util.c', 'waiting.c',

@@ -1,5 +1,6 @@
 /* Planning and applying a change, and what the vaults answered. */
 #include "integrations/console/changes.h"
+#include "integrations/console/waiting.h"
 #include "platform/failure.h"
 #include "pleiad/repair.h"
 #include "pleiad/access.h"
@@ -284,7 +285,11 @@ struct reply change_ask(struct key *key, json_t *change)
         (void)!pl_approval_resolve_key(request, key->handle->hsm);
     vaults_not_awaited(NULL);
     vaults_only(NULL);
-    return e == PL_OK ? inbox_add(key->console, request, "", change) : change_error(key, change, e);
+    if (e != PL_OK)
+        return change_error(key, change, e);
+    if (json_object_get(change, "only")) /* only this console knows how to finish that change */
+        return inbox_add(key->console, request, "", change);
+    return ask_for_approval(key->console, request, key->admin, change);
 }
 
 const char *change_label(const json_t *change)

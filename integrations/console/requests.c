@@ -51,9 +51,32 @@ struct reply request_list(const struct call *call)
                               waiting_list(call->console), "now", (json_int_t)console_now()));
 }
 
-struct reply request_show(const struct call *call)
+/* With a session, these routes also serve a request that waits in the team's records. */
+static json_t *called_record(const struct call *call)
 {
     json_t *record = inbox_get(call->console, call->subject);
+    if (record || call->role < ROLE_APPROVER)
+        return record;
+    return waiting_as_record(call->console, call->subject);
+}
+
+static bool is_shared(const struct call *call)
+{
+    json_auto_t *record = called_record(call);
+    return json_is_true(json_object_get(record, "shared"));
+}
+
+static struct reply show_unless_refused(const struct call *call, struct reply r)
+{
+    if (r.status != 200)
+        return r;
+    json_decref(r.body);
+    return request_show(call);
+}
+
+struct reply request_show(const struct call *call)
+{
+    json_t *record = called_record(call);
     if (!record)
         return inbox_check_waiting(NULL);
     roster_watch(call->console);
@@ -67,8 +90,10 @@ struct reply request_show(const struct call *call)
 /* For an administrator who signs at a terminal. A roster is no secret, unlike a key's policy. */
 struct reply request_file(const struct call *call)
 {
-    json_auto_t *record = inbox_get(call->console, call->subject);
-    return is_roster_record(record) ? requester_poll(call) : inbox_check_waiting(NULL);
+    json_auto_t *record = called_record(call);
+    const struct reply r = inbox_check_waiting(is_roster_record(record) ? record : NULL);
+    roster_watch(call->console);
+    return r.status == 200 ? reply_ok(json_incref(json_object_get(record, "file"))) : r;
 }
 
 /* Applies what needs no requester: a roster, or a change that the console asked for itself. */
@@ -98,6 +123,8 @@ bool assertion_read(struct assertion *out, const json_t *json)
 struct reply request_approve(const struct call *call)
 {
     struct assertion a;
+    if (is_shared(call))
+        return show_unless_refused(call, waiting_approve(call));
     if (!assertion_read(&a, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
     const pl_err e = request_check_signable(call->console, call->subject, &a.parts);
@@ -127,5 +154,7 @@ struct reply request_decline(const struct call *call)
     const char *reason = text_of(call->json, "reason");
     if (strlen(reason) > NOTE_MAX)
         return reply_refuse(400, "SIZE", "Give a reason of at most %d bytes.", NOTE_MAX);
+    if (is_shared(call))
+        return show_unless_refused(call, waiting_decline(call));
     return inbox_settle(call->console, call->subject, "declined", reason);
 }

@@ -96,6 +96,13 @@ static bool writes_records(const struct review *v)
     return own && strcmp(text_of(own, "role"), "user") != 0;
 }
 
+/* A creator cannot write the records of other members' keys and requests. */
+static bool writes_all_records(const struct review *v)
+{
+    json_auto_t *own = own_member(v);
+    return strcmp(text_of(own, "role"), "admin") == 0;
+}
+
 /* A repair records a policy that the vaults agree on, and pl_waiting_examine() an unfreeze. Nobody
  * would record another change of state, and so a restore could undo it. */
 static bool needs_record(const struct review *v)
@@ -122,10 +129,10 @@ static pl_err check_request(const struct review *v)
     if (info->keys > REVIEW_KEYS_MAX)
         return leave_to_terminal(v,
                                  "it has too many keys for a passkey, which takes a tap for each");
-    if (!pl_waiting_is_portable(v->w) && !writes_records(v))
+    if (!pl_waiting_is_portable(v->w) && !writes_all_records(v))
         return leave_to_terminal(v, "only its requester can carry it out, and this console cannot "
                                     "write your approval into the team's records");
-    if (needs_record(v) && !writes_records(v))
+    if (needs_record(v) && !writes_all_records(v))
         return leave_to_terminal(v, "the key's record must have this change, and this console "
                                     "cannot write the team's records");
     return roster ? roster_check_custodians(roster) : PL_OK;
@@ -145,24 +152,33 @@ static pl_err check_current(const struct review *v)
     return PL_OK;
 }
 
-/* Opens the key of item i, and examines it. Close the key also on error. */
-static pl_err examine(bool *out_done, struct key *key, const struct review *v, size_t i,
-                      pthread_mutex_t *lock)
+/* Opens the present copies of the named or tracked key that an item is about. */
+static pl_err open_key_of(struct key *key, const struct review *v, const struct pl_approval *item,
+                          pthread_mutex_t *lock)
 {
     struct pl_hsm_result *descriptor PL_CLEANUP(pl_result_cleanup) = NULL;
-    const char *name = pl_approval_about(item_at(v, i))->key;
+    const char *name = pl_approval_about(item)->key;
     const bool is_name = console_is_name(name, PL_HSM_NAME_MAX);
     const pl_err synced = is_name ? pl_hsm_sync(v->handle->hsm, name) : PL_OK;
     size_t n = 0;
     const void *text = is_name && pl_hsm_descriptor(&descriptor, v->handle->hsm, name) == PL_OK
                            ? pl_hsm_result_bytes(descriptor, &n)
                            : NULL;
-    if (!text || !pl_waiting_names_copy(item_at(v, i), pl_span(text, n))) {
-        PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
-        return leave_to_terminal(v, "the console finds only the present copies of named keys, and "
-                                    "this request is about others");
-    }
-    PL_TRY(key_open_with(key, v->console, name, lock));
+    if (text && pl_waiting_names_copy(item, pl_span(text, n)))
+        return key_open_with(key, v->console, name, lock);
+    PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
+    json_auto_t *tracked = tracked_name_of(v->console, v->handle->hsm, item);
+    if (tracked)
+        return key_open_with(key, v->console, json_string_value(tracked), lock);
+    return leave_to_terminal(v, "the console finds only the present copies of keys, disks and "
+                                "secrets, and this request is about others");
+}
+
+/* Opens the key of item i, and examines it. Close the key also on error. */
+static pl_err examine(bool *out_done, struct key *key, const struct review *v, size_t i,
+                      pthread_mutex_t *lock)
+{
+    PL_TRY(open_key_of(key, v, item_at(v, i), lock));
     const pl_err e = pl_waiting_examine(out_done, v->w, i, key->admin);
     if (e == PL_OK || pl_err_code(e) == PL_E_CHANGE_OVERTAKEN || pl_err_may_pass(e))
         return e;
@@ -213,7 +229,10 @@ static bool is_for_colleagues(const struct review *v)
 static pl_err store(const struct review *v)
 {
     bool gone = false;
-    PL_TRY(pl_waiting_store(&gone, v->w, v->handle->hsm));
+    const pl_err e = pl_waiting_store(&gone, v->w, v->handle->hsm);
+    if (pl_err_code(e) == PL_E_RECORD_DENIED && !writes_all_records(v))
+        return PL_OK; /* the console keeps the signature anyway */
+    PL_TRY(e);
     return gone ? pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
                                  "it was completed, renewed or withdrawn meanwhile")
                 : PL_OK;
@@ -239,6 +258,12 @@ pl_err review_sign(const struct review *v, size_t i, const struct pl_passkey_ass
     PL_TRY(approval_check_later_holds(item, assertion));
     PL_TRY(writes_records(v) && is_for_colleagues(v) ? store(v) : PL_OK);
     return keep_last_signature(v, i);
+}
+
+pl_err review_remove(const struct review *v, struct pl_waiting *w)
+{
+    PL_REQUIRE(roster_rights(v->console, &v->reading) != RIGHTS_READER, RECORD_DENIED);
+    return pl_waiting_remove(w, v->handle->hsm);
 }
 
 /* ---- Completing ------------------------------------------------------------------------------ */

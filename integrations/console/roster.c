@@ -124,6 +124,17 @@ json_t *roster_own(const struct console *c, const struct reading *r)
     return find_own(c->roster, roster);
 }
 
+/* With --identity, the folder does not say who the console is to the vaults. */
+enum rights roster_rights(const struct console *c, const struct reading *r)
+{
+    const struct pl_hsm_config *config = &c->config->hsm;
+    json_auto_t *own = config->app->client_key ? NULL : roster_own(c, r);
+    if (strcmp(text_of(own, "role"), "creator") == 0)
+        return RIGHTS_CREATOR;
+    const bool is_administrator = strcmp(text_of(own, "role"), "admin") == 0;
+    return is_administrator && config->as_owner ? RIGHTS_ADMINISTRATOR : RIGHTS_READER;
+}
+
 static json_t *approved_policies(const struct pl_team *team)
 {
     json_t *all = json_array();

@@ -15,6 +15,9 @@ PL_CHECKED pl_err reading_open(struct reading *out, const struct console *c);
 void reading_close(struct reading *r);
 /* Its entry for the member whose folder this is; NULL if it has none. */
 json_t *roster_own(const struct console *c, const struct reading *r);
+/* What the console may do with that member's key. A creator writes only their own records. */
+enum rights { RIGHTS_READER, RIGHTS_CREATOR, RIGHTS_ADMINISTRATOR };
+enum rights roster_rights(const struct console *c, const struct reading *r);
 
 /* Needs the loaded inbox. Stop it also after an error. */
 PL_CHECKED pl_err roster_start(struct console *c);
@@ -24,6 +27,7 @@ bool roster_follow(struct console *c);
 void roster_renew(struct console *c);       /* at once */
 void roster_watch(const struct console *c); /* somebody depends on it, so it is due sooner */
 handler roster_show;
+handler suspension_list, suspension_make; /* suspensions.c */
 
 /* Whether the roster in force has this digest in hex, which is also the id of its request. */
 bool roster_is(const struct console *c, const char *id);

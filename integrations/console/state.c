@@ -50,8 +50,8 @@ static pl_err check_version(const struct console *c)
 
 pl_err state_open(struct console *c)
 {
-    static const char *const kinds[] = {"changes",  "discarded", "invitations", "passkeys",
-                                        "requests", "sessions",  "signatures"};
+    static const char *const kinds[] = {"changes",    "discarded", "invitations", "passkeys",
+                                        "promotions", "requests",  "sessions",    "signatures"};
     const struct console_config *config = c->config;
     const int n = config->state
                       ? snprintf(c->state, sizeof(c->state), "%s", config->state)

@@ -60,6 +60,22 @@ pl_err tracked_list(json_t *labels, const struct console *c, struct pl_hsm *hsm)
     return PL_OK;
 }
 
+json_t *tracked_name_of(const struct console *c, struct pl_hsm *hsm,
+                        const struct pl_approval *request)
+{
+    json_auto_t *labels = json_object();
+    const struct pl_approval_target *target;
+    char name[sizeof(PREFIX) + HANDLE_DIGITS] = PREFIX;
+    if (tracked_list(labels, c, hsm) != PL_OK)
+        return NULL;
+    for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++) {
+        pl_hex(name + strlen(PREFIX), PL_ARR(target->handle));
+        if (json_object_get(labels, name))
+            return json_string(name);
+    }
+    return NULL;
+}
+
 pl_err tracked_find(char out_path[static PL_HSM_PATH_SIZE], struct key *key, const char *name)
 {
     json_auto_t *labels = json_object();

@@ -49,6 +49,9 @@ void key_close(struct key *key);
 bool tracked_is_name(const struct console *c, const char *name);
 /* Adds the label of each tracked disk and secret to the object, under its name in routes. */
 PL_CHECKED pl_err tracked_list(json_t *labels, const struct console *c, struct pl_hsm *hsm);
+/* The name of the one that a request is about, as a JSON string; NULL if none is known. */
+json_t *tracked_name_of(const struct console *c, struct pl_hsm *hsm,
+                        const struct pl_approval *request);
 /* Finds the descriptor for such a name. A key with a lock is to be changed, so the team's records
  * must confirm that its shares are the present ones. NAME_UNKNOWN, RECORD_FEW. */
 PL_CHECKED pl_err tracked_find(char out_path[static PL_HSM_PATH_SIZE], struct key *key,

@@ -2,12 +2,13 @@
  * somebody looks, so that no page waits for a vault. A tap is judged by the records, not by a card:
  *
  *   id, code, requester, date, op, keys   what the requester has signed; see pleiad-approve(1)
- *   state, note     waiting, done or refused, and what keeps it from being approved here
- *   signable        whether the page offers a passkey
- *   text, missing   the signer's summary, and the most signatures that an item lacks
- *   items, details  for each item, what a passkey signs, and its whole statement and policy
- *   written, due    when its record was last written, and when it is checked again
- *   completed       when this console made its change */
+ *   state, note     waiting, done, refused, declined, withdrawn, or closed if it has left the
+ * records for an unknown reason; and what keeps it from being approved here signable        whether
+ * the page offers a passkey text, missing   the signer's summary, and the most signatures that an
+ * item lacks items, details  for each item, what a passkey signs, and its whole statement and
+ * policy written, due    when its record was last written, and when it is checked again record of a
+ * request with one item: its `summary` and `file`, as inbox.c has them completed       when this
+ * console made its change closed          when it left the records otherwise */
 #include "integrations/console/waiting.h"
 #include "private/cleanup.h"
 
@@ -28,8 +29,8 @@ struct waiting {
     pthread_mutex_t working; /* held during a review, and by whoever replaces a card */
     json_t *cards;           /* by id */
     json_t *error;           /* why the records were not read, or NULL */
-    int64_t read_ms;
-    _Atomic bool watched;
+    _Atomic int64_t read_ms;
+    _Atomic bool watched, outdated;
 };
 
 pl_err waiting_start(struct console *c)
@@ -116,8 +117,9 @@ static void add_item(json_t *card, const struct pl_approval *item, size_t missin
                   first ? json_loadb(first->policy.p, first->policy.n, 0, NULL) : NULL));
 }
 
-static void set_items(json_t *card, const struct pl_waiting *w)
+static void set_items(json_t *card, const struct review *v)
 {
+    const struct pl_waiting *w = v->w;
     size_t n;
     struct pl_approval *const *item = pl_waiting_items(w, &n);
     json_object_set_new(card, "missing", json_integer((json_int_t)pl_waiting_missing(w)));
@@ -125,6 +127,27 @@ static void set_items(json_t *card, const struct pl_waiting *w)
     json_object_set_new(card, "details", json_array());
     for (size_t i = 0; pl_waiting_about(w)->keys <= REVIEW_KEYS_MAX && i < n; i++)
         add_item(card, item[i], pl_waiting_missing_at(w, i));
+    if (n == 1)
+        json_object_set_new(card, "record",
+                            json_pack("{so,ss}", "summary", request_summary(v->console, item[0]),
+                                      "file", pl_approval_bytes(item[0]).p));
+}
+
+static void set_declined_here(json_t *card)
+{
+    json_auto_t *note =
+        json_sprintf("this console may not remove it from the team's records, so it "
+                     "can still be approved at a terminal; to prevent that, an "
+                     "administrator runs `pleiad approve %s --decline`",
+                     text_of(card, "code"));
+    set_state(card, "declined", note ? json_string_value(note) : "");
+}
+
+/* The card of a request that has left the records stays for a while, to say what became of it. */
+static void close_card(json_t *card, const char *state)
+{
+    set_state(card, state, "");
+    json_object_set_new(card, "closed", json_integer(console_now()));
 }
 
 static void set_unfinished(json_t *card)
@@ -171,7 +194,9 @@ static void judge(json_t *card, struct review *v, struct pl_waiting *w)
     if (!text && e == PL_OK)
         set_failure(card, PL_FAIL(NO_SPACE));
     json_object_set_new(card, "text", text);
-    set_items(card, w);
+    set_items(card, v);
+    if (!done && discarded_has(v->console, v->id, pl_waiting_about(w)->date_s))
+        set_declined_here(card);
     if (json_is_true(json_object_get(card, "signable")))
         complete_if_ready(card, v);
 }
@@ -195,7 +220,7 @@ static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
 
 static bool is_current(const json_t *card, const struct pl_waiting_info *info)
 {
-    return card && info->error == PL_OK && !info->in_force &&
+    return card && !number_of(card, "closed") && info->error == PL_OK && !info->in_force &&
            number_of(card, "written") == info->last_written_s &&
            number_of(card, "due") > console_now();
 }
@@ -208,6 +233,8 @@ static void add_card(json_t *cards, struct review *v, size_t i)
     pl_hex(id, PL_ARR(info->id));
     if (!*info->code)
         snprintf(id, sizeof(id), "forged-%zu", i);
+    if (number_of(json_object_get(cards, id), "closed"))
+        json_object_del(cards, id); /* it has been put back */
     const json_t *first = json_object_get(cards, id);
     if (first && !has_state(first, "refused"))
         return;
@@ -216,18 +243,40 @@ static void add_card(json_t *cards, struct review *v, size_t i)
                         is_current(old, info) ? json_incref(old) : make_card(v, v->all.at[i], id));
 }
 
-static json_t *completed_cards(struct waiting *all)
+static json_t *ended_cards(struct waiting *all)
 {
     json_t *cards = json_object(), *card;
     const char *id;
     pthread_mutex_lock(&all->lock);
     json_object_foreach(all->cards, id, card)
     {
-        if (number_of(card, "completed") > console_now() - COMPLETED_S)
+        if (number_of(card, "completed") > console_now() - COMPLETED_S ||
+            number_of(card, "closed") > console_now() - ENDED_S)
             json_object_set_new(cards, id, json_deep_copy(card));
     }
     pthread_mutex_unlock(&all->lock);
     return cards;
+}
+
+/* Adds the cards of the requests that somebody else has completed or removed. */
+static void add_vanished(json_t *cards, const struct review *v)
+{
+    struct waiting *all = v->console->waiting;
+    char roster[ID_SIZE];
+    const char *id;
+    json_t *old;
+    pl_hex(roster, PL_ARR(pl_team_about(v->reading.team)->roster_sha256));
+    pthread_mutex_lock(&all->lock);
+    json_object_foreach(all->cards, id, old)
+    {
+        if (json_object_get(cards, id) || !*text_of(old, "code") || number_of(old, "closed") ||
+            number_of(old, "completed"))
+            continue;
+        json_t *card = json_deep_copy(old);
+        close_card(card, has_state(old, "done") || strcmp(id, roster) == 0 ? "done" : "closed");
+        json_object_set_new(cards, id, card);
+    }
+    pthread_mutex_unlock(&all->lock);
 }
 
 static void forget_ended(const struct console *c, const json_t *cards, json_t *kept)
@@ -241,39 +290,60 @@ static void forget_ended(const struct console *c, const json_t *cards, json_t *k
     }
 }
 
-static void read_cards(struct console *c, json_t *kept)
+/* `working` is held. */
+static void read_cards(struct console *c)
 {
+    json_auto_t *kept = record_list(c, "signatures");
     struct review v PL_CLEANUP(review_end) = {0};
     struct waiting *all = c->waiting;
+    all->outdated = false;
     const pl_err e = review_begin(&v, c);
     json_t *error = e == PL_OK ? NULL : json_string(cause_of(e));
-    json_t *cards = completed_cards(all);
+    json_t *cards = ended_cards(all);
     for (size_t i = 0; e == PL_OK && i < v.all.n; i++)
         add_card(cards, &v, i);
-    if (e == PL_OK)
+    if (e == PL_OK) {
+        add_vanished(cards, &v);
         forget_ended(c, cards, kept);
+    }
     pthread_mutex_lock(&all->lock);
     json_decref(all->cards);
     json_decref(all->error);
     all->cards = cards;
     all->error = error;
     pthread_mutex_unlock(&all->lock);
+    all->read_ms = pl_clock_mono_ms();
 }
+
+static bool is_due(const struct waiting *all)
+{
+    return !all->read_ms || pl_clock_mono_ms() - all->read_ms >= (int64_t)LIST_S * 1000;
+}
+
+static void catch_up(struct console *c)
+{
+    struct waiting *all = c->waiting;
+    pthread_mutex_lock(&all->working);
+    if (all->outdated || is_due(all))
+        read_cards(c);
+    pthread_mutex_unlock(&all->working);
+}
+
+void waiting_outdate(const struct console *c) { c->waiting->outdated = true; }
 
 /* With a kept signature, the console must notice the last one, which may come from a terminal. */
 void waiting_follow(struct console *c)
 {
     struct waiting *all = c->waiting;
-    if (!all || (all->read_ms && pl_clock_mono_ms() - all->read_ms < (int64_t)LIST_S * 1000))
+    if (!all || !is_due(all))
         return;
     json_auto_t *kept = record_list(c, "signatures");
     if (!all->watched && !json_object_size(kept))
         return;
     pthread_mutex_lock(&all->working);
     all->watched = false;
-    read_cards(c, kept);
+    read_cards(c);
     pthread_mutex_unlock(&all->working);
-    all->read_ms = pl_clock_mono_ms();
 }
 
 /* ---- Routes ---------------------------------------------------------------------------------- */
@@ -282,10 +352,11 @@ static json_t *without_details(json_t *card)
 {
     json_object_del(card, "details");
     json_object_del(card, "due");
+    json_object_del(card, "record");
     return card;
 }
 
-json_t *waiting_list(const struct console *c)
+json_t *waiting_list(struct console *c)
 {
     struct waiting *all = c->waiting;
     json_t *card;
@@ -293,6 +364,8 @@ json_t *waiting_list(const struct console *c)
     if (!all)
         return NULL;
     json_t *list = json_array();
+    if (all->outdated)
+        catch_up(c);
     all->watched = true;
     pthread_mutex_lock(&all->lock);
     json_object_foreach(all->cards, id, card)
@@ -312,13 +385,51 @@ static struct reply refuse_unknown(void)
                         "No such request waits. It may have been completed, renewed or withdrawn.");
 }
 
+/* It waits for the vaults only for an unknown card, or with `when_due` for an old one. */
+static json_t *find_card(struct console *c, const char *id, bool when_due)
+{
+    if (!c->waiting)
+        return NULL;
+    c->waiting->watched = true;
+    json_t *card = copy_card(c->waiting, id);
+    if (card && !when_due)
+        return card;
+    json_decref(card);
+    catch_up(c);
+    return copy_card(c->waiting, id);
+}
+
 static json_t *called_card(const struct call *call)
 {
-    struct waiting *all = call->console->waiting;
-    if (!all)
-        return NULL;
-    all->watched = true;
-    return copy_card(all, call->subject);
+    return find_card(call->console, call->subject, false);
+}
+
+static void replace_card(struct waiting *all, const char *id, const json_t *card)
+{
+    pthread_mutex_lock(&all->lock);
+    json_object_set_new(all->cards, id, json_deep_copy(card));
+    pthread_mutex_unlock(&all->lock);
+}
+
+bool waiting_is_open(struct console *c, const char *id)
+{
+    json_auto_t *card = find_card(c, id, true);
+    return has_state(card, "waiting");
+}
+
+json_t *waiting_as_record(struct console *c, const char *id)
+{
+    json_auto_t *card = find_card(c, id, false);
+    const json_t *record = json_object_get(card, "record");
+    json_t *summary = json_object_get(record, "summary");
+    int64_t expires_s = 0;
+    (void)!pl_time_parse(&expires_s, pl_span_str(text_of(summary, "exp")));
+    return json_pack("{ss,ss,ss,ss,ss,sI,sI,sO,ss,sb,sb}", "id", id, "state",
+                     has_state(card, "refused") ? "superseded" : text_of(card, "state"), "note",
+                     text_of(card, "note"), "text", text_of(card, "text"), "from", "", "received",
+                     (json_int_t)number_of(card, "date"), "expires", (json_int_t)expires_s,
+                     "summary", summary, "file", text_of(record, "file"), "key_known", true,
+                     "shared", true);
 }
 
 struct reply waiting_show(const struct call *call)
@@ -334,17 +445,21 @@ struct reply waiting_details(const struct call *call)
                 : refuse_unknown();
 }
 
+static bool has_id(const struct pl_waiting *w, const char *id)
+{
+    char own[ID_SIZE];
+    pl_hex(own, PL_ARR(pl_waiting_about(w)->id));
+    return strcmp(own, id) == 0;
+}
+
 static pl_err load_called(struct review *v, const struct call *call)
 {
-    char id[ID_SIZE];
     PL_TRY(review_begin(v, call->console));
     pl_err e = pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
                               "it was completed, renewed or withdrawn meanwhile");
-    for (size_t i = 0; e != PL_OK && i < v->all.n; i++) {
-        pl_hex(id, PL_ARR(pl_waiting_about(v->all.at[i])->id));
-        if (strcmp(id, call->subject) == 0)
+    for (size_t i = 0; e != PL_OK && i < v->all.n; i++)
+        if (has_id(v->all.at[i], call->subject))
             e = review_load(v, v->all.at[i]);
-    }
     return e;
 }
 
@@ -352,7 +467,7 @@ static struct reply approve(const struct call *call, const struct assertion *a)
 {
     struct review v PL_CLEANUP(review_end) = {0};
     struct waiting *all = call->console->waiting;
-    json_auto_t *card = called_card(call);
+    json_auto_t *card = copy_card(all, call->subject);
     if (!card || !has_state(card, "waiting"))
         return has_state(card, "refused")
                    ? reply_refuse(422, "REFUSED", "%s", text_of(card, "note"))
@@ -365,12 +480,10 @@ static struct reply approve(const struct call *call, const struct assertion *a)
     if (is_void(e))
         set_failure(card, e);
     if (e == PL_OK) {
-        set_items(card, v.w);
+        set_items(card, &v);
         complete_if_ready(card, &v);
     }
-    pthread_mutex_lock(&all->lock);
-    json_object_set_new(all->cards, call->subject, json_deep_copy(card));
-    pthread_mutex_unlock(&all->lock);
+    replace_card(all, call->subject, card);
     return e == PL_OK ? reply_ok(without_details(json_incref(card))) : r;
 }
 
@@ -378,7 +491,8 @@ struct reply waiting_approve(const struct call *call)
 {
     struct waiting *all = call->console->waiting;
     struct assertion a;
-    if (!all)
+    json_auto_t *card = called_card(call);
+    if (!card)
         return refuse_unknown();
     if (!assertion_read(&a, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
@@ -386,4 +500,71 @@ struct reply waiting_approve(const struct call *call)
     const struct reply r = approve(call, &a);
     pthread_mutex_unlock(&all->working);
     return r;
+}
+
+/* ---- Declining ------------------------------------------------------------------------------- */
+
+/* Removes the request from the records, and closes its card. `working` is held. */
+static pl_err remove_request(struct console *c, json_t *card, const char *id, const char *state)
+{
+    struct review v PL_CLEANUP(review_end) = {0};
+    size_t found = 0;
+    PL_TRY(review_begin(&v, c));
+    for (size_t i = 0; i < v.all.n; i++) {
+        if (!has_id(v.all.at[i], id))
+            continue;
+        if (pl_waiting_about(v.all.at[i])->in_force)
+            return pl_hsm_explain(PL_FAIL(STATEMENT_SPENT), "its change has been made");
+        PL_TRY(review_remove(&v, v.all.at[i]));
+        found++;
+    }
+    if (!found)
+        return pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
+                              "it was completed, renewed or withdrawn meanwhile");
+    close_card(card, state);
+    return PL_OK;
+}
+
+/* A request that the console may not remove is at least no longer offered here. */
+static pl_err end_request(struct console *c, const char *id, const char *state)
+{
+    struct waiting *all = c->waiting;
+    pthread_mutex_lock(&all->working);
+    json_auto_t *card = copy_card(all, id);
+    pl_err e = remove_request(c, card, id, state);
+    if (pl_err_code(e) == PL_E_RECORD_DENIED) {
+        e = discarded_add(c, id, number_of(card, "date"));
+        set_declined_here(card);
+    }
+    if (e == PL_OK) {
+        review_forget(c, id);
+        replace_card(all, id, card);
+    }
+    pthread_mutex_unlock(&all->working);
+    return e;
+}
+
+static bool can_end(const json_t *card)
+{
+    return *text_of(card, "code") && (has_state(card, "waiting") || has_state(card, "refused"));
+}
+
+pl_err waiting_withdraw(struct console *c, const char *id)
+{
+    json_auto_t *card = find_card(c, id, true);
+    const pl_err e = can_end(card) ? end_request(c, id, "withdrawn") : PL_OK;
+    return pl_err_code(e) == PL_E_STATEMENT_SPENT ? PL_OK : e;
+}
+
+struct reply waiting_decline(const struct call *call)
+{
+    json_auto_t *card = called_card(call);
+    if (!can_end(card))
+        return refuse_unknown();
+    const pl_err e = end_request(call->console, call->subject, "declined");
+    if (e != PL_OK)
+        return reply_refuse(422, pl_error_name(e), "%s", cause_of(e));
+    pl_event(PL_LOG_INFO, "request-state", "code", text_of(card, "code"), "state", "declined", "by",
+             call->person, NULL);
+    return waiting_show(call);
 }

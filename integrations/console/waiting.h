@@ -14,8 +14,21 @@ void waiting_stop(struct console *c);
 /* Reads the records again if that is due, and completes what has got its last signature. */
 void waiting_follow(struct console *c);
 /* `cards` without their items, and perhaps an `error`; NULL without a team. */
-json_t *waiting_list(const struct console *c);
-handler waiting_show, waiting_details, waiting_approve;
+json_t *waiting_list(struct console *c);
+handler waiting_show, waiting_details, waiting_approve, waiting_decline;
+/* The records have changed, so the next route reads them before it answers. */
+void waiting_outdate(const struct console *c);
+/* The following three may ask the vaults, and the caller must hold no lock of a key. */
+bool waiting_is_open(struct console *c, const char *id);
+/* Removes a request that the console has made, if it is still there. */
+PL_CHECKED pl_err waiting_withdraw(struct console *c, const char *id);
+/* A request with one item, in the form of a record of inbox.c; otherwise NULL. */
+json_t *waiting_as_record(struct console *c, const char *id);
+
+/* asking.c: leaves a request of the console's own. `planned` is as for pl_waiting_add(), and
+ * `change` and the reply are as for inbox_add(). */
+struct reply ask_for_approval(struct console *c, struct pl_approval *request,
+                              const struct pl_admin *planned, json_t *change);
 
 /* ---- review.c: checking, signing and completing one request ---------------------------------- */
 
@@ -46,6 +59,8 @@ bool review_is_ready(const struct review *v);
 /* Makes the change of a request that is ready. *out_finished: it leaves no work for a maintainer.
  */
 PL_CHECKED pl_err review_complete(bool *out_finished, const struct review *v);
+/* Takes a listed request out of the records. RECORD_DENIED if the console may not. */
+PL_CHECKED pl_err review_remove(const struct review *v, struct pl_waiting *w);
 void review_forget(const struct console *c, const char *id); /* its kept signatures */
 
 #endif

@@ -1,101 +1,91 @@
-// A key's history across its vaults.
-import { api } from './api.js';
+// The history of all keys, with one row for each event.
+import { api, now } from './api.js';
 import { unreadKeys } from './change.js';
 import { badge, button, date, el, empty, field, fill, heading, loading, notice, problem, select, table } from './dom.js';
-import { count, failure, short } from './words.js';
+import { count, failure, sentence, short } from './words.js';
 
 const PAGE = 50;
-const READS = new Set(['describe', 'list', 'read_policy', 'audit']);
+const DAY = 24 * 3600;
 
-/** @typedef {LogEntry & {vault: string}} Row */
-
-/** @type {[string, string, (entry: Row) => boolean][]} */
+/** @type {[string, string, (event: AuditEvent) => boolean][]} */
 const KINDS = [
-  ['activity', 'All but reads', (entry) => Boolean(entry.error) || !READS.has(entry.op || '')],
-  ['denied', 'Denials', (entry) => Boolean(entry.error)],
-  ['approved', 'With approvals', (entry) => Boolean(entry.approvers)],
+  ['activity', 'All but reads of metadata', (event) => !event.only_reads || event.doubtful],
+  ['doubtful', 'Disputed or not proved', (event) => event.doubtful || !event.proved],
+  ['denied', 'Refusals', (event) => event.refused],
+  ['approved', 'With approvals', (event) => event.approved],
   ['all', 'Everything', () => true],
 ];
 
-/** @param {VaultLog[]} logs */
-function verdicts(logs) {
-  const good = logs.filter((log) => !log.error), omitted = logs.reduce((sum, log) => sum + log.omitted, 0);
-  const pending = good.flatMap((log) => log.entries).filter((entry) => !entry.proved).length;
+/** @type {[number, string][]} */
+const PERIODS = [[3600, 'The last hour'], [DAY, 'The last day'], [7 * DAY, 'The last week'], [31 * DAY, 'The last month'], [Infinity, 'All time']];
+
+/** @param {AuditProblem} problem */
+function problemLine({ key, vault_id: vault, problem: code, text, failed }) {
+  if (vault && code.startsWith('NET_')) return notice('warn', `Vault ${short(vault)} is down, so its entries are missing.`);
+  const subject = [key, vault && `vault ${short(vault)}`].filter(Boolean).join(' at ');
+  const cause = code === 'DENIED' ? `the log cannot be read. ${failure(code)}` : text;
+  return notice(failed && code !== 'DENIED' ? 'bad' : 'warn', subject ? [el('strong', '', subject), `: ${cause}`] : sentence(cause));
+}
+
+/** @param {AuditLog} log */
+function verdicts({ events, problems, omitted }) {
+  const lines = problems.map(problemLine), doubtful = events.filter((event) => event.doubtful).length;
   return [
-    logs.filter((log) => log.error).map((log) => (log.error.startsWith('NET_')
-      ? notice('warn', `Vault ${short(log.vault_id)} (${log.endpoint}) is down, so its entries are missing.`)
-      : notice('bad', `The log of vault ${short(log.vault_id)} was refused or did not verify. `, failure(log.error)))),
-    good.length > 0 && notice('good', logs.length === 1 ? 'The vault\u2019s log verified.'
-      : `The logs of ${good.length} of ${count(logs.length, 'vault')} verified.`,
-      pending > 0 && ` Entries too new to have a receipt: ${pending}.`, omitted > 0 && ` Older entries not shown: ${omitted}.`)];
+    doubtful > 0 && notice('bad', `${count(doubtful, 'event')} ${doubtful === 1 ? 'needs' : 'need'} your attention.`),
+    lines.length <= 3 ? lines
+      : el('details', '', el('summary', 'text-warn', `This history may lack entries, for ${lines.length} reasons`), el('div', 'stack', lines)),
+    omitted > 0 && notice('plain', `Older events not shown: ${omitted}. Choose a key to see more of its history.`)];
 }
 
-/** @param {string} text */
-const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-
-/** @param {string} list */
-const spaced = (list) => list.replace(/,\s*/g, ', ');
-
-/** @param {string} build its name, "@", and the start of its digest */
-const buildOf = (build) => el('p', 'faint', `build ${build.split('@')[0]} `, el('code', 'nowrap', build.split('@')[1]));
-
-/** @param {Row} entry */
-const cells = (entry) => [
-  [el('span', entry.error ? 'text-bad' : '', sentence(entry.text)),
-    entry.reason && el('p', 'faint', sentence(entry.reason)), entry.rule && el('p', 'faint', `Rule: ${entry.rule}`)],
-  [spaced(entry.member || entry.principals || '\u2013'), entry.build && buildOf(entry.build),
-    entry.approvers && el('p', 'faint', `approved by ${spaced(entry.approvers)}`)],
-  el('span', 'nowrap', entry.when ? date(entry.when) : '\u2013'),
-  el('code', 'faint nowrap', `${short(entry.vault)} #${entry.index}`),
-  entry.proved ? badge('good', 'Verified') : badge('plain', 'Pending')];
-
-/** @param {HTMLElement} root @param {VaultLog[]} logs */
-function drawHistory(root, logs) {
-  /** @type {Row[]} */
-  const rows = logs.flatMap((log) => log.entries.map((entry) => ({ ...entry, vault: log.vault_id })).reverse());
-  rows.sort((a, b) => (b.when || '').localeCompare(a.when || ''));
-  const kind = select(KINDS.map(([value, label]) => [value, label]));
-  const vault = select([['', 'All vaults'], ...logs.map((log) => /** @type {[string, string]} */ ([log.vault_id, short(log.vault_id)]))]);
-  const search = el('input', { type: 'search', placeholder: 'Person, build, operation, reason or rule' }), list = el('div', 'stack');
-  /** @param {number} limit */
-  const draw = (limit) => {
-    const words = search.value.trim().toLowerCase();
-    const matches = rows.filter(KINDS[kind.selectedIndex][2]).filter((entry) => entry.vault.startsWith(vault.value)
-      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.build, entry.approvers, entry.rule]
-        .join(' ').toLowerCase().includes(words));
-    fill(list, matches.length
-      ? el('section', 'card flush', table(['Event', 'By', 'When', 'Vault', 'Proof'], matches.slice(0, limit).map(cells), 'log'))
-      : empty('audit', 'No entry matches', 'Change the filters to see more.'),
-    matches.length > limit && el('div', 'actions', button('Show older entries', '', () => draw(limit + PAGE))));
-  };
-  const filters = el('div', 'fields', field('Show', kind), field('Vault', vault), field('Search', search));
-  filters.addEventListener('input', () => draw(PAGE));
-  fill(root, verdicts(logs), filters, list);
-  draw(PAGE);
-}
+/** @param {AuditEvent} event */
+const cells = ({ time, who, what, vaults, proved, doubtful, refused }) => [
+  el('span', refused ? 'text-bad' : '', el('strong', '', who), ` ${what}`),
+  el('span', 'nowrap faint', time ? date(time) : '\u2013'),
+  [el('span', doubtful ? 'text-bad' : 'faint', vaults),
+    doubtful && [' ', badge('bad', 'Disputed')], !proved && [' ', badge('warn', 'Not proved yet')]]];
 
 /** @param {View} view @param {string} name */
 export async function auditPage(view, name) {
   /** @type {KeyList} */
   const { keys, labels, error: unread } = await api('keys');
-  const key = select([['', 'Choose a key'], ...keys.map((each) => /** @type {[string, string]} */ ([each, labels[each]]))]);
-  const body = el('div', 'stack');
+  const key = select([['', 'All keys'], ...keys.map((each) => /** @type {[string, string]} */ ([each, labels[each]]))]);
+  const period = select(PERIODS.map(([length, label]) => [String(length), label]));
+  const kind = select(KINDS.map(([value, label]) => [value, label]));
+  const search = el('input', { type: 'search', placeholder: 'Person, build or action' }), body = el('div', 'stack');
+  /** @type {AuditLog | null} */
+  let log = null;
+  let latest = 0;
+  /** @param {number} limit */
+  const draw = (limit) => {
+    if (!log) return;
+    const words = search.value.trim().toLowerCase();
+    const matches = log.events.filter(KINDS[kind.selectedIndex][2]).filter(({ who, what }) => `${who} ${what}`.toLowerCase().includes(words));
+    fill(body, verdicts(log), matches.length
+      ? el('section', 'card flush', table(['Event', 'When', 'Vaults'], matches.slice(0, limit).map(cells), 'log'))
+      : empty('audit', keys.length ? 'No event matches' : 'No keys yet',
+        keys.length ? 'Change the filters to see more.' : 'Each vault logs every use, change and refusal of a key.'),
+    matches.length > limit && el('div', 'actions', button('Show older events', '', () => draw(limit + PAGE))));
+  };
   const load = async () => {
-    const target = el('div', 'stack', key.value ? loading('Reading and verifying the logs\u2026')
-      : empty('audit', keys.length ? 'Choose a key' : 'No keys yet', 'Each vault logs every use, change and denial of a key.'));
-    fill(body, target);
-    if (!key.value) return;
+    const mine = ++latest, since = Math.max(Math.floor(now() - Number(period.value)), 0);
+    log = null;
+    fill(body, loading('Reading and verifying the logs\u2026'));
     history.replaceState(null, '', `#/audit/${key.value}`);
     try {
-      drawHistory(target, /** @type {{vaults: VaultLog[]}} */ (await api(`keys/${key.value}/history`)).vaults);
+      /** @type {AuditLog} */
+      const answer = await api(`audit?since=${since}&key=${encodeURIComponent(labels[key.value] || '')}`);
+      if (mine !== latest) return;
+      log = answer;
+      draw(PAGE);
     } catch (error) {
-      fill(target, problem(error));
+      if (mine === latest) fill(body, problem(error));
     }
   };
   key.value = keys.includes(name) ? name : '';
-  key.setAttribute('aria-label', 'Key');
-  key.addEventListener('change', load);
-  fill(view.root, heading('Audit', 'A key\u2019s history, from the logs of its vaults', keys.length > 0 && key),
-    unreadKeys(unread), body);
+  period.value = String(7 * DAY);
+  for (const control of [key, period]) control.addEventListener('change', load);
+  for (const control of [kind, search]) control.addEventListener('input', () => draw(PAGE));
+  fill(view.root, heading('Audit', 'Who did what, from the verified logs of all vaults'), unreadKeys(unread),
+    el('div', 'fields', field('Key', key), field('Period', period), field('Show', kind), field('Search', search)), body);
   await load();
 }

@@ -1,7 +1,7 @@
 // One card for each application with a list of builds.
 import { api } from './api.js';
 import { comparison, mayChange, measurements, provenance } from './change.js';
-import { badge, button, dialog, el, field, fill, icon, loading, notice, problem, relative, select } from './dom.js';
+import { badge, button, card, dialog, el, field, fill, icon, loading, notice, problem, relative, select } from './dom.js';
 import { approve } from './webauthn.js';
 import { count, sentence } from './words.js';
 
@@ -22,6 +22,9 @@ const command = (verb, { application, name }) => el('code', '', `pleiad profile 
 /** @param {Build} build */
 const isRetired = (build) => build.state === 'retired' || Boolean(build.was_retired);
 
+/** @param {Build[]} builds */
+const profilesOf = (builds) => Object.fromEntries(builds.map(({ name, profile }) => [name, profile || {}]));
+
 /** @param {Build} build */
 function promote(build) {
   const { body, close } = dialog(`Promote \u201c${build.name}\u201d?`), errors = el('div', '');
@@ -33,7 +36,7 @@ function promote(build) {
   fill(body, isRetired(build) && notice('warn', 'This build was retired, and the promotion undoes that.'),
     el('p', '', `It will be able to use all keys, disks and secrets that refer to the list of ${build.application}. `,
       'The listed builds keep working.'),
-    el('p', 'faint', 'You sign the request with your passkey on the next page. It then waits in the inbox, ',
+    el('p', 'faint', 'You sign the request with your passkey on the next page. It then waits for your colleagues, ',
       'and nothing changes until the team\u2019s quorum has signed it.'),
     errors, el('div', 'actions', button('Cancel', '', close), button('Request promotion', 'primary', ask, errors)));
 }
@@ -115,7 +118,6 @@ function actions(application, build) {
 /** @param {Application} application @param {Build} build */
 function buildSection(application, build) {
   const { name, state, by, date, profile, sha256 } = build, staged = state === 'staged';
-  const current = Object.fromEntries(application.listed.map((each) => [each.name, each.profile || {}]));
   return el('div', 'stack build',
     el('div', 'heading',
       el('div', 'grow', el('h3', '', name, ' ', badge(...STATES[state]), build.request && [' ', badge('warn', 'Waits for approval')]),
@@ -124,7 +126,20 @@ function buildSection(application, build) {
         state === 'listed' && profile && measurements(profile)),
       el('div', 'actions', actions(application, build))),
     staged && build.was_retired && notice('warn', 'This build was retired. Promoting it undoes that.'),
-    staged && profile && [comparison({ name, profile }, current), provenance(build)]);
+    staged && profile && [comparison({ name, profile }, profilesOf(application.listed)), provenance(build)]);
+}
+
+/**
+ * The builds that a request of this console would promote, beside the listed ones.
+ * @param {string} request its id @returns {Promise<Child>}
+ */
+export async function promotionCards(request) {
+  /** @type {Builds} */
+  const { builds } = await api('builds');
+  return builds.filter((build) => build.request === request).map(({ application, name, profile = {}, ...claimed }) => {
+    const listed = builds.filter((each) => each.application === application && each.state === 'listed');
+    return card(`New build of ${application}`, comparison({ name, profile }, profilesOf(listed)), provenance(claimed));
+  });
 }
 
 /** @param {View} view @returns {Promise<Child>} */

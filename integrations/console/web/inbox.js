@@ -1,6 +1,7 @@
 // The list of requests.
 import { api } from './api.js';
 import { badge, el, empty, fill, follow, heading, notice, relative } from './dom.js';
+import { preview } from './summary.js';
 import { waitingRow } from './waiting.js';
 import { beneficiary, count, progress, requestTitle, sentence, STATES } from './words.js';
 
@@ -24,7 +25,7 @@ function row(record) {
   const differs = isWaiting(record) && record.check && record.check.state === 'differs';
   return el('a', { class: 'row', href: `#/request/${record.id}` },
     el('div', 'grow', el('strong', '', requestTitle(record)),
-      isWaiting(record) && record.text && el('p', 'summary', record.text),
+      isWaiting(record) && record.text && preview(record.text),
       el('p', 'faint', `For ${beneficiary(record).replace(/^[A-Z]/, (first) => first.toLowerCase())}`,
         isWaiting(record) && record.from && ` \u00b7 from ${record.from} (claimed)`, ' \u00b7 ',
         isWaiting(record) ? ['expires ', relative(record.expires)] : relative(record.received)),

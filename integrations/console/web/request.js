@@ -2,6 +2,7 @@
 import { api } from './api.js';
 import { planView } from './change.js';
 import { back, badge, button, card, dialog, download, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
+import { summaryCard } from './summary.js';
 import { approve, hex, usable } from './webauthn.js';
 import { beneficiary, count, isReshare, keyName, progress, requestTitle, short, STATES } from './words.js';
 
@@ -38,12 +39,6 @@ function input(summary) {
  */
 const batch = ({ document }) => document && document.items &&
   card('Items', el('ol', 'items', document.items.map((line) => el('li', '', el('code', '', line)))));
-
-/**
- * What a signer reads first. The console has computed it from the signed content.
- * @param {string | undefined} text
- */
-export const summaryCard = (text) => text && card('Summary', el('p', 'summary', text));
 
 /** @param {Summary} summary */
 const isRoster = (summary) => summary.op === 'roster';
@@ -153,6 +148,8 @@ function buttons(view, record, errors, refresh) {
   };
   return el('div', 'stack',
     record.note && notice('warn', record.note),
+    record.own && view.session && view.session.team && el('p', 'faint', 'This request waits only in this console, so ',
+      el('code', 'nowrap', 'pleiad approve'), ' does not list it.'),
     record.key_known === false && notice('bad', `This is not the key that the console knows as \u201c${summary.name}\u201d. `,
       'Unless that key has just moved to other vaults, decline.'),
     typeof record.key_known === 'string' && notice('bad', `This request acts on the key \u201c${record.key_known}\u201d, `,
@@ -173,6 +170,7 @@ export async function requestPage(view, id) {
   const load = async () => {
     /** @type {InboxRecord} */
     const record = await api(`requests/${id}`);
+    if (record.shared) location.replace(`#/waiting/${id}`);
     if (hex(record.summary.challenge) !== id) throw new Error('This request was altered: it is not the one that the link names.');
     return record;
   };

@@ -1,17 +1,82 @@
-// The team's roster.
+// The team's roster and suspensions.
 import { api } from './api.js';
-import { badge, card, date, el, facts, fill, follow, heading, notice, table } from './dom.js';
-import { count, short } from './words.js';
+import { mayChange } from './change.js';
+import { badge, button, card, date, dialog, el, facts, fill, follow, heading, notice, relative, table } from './dom.js';
+import { count, sentence, short } from './words.js';
+
+/** @typedef {Team & Suspensions} TeamView */
+
+/** @param {Roster} roster @param {string} name */
+const groupsOf = ({ groups }, name) => groups.filter(({ members }) => members.includes(name)).map((group) => group.name);
+
+/**
+ * What a program among the members is. The roster does not mark any other, so those are listed with the people.
+ * @param {Team} team @param {Member} member
+ */
+function serviceOf({ roster, own }, { name, role }) {
+  /** @param {string} member */
+  const maintains = (member) => groupsOf(roster, member).includes('pleiad.maintainers');
+  if (role === 'admin') return '';
+  if (role === 'user' && maintains(name)) return 'Maintainer';
+  if (roster.members.some((other) => name === `${other.name.slice(0, 25)}-audit` && maintains(other.name))) return 'Maintainer\u2019s auditor';
+  if (groupsOf(roster, name).includes('pleiad.agents')) return 'Agent';
+  if (roster.policies.some((policy) => policy.name === `transit.${name}`)) return 'Agent with its own keys';
+  return own && own.name === name ? 'This console' : '';
+}
 
 /** @type {Record<string, string>} */
 const ROLES = { admin: 'Administrator', creator: 'Creator of keys', user: 'User' };
 
-/** @param {string} title @param {Roster} roster @param {Member[]} members */
-const people = (title, { groups, passkeys }, members) => members.length > 0 && [el('h2', 'section', title),
-  el('section', 'card flush', table(['Name', 'Role', 'Key', 'Passkeys', 'Groups'], members.map(({ name, role, spki_sha256: key }) => [
-    el('strong', '', name), ROLES[role], key ? el('code', '', key.slice(0, 16)) : '\u2013',
-    passkeys.filter(({ member }) => member === name).map(({ rp_id: site }) => site).join(', ') || '\u2013',
-    groups.filter((group) => group.members.includes(name)).map((group) => group.name).join(', ') || '\u2013'])))];
+/** @param {string[]} list */
+const names = (list) => (list.length ? list.map((name, i) => [i > 0 && ', ', el('span', 'name', name)]) : '\u2013');
+
+/** @param {string} name @param {boolean} administrator whether the console has such a key @param {() => unknown} refresh */
+function suspend(name, administrator, refresh) {
+  const { body, close } = dialog(`Suspend ${name}?`), errors = el('div', '');
+  const send = async () => {
+    /** @type {{note: string}} */
+    const { note } = await api('suspensions', { member: name });
+    fill(body, notice('good', `${name} is suspended.`),
+      note && notice('warn', sentence(note)), el('div', 'actions', button('Close', 'primary', close)));
+    await refresh();
+  };
+  fill(body, el('p', '', `${name} loses the use of all keys and secrets at once. `,
+    'No second approval is needed, and only the quorum can undo this.'),
+    !administrator && [notice('warn', 'A suspension needs an administrator\u2019s key, which this console does not have. ',
+      'Run this in your own folder:'),
+      el('pre', 'inset', `pleiad team suspend ${name.startsWith('-') ? '-- ' : ''}${name}`)],
+    errors, el('div', 'actions', button('Cancel', '', close), administrator && button('Suspend', 'danger', send, errors)));
+}
+
+/** @param {View} view @param {TeamView} team @param {Member} member @param {() => unknown} refresh */
+function memberCells(view, team, member, refresh) {
+  const { name, role, spki_sha256: key } = member, service = serviceOf(team, member);
+  const suspended = team.suspensions.some((each) => each.member === name);
+  return [
+    [el('strong', 'name', name), suspended && [' ', badge('bad', 'Suspended')]], service || ROLES[role],
+    key ? el('code', 'nowrap', key.slice(0, 16)) : '\u2013',
+    names(team.roster.passkeys.filter((passkey) => passkey.member === name).map(({ rp_id: site }) => site)),
+    names(groupsOf(team.roster, name)),
+    mayChange(view) && !suspended && role !== 'admin' && service !== 'Maintainer' &&
+      button('Suspend', 'quiet', () => suspend(name, team.administrator, refresh))];
+}
+
+/** @param {string} title @param {Child[][]} rows */
+const members = (title, rows) => rows.length > 0 && [el('h2', 'section', title),
+  el('section', 'card flush', table(['Name', 'Role', 'Key', 'Passkeys', 'Groups', ''], rows, 'members'))];
+
+/** @param {Suspension} suspension */
+const suspension = ({ member, by, date: when }) => notice('bad',
+  el('strong', '', member ? `${member} is suspended.` : 'All keys and secrets are suspended.'),
+  ` ${by || 'A former administrator'} did that `, relative(when), '. The quorum ends it with ',
+  el('code', 'name', `pleiad team resume ${member || '--all'}`), '.');
+
+/** @param {Roster} roster */
+const custodians = ({ custodians: all = [], custodian_quorum: quorum }) => [el('h2', 'section', 'Custodians'),
+  el('p', 'faint', all.length ? `Any ${quorum} of these ${all.length} can open the vaults and their backups.`
+    : ['The team has none, so nobody can open a backup. Appoint them with ', el('code', 'name', 'pleiad team custodians'), '.']),
+  all.length > 0 && el('section', 'card flush', table(['Name', 'Fingerprint', 'Key made by'], all.map(({ name, fingerprint, signature }) => [
+    el('strong', '', name), el('code', '', fingerprint.replace(/.{4}(?=.)/g, '$& ')), signature ? 'The custodian' : 'An administrator'])))];
 
 /** @param {Profile} profile */
 const build = ({ measurements = {}, ...others }) => el('div', 'inset', facts([...Object.entries(others), ...Object.entries(measurements)].map(
@@ -26,25 +91,34 @@ const warnings = ({ confirmed, own, roster }, admins) => [
 
 /** @param {View} view */
 export async function teamPage(view) {
-  await follow(view, () => api('team'), (/** @type {Team} */ team) => {
+  const load = async () => Object.assign({}, ...await Promise.all([api('team'), api('suspensions')]));
+  const refresh = await follow(view, load, (/** @type {TeamView} */ team) => {
     const { roster, own } = team, admins = roster.members.filter(({ role }) => role === 'admin');
+    const others = roster.members.filter(({ role }) => role !== 'admin');
+    /** @param {Member[]} list */
+    const rows = (list) => list.map((member) => memberCells(view, team, member, () => refresh()));
     fill(view.root,
       heading([roster.name, ' ', badge('info', `Roster ${roster.serial}`)],
         `A change needs ${roster.quorum} of ${count(admins.length, 'administrator')}`),
       warnings(team, admins.length),
-      people('Administrators', roster, admins),
-      people('Other members', roster, roster.members.filter(({ role }) => role !== 'admin')),
-      roster.groups.length > 0 && card('Groups', facts(roster.groups.map(({ name, members }) => [name, members.join(', ') || 'Nobody']))),
+      team.error && notice('warn', 'Suspensions may be missing here. ', sentence(team.error)),
+      team.suspensions.map(suspension),
+      members('Administrators', rows(admins)),
+      members('Other members', rows(others.filter((member) => !serviceOf(team, member)))),
+      members('Services', rows(others.filter((member) => serviceOf(team, member)))),
+      custodians(roster),
+      roster.groups.length > 0 && [el('h2', 'section', 'Groups'), el('section', 'card flush', table(['Group', 'Members'],
+        roster.groups.map((group) => [el('span', 'name', group.name), group.members.length ? names(group.members) : 'Nobody'])))],
       el('h2', 'section', 'Vaults'),
       el('section', 'card flush', table(['Vault', 'Address'],
         roster.vaults.map(({ vault_id: id, endpoint }) => [el('code', '', short(id)), endpoint]))),
-      card('Accepted builds', el('div', 'stack', roster.vault_profiles.map(build))),
+      card('Accepted builds of the vault', el('div', 'stack', roster.vault_profiles.map(build))),
       card('Roster', facts([
         ['Team id', el('code', '', team.id)],
         ['Digest', el('code', '', team.roster_sha256)],
         ['Proposed', date(roster.date)],
         ['Replicas', `${roster.replicas} of each new typed key`],
-        ['Policies', roster.policies.map(({ name }) => name).join(', ')],
+        ['Policies', roster.policies.length > 0 && names([...new Set(roster.policies.map(({ name }) => name))])],
         ['Console', own && `Runs in the folder of ${own.name}`]])));
-  }, () => 2000);
+  }, () => 5000);
 }

@@ -33,14 +33,15 @@ interface Summary extends Plan {
 }
 interface InboxRecord {
   id: string; state: string; from: string; received: number; expires: number; summary: Summary;
-  text?: string; note?: string; own?: boolean; key_known?: boolean | string | null;
+  text?: string; note?: string; own?: boolean; shared?: boolean; key_known?: boolean | string | null;
   check?: { state: string; reason?: string; requester_name?: string | null; current?: Record<string, Profile> };
 }
 interface WaitingItem extends Challenge, Pick<Summary, 'op' | 'name' | 'missing' | 'approvals'> {}
 /** A request in the team's records; see waiting.c. A forgery has no code. */
 interface WaitingCard {
   id: string; code: string; requester: string; date: number; op: string; keys: number;
-  state: 'waiting' | 'done' | 'refused'; note: string; signable: boolean; text?: string; missing?: number; items?: WaitingItem[];
+  state: 'waiting' | 'done' | 'refused' | 'declined' | 'withdrawn' | 'closed'; note: string;
+  signable: boolean; text?: string; missing?: number; items?: WaitingItem[];
 }
 interface Inbox { requests: InboxRecord[]; team?: { cards: WaitingCard[]; error?: string } }
 
@@ -49,7 +50,12 @@ interface Roster {
   name: string; serial: number; quorum: number; replicas: number; date: string; members: Member[]; vault_profiles: Profile[];
   groups: { name: string; members: string[] }[]; policies: { name: string }[]; vaults: { vault_id: string; endpoint: string }[];
   passkeys: { member: string; credential_id: string; rp_id: string }[];
+  custodians?: { name: string; fingerprint: string; signature?: string }[]; custodian_quorum?: number;
 }
+/** Without a member, everything is suspended. */
+interface Suspension { member: string | null; by: string | null; date: number }
+/** `administrator`: the console acts with the key of one. */
+interface Suspensions { suspensions: Suspension[]; administrator: boolean; error?: string }
 interface Team { id: string; roster_sha256: string; confirmed: boolean; roster: Roster; own?: Member }
 
 interface Staged { id: string; by?: string; expires: string; staged_earliest: string; document: Proposal }
@@ -100,11 +106,12 @@ interface Snapshot {
   expiries: { vault_list: number; collateral: number; entries: Record<string, number> | false | null };
 }
 
-interface LogEntry {
-  index: number; op?: string; text: string; proved: boolean;
-  when?: string; error?: string; reason?: string; member?: string; principals?: string; build?: string; approvers?: string; rule?: string;
+interface AuditEvent {
+  time: number; who: string; what: string; vaults: string;
+  proved: boolean; doubtful: boolean; refused: boolean; approved: boolean; only_reads: boolean;
 }
-interface VaultLog { vault_id: string; endpoint: string; error: string; omitted: number; entries: LogEntry[] }
+interface AuditProblem { key?: string; vault_id: string; problem: string; text: string; failed: boolean }
+interface AuditLog { events: AuditEvent[]; problems: AuditProblem[]; omitted: number }
 
 interface Unfinished { id: string; key: string; label: string; action: string; state: string; asked: string; note: string; command: string | null }
 interface Trouble { down: string[]; unfinished: Unfinished[] }

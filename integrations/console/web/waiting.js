@@ -1,7 +1,10 @@
 // A request that waits in the team's records: its row in the inbox, and its page.
 import { api } from './api.js';
-import { back, badge, button, card, date, el, facts, fill, follow, heading, icon, notice, problem, relative } from './dom.js';
-import { signers, summaryCard } from './request.js';
+import { promotionCards } from './builds.js';
+import { planView } from './change.js';
+import { back, badge, button, card, date, dialog, el, facts, fill, follow, heading, icon, notice, problem, relative } from './dom.js';
+import { signers } from './request.js';
+import { preview, summaryCard } from './summary.js';
 import { approve, usable } from './webauthn.js';
 import { count, operation, sentence, STATES } from './words.js';
 
@@ -20,9 +23,9 @@ const stateBadge = ({ state, missing }) =>
 /** @param {WaitingCard} request */
 export const waitingRow = (request) => el('a', { class: 'row', href: `#/waiting/${request.id}` },
   el('div', 'grow', el('strong', '', title(request)),
-    request.text && request.state === 'waiting' && el('p', 'summary', request.text),
+    request.text && preview(request.text),
     request.state === 'refused' && el('p', 'text-bad', sentence(request.note)),
-    request.code && el('p', 'faint', `Signed by ${request.requester} \u00b7 `, relative(request.date))),
+    request.code && el('p', 'faint', `Made by ${request.requester} \u00b7 `, relative(request.date))),
   el('code', 'faint wide-only nowrap', request.code), stateBadge(request));
 
 /** @param {string} id @param {WaitingItem[]} items */
@@ -31,7 +34,7 @@ function details(id, items) {
   const element = el('details', '', el('summary', '', 'The exact statements and the present policies'), body);
   element.addEventListener('toggle', () => api(`waiting/${id}/details`).then(
     (/** @type {{details: {display: string, policy?: object}[]}} */ answer) => fill(body, answer.details.map(({ display, policy }, i) => [
-      el('p', 'statement summary', display),
+      el('p', 'statement', display),
       policy && el('details', '', el('summary', '', `The policy of \u201c${items[i].name}\u201d`),
         el('pre', 'inset', JSON.stringify(policy, null, 2)))])),
     (error) => fill(body, problem(error))), { once: true });
@@ -57,33 +60,60 @@ function signing({ id, code, missing, items = [] }, errors, refresh) {
       el('p', 'faint', 'A passkey signs for one key at a time. Nothing changes before the last tap.',
         items.length > TAPS_FEW && [' ', terminal, ' approves the whole list at once.'])),
     usable(item).length === 0 ? notice('warn', `The team has no passkey for ${location.origin}. Run `, terminal, '.')
-      : button([icon('passkeys'), 'Approve with passkey'], 'primary large', sign, errors),
-    el('p', 'faint', 'To decline, run ', el('code', '', `pleiad approve ${code} --decline`), '.')];
+      : button([icon('passkeys'), 'Approve with passkey'], 'primary large', sign, errors)];
+}
+
+/** @param {WaitingCard} request @param {() => unknown} refresh */
+function decline({ id }, refresh) {
+  const { body, close } = dialog('Decline this request?'), errors = el('div', '');
+  const send = async () => {
+    await api(`waiting/${id}/decline`, {});
+    close();
+    await refresh();
+  };
+  fill(body, el('p', '', 'Nothing changes, and the requester can ask again. This revokes no signature that somebody has given.'), errors,
+    el('div', 'actions', button('Cancel', '', close), button('Decline', 'danger', send, errors)));
+}
+
+/**
+ * The new builds beside the present ones.
+ * @param {WaitingCard} request @returns {Promise<Child>}
+ */
+async function newBuilds({ id, op, items = [] }) {
+  if (op === 'roster') return promotionCards(id);
+  return op === 'promote' && items.length === 1 && planView(/** @type {InboxRecord} */ (await api(`requests/${id}`)).summary);
 }
 
 /** @param {WaitingCard} request */
 function outcome({ state, note }) {
   if (state === 'done') return notice('good', 'Approved, and the vaults have carried it out. ', sentence(note));
   if (state === 'refused') return notice('bad', 'This request is refused. ', sentence(note));
+  if (state === 'declined') return notice(note ? 'warn' : 'plain', 'This request was declined. ', sentence(note));
+  if (state === 'withdrawn') return notice('plain', 'This request was withdrawn. ', sentence(note));
+  if (state === 'closed') return notice('plain', 'This request no longer waits. Somebody has completed, declined or renewed it elsewhere.');
   return note && notice('warn', 'The console cannot go on with this request. ', sentence(note));
 }
 
 /** @param {View} view @param {string} id */
 export async function waitingPage(view, id) {
-  const errors = el('div', '');
+  const errors = el('div', ''), builds = el('div', 'stack');
   /** @type {HTMLElement | undefined} */
   let exact; // it stays open while the page is drawn again
   /** @param {WaitingCard} request */
   const draw = (request) => {
-    if (!exact && request.items && request.items.length) exact = details(id, request.items);
+    if (!exact && request.items && request.items.length) {
+      exact = details(id, request.items);
+      newBuilds(request).then((cards) => fill(builds, cards), () => {}); // the summary has the same measurements
+    }
     fill(view.root, back('#/inbox', 'Inbox'), heading([title(request), ' ', stateBadge(request)]), outcome(request),
       request.code && el('div', 'columns',
-        el('div', 'stack', summaryCard(request.text),
-          card('Request', facts([['Signed by', request.requester], ['Signed on', [date(request.date), ' (', relative(request.date), ')']]]), exact)),
+        el('div', 'stack', summaryCard(request.text), builds,
+          card('Request', facts([['Made by', request.requester], ['Made on', [date(request.date), ' (', relative(request.date), ')']]]), exact)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', request.code),
             request.signable && el('p', 'faint', 'Approve only if the requester sees the same code.')),
-          request.signable && [errors, signing(request, errors, () => refresh())])));
+          request.signable ? [errors, signing(request, errors, () => refresh())] : request.items && request.items.slice(-1).map(signers),
+          ['waiting', 'refused'].includes(request.state) && button('Decline', '', () => decline(request, () => refresh())))));
   };
   const refresh = await follow(view, () => api(`waiting/${id}`), draw, (request) => (request.state === 'waiting' ? 2000 : 3600000));
 }

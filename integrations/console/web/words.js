@@ -16,7 +16,7 @@ export const STATES = {
   waiting: ['info', 'Waiting'], done: ['good', 'Done'], collected: ['good', 'Approved'],
   declined: ['bad', 'Declined'], failed: ['bad', 'Failed'], expired: ['plain', 'Expired'],
   withdrawn: ['plain', 'Withdrawn'], partial: ['warn', 'Unfinished'], superseded: ['plain', 'Superseded'],
-  refused: ['bad', 'Refused'],
+  refused: ['bad', 'Refused'], closed: ['plain', 'Closed'],
 };
 
 /**

@@ -12,6 +12,7 @@ from harness.desks import canonical
 from harness.listed_app import ListedApp
 from harness.passkeys import Passkey
 from harness.reference import Reference, end, ok, play, read, refused, said, works, write
+from harness.waiting import approve, ask, id_of, waiting
 
 NOTE = '<img src=x> "Adds" carts'
 
@@ -46,10 +47,10 @@ class Browser(Administrator):
                         **self.passkeys[who].sign(draft['challenge'], **more))
 
 
-def deployment():
+def deployment(*options):
     """Version 1 has a key. The user `server` is an auditor."""
     team = Reference()
-    team.does('ann', 'team', 'add', 'server=' + team.join('server'), '--group', 'auditors', *team.quorum())
+    team.does('ann', 'team', 'add', 'server=' + team.join('server'), '--group', 'auditors', *options, *team.quorum())
     app = ListedApp(team, kinds=['signing'])
     app.promote(1)
     works('version 1 creates a key', app.create(1, 'release'))
@@ -205,10 +206,42 @@ def own_key():
     staged = b.build('shop-v2', 'staged')
     record = b.api('requests/' + b.act('promote', staged)['id'])
     ok("it does not sign a promotion with Cy's key", record['summary']['missing'] == 2, record)
-    ok('it removes a proposal from the records',
-       b.act('discard', staged) == {} and app.states() == [('shop-v1', 'listed')])
+    ok('the command lists the request', waiting(team) == [record['summary']['code']])
+    ok('it removes a proposal and its request from the records',
+       b.act('discard', staged) == {} and app.states() == [('shop-v1', 'listed')] and waiting(team) == [])
     ok('it retires without a passkey', b.act('retire', b.build('shop-v1', 'listed')) == {'note': ''})
     refused('at once', app.sign(1, 'release'), 'retired')
+
+
+def creator():
+    """A shared console that may write records of its own."""
+    team, app = deployment('--role', 'creator')
+    b = Browser(team, 'server', 'ann', 'ben')
+    stage(app, 2)
+    staged = b.build('shop-v2', 'staged')
+    first = b.act('promote', staged)['id']
+    time.sleep(2)
+    request = b.act('promote', staged)['id']
+    ok('a second request replaces the first',
+       waiting(team) == [b.api('requests/' + request)['summary']['code']] and
+       b.state(first) == 'withdrawn', waiting(team))
+    code = b.passkeys['ann'].tap(request)['summary']['code']
+    b.restart()
+    ok('the list leads to it', b.build('shop-v2', 'staged').get('request') == request)
+    ok('the status names it', code in said(team.at('cy', 'status')))
+    refused("one administrator's passkey gives no access", app.sign(2, 'release'), 'denied')
+    works('the command adds the second signature', approve(team, 'cy', code))
+    works('which completes it', app.sign(2, 'release'))
+
+    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum(), '--sign-with', team.folder('cy') + '/identity.pem')
+    code = ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora'))
+    request = id_of(team, 'ann', code)
+    until(lambda: 'summary' in b.api('requests/' + request))
+    answer = b.passkeys['ben'].tap(request)
+    ok("it keeps a signature for an administrator's request", answer.get('summary', {}).get('missing') == 1, answer)
+    answer = b.api(f'requests/{request}/decline', {})
+    ok('but may not remove that request',
+       f'pleiad approve {code} --decline' in answer.get('note', '') and len(waiting(team)) == 1, answer)
 
 
 def literal():
@@ -252,4 +285,4 @@ def stop():
     end()
 
 
-play({part.__name__: part for part in (promotion, retirement, own_key, literal)}[sys.argv[1]], stop)
+play({part.__name__: part for part in (promotion, retirement, own_key, creator, literal)}[sys.argv[1]], stop)

@@ -319,14 +319,14 @@ await step('a passkey is added to a policy at once, or after approval', async ()
 });
 
 await step('the history shows denials with their reason, and approvers', async () => {
-  await visit(bob, 'audit/release', 'verified');
+  await visit(bob, 'audit/release', 'created the key release');
   await see(bob, /approved by managers\/alice/);
   await look(bob, 'audit');
   await bob.getByLabel('Show').selectOption('denied');
   await see(bob, 'has already been used');
   await see(bob, 'Approvals are missing or too old (0 of 2)');
   await look(bob, 'audit-denials');
-  assert.equal(await bob.getByText('A key was created').count(), 0);
+  assert.equal(await bob.getByText('created the key').count(), 0);
 });
 
 await step('a key is frozen and unfrozen', async () => {
@@ -352,7 +352,7 @@ await step('a vault that is down shows as down, and blocks nothing', async () =>
   assert.match(await alice.locator('.total', { hasText: 'Secrets' }).innerText(), /\d+ degraded/);
   assert.match(await alice.locator('.advice').innerText(), /Run: pleiad /);
   await look(alice, 'overview-degraded');
-  await visit(alice, 'audit/billing-disk', 'The logs of 3 of 4 vaults verified');
+  await visit(alice, 'audit/billing-disk', 'so its entries are missing');
 });
 
 await step('a change that no vault made is not reported as done', async () => {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The console in Chromium, and the terminal's QR code. playwright-core comes from npm, as
-# package-lock.json pins it. Arguments select among browser, grants, owners, qr, roster, sealed, team, upgrade and waiting.
+# package-lock.json pins it. Arguments select among browser, grants, owners, qr, roster, sealed, shared,
+# team, upgrade and waiting.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 if [[ -z ${PLEIAD-} ]]; then
@@ -14,7 +15,7 @@ cd "$work"
 cp "$here"/package*.json "$here"/*.mjs "$here/forge.py" \
     "$here/../../../examples/notes/policy-passkey.json" "$here/../../../docs/guides/consent-with-a-passkey.md" .
 npm ci --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
-(($#)) || set -- browser grants owners qr roster sealed team upgrade waiting
+(($#)) || set -- browser grants owners qr roster sealed shared team upgrade waiting
 for name; do
     if [[ $name == grants || $name == sealed ]]; then # the guide starts the deployment
         export PLEIAD_HOME=$work/$name/.pleiad
@@ -23,7 +24,7 @@ for name; do
     else
         export PLEIAD_HOME=$work/home-$name
         deployment=(--vaults 4) folder=.
-        [[ $name != waiting && $name != upgrade ]] || deployment=(--team) folder=$name # both write the same files
+        [[ $name != @(shared|upgrade|waiting) ]] || deployment=(--team) folder=$name # they write the same files
         "$PLEIAD" dev up "${deployment[@]}" >/dev/null
         mkdir -p "$folder"
         env -C "$folder" node "$work/$name.mjs"

@@ -13,13 +13,13 @@ test('connections', find_program('connections.py'), env: reference_env, depends:
   suite: ['e2e'], protocol: 'tap', timeout: 300)
 test('console_guide', simulated, args: files('guide.py'), env: reference_env,
   depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
-foreach name : ['shared', 'votes', 'refusals', 'tpms']
+foreach name : ['shared', 'actions', 'votes', 'refusals', 'tpms']
   test('console_records_' + name, simulated, args: [files('records.py'), name],
     env: reference_env + {'REQUEST_RECORDS': request_records.full_path()},
     depends: reference_programs + [pleiad_console, request_records], suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 600)
 endforeach
-foreach name : ['promotion', 'retirement', 'own_key', 'literal']
+foreach name : ['promotion', 'retirement', 'own_key', 'creator', 'literal']
   test('console_builds_' + name, simulated, args: [files('application_builds.py'), name], env: reference_env,
     depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

@@ -6,7 +6,7 @@ import time
 
 from harness import consoles
 from harness.console_user import Administrator, until
-from harness.reference import Reference, end, ok, play, read, works, write
+from harness.reference import Reference, end, ok, play, read, refused, works, write
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import Records, approve, ask, waiting
 from harness.passkeys import Passkey
@@ -102,6 +102,66 @@ def shared():
     ok('which undoes nothing', signs(team, 'dora', 'one') and signs(team, 'ann', 'two'))
     works('all is well', team.at('ben', 'status'))
     ok('the console ends cleanly', b.console.stop() == 0)
+
+
+def has_code(name, answer, code):
+    ok(name, answer.get('code') == code, answer)
+
+
+def actions():
+    """Declining, suspending and auditing, at the consoles of an administrator and of a user."""
+    team = deployment('one')
+    b, server = Browser(team, 'cy', 'ben'), Browser(team, 'server')
+    approver = b.console.sign_in(team.does('cy', 'console', '--invite', 'approver', '--name', 'ben'))
+    card = b.card(unfreeze(team, 'one'))
+    decline = f'/api/waiting/{card["id"]}/decline'
+    for path, body in (decline, {}), ('/api/suspensions', {'member': 'agent1'}):
+        has_code(f'{path[-11:]} needs a session', b.console.send(path, body)[1], 'SESSION')
+        has_code("and not the requesters' token", b.console.send(path, body, b.console.token)[1], 'SESSION')
+        has_code("and the console's own page", b.console.send(path, body, b.session, Origin='https://a.example')[1],
+                 'ORIGIN')
+    for path in 'audit', 'suspensions':
+        has_code(f'reading the {path} needs a session', b.console.send('/api/' + path)[1], 'SESSION')
+    for path, body in ('', None), ('/approve', b.passkeys['ben'].sign(card['items'][0]['challenge'])):
+        has_code("a link does not reach a request in the team's records",
+                 b.console.send(f'/api/requests/{card["id"]}{path}', body)[1], 'NOT_FOUND')
+    has_code('an unknown request is not declined', b.api(f'waiting/{"ab" * 32}/decline', {}), 'NOT_FOUND')
+
+    answer = server.api(f'waiting/{server.card(card["code"])["id"]}/decline', {})
+    ok("a user's console says that it cannot remove a request",
+       f'pleiad approve {card["code"]} --decline' in answer.get('note', '') and len(waiting(team)) == 1, answer)
+    server.restart()
+    server.card(card['code'], 'declined')
+    signed = b.passkeys['ben'].sign(card['items'][0]['challenge'], server.console.url)
+    has_code('but takes no approval for it, even after a restart',
+             server.api(f'waiting/{card["id"]}/approve', signed), 'NOT_FOUND')
+    answer = b.console.send(decline, {}, approver)[1]
+    ok("an approver removes it at an administrator's console",
+       answer.get('state') == 'declined' and waiting(team) == [] and not signs(team, 'ann', 'one'), answer)
+    has_code('only once', b.console.send(decline, {}, approver)[1], 'NOT_FOUND')
+
+    has_code('an approver suspends nobody', b.console.send('/api/suspensions', {'member': 'agent1'}, approver)[1], 'ROLE')
+    has_code("nor does a user's console", server.api('suspensions', {'member': 'agent1'}), 'NOT_OWNER')
+    has_code('a missing name does not suspend everything', b.api('suspensions', {}), 'NAME_FORM')
+    for name in 'ben', 'maintainer', 'nobody', 'auditors':
+        has_code(f'{name} cannot be suspended', b.api('suspensions', {'member': name}), 'TEAM_CHANGE')
+    ok('none of that has suspended anybody', b.api('suspensions') == {'suspensions': [], 'administrator': True})
+    create = 'key', 'create', '--type', 'ed25519', '--name'
+    works('an agent creates a key', team.at('agent1', *create, 'before'))
+    ok('an administrator suspends it', b.api('suspensions', {'member': 'agent1'}) == {'note': ''})
+    refused('at once', team.at('agent1', *create, 'after'), 'suspended')
+
+    events = server.api('audit')['events']
+    told = [f'{event["who"]} {event["what"]}' for event in events]
+    ok("a user's console tells each event once",
+       [told.count(text) for text in ('cy froze the key one', 'agent1 created the key before')] == [1, 1], told)
+    ok('of one key on request', all('key one' in event['what'] for event in server.api('audit?key=one')['events']))
+    ok('or of a period', server.api(f'audit?since={int(time.time()) + 600}')['events'] == [])
+    has_code('which must be a time', server.api('audit?since=-1'), 'TIME')
+    team.does('ann', 'team', 'suspend', '--all')
+    listed = server.api('suspensions')
+    ok('and lists who has suspended what',
+       {(each['by'], each['member']) for each in listed['suspensions']} == {('cy', 'agent1'), ('ann', None)}, listed)
 
 
 def votes():

@@ -129,7 +129,7 @@ await step('every page names a silent vault, and shows what the others know', as
   silent.add(Number(pleiad('dev', 'status').match(/vault-4 .*?pid (\d+)/)[1]));
   silent.forEach((pid) => process.kill(pid, 'SIGSTOP'));
   for (const [path, text] of [['key/billing-disk', 'Builds with access'], ['upgrades', 'Checked 4 of 4'],
-    ['audit/billing-disk', 'The logs of 3 of 4 vaults verified'], ['overview', '3 of 4']]) {
+    ['audit/billing-disk', 'so its entries are missing'], ['overview', '3 of 4']]) {
     await visit(ann, path, text);
     await see(ann, /Not answering: Vault 4/);
     await look(ann, `silent-${path.split('/')[0]}`);
@@ -159,7 +159,7 @@ await step('several unfinished changes are folded', async () => {
   await ann.getByText('3 changes are unfinished').click();
   await see(ann, 'Freezing mail is unfinished');
   await look(ann, 'silent-folded');
-  await visit(bob, 'audit/billing-disk', 'The logs of 3 of 4 vaults verified');
+  await visit(bob, 'audit/billing-disk', 'so its entries are missing');
 });
 
 await step('when the vault returns, the freeze is finished and open pages recover', async () => {

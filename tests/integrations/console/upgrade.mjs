@@ -120,7 +120,7 @@ await step("one tap of Ann's retires version 1 from the key and the disk", async
 await step("the audit page has the disk's log, with the build behind each use", async () => {
   await ben.goto(`${url}/#/audit`);
   const disk = ben.locator('option', { hasText: 'shop-disk/data' });
-  await ben.getByLabel('Key').selectOption(await disk.getAttribute('value'));
+  await ben.getByLabel('Key').first().selectOption(await disk.getAttribute('value'));
   for (const text of ['build shop-v1', 'build shop-v2']) await see(ben, text);
   await look(ben, 'upgrade-audit');
 });

@@ -20,7 +20,7 @@ async function ask(name, ...words) {
   const code = await job.find(/request (\S+) waits/);
   await job.done;
   await ben.goto(`${url}/#/inbox`);
-  for (const text of [code, '1 request waiting', 'Signed by ann']) await see(ben, text);
+  for (const text of [code, '1 request waiting', 'Made by ann']) await see(ben, text);
   assert.equal(await ben.locator('#tab-inbox .count').innerText(), '1');
   await look(ben, `waiting-${name}-inbox`);
   await ben.locator('a.row', { hasText: code }).click();

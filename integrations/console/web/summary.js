@@ -1,0 +1,74 @@
+// Lays out a signer's summary. The shape of a line decides only how it looks, so the page says all that a terminal does.
+import { date, el, facts, notice } from './dom.js';
+
+// A label takes eleven columns, and its value may continue below it.
+const LABELLED = /^(?=.{9} {2}\S)([a-z]+(?: \d+)?) {2,}(.*)$/;
+const CONTINUED = /^ {11}\S/;
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
+
+/** @param {string} text */
+const withCode = (text) => text.split(/(`[^`]+`|\b[0-9a-f]{16,}\b)/).map((part, i) => (i % 2 ? el('code', '', part.replace(/`/g, '')) : part));
+
+/** @param {string} text */
+function parse(text) {
+  const [title, ...lines] = text.split('\n').filter((line) => line.trim());
+  /** @type {[string, string][]} */
+  const rows = [];
+  /** @type {string[]} */
+  const changes = [];
+  let labelled = false;
+  for (const line of lines) {
+    const match = line.match(LABELLED);
+    /** @type {boolean} */
+    const continues = labelled && CONTINUED.test(line);
+    if (match) rows.push([match[1], match[2]]);
+    else if (continues) rows[rows.length - 1][1] += ` ${line.trim()}`;
+    else changes.push(line);
+    labelled = Boolean(match) || continues;
+  }
+  return { title, rows, changes };
+}
+
+/** @param {string} line */
+const depth = (line) => line.search(/\S/);
+
+/**
+ * A line that is indented further than the one before gives its details.
+ * @param {string[]} lines @returns {HTMLElement}
+ */
+function outline(lines) {
+  const items = [];
+  for (let at = 0, end; at < lines.length; at = end) {
+    for (end = at + 1; end < lines.length && depth(lines[end]) > depth(lines[at]);) end++;
+    const text = lines[at].trim(), warns = text.startsWith('WARNING');
+    items.push(el('li', warns ? 'warning' : '', warns ? notice('warn', withCode(text)) : withCode(text),
+      end > at + 1 && outline(lines.slice(at + 1, end))));
+  }
+  return el('ul', 'outline', items);
+}
+
+/** @param {[string, string]} row @returns {[string, Child]} */
+const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1), TIME.test(value) ? date(value) : withCode(value)];
+
+/**
+ * The page shows the code and the signatures beside the button, so the card leaves those of a single request out.
+ * @param {string | undefined} text
+ */
+export function summaryCard(text) {
+  return text && text.trim().split(/\n\n+/).map((paragraph, _, all) => {
+    const { title, rows, changes } = parse(paragraph);
+    const shown = rows.filter(([label]) => label !== 'code' && (label !== 'approved' || all.length > 1));
+    return el('section', 'card summary', el('h2', 'title', withCode(title)), changes.length > 0 && outline(changes),
+      shown.length > 0 && facts(shown.map(fact)));
+  });
+}
+
+/**
+ * The first lines, for a row of the inbox.
+ * @param {string} text
+ */
+export function preview(text) {
+  const { title, changes } = parse(text), main = changes.filter((line) => depth(line) <= depth(changes[0]));
+  return [el('p', '', title), main.slice(0, 2).map((line) => el('p', 'faint clipped', line.trim())),
+    main.length > 2 && el('p', 'faint', `and ${main.length - 2} more`)];
+}
