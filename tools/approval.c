@@ -422,7 +422,7 @@ static pl_err list_one(const struct tool *t, struct listing *l, const char *path
     tool_cell(&l->table, pl_team_key_name(shown, info->key));
     tool_cellf(&l->table, "%zu", info->signatures);
     const char *state = a ? pl_approval_state(a) : pl_error_name(e);
-    const bool lacks_quorum = a && !info->targets && pl_team_missing(a, NULL);
+    const bool lacks_quorum = a && pl_approval_missing(a);
     tool_cell(&l->table, lacks_quorum && strcmp(state, "approved") == 0 ? "signed" : state);
     tool_cell(&l->table, until);
     return PL_OK;

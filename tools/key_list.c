@@ -177,9 +177,10 @@ static pl_err print_versions(const struct tool *t, const struct shown *s)
 
 static pl_err print_described(const struct tool *t, const struct shown *s)
 {
-    static const char *const heads[] = {"VAULT",      "HANDLE", "TYPE",       "STATE",
-                                        "CUSTODY",    "ORIGIN", "CREATED",    "POLICY",
-                                        "GENERATION", "NAME",   "ALLOWED NOW"};
+    /* That column disregards a freeze or deletion, but scripts know it by its released heading. */
+    const char *allowed = tool_columns() ? "POLICY ALLOWS" : "ALLOWED NOW";
+    const char *const heads[] = {"VAULT",   "HANDLE", "TYPE",       "STATE", "CUSTODY", "ORIGIN",
+                                 "CREATED", "POLICY", "GENERATION", "NAME",  allowed};
     struct tool_table tab = tool_table(11, heads);
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_key_info *k = &s->key[i];

@@ -178,8 +178,8 @@ static pl_err check_limit(const struct pl_plan *p, const struct pl_replicate_ord
     if (p->copies > pl_plan_staying(p) && p->limit && (p->copies > p->limit || p->limit == 1) &&
         !o->update_policy)
         return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS),
-                              "it is %u, and %u are requested; add --update-policy", p->limit,
-                              p->copies);
+                              "its limit is %u, and %u are requested; add --update-policy",
+                              p->limit, p->copies);
     return PL_OK;
 }
 

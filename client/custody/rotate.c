@@ -526,6 +526,7 @@ static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t
     PL_TRY(settle(&lag, c, newest, unfinished));
     if (!lag.away || lag.all || !excuses_lagging(c))
         PL_TRY(lag.error);
+    pl_failure_clear(); /* a hold excuses the lag, and brings a warning of its own */
     PL_TRY(confirm(c));
     PL_TRY(pl_custody_search(c, PL_DO_SET_MIN_VERSION));
     out->newest = c->plan.version;

@@ -145,9 +145,9 @@ void pl_hold_explain_away(const char *vault)
 {
     char text[PL_DETAIL_SIZE];
     snprintf(text, sizeof(text),
-             "vault %s has not confirmed this, and the others pass it on before that vault serves "
-             "again; if it is running but cut off, it can allow up to 1,000 more uses of its "
-             "replicas by default, and no export",
+             "vault %s has not confirmed this, but will get it before it serves again. If that "
+             "vault is running but cut off, stop it: by default it can allow up to 1,000 more uses "
+             "of its replicas, but no export",
              vault);
     (void)pl_failure_set(PL_FAIL(KEYS_SOME), text, (struct pl_diagnosis){.caveat = PL_CAVEAT_HELD});
 }

@@ -57,3 +57,14 @@ const char *pl_hsm_suspension(char out[static PL_HOLD_TEXT_SIZE], struct pl_hsm 
     const struct pl_hold *hold = pl_hold_set_suspension(&set, member);
     return hold ? pl_hold_describe(out, hold, set.roster) : NULL;
 }
+
+void pl_hsm_each_suspension(struct pl_hsm *hsm, void (*tell)(void *arg, const char *text),
+                            void *arg)
+{
+    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
+    char text[PL_HOLD_TEXT_SIZE];
+    (void)!pl_hsm_holds(&set, hsm); /* the set then has what is known */
+    for (size_t i = 0; i < set.n; i++)
+        if (set.at[i]->m.subject == PL_API_HOLD_EVERYTHING || pl_hold_member(set.at[i], set.roster))
+            tell(arg, pl_hold_describe(text, set.at[i], set.roster));
+}

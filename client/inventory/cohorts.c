@@ -1,6 +1,7 @@
 /* What a cohort of data owners' keys has, what it lacks, and who can supply that. It is pure. */
 #include "client/inventory/owners.h"
 #include "client/hsm/round.h"
+#include "private/inventory.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -57,6 +58,7 @@ static void add_to_totals(struct pl_owned_totals *totals, const struct pl_health
     const struct pl_owned_state *is = &c->first->is;
     const bool suspended = e->key.verdict == PL_VERDICT_OK && is->state != PL_STATE_ACTIVE;
     totals->count[suspended ? PL_VERDICT_SUSPENDED : e->key.verdict] += c->keys;
+    totals->deleted += suspended && is->state == PL_STATE_DELETED ? c->keys : 0;
     totals->lagging += is->lagging ? c->keys : 0;
     totals->lacking += c->lacking ? c->keys : 0;
     totals->unagreed += c->unagreed ? c->keys : 0;
@@ -135,6 +137,12 @@ struct pl_owners_keys pl_inventory_owners(const struct pl_key_health *item)
     const struct pl_cohort *c = ((const struct pl_health_entry *)(const void *)item)->cohort;
     return c ? (struct pl_owners_keys){c->first->is.terms.app, c->totals->count}
              : (struct pl_owners_keys){0};
+}
+
+size_t pl_inventory_owners_deleted(const struct pl_key_health *item)
+{
+    const struct pl_cohort *c = ((const struct pl_health_entry *)(const void *)item)->cohort;
+    return c ? c->totals->deleted : 0;
 }
 
 size_t pl_inventory_stranded(const struct pl_health *h, const struct pl_key_health *item,

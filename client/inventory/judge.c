@@ -2,6 +2,7 @@
 #include "client/inventory/holds.h"
 #include "client/inventory/owners.h"
 #include "client/place.h"
+#include "private/inventory.h"
 
 #include <string.h>
 
@@ -96,6 +97,14 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
     j.owners_lost = j.loses && e->cohort ? e->cohort->keys : 0;
     j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;
     return j;
+}
+
+bool pl_inventory_is_deleted(const struct pl_key_health *item)
+{
+    PL_EACH_PART(e, (const struct pl_health_entry *)item)
+        if (e->ended || (e->kv_key && e->kv_key->ended))
+            return true;
+    return false;
 }
 
 bool pl_is_worse(struct pl_judgement a, struct pl_judgement b)

@@ -45,6 +45,7 @@ struct pl_owned {
 struct pl_owned_totals {
     size_t count[PL_VERDICTS];
     size_t lagging, lacking, unagreed, distrusted;
+    size_t deleted; /* of those that are suspended */
 };
 
 struct pl_cohort {

@@ -1,6 +1,7 @@
 #include "client/inventory/vendors.h"
 #include "attest/tpm/provider.h"
 #include "client/vault_list/team.h"
+#include "private/inventory.h"
 
 #include <string.h>
 
@@ -176,7 +177,41 @@ void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg
                 warn_of_providers(h, e, h->entry[i]->key.name, warn, arg);
 }
 
-pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
+/* A silent vault is taken to have the operator of `own`. */
+static struct pl_dominant_vendor dominance_of(const struct pl_health *h,
+                                              const struct pl_health_vault *own)
+{
+    struct pl_dominant_vendor d = {0};
+    unsigned needed = 2;
+    for (size_t i = 0; i < h->vaults; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        if (!v->member)
+            continue;
+        d.answered += v->vendor != NULL;
+        if (v->vendor && strcmp(v->vendor, own->vendor) == 0) {
+            d.vaults++;
+            continue;
+        }
+        const unsigned to_open =
+            pl_opened_by_peers(h->hsm->anchor, h->crypto, (v->vendor ? v : own)->operator_id);
+        if (!to_open)
+            return d;
+        needed = to_open > needed ? to_open : needed;
+    }
+    d.name = d.vaults >= needed ? own->vendor : NULL;
+    return d;
+}
+
+struct pl_dominant_vendor pl_inventory_dominant_vendor(const struct pl_health *h)
+{
+    struct pl_dominant_vendor d = {0};
+    for (size_t i = 0; !d.name && i < h->vaults; i++)
+        if (h->vault[i]->vendor)
+            d = dominance_of(h, h->vault[i]);
+    return d;
+}
+
+static pl_err describe_key(struct pl_hsm_result **out, struct pl_hsm_key *key, bool always)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -192,7 +227,19 @@ pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
     PL_TRY(pl_health_new(&h, key->hsm, ASK_MS));
     PL_TRY(pl_entry_of(&e, h, &d));
     PL_TRY(pl_health_check_vaults(h));
+    if (!always && pl_inventory_dominant_vendor(h).name)
+        return PL_OK;
     pl_wr_str(&text, pl_health_vendors(h, e));
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     return pl_result_of(out, &text, 0);
+}
+
+pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
+{
+    return describe_key(out, key, true);
+}
+
+pl_err pl_key_own_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
+{
+    return describe_key(out, key, false);
 }

@@ -21,6 +21,9 @@ enum { PL_HOLD_TEXT_SIZE = 256 };
  * did that and when, and otherwise NULL. */
 const char *pl_hsm_suspension(char out[static PL_HOLD_TEXT_SIZE], struct pl_hsm *hsm,
                               const char *member);
+/* Calls `tell` with such a text for each suspension that the vaults show. */
+void pl_hsm_each_suspension(struct pl_hsm *hsm, void (*tell)(void *arg, const char *text),
+                            void *arg);
 /* Reads the team's holds, once for each roster of the handle. ROSTER_UNCONFIRMED if too few vaults
  * have answered to show every suspension. */
 pl_err pl_team_read_holds(const struct pl_team *team);

@@ -27,5 +27,19 @@ bool pl_inventory_is_recounted(const struct pl_key_health *item);
  "vaults, use `pleiad policy set` to replace any other owner who has lost their key"
 /* PL_OK, or why that could not be checked. */
 pl_err pl_inventory_owners_unread(const struct pl_key_health *item);
+/* Whether the item, or the KV key that it needs, was deleted on request. */
+bool pl_inventory_is_deleted(const struct pl_key_health *item);
+/* How many data owners' keys of this item their owners have deleted. */
+size_t pl_inventory_owners_deleted(const struct pl_key_health *item);
+
+/* The vendor or cloud provider of all vaults, or of enough vaults to open the others. It could use
+ * every key, whatever that key's threshold. */
+struct pl_dominant_vendor {
+    const char *name;          /* as from pl_claims_vendor(); NULL if there is none */
+    unsigned vaults, answered; /* its own vaults, and all whose vendor is known */
+};
+struct pl_dominant_vendor pl_inventory_dominant_vendor(const struct pl_health *h);
+/* As pl_hsm_key_vendors(), but *out is also NULL if there is such a vendor. */
+pl_err pl_key_own_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out);
 
 #endif

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { INPUT_MAX = 2 * PL_KV_VALUE_MAX, TYPED_MAX = 4096 };
+enum { INPUT_MAX = 2 * PL_KV_VALUE_MAX, TYPED_MAX = 4096, STATES_SHOWN = 100 };
 
 struct command {
     struct tool *t;
@@ -148,6 +148,25 @@ static void warn_of_missing_mount(const struct command *c)
                   (int)c->mount.path_n, c->mount.path);
 }
 
+/* What follows a listed name: nothing for a folder, or if the current version can be read. */
+static const char *state_of(const struct command *c, const char *name)
+{
+    struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    char path[2 * sizeof(c->x.path)];
+    const int n = snprintf(path, sizeof(path), "%s%s", c->x.path, name);
+    if (path[n - 1] == '/')
+        return "";
+    if (kv_secret_read(&s, &entry, &c->x, path) != PL_OK)
+        return "  (state unknown)";
+    const struct kv_version *current = kv_version_find(&s, s.current);
+    if (!current)
+        return "  (no version)";
+    if (current->destroyed)
+        return "  (destroyed)";
+    return kv_version_is_readable(current) ? "" : "  (deleted)";
+}
+
 static pl_err list(struct command *c)
 {
     struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
@@ -160,10 +179,15 @@ static pl_err list(struct command *c)
     PL_TRY(agent_sdk(pl_kv_list(&names, c->x.store, c->x.path)));
     if (!pl_hsm_result_count(names))
         warn_of_missing_mount(c);
+    /* Each state takes a request. Scripts expect bare names. */
+    const size_t with_state = isatty(STDOUT_FILENO) ? STATES_SHOWN : 0;
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
-        tool_put(stdout, pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL));
-        putchar('\n');
+        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
+        tool_put(stdout, name);
+        puts(i < with_state ? state_of(c, name) : "");
     }
+    if (with_state && pl_hsm_result_count(names) > with_state)
+        tool_note(c->t, "only the first %zu names are marked if they are deleted", with_state);
     return PL_OK;
 }
 

@@ -1,5 +1,6 @@
 #include "tools/cli/screen.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -16,6 +17,8 @@ int tool_columns(void)
         return COLUMNS_UNKNOWN;
     return size.ws_col < COLUMNS_MIN ? COLUMNS_MIN : size.ws_col;
 }
+
+bool tool_is_brief(const struct tool *t) { return tool_columns() && !t->verbose && !t->json; }
 
 /* Returns the bytes of the first character. Those of East Asia and emoji take two columns. */
 static size_t character(int *out_width, const char *text, const char *end)
@@ -84,4 +87,15 @@ void tool_line_text(struct tool_line *line, const char *text)
         put_word(line, text, end);
         text = end;
     }
+}
+
+void tool_line_end(struct tool_line line, const char *format, ...)
+{
+    char text[1024];
+    va_list ap;
+    va_start(ap, format);
+    (void)vsnprintf(text, sizeof(text), format, ap);
+    va_end(ap);
+    tool_line_text(&line, text);
+    putchar('\n');
 }

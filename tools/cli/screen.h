@@ -6,6 +6,9 @@
 
 /* The width of standard output: 0 if it is no terminal, and very large if it is unknown. */
 int tool_columns(void);
+/* Whether a command that succeeds says only its result: on a terminal, without --verbose or --json.
+ * Scripts get the full text. */
+bool tool_is_brief(const struct tool *t);
 /* The columns that the text takes. */
 int tool_text_width(const char *text);
 
@@ -21,5 +24,8 @@ struct tool_line tool_line(int indent);
 void tool_line_text(struct tool_line *line, const char *text);
 /* The same for text that is broken only if no line has room for it. It may begin with spaces. */
 void tool_line_word(struct tool_line *line, const char *word);
+/* Formats up to 1 KiB, prints that with tool_line_text(), and ends the line. */
+__attribute__((format(printf, 2, 3))) void tool_line_end(struct tool_line line, const char *format,
+                                                         ...);
 
 #endif

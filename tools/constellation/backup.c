@@ -5,6 +5,7 @@
 #include "private/team_state.h"
 #include "tools/constellation/constellation.h"
 #include "tools/cli/maintained.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/pins.h"
 
 #include <stdlib.h>
@@ -87,12 +88,18 @@ static void print_line(const struct tool_backup_output *out, const struct pl_bac
     printf("\n");
 }
 
+/* Whether the line about the backup's index, which follows, says all that a person needs. */
+static bool is_summarised(const struct tool_backup_output *out, const struct pl_backup_event *event)
+{
+    return tool_is_brief(out->t) && out->has_summary && !event->unchecked;
+}
+
 static void begin_backup(struct tool_backup_output *out, const struct pl_backup_event *event)
 {
     char team[65];
     snprintf(out->path, sizeof(out->path), "%s", event->path);
     pl_hex(team, pl_span(event->team, 32));
-    if (!out->t->json) {
+    if (!out->t->json && !is_summarised(out, event)) {
         tool_put(stdout, event->path);
         printf(", of the team %.16s:\n", team);
         if (event->unchecked)
@@ -135,7 +142,7 @@ static void on_event(void *arg, const struct pl_backup_event *event)
                       : "take another one");
     out->left_out += event->left_out;
     out->waiting += !event->restored;
-    if (!out->t->json)
+    if (!out->t->json && !is_summarised(out, event))
         print_line(out, event, id);
 }
 
@@ -287,6 +294,7 @@ static int rehearse(struct tool *t, struct pl_hsm *hsm)
 {
     struct tool_backup_output out;
     const struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
+    out.has_summary = true;
     const pl_err e = pl_backup_rehearse(hsm, &order);
     int code = tool_backup_end(&out, order.folder, e);
     if (e == PL_OK || pl_err_code(e) == PL_E_BACKUP_INCOMPLETE)
@@ -390,6 +398,7 @@ static int take(struct tool *t, struct pl_hsm *hsm)
     order.keep_days =
         (unsigned)tool_number(t, "keep-days", tool_exists(marker) ? TOOL_MAINTAINED_DAYS : 0);
     order.keep_hours = tool_exists(marker) ? TOOL_MAINTAINED_HOURS : 0;
+    out.has_summary = true;
     order.report = on_taken;
     order.needed = on_needed;
     const pl_err taken = pl_backup_take(hsm, &order);

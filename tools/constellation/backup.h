@@ -19,6 +19,7 @@ struct tool_backup_output {
     uint8_t team[32];                       /* that the backups must be of; zeros: any */
     bool foreign;                           /* one was of another */
     bool unchecked;                         /* one has no index */
+    bool has_summary;                       /* the caller then prints what the backup restores */
     uint64_t left_out;                      /* keys */
     size_t waiting;                         /* vaults that need further custodians */
     size_t saved, failed;                   /* vaults */

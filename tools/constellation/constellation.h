@@ -79,6 +79,7 @@ struct order {
     bool force;              /* accept too few vaults, and losses */
     bool accept_unaccounted; /* retire vaults with copies that no descriptor explains */
     bool repairs;            /* the caller repairs the keys afterwards */
+    bool maintained;         /* a maintainer is known to run afterwards */
     bool restores;           /* the caller says itself how a restore goes on */
     bool configures;         /* it changes settings, and not only members */
     /* The caller runs the hosts and has the quorum's keys. Nothing is asked, no request is left for

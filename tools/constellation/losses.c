@@ -75,6 +75,13 @@ static struct pl_judgement judge(const struct survey *s, const struct pl_key_hea
     return pl_inventory_judge(s->health, item, s->without, s->n, !s->c->quorum_lost);
 }
 
+/* Whether a maintainer will restore the item's lost copy, so that nobody else has to. */
+static bool is_maintained(const struct survey *s, const struct pl_key_health *item)
+{
+    return s->c->order.maintained && !pl_inventory_is_users(item) &&
+           (item->threshold || item->whole || pl_inventory_is_rebuildable(item));
+}
+
 /* Names the items that stop working `when`, and returns how many others lack a copy then. With
  * `for_good`, it leaves out those that are lost. */
 static size_t name_interrupted(const struct survey *s, const char *when, bool for_good)
@@ -86,7 +93,7 @@ static size_t name_interrupted(const struct survey *s, const char *when, bool fo
         if (!j.affected || item->verdict == PL_VERDICT_LOST || (j.loses && for_good))
             continue;
         if (!j.loses && j.verdict != PL_VERDICT_UNAVAILABLE)
-            weakened++;
+            weakened += !is_maintained(s, item);
         else if (stopped++ < NAMED_MAX)
             tool_note(s->c->t, "%s will be unavailable%s %s", item->name,
                       j.only_unwraps ? " for wrapping" : "", when);

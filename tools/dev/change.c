@@ -284,6 +284,7 @@ int tool_dev_change(struct dev *d)
 {
     struct change x PL_CLEANUP(change_free) = {
         .d = d, .order = {.unattended = true, .wait_s = WAIT_S, .cosigner = tool_dev_cosigners(d)}};
+    x.order.maintained = tool_dev_is_maintained(d);
     name_builds(&x);
     int code = finish_adoption(&x);
     if (code < 0)

@@ -4,6 +4,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "policy/jwt.h"
+#include "tools/cli/screen.h"
 #include "tools/team/team.h"
 
 #include <stdio.h>
@@ -275,6 +276,26 @@ static int choose_vaults(struct dev *d)
     return code ? code : -1;
 }
 
+/* Spares are listed, because their addresses are needed next. */
+static bool is_brief(const struct dev *d)
+{
+    return tool_is_brief(d->t) && !tool_number(d->t, "spare", 0);
+}
+
+static void show_briefly(const struct dev *d)
+{
+    const unsigned n = tool_dev_members(d);
+    tool_line_end(tool_line(0),
+                  "%u simulated vault%s running; simulated hardware protects no real secret.", n,
+                  n == 1 ? " is" : "s are");
+    if (tool_flag(d->t, "team"))
+        tool_line_end(tool_line(0),
+                      "You are ann, one of three administrators of the team acme. Ben and Cy have "
+                      "folders in %s.",
+                      tool_home_name(d->t));
+    tell_resealed(d);
+}
+
 static int up(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
@@ -292,6 +313,10 @@ static int up(struct tool *t)
     tool_progress_end(t);
     if (code >= 0)
         return code;
+    if (is_brief(d)) {
+        show_briefly(d);
+        return TOOL_DONE;
+    }
     e = show(d);
     if (e != PL_OK)
         return tool_fail(t, "standard output", e);

@@ -158,6 +158,7 @@ int tool_dev_team_complete(struct dev *d);
 PL_CHECKED pl_err tool_dev_team_maintain(struct dev *d);
 /* The other administrators' keys, ended by NULL; NULL in another folder. */
 const char *const *tool_dev_cosigners(const struct dev *d);
+bool tool_dev_is_maintained(const struct dev *d); /* once this `up` has finished */
 void tool_dev_team_print(const struct dev *d);
 /* Ends the custodians' gpg-agents. */
 void tool_dev_team_stop(struct dev *d);

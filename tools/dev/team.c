@@ -282,6 +282,13 @@ int tool_dev_team_complete(struct dev *d)
     return has_file(d, "founding") ? tool_dev_report(d, complete(d)) : -1;
 }
 
+bool tool_dev_is_maintained(const struct dev *d)
+{
+    if (!has_file(d, "reference") || !has_file(d, "maintainer") || tool_flag(d->t, "no-maintainer"))
+        return false;
+    return tool_flag(d->t, "team") || !has_file(d, "no-maintainer");
+}
+
 pl_err tool_dev_team_maintain(struct dev *d)
 {
     char self[PATH_MAX], home[PATH_MAX], backups[PATH_MAX], metrics[PATH_MAX], log[PATH_MAX],
@@ -298,7 +305,7 @@ pl_err tool_dev_team_maintain(struct dev *d)
         PL_TRY(write_file(d, "no-maintainer", PL_LIT("")));
     else if (tool_flag(d->t, "team"))
         PL_TRY(tool_dev_remove(d, "no-maintainer"));
-    if (has_file(d, "no-maintainer"))
+    if (!tool_dev_is_maintained(d))
         return tool_dev_stop(d, TOOL_DEV_MAINTAINER, 0, &stopped);
     tool_dev_pid(pid, d, "maintainer", 0);
     if (tool_proc_find(pid).pid)

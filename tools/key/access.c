@@ -3,6 +3,8 @@
 #include "pleiad/signer.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/holds.h"
+#include "tools/cli/screen.h"
 #include "tools/key/access.h"
 
 #include <stdlib.h>
@@ -126,7 +128,8 @@ static void put_rights(struct pl_wr *w, struct pl_span rights)
         joins = plain;
         last = who;
     }
-    pl_wr_str(w, w->n ? "" : "    no rights");
+    if (!last.n)
+        pl_wr_str(w, w->n ? "\n    no rights" : "    no rights");
     pl_wr_u8(w, 0);
 }
 
@@ -137,6 +140,29 @@ struct listing {
 };
 
 static void listing_free(struct listing *l) { pl_wr_free(&l->text); }
+
+/* The rights of a frozen or deleted key take effect only once it is active again. */
+static void put_state(struct pl_wr *w, struct pl_admin *admin)
+{
+    (void)!pl_admin_status(admin); /* one vault's answer is enough */
+    const struct pl_report *r = pl_admin_report(admin);
+    const char *state = NULL;
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++) {
+        if (!v->why && strcmp(v->state, "active") == 0)
+            return;
+        state = v->why ? state : v->state;
+    }
+    if (!state)
+        return;
+    pl_wr_str(w, "    ");
+    pl_wr_str(w, state);
+    pl_wr_str(w, ", so nobody can use it now");
+}
+
+static void tell_suspension(void *t, const char *text)
+{
+    tool_note(t, "%s, and a suspension overrides these rights", text);
+}
 
 static pl_err show(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                    void *arg)
@@ -149,6 +175,8 @@ static pl_err show(struct tool_each *e, struct tool_each_key *key, struct pl_adm
     const struct pl_span rights = pl_span_str(pl_hsm_result_bytes(r, NULL));
     if (!e->t->json) {
         l->text.n = 0;
+        if (tool_columns())
+            put_state(&l->text, admin);
         put_rights(&l->text, rights);
         PL_TRY(pl_wr_end(&l->text));
         return tool_each_set(e, key, TOOL_KEY_PLANNED, (const char *)l->text.p);
@@ -190,6 +218,8 @@ int tool_key_access(struct tool *t)
     if (t->json && printed == PL_OK)
         printed = tool_json(t, pl_wr_span(&l.text));
     tool_each_show(&e, TOOL_KEY_PLANNED);
+    if (pl_team_is_folder(tool_home_name(t)))
+        pl_hsm_each_suspension(e.hsm, tell_suspension, t);
     return printed == PL_OK ? report_failures(&e) : tool_fail(t, "standard output", printed);
 }
 

@@ -64,8 +64,11 @@ static int print(const struct tool_changing *k)
         return tool_use_print(t, u, NULL, TOOL_OUT_NOTHING);
     tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u->key)));
     printf(" is at version %u", (unsigned)pl_hsm_result_version(u->result));
-    if (tool_text(t, "min-version"))
-        printf("; the versions below %u are retired", (unsigned)tool_number(t, "min-version", 0));
+    const unsigned oldest = (unsigned)tool_number(t, "min-version", 0);
+    if (oldest == 1)
+        printf("; no version is retired");
+    else if (oldest)
+        printf("; the versions below %u are retired", oldest);
     if (k->key->warning)
         printf("; %s", k->key->warning);
     k->key->warning = NULL;
@@ -79,6 +82,8 @@ static pl_err sort(const struct tool_changing *k)
     char text[128] = "Add a version.";
     if (pl_admin_key(k->admin)->k > 1 && !tool_key_is_threshold(k))
         return tool_key_leave_out(k, "a split secret has no versions");
+    if (tool_number(k->each->t, "min-version", 0) == 1)
+        return tool_change_set(k, TOOL_KEY_PLANNED, "Make all versions usable.");
     if (oldest)
         (void)snprintf(text, sizeof(text),
                        "Retire the versions below %s, and make all others usable.", oldest);

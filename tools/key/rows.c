@@ -1,4 +1,5 @@
 #include "tools/key_rows.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracked.h"
 
 #include <stdlib.h>
@@ -139,8 +140,15 @@ static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
         tool_cellf(tab, "%zu of %u", row->listed, row->key->holders + row->key->vacancies);
 }
 
-static void custody_cells(struct tool_table *tab, const struct pl_key_health *k)
+/* Whether it is frozen or deleted on request, which is no outage. */
+static bool is_stopped(const struct tool_key_row *row)
 {
+    return row->key->verdict == PL_VERDICT_SUSPENDED && row->first && !row->mixed;
+}
+
+static void custody_cells(struct tool_table *tab, const struct tool_key_row *row)
+{
+    const struct pl_key_health *k = row->key;
     if (k->needed > 1)
         tool_cellf(tab, "%s(%u of %u)", k->custody, k->threshold ? k->threshold : k->needed,
                    k->holders + k->vacancies);
@@ -148,7 +156,9 @@ static void custody_cells(struct tool_table *tab, const struct pl_key_health *k)
         tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else
         tool_cell(tab, k->custody);
-    if (k->status == PL_HEALTH_UNAVAILABLE)
+    if (is_stopped(row) && tool_columns())
+        tool_cell(tab, "-");
+    else if (k->status == PL_HEALTH_UNAVAILABLE)
         tool_cell(tab, "unavailable");
     else if (k->status == PL_HEALTH_DEGRADED)
         tool_cellf(tab, "%d (degraded%s)", k->margin, k->at_risk ? ", at risk" : "");
@@ -181,10 +191,10 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
     size_t unwell = 0, repairable = 0;
     for (size_t i = 0; i < r->rows; i++) {
         named_cells(&tab, &r->row[i]);
-        custody_cells(&tab, r->row[i].key);
+        custody_cells(&tab, &r->row[i]);
         if (shows_held)
             tool_cell(&tab, r->row[i].key->whole ? "whole" : "in shares");
-        unwell += r->row[i].key->status != PL_HEALTH_OK;
+        unwell += r->row[i].key->status != PL_HEALTH_OK && !is_stopped(&r->row[i]);
         repairable += r->row[i].key->repairable;
         PL_TRY(tool_table_flow(t, &tab));
     }

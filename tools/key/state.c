@@ -6,6 +6,7 @@
 #include "private/deletions.h"
 #include "tools/cli/failures.h"
 #include "tools/cli/later.h"
+#include "tools/cli/screen.h"
 #include "tools/key/expiry.h"
 
 #include <stdlib.h>
@@ -64,15 +65,17 @@ static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lo
     return tool_table_print(t, &tab);
 }
 
-/* Says which key it is, because whoever holds a disk may have put another descriptor there. */
-static pl_err name_key(struct tool *t, const struct tool_seats *s)
+/* Says which key it is, unless the user gave that name, because whoever holds a disk may have put
+ * another descriptor there. */
+static pl_err name_key(struct tool *t, const struct tool_seats *s, bool with_custody)
 {
     const struct pl_recover_order o = tool_seats_order(t, s);
     struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     PL_TRY(pl_descriptor_verify(info, s->j.app, &o));
-    tool_note(t, "the key is called %s", TOOL_KEY_SHOWN(info->name));
-    if (info->k > 1 &&
+    if (strcmp(tool_key_given(t), TOOL_KEY_SHOWN(info->name)) != 0)
+        tool_note(t, "the key is called %s", TOOL_KEY_SHOWN(info->name));
+    if (with_custody && info->k > 1 &&
         strcmp(pl_hsm_descriptor_type(o.descriptor, o.descriptor_bytes), "raw_share") != 0)
         tool_note(t, "it is a %u-of-%zu threshold key; `pleiad drill` checks its members' shares",
                   (unsigned)info->k, info->vaults);
@@ -111,7 +114,7 @@ int tool_key_status(struct tool *t)
     const int code = tool_seats_begin(t, &s);
     if (code >= 0)
         return code;
-    (void)!name_key(t, &s); /* the vaults whose entries are intact still answer */
+    (void)!name_key(t, &s, true); /* the vaults whose entries are intact still answer */
     pl_err e = pl_admin_unfinished(s.admin, &unfinished);
     if (unfinished)
         tool_note(t, "a policy change has not reached all vaults; finish it with `pleiad policy "
@@ -266,7 +269,7 @@ static int show(const struct tool_changing *k)
     if (destroys)
         tool_note(t, "a key's audit history goes with it, except in a team's `pleiad audit read "
                      "--all`; `pleiad audit read --save` keeps a copy");
-    const pl_err e = name_key(t, k->seats);
+    const pl_err e = name_key(t, k->seats, false);
     if (!destroys)
         return -1;
     if (e != PL_OK)
@@ -283,6 +286,18 @@ static bool is_denied(const struct pl_report *r, bool has_reason)
     return false;
 }
 
+/* Says in one line that all vaults have the same state. Returns false if they have not. */
+static bool print_agreed(const struct tool_changing *k, const struct pl_report *r)
+{
+    bool agree = r->vaults && *r->vault->state;
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
+        agree &= !v->why && !v->pending && strcmp(v->state, r->vault->state) == 0;
+    if (agree)
+        tool_line_end(tool_line(0), "%s is %s in %s", k->subject, r->vault->state,
+                      r->vaults == 1 ? "its vault" : "all its vaults");
+    return agree;
+}
+
 static int print(const struct tool_changing *k)
 {
     const bool destroys = *(const enum pl_hsm_change *)k->arg == PL_HSM_DESTROY;
@@ -290,6 +305,8 @@ static int print(const struct tool_changing *k)
     struct tool *t = k->each->t;
     pl_err e = k->error;
     j->report = *pl_admin_report(k->admin);
+    if (e == PL_OK && tool_is_brief(t) && print_agreed(k, &j->report))
+        return tool_seats_done(t, j, e);
     if (conclude(&e, t, j))
         return TOOL_REFUSED;
     const int code = tool_seats_done(t, j, e);

@@ -1,12 +1,14 @@
 /* pleiad status: the inventory on one screen. */
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/inventory.h"
 #include "tools/cli/requests.h"
+#include "tools/cli/screen.h"
 #include "tools/status/status.h"
 
 #include <string.h>
 
-enum { ADVICE_SHOWN = 8, NAMES_SHOWN = 3, CUSTODIES_SHOWN = 6 };
+enum { ADVICE_SHOWN = 8, NAMES_SHOWN = 3, CUSTODIES_SHOWN = 6, LABEL_WIDTH = 10 };
 
 static void show_progress(void *t, const char *doing, uint64_t done)
 {
@@ -53,7 +55,15 @@ static void print_headline(const struct tool *t, const struct pl_inventory_summa
     printf("%s\n\n", tool_tint(t, TOOL_PLAIN));
 }
 
-static void print_counts(const size_t count[static PL_VERDICTS], bool may_lack)
+static void print_count(bool *any, size_t n, const char *word)
+{
+    if (n)
+        printf("%s%zu %s", *any ? ", " : "", n, word);
+    *any |= n > 0;
+}
+
+/* `deleted` is a part of the suspended ones. Scripts expect a single number for all of those. */
+static void print_counts(const size_t count[static PL_VERDICTS], size_t deleted, bool may_lack)
 {
     static const char *const words[] = {[PL_VERDICT_UNKNOWN] = "unknown",
                                         [PL_VERDICT_LOST] = "LOST",
@@ -63,21 +73,38 @@ static void print_counts(const size_t count[static PL_VERDICTS], bool may_lack)
                                         [PL_VERDICT_OK] = "healthy"};
     bool any = false;
     for (size_t i = PL_VERDICTS; i-- > 0;) {
-        if (count[i])
-            printf("%s%zu %s", any ? ", " : "", count[i], words[i]);
-        any |= count[i] > 0;
+        if (i == PL_VERDICT_SUSPENDED && tool_columns()) {
+            print_count(&any, count[i] - deleted, "frozen");
+            print_count(&any, deleted, "deleted");
+        } else {
+            print_count(&any, count[i], words[i]);
+        }
     }
     if (!any)
         printf("%s", may_lack ? "unknown" : "none");
 }
 
-static void print_unaccounted(const struct pl_inventory_summary *s)
+static void print_class(const struct pl_health *h, const char *label, enum pl_item_class item_class)
+{
+    const struct pl_inventory_summary *s = pl_inventory_summary(h);
+    const struct pl_key_health *item;
+    size_t deleted = 0;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        deleted += item->item_class == item_class && item->verdict == PL_VERDICT_SUSPENDED &&
+                   pl_inventory_is_deleted(item);
+    printf("\n%-10s", label);
+    print_counts(s->count[item_class], deleted, s->records_unread);
+}
+
+static void print_unaccounted(const struct tool *t, const struct pl_inventory_summary *s)
 {
     bool complete = true;
     for (size_t i = 0; i < s->members; i++)
         complete &= s->vault[i]->complete;
     if (s->unaccounted)
         printf("; %zu unaccounted %s\n", s->unaccounted, s->unaccounted == 1 ? "copy" : "copies");
+    else if (tool_is_brief(t))
+        putchar('\n');
     else
         printf("; no unaccounted copies%s\n", complete ? "" : " that you can see");
 }
@@ -91,7 +118,7 @@ static void print_owners(const struct pl_health *h)
         printf("%-10s", rows++ ? "" : "Owners");
         tool_put(stdout, keys.application);
         printf(": ");
-        print_counts(keys.count, false);
+        print_counts(keys.count, pl_inventory_owners_deleted(pl_health_key(h, i)), false);
         putchar('\n');
     }
 }
@@ -112,10 +139,42 @@ static void print_team(const struct pl_inventory_summary *s)
            plural(s->administrators), s->quorum, s->custodians, plural(s->custodians));
 }
 
+static struct tool_line begin_row(const char *label)
+{
+    struct tool_line line = tool_line(LABEL_WIDTH);
+    line.at = printf("%-*s", LABEL_WIDTH, label);
+    return line;
+}
+
+static void print_hardware(const struct pl_inventory_summary *s, struct pl_dominant_vendor d)
+{
+    char vaults[64];
+    if (d.vaults < d.answered)
+        (void)snprintf(vaults, sizeof(vaults), "%u of the %u vaults", d.vaults, s->members);
+    else
+        (void)snprintf(vaults, sizeof(vaults), "All %u %svaults", d.vaults,
+                       d.vaults < s->members ? "answering " : "");
+    const struct tool_line line = begin_row("Hardware");
+    if (strcmp(d.name, "intel") == 0)
+        tool_line_end(line, "%s run on Intel SGX, so one flaw in SGX could expose every key.",
+                      vaults);
+    else if (strcmp(d.name, "amd") == 0)
+        tool_line_end(line, "%s run on AMD SEV-SNP, so one flaw in it could expose every key.",
+                      vaults);
+    else if (strcmp(d.name, "tpm") == 0)
+        tool_line_end(line,
+                      "%s have only a TPM, so root on enough of their hosts could use every key.",
+                      vaults);
+    else
+        tool_line_end(line, "%s run at %s, so that provider could use every key.", vaults, d.name);
+}
+
+#define WHOLE "whole in each vault that holds it"
+
 /* Who could have the key; "" for an item that is no key. */
 static const char *custody_of(const struct pl_key_health *k)
 {
-    return k->whole ? "whole in each vault that holds it" : k->vendors;
+    return k->whole ? WHOLE : k->vendors;
 }
 
 /* The custodies in reverse alphabetical order, which puts whole keys first. "" follows the last. */
@@ -130,27 +189,34 @@ static const char *next_custody(const struct pl_health *h, const char *after)
     return next;
 }
 
-static void print_names(const struct tool *t, const struct pl_health *h, const char *custody)
+static void print_custody(const struct tool *t, const struct pl_health *h, const char *label,
+                          const char *custody)
 {
+    struct tool_line line = begin_row(label);
     size_t n = 0;
     for (size_t i = 0; i < pl_health_keys(h); i++) {
         const struct pl_key_health *k = pl_health_key(h, i);
         if (strcmp(custody_of(k), custody) != 0 || (++n > NAMES_SHOWN && !t->verbose))
             continue;
-        fputs(n > 1 ? ", " : "", stdout);
-        tool_put(stdout, k->name);
+        tool_line_text(&line, n > 1 ? ", " : "");
+        tool_line_word(&line, k->name);
     }
     if (n > NAMES_SHOWN && !t->verbose)
-        printf(" and %zu more", n - NAMES_SHOWN);
+        tool_line_end(line, " and %zu more: %s", n - NAMES_SHOWN, custody);
+    else
+        tool_line_end(line, ": %s", custody);
 }
 
+/* If one vendor could use every key, a person reads that once, instead of each key's vendors. */
 static void print_custodies(const struct tool *t, const struct pl_health *h)
 {
+    const struct pl_dominant_vendor dominant = pl_inventory_dominant_vendor(h);
+    if (dominant.name && tool_columns())
+        print_hardware(pl_inventory_summary(h), dominant);
     const char *custody = next_custody(h, NULL);
-    for (size_t i = 0; *custody && (i < CUSTODIES_SHOWN || t->verbose); i++) {
-        printf("%-10s", i ? "" : "Custody");
-        print_names(t, h, custody);
-        printf(": %s\n", custody);
+    for (size_t i = 0; *custody && (i < CUSTODIES_SHOWN || t->verbose);) {
+        if (!dominant.name || !tool_is_brief(t) || strcmp(custody, WHOLE) == 0)
+            print_custody(t, h, i++ ? "" : "Custody", custody);
         custody = next_custody(h, custody);
     }
     if (*custody)
@@ -174,13 +240,10 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
-    printf("\nKeys      ");
-    print_counts(s->count[PL_ITEM_KEY], s->records_unread);
-    printf("\nSecrets   ");
-    print_counts(s->count[PL_ITEM_SECRET], s->records_unread);
-    printf("\nDisks     ");
-    print_counts(s->count[PL_ITEM_DISK], s->records_unread);
-    print_unaccounted(s);
+    print_class(h, "Keys", PL_ITEM_KEY);
+    print_class(h, "Secrets", PL_ITEM_SECRET);
+    print_class(h, "Disks", PL_ITEM_DISK);
+    print_unaccounted(t, s);
     print_owners(h);
     if (*s->team)
         print_team(s);
@@ -198,11 +261,9 @@ static void print_advice(const struct tool *t, const struct pl_inventory_summary
             printf("\nNotes, which do not affect the status:\n");
         else if (i == 0)
             printf("\nProblems, the most serious first:\n");
-        if (i < problems)
-            printf("%zu. ", i + 1);
-        else
-            printf(" - ");
-        tool_put(stdout, a->text);
+        struct tool_line line = tool_line(3);
+        line.at = i < problems ? printf("%zu. ", i + 1) : printf(" - ");
+        tool_line_text(&line, a->text);
         if (*a->command && *a->as && strcmp(a->as, s->member) != 0)
             printf("\n   Run as %s: ", a->as);
         else if (*a->command)

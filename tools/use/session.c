@@ -1,5 +1,7 @@
 /* Opening the constellation and the key, and printing results. */
+#include "private/inventory.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
 #include "tools/use/use.h"
 
@@ -112,6 +114,22 @@ int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const c
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
 }
 
+/* A team's vaults keep the descriptor, whereas a sole owner has to know its file. */
+static void print_briefly(const struct tool *t, const struct pl_hsm_key *key,
+                          const struct pl_descriptor_info *info, const char *path)
+{
+    char custody[64];
+    const bool names_file = !pl_team_is_folder(tool_home_name(t));
+    if (pl_hsm_key_threshold(key))
+        (void)snprintf(custody, sizeof(custody), "as a %u-of-%u threshold key", info->k, info->n);
+    else
+        (void)snprintf(custody, sizeof(custody), "in %zu vault%s", info->vaults,
+                       info->vaults == 1 ? "" : "s");
+    tool_line_end(tool_line(0), "created the %s key %s %s%s%s", pl_hsm_key_type(key),
+                  TOOL_KEY_SHOWN(pl_hsm_key_name(key)), custody,
+                  names_file ? "; its descriptor is " : "", names_file ? path : "");
+}
+
 static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
                             const char *descriptor)
 {
@@ -126,6 +144,10 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     PL_TRY(pl_hsm_folder_find(path, &named, descriptor ? NULL : tool_home_name(t),
                               descriptor ? descriptor : pl_hsm_key_name(key)));
     pl_hex(vault, PL_ARR(info.vault[0].place.vault_id));
+    if (tool_is_brief(t)) {
+        print_briefly(t, key, &info, path);
+        return PL_OK;
+    }
     if (!t->json) {
         printf("created the %s key %s ", pl_hsm_key_type(key),
                TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
@@ -162,7 +184,7 @@ static void print_custody(const struct tool *t, struct pl_hsm_key *key,
     if (pl_hsm_key_caveat(key, spec, &line) == PL_OK && line)
         tool_note(t, "warning: %s", (const char *)pl_hsm_result_bytes(line, NULL));
     pl_hsm_result_free(line);
-    if (pl_hsm_key_vendors(key, &line) == PL_OK && line)
+    if (pl_key_own_vendors(key, &line) == PL_OK && line)
         tool_note(t, "vendors: %s", (const char *)pl_hsm_result_bytes(line, NULL));
     pl_hsm_result_free(line);
 }

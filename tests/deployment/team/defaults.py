@@ -62,7 +62,8 @@ def commands():
 
     status = team.at('ann', 'status').stdout
     attestation = team.does('ann', 'key', 'attest', '--key', 'signer')
-    for command, text in {'creation': created, 'status': status,
+    ok('a creation is silent about a vendor that could use every key', 'intel' not in created, created)
+    for command, text in {'status': status,
                           'a drill': team.does('ann', 'drill', '--key', 'signer'),
                           'an attestation': team.does('ann', 'key', 'verify-attestation', input=attestation)}.items():
         ok(f'{command} names the vendor that could use the key', vendors in text, text)
@@ -166,7 +167,8 @@ def seven_vaults():
     creates('or 3 of 6', team, 'more aes256_gcm --threshold 3', (3, 6))
     creates('a signing key with approvals is 3 of 5', team, 'once ed25519 ' + approved(team, 'signing'), (3, 5))
     creates('a size that is given stays', team, 'given ed25519 -n 6 --policy signing.json', (2, 6), 'spend it 3 times')
-    text = creates('a pair of two vendors', team, 'pair ed25519 -n 2 --diversity vendor:2', (2, 2), 'needs all 2')
+    creates('a pair of two vendors', team, 'pair ed25519 -n 2 --diversity vendor:2', (2, 2), 'needs all 2')
+    text = team.does('ann', 'drill', '--key', 'pair')
     ok('is within reach of the vendor that has most vaults',
        'amd has 1 member, intel has 1; intel alone can use this key, because its vaults can open the others\n' in text,
        text)
