@@ -9,8 +9,9 @@ verdict() { # name; of the command before
     count=$((count + 1))
 }
 plays() { # [STORY]
-    ./demo "$@"
+    said=$(./demo "$@")
     verdict "./demo $*"
+    echo "$said"
 }
 keeps() { # [STORY]
     said=$(./demo "$@" --keep)
@@ -27,6 +28,11 @@ if [[ ${1-} == --long ]]; then
     plays faults
 else
     plays
+    story=$(sed -n '/^ 1  /,$p' <<< "$said") # without what the build prints
+    (($(wc -l <<< "$story") <= 43 && $(wc -L <<< "$story") <= 100))
+    verdict 'it fits a screen of 100 by 45, with its command and the next prompt'
+    [[ -n $story ]] && ! grep -E 'pleiad: |AT RISK|alone can|Notes' <<< "$story"
+    verdict 'its only warning is about the lost host'
     keeps tour
     plays locksmith
 fi

@@ -21,8 +21,11 @@ start_agent() {
 sign_and_verify() {
     echo "$1" > app.txt
     pleiad sign --key release --format ssh --namespace file app.txt > app.txt.sig || die "the key does not sign"
-    expect_output 0 '^Good "file" signature' \
-        ssh-keygen -Y verify -f allowed_signers -I acme -n file -s app.txt.sig < app.txt
+    expect_output 0 '^Good "file" signature' verify
+}
+verify() { # with a shortened fingerprint
+    ssh-keygen -Y verify -f allowed_signers -I acme -n file -s app.txt.sig < app.txt > verified &&
+        sed -E 's/(SHA256:.{16}).*/\1.../' verified
 }
 read_secret() { "${secret[@]}" | sed 's/.*"data":\({[^}]*}\).*/secret\/db is \1/'; }
 headline() { # once the maintainer has finished
@@ -33,7 +36,7 @@ headline() { # once the maintainer has finished
     head -n 1 status.txt
 }
 
-step "Start four vaults that witness each other, owned by three administrators. Only the hardware is simulated."
+step "Start four vaults for a team of three administrators. Only the hardware is simulated."
 run pleiad dev up --team
 
 step "Sign a file with a key that no vault has and any two can use. OpenSSH verifies the signature."
@@ -41,17 +44,19 @@ run pleiad key create --type ed25519 --name release
 echo "acme $(pleiad key public --key release --format ssh)" > allowed_signers
 sign_and_verify 'version 1.0'
 
-step "Store a secret through the agent, which speaks HashiCorp Vault's API. No single vault can decrypt it."
+step "Store a secret that no single vault can decrypt. The agent speaks HashiCorp Vault's API."
 start_agent
 quietly "${secret[@]}" -d '{"data": {"password": "correct horse"}}'
 expect_output 0 'correct horse' read_secret
 
 step "Lose the second host, with its disk."
+quietly headline
 kill -9 "$(cut -d' ' -f1 .pleiad/run/vault-2.pid)" "$(cut -d' ' -f1 .pleiad/run/machine-2.pid)"
 rm -rf .pleiad/vault-2 .pleiad/machine-2
-expect 1 '3 of 4 serving' pleiad status
+echo '    $ pleiad status'
+expect_output 1 '3 of 4 serving' on_terminal pleiad status
 
-step "Replace the host. The maintainer, which can read no secret, restores the lost shares and takes a backup."
+step "Replace the host. The maintainer, which can read no secret, restores the lost shares."
 run pleiad dev up --replace 2
 echo '    $ pleiad status | head -n 1'
 expect_output 0 'all is well' headline
@@ -60,7 +65,7 @@ step "Use the key and the secret again."
 sign_and_verify 'version 1.1'
 expect_output 0 'correct horse' read_secret
 
-printf '\n%s\n' "The programs are in build/bin. ./demo tour shows attacks that fail, and ./demo --help lists the other stories."
+printf '\n%s\n' "The programs are in build/bin. ./demo tour shows attacks that fail; ./demo --help lists all stories."
 if [[ -n $keep ]]; then
     cat << END
 

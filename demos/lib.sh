@@ -69,6 +69,20 @@ expect() {
     echo "    \$ ${*:3}"
     expect_output "$@"
 }
+# on_terminal COMMAND...: runs it so that it prints what a person sees, in the 94 columns that `quote` leaves of 100.
+on_terminal() {
+    NO_COLOR=1 python3 - "$@" << 'END'
+import contextlib, fcntl, os, struct, subprocess, sys, termios
+screen, terminal = os.openpty()
+fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack('4H', 45, 94, 0, 0))
+process = subprocess.Popen(sys.argv[1:], stdout=terminal)
+os.close(terminal)
+with contextlib.suppress(OSError):  # the command has closed its terminal
+    while text := os.read(screen, 4096):
+        os.write(1, text.replace(b'\r', b''))
+sys.exit(process.wait())
+END
+}
 # asks COMMAND...: shows the command, which must leave a request for the quorum, and the line that says so.
 asks() {
     echo "    \$ $*"
