@@ -11,19 +11,29 @@
 
 enum { STANDING_MS = 1000, HOLDS_DEADLINE_MS = 1000 };
 
+pl_err agent_verdict_get(struct agent_verdict *v, const void *arg)
+{
+    int64_t due = v->due_ms;
+    if (pl_clock_mono_ms() >= due && atomic_compare_exchange_strong(&v->due_ms, &due, INT64_MAX)) {
+        v->last = v->judge(arg, v->last);
+        v->due_ms = pl_clock_mono_ms() + v->life_ms;
+    }
+    return v->last;
+}
+
+static pl_err judge_standing(const void *session, pl_err previous)
+{
+    (void)previous;
+    return pl_hsm_check_standing(((const struct agent_session *)session)->hsm, HOLDS_DEADLINE_MS);
+}
+
 pl_err agent_check_standing(void)
 {
-    static _Atomic int64_t due_ms;
-    static _Atomic(pl_err) verdict = PL_OK;
+    static struct agent_verdict standing = {STANDING_MS, judge_standing, .last = PL_OK};
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    int64_t due = due_ms;
     if (!session->needs_membership)
         return PL_OK;
-    if (pl_clock_mono_ms() >= due && atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX)) {
-        verdict = pl_hsm_check_standing(session->hsm, HOLDS_DEADLINE_MS);
-        due_ms = pl_clock_mono_ms() + STANDING_MS;
-    }
-    return verdict;
+    return agent_verdict_get(&standing, session);
 }
 
 pl_err agent_blame(pl_err e)

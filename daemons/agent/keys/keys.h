@@ -62,8 +62,17 @@ void agent_faulty_log(bool stopping);
 
 /* ---- fitness.c ------------------------------------------------------------------------------- */
 
-/* TEAM_MEMBER if the team has removed this agent, and SUSPENDED if it has stopped it. One caller at
- * a time asks the vaults, and the others get the last verdict. */
+/* The result of a check that is too slow to repeat for every request. Start `last` as PL_OK. */
+struct agent_verdict {
+    int64_t life_ms;
+    pl_err (*judge)(const void *arg, pl_err previous);
+    _Atomic int64_t due_ms;
+    _Atomic(pl_err) last;
+};
+/* Once the verdict has expired, one caller renews it, while the others get the last one. */
+PL_CHECKED pl_err agent_verdict_get(struct agent_verdict *v, const void *arg);
+
+/* TEAM_MEMBER if the team has removed this agent, and SUSPENDED if it has stopped it. */
 PL_CHECKED pl_err agent_check_standing(void);
 /* Vaults deny such an agent everything, which says nothing about its client's rights. This replaces
  * a denial by that error, and returns any other outcome as it is. */

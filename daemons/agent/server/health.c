@@ -6,8 +6,6 @@
 #include "pleiad/admin.h"
 #include "private/cleanup.h"
 
-#include <stdatomic.h>
-
 enum { VERDICT_MS = 2000 }; /* anybody may ask for the health, so a verdict is kept this long */
 
 static pl_err ask(struct pl_hsm *hsm, const struct pl_place *vault)
@@ -64,17 +62,17 @@ static void log_change(pl_err verdict)
         pl_event_error("unhealthy", agent_detail(), verdict);
 }
 
+static pl_err judge_health(const void *agent, pl_err previous)
+{
+    const pl_err verdict = examine(agent);
+    if (pl_err_code(verdict) != pl_err_code(previous))
+        log_change(verdict);
+    agent_session_note(verdict); /* the vaults may have been replaced */
+    return verdict;
+}
+
 bool agent_is_healthy(const struct agent *agent)
 {
-    static _Atomic int64_t due_ms;
-    static _Atomic enum pl_code last = PL_E_OK;
-    int64_t due = due_ms;
-    if (pl_clock_mono_ms() >= due && atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX)) {
-        const pl_err verdict = examine(agent);
-        if (atomic_exchange(&last, pl_err_code(verdict)) != pl_err_code(verdict))
-            log_change(verdict);
-        agent_session_note(verdict); /* the vaults may have been replaced */
-        due_ms = pl_clock_mono_ms() + VERDICT_MS;
-    }
-    return last == PL_E_OK && agent_logins_are_confirmed();
+    static struct agent_verdict health = {VERDICT_MS, judge_health, .last = PL_OK};
+    return agent_verdict_get(&health, agent) == PL_OK && agent_logins_are_confirmed();
 }
