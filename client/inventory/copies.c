@@ -4,19 +4,18 @@
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
+#include "platform/expiry.h"
 #include "policy/backup/backup.h"
 
 #include <stdio.h>
 #include <string.h>
-
-enum { EXPIRY_WARNING_S = 14 * 24 * 3600 }; /* as in packaging/prometheus/pleiad.rules.yml */
 
 static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const char *what,
                            int64_t expires_s)
 {
     char when[PL_TIME_LEN + 1] = "", text[256];
     const int64_t now_s = pl_app_now().latest_s;
-    if (!expires_s || expires_s - EXPIRY_WARNING_S > now_s)
+    if (!expires_s || expires_s - PL_EXPIRY_WARNING_S > now_s)
         return;
     pl_time_format(when, expires_s);
     (void)snprintf(text, sizeof(text), "%s %s at %s", what,

@@ -1,6 +1,7 @@
 /* The certificates of a service's recent callers, which only the service sees expire. */
 #include "daemons/common/daemon.h"
 #include "daemons/common/expiry.h"
+#include "platform/expiry.h"
 #include "platform/metrics.h"
 #include "platform/platform.h"
 
@@ -10,7 +11,6 @@
 
 enum { CALLERS = 64, NAME_BYTES = 256, DAY_S = 24 * 3600, RECENT_S = 7 * DAY_S };
 enum { SHORT_LIFE_S = 31 * DAY_S };
-enum { WARNING_S = 14 * DAY_S }; /* as in packaging/prometheus/pleiad.rules.yml */
 
 struct caller {
     char name[NAME_BYTES];
@@ -56,7 +56,7 @@ void pl_callers_note(const char *name, int64_t expires_s)
         c->seen_s = now_s;
     }
     const bool warns =
-        c && expires_s && expires_s - now_s < WARNING_S && now_s - c->logged_s >= DAY_S;
+        c && expires_s && expires_s - now_s < PL_EXPIRY_WARNING_S && now_s - c->logged_s >= DAY_S;
     if (warns)
         c->logged_s = now_s;
     pthread_mutex_unlock(&lock);

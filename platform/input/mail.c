@@ -49,7 +49,7 @@ static void put_lines(struct pl_wr *out, struct pl_span body, struct pl_span pre
 {
     while (body.n) {
         const struct pl_span line = first_line(body);
-        if (line.n >= prefix.n && pl_span_eq(pl_span(line.p, prefix.n), prefix))
+        if (pl_span_has_prefix(line, prefix))
             pl_wr_bytes(out, pl_input_after(line, prefix.n));
         else if (!pl_span_eq(pl_trimmed(line), pl_trimmed(prefix)))
             pl_wr_bytes(out, line);
