@@ -313,23 +313,42 @@ static int64_t issue_date(const char *name, struct pl_span content)
     return pl_json_time(&j, &issued_s) ? issued_s : 0;
 }
 
-/* Whether the folder has renewed the collateral to which this file of the invitation belongs. The
- * files of one directory verify only together, so the date of one decides for all. */
-static bool is_outdated(const struct invitation *i, const char *file, const char *folder)
+static bool is_sibling(const char *file, const char *other)
 {
-    const size_t directory_n = (size_t)(strrchr(file, '/') - file);
-    for (size_t n = 0; n < i->m.files.n && pl_is_collateral_path(file); n++) {
+    const size_t directory_n = (size_t)(strrchr(file, '/') - file) + 1;
+    return strncmp(file, other, directory_n) == 0 && !strchr(other + directory_n, '/');
+}
+
+/* Marks the invitation's files of the collateral that the folder has renewed. The files of one
+ * directory verify only together, so the date of the first that has one decides for all. */
+static void find_outdated(bool *out, const struct invitation *i, const char *folder)
+{
+    for (size_t n = i->m.files.n; n-- > 0;) {
         struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
         char path[PL_HSM_PATH_SIZE];
-        const char *sibling = i->m.files.v[n].path;
-        if (strncmp(sibling, file, directory_n) != 0)
+        const char *file = i->m.files.v[n].path, *name = strrchr(file, '/');
+        if (!pl_is_collateral_path(file))
             continue;
-        const int64_t issued_s = issue_date(sibling + directory_n, i->m.files.v[n].content);
-        if (issued_s && pl_hsm_join(path, folder, sibling) == PL_OK &&
-            pl_file_read(&own, path, own.max) == PL_OK)
-            return issue_date(sibling + directory_n, pl_wr_span(&own)) > issued_s;
+        const int64_t issued_s = issue_date(name, i->m.files.v[n].content);
+        if (!issued_s || pl_hsm_join(path, folder, file) != PL_OK ||
+            pl_file_read(&own, path, own.max) != PL_OK)
+            continue;
+        const bool is_renewed = issue_date(name, pl_wr_span(&own)) > issued_s;
+        for (size_t other = 0; other < i->m.files.n; other++)
+            if (is_sibling(file, i->m.files.v[other].path))
+                out[other] = is_renewed;
     }
-    return false;
+}
+
+static pl_err write_files(const struct invitation *i, const char *folder)
+{
+    bool *outdated PL_CLEANUP(pl_heap_cleanup) = calloc(i->m.files.n + 1, sizeof(*outdated));
+    PL_REQUIRE(outdated, NO_MEMORY);
+    find_outdated(outdated, i, folder);
+    for (size_t n = 0; n < i->m.files.n; n++)
+        if (!outdated[n])
+            PL_TRY(pl_folder_write_trusted(folder, i->m.files.v[n].path, i->m.files.v[n].content));
+    return PL_OK;
 }
 
 /* A folder that has the team already accepts only an invitation with the same history. */
@@ -348,9 +367,7 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
     pl_hsm_enter();
     PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, NULL, i.m.chain));
     PL_TRY(i.known ? pl_chains_agree(&i.known->chain, &i.list->chain) : PL_OK);
-    for (size_t n = 0; n < i.m.files.n; n++)
-        if (!is_outdated(&i, i.m.files.v[n].path, folder))
-            PL_TRY(pl_folder_write_trusted(folder, i.m.files.v[n].path, i.m.files.v[n].content));
+    PL_TRY(write_files(&i, folder));
     PL_TRY(pl_hsm_explain(pl_team_list_save(i.list, c, folder), "%s", folder));
     return write_line(folder, PL_TEAM_FILE, i.m.anchor);
 }
