@@ -174,6 +174,6 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
     tool_progress_end(t);
     if (e != PL_OK)
         return tool_use_fail(t, *f.path ? f.path : key_name, e);
-    tool_note(t, "signed %zu request%s in %s", f.n, f.n == 1 ? "" : "s", out ? out : folder);
+    tool_note(t, "signed each request in %s", out ? out : folder);
     return TOOL_DONE;
 }
