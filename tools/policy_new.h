@@ -17,5 +17,8 @@ struct tool_client {
  * reported. Free *out in any case. */
 int tool_policy_for_client(struct tool *t, struct pl_wr *out, const struct tool_team *team,
                            const char *kind, struct tool_client client, bool has_auditors);
+/* Likewise for `pleiad policy new KIND --application NAME`. */
+int tool_policy_for_application(struct tool *t, struct pl_wr *out, const struct tool_team *team,
+                                const char *kind, const char *application);
 
 #endif

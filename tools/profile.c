@@ -299,7 +299,12 @@ static int dispatch(struct tool *t, int (*of_list)(struct tool *), int (*of_keys
 static int run_stage(struct tool *t) { return dispatch(t, tool_list_stage, tool_profile_stage); }
 static int run_list(struct tool *t) { return dispatch(t, tool_list_show, list); }
 static int run_review(struct tool *t) { return dispatch(t, tool_list_review, tool_profile_review_run); }
-static int run_promote(struct tool *t) { return dispatch(t, tool_list_promote, tool_profile_promote); }
+static int run_promote(struct tool *t)
+{
+    if (tool_text(t, "template") && !tool_names_build_list(t))
+        return tool_usage(t, "--template goes with --app, and not with single keys");
+    return dispatch(t, tool_list_promote, tool_profile_promote);
+}
 static int run_retire(struct tool *t) { return dispatch(t, tool_list_retire, tool_profile_retire); }
 static int run_revoke(struct tool *t) { return dispatch(t, tool_list_revoke, tool_profile_revoke); }
 
@@ -341,6 +346,13 @@ static const struct tool_opt promote_opts[] = {
      .meta = "NAME",
      .help = "with --app: PROFILE is a file, and this is the build's name; otherwise, refuse a key "
              "of another name"},
+    {.name = "template",
+     .arg = TOOL_CHOICE,
+     .meta = "KIND",
+     .choices = "signing,encryption,mac,secret,disk",
+     .repeats = true,
+     .help = "with --app: also let the application create this kind of key, and write "
+             "APP-KIND.json"},
     TOOL_CHANGE_OPTS,
     TOOL_SIGN_WITH_OPT,
     TOOL_CONSOLE_OPTS,

@@ -84,6 +84,7 @@ struct tool {
     size_t tidied_n;
     int64_t started_ms; /* monotonic, for progress */
     bool progress_shown;
+    bool request_waits; /* for colleagues to approve the change that the vaults have denied */
     unsigned key_traits; /* bits of enum tool_key_trait, which the command sets first */
     const char *about; /* one of several keys, with whose name tool_note() begins; or NULL */
 };

@@ -42,7 +42,10 @@ bool pl_approval_concerns_providers(const struct pl_approval *a)
 /* The provider of a vault that is down or has left is unknown, so only people can count those. */
 void pl_display_providers(struct pl_wr *w, const struct pl_roster_request *r)
 {
-    if (concerns_providers(r))
+    if (concerns_providers(r) && pl_roster_awaits_restore(r->next))
+        pl_display_line(w, "Shares on the lost vaults' disks stay valid. If a new vault's provider "
+                           "hosted another lost vault, reshare the secrets after the restore.");
+    else if (concerns_providers(r))
         pl_display_line(w,
                         "WARNING: Shares on vaults that are down or have left stay valid, and no "
                         "program counts them. If a successor's provider has hosted another such "

@@ -1,6 +1,5 @@
 /* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
  * every other difference between the two documents is printed as it is. */
-#include "client/approvals/logins_warnings.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
 #include "client/approvals/summary_policy.h"
@@ -20,7 +19,8 @@ struct page {
     struct pl_crypto *c;
     const struct pl_roster_request *request;
     const struct pl_roster *was, *is;
-    bool brief; /* approved policies are summarised */
+    bool brief;                     /* approved policies are summarised */
+    struct pl_overseers *overseers; /* only in the summary of a whole roster; see tell_whole() */
 };
 
 struct hex {
@@ -118,6 +118,8 @@ static void tell_groups(const struct page *p, const struct pl_roster *of,
     for (size_t g = 0; g < of->m.groups.n; g++) {
         const struct pl_api_team_group *group = &of->m.groups.v[g];
         const struct pl_span name = pl_span_str(group->name);
+        if (p->brief && group == pl_restore_group(of) && !pl_roster_has_group(other, name))
+            continue; /* tell_losses() explains it */
         if (!pl_roster_has_group(other, name) && pl_span_is(name, PL_GROUP_AWAITING))
             pl_display_line(
                 p->w,
@@ -185,6 +187,11 @@ static void tell_custodian(const struct page *p, const struct pl_api_team_custod
 {
     if (pl_roster_has_custodian(p->was, is))
         return;
+    if (p->overseers && is->has_signature) {
+        pl_display_line(p->w, "Add %s (%s) as a CUSTODIAN, with their own recovery key.", is->name,
+                        is->fingerprint);
+        return;
+    }
     pl_display_line(p->w,
                     pl_roster_custodian(&p->was->m, is->fingerprint)
                         ? "Give the CUSTODIAN %s (%s) the new recovery key %.32s."
@@ -387,6 +394,8 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         if (memcmp(digests->p + i * PL_SHA256_BYTES, one->sha256, PL_SHA256_BYTES) != 0)
             continue;
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
+        if (p->overseers && pl_condense_policy(p->w, p->overseers, one->name, policy, p->is))
+            return PL_OK;
         pl_display_line(
             p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
         PL_TRY(tell_policy_text(p, policy));
@@ -485,67 +494,6 @@ static pl_err tell_policies(const struct page *p)
     return PL_OK;
 }
 
-/* The group whose members issue the tokens of a logins document. */
-static struct pl_span agents_of(struct pl_span document)
-{
-    const struct pl_span quoted = pl_json_member_wide(document, "agents"); /* it has no escapes */
-    return quoted.n > 2 ? pl_span_sub(quoted, 1, quoted.n - 2) : (struct pl_span){0};
-}
-
-static bool issues_tokens(const struct pl_roster *r, struct pl_span agents, const char *member)
-{
-    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(member));
-    return who && !who->admin_bit && pl_roster_in_group(r, who, agents);
-}
-
-static void tell_token_issuers(const struct page *p, const char *name, struct pl_span document)
-{
-    const struct pl_span old = agents_of(pl_json_member_wide(pl_roster_logins(p->was), name));
-    const struct pl_span agents = agents_of(document);
-    for (size_t i = 0; pl_is_policy_name(pl_span_str(name)) && i < p->is->m.members.n; i++) {
-        const struct pl_api_team_member *is = &p->is->m.members.v[i];
-        if (issues_tokens(p->is, agents, is->name) &&
-            !(issues_tokens(p->was, old, is->name) &&
-              pl_span_eq(member_in(p->was, is->name)->key, is->key)))
-            pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
-                            name);
-    }
-}
-
-static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
-
-/* A new version changes the meaning of rules that the difference does not show. */
-static void tell_logins(const struct page *p, const char *name, struct pl_span is)
-{
-    const struct pl_span was = pl_json_member_wide(pl_roster_logins(p->was), name);
-    if (pl_span_eq(was, is))
-        return;
-    if (was.n && !pl_span_eq(pl_json_member_wide(was, "pleiad_logins"),
-                             pl_json_member_wide(is, "pleiad_logins")))
-        pl_display_line(p->w,
-                        "The logins %s change their version, and with it the meaning of ALL "
-                        "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
-                        "only version 1.",
-                        name);
-    p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
-}
-
-/* Calls `tell` for each logins document of the new roster. */
-static void each_logins(const struct page *p, void (*tell)(const struct page *p, const char *name,
-                                                           struct pl_span document))
-{
-    const struct pl_span all = pl_roster_logins(p->is);
-    char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, document;
-    struct pl_json j;
-    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        if (pl_json_raw(&j, &document))
-            tell(p, name, document);
-    }
-}
-
 static void tell_rules(const struct page *p)
 {
     if (pl_roster_takes_holds(p->is) && !pl_roster_takes_holds(p->was))
@@ -588,23 +536,21 @@ static void tell_annex(const struct page *p)
     const size_t before = p->w->n;
     pl_display_line(
         p->w,
-        pl_roster_has_annex(p->was)
+        pl_roster_has_annex(p->was) || p->overseers
             ? "Change the roster's annex:"
             : "Have the vaults renew their secrets whenever the administrators change, keep each "
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
     const size_t headed = p->w->n;
     tell_paths(p, put_logins, NULL);
-    pl_display_paths(p->w, p->was->annex, p->is->annex, told + !tells_holds);
+    pl_display_paths(p->w, p->overseers ? PL_LIT(PL_ANNEX_EMPTY) : p->was->annex, p->is->annex,
+                     told + !tells_holds);
     if (p->w->n == headed)
         p->w->n = before;
-    tell_rules(p);
+    if (!p->overseers)
+        tell_rules(p);
     pl_display_applications(p->w, p->was, p->is);
-    const struct pl_span logins = pl_roster_logins(p->is);
-    if (logins.n && !pl_span_eq(logins, pl_roster_logins(p->was)))
-        pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
-                              "mount's keys or jwks_url has all of its roles.");
-    each_logins(p, tell_logins);
+    pl_display_logins(p->w, p->was, p->is);
 }
 
 /* ---- The page -------------------------------------------------------------------------------- */
@@ -612,7 +558,7 @@ static void tell_annex(const struct page *p)
 static void tell_settings(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
-    if (strcmp(was->name, is->name) != 0)
+    if (strcmp(p->overseers ? p->request->current->m.name : was->name, is->name) != 0)
         pl_display_line(p->w, *was->name ? "Rename the team to %s." : "Name the team %s.",
                         is->name);
     if (!was->replicas)
@@ -693,7 +639,52 @@ static pl_err tell_all(const struct page *p)
     PL_TRY(tell_config(p));
     PL_TRY(tell_policies(p));
     tell_annex(p);
-    each_logins(p, tell_token_issuers);
+    pl_display_issuers(p->w, p->was, p->is);
+    tell_settings(p);
+    tell_rest(p);
+    return PL_OK;
+}
+
+static void tell_whole_team(const struct page *p)
+{
+    const struct pl_api_roster *is = &p->is->m;
+    for (size_t i = 0; i < is->members.n; i++)
+        pl_display_member(p->w, p->c, p->is, i, role_text(p->is, is->members.v[i].name));
+    tell_passkeys(p, p->is, p->was, "Accept");
+    pl_display_line(p->w, "Require a QUORUM of %u of the administrators%s.", (unsigned)is->quorum,
+                    pl_roster_takes_holds(p->is) ? "; any one can suspend members or all keys"
+                                                 : "");
+    if (pl_roster_awaits_restore(p->is))
+        pl_display_line(p->w, "Have agents and creators WAIT until the quorum confirms a restore.");
+    tell_custodians(p);
+    pl_display_vaults(p->w, p->is);
+    tell_lost(p);
+    tell_successors(p, p->is, p->was, "Let");
+    tell_restored(p);
+}
+
+/* The counterpart of tell_all() for a summary of the whole roster. It omits the protections that
+ * every new team has, and groups without members. */
+static pl_err tell_whole(struct page whole)
+{
+    const struct page *p = &whole;
+    const struct pl_span config = pl_roster_request_config(p->request, p->c, p->is);
+    const bool has_new_tpms = !p->request->current->m.vaults.n;
+    struct pl_overseers overseers = {0};
+    whole.overseers = &overseers;
+    tell_whole_team(p);
+    for (size_t i = 0; i < p->is->m.vault_profiles.n; i++)
+        pl_display_build(p->w, p->is, p->is->m.vault_profiles.v[i],
+                         has_new_tpms ? p->is->m.vaults.n : 0);
+    if (config.n)
+        pl_display_config(p->w, p->c, p->is, config);
+    else
+        PL_TRY(tell_config(p));
+    PL_TRY(tell_policies(p));
+    pl_summarise_overseers(p->w, &overseers);
+    if (pl_roster_has_annex(p->is))
+        tell_annex(p);
+    pl_display_issuers(p->w, p->was, p->is);
     tell_settings(p);
     tell_rest(p);
     return PL_OK;
@@ -726,27 +717,33 @@ static pl_err tell_request(struct page change, bool with_whole)
     whole.was = &nothing;
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, r->next->m.date);
-    pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
-                    (unsigned long long)r->current->m.serial, r->current->m.name,
-                    hex(r->current->team).text, date);
+    const bool founds = change.brief && is_founding(r->current, r->next);
+    if (founds)
+        pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
+                        r->next->m.name, hex(r->current->team).text, date);
+    else
+        pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
+                        (unsigned long long)r->current->m.serial, r->current->m.name,
+                        hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
     pl_display_providers(out, r);
-    tell_descent(&change);
+    if (!founds || r->next->m.previous.n > 1)
+        tell_descent(&change);
     PL_TRY(tell_losses(&change));
-    if (with_whole) {
+    if (with_whole && !founds)
         pl_display_line(
             out, "Your signature also accepts all that was decided before. This is the WHOLE "
                  "new roster, as if the team were founded now:");
-        PL_TRY(tell_all(&whole));
-    }
+    if (with_whole)
+        PL_TRY(change.brief ? tell_whole(whole) : tell_all(&whole));
     return pl_wr_end(out);
 }
 
 pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                             const struct pl_roster_request *r)
 {
-    return tell_request((struct page){out, c, r, r->current, r->next, false},
+    return tell_request((struct page){out, c, r, r->current, r->next, false, NULL},
                         pl_roster_is_shown_whole(r->current, r->next));
 }
 
@@ -755,7 +752,7 @@ pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c, const struct pl
 {
     const bool is_new_to_all =
         r->next->m.quorum > r->current->m.quorum || is_founding(r->current, r->next);
-    return tell_request((struct page){out, c, r, r->current, r->next, true},
+    return tell_request((struct page){out, c, r, r->current, r->next, true, NULL},
                         is_for_admin ? is_new_to_all
                                      : pl_roster_is_shown_whole(r->current, r->next));
 }
@@ -764,7 +761,7 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
                          const struct pl_roster *is)
 {
     static const struct pl_roster_request none;
-    const struct page p = {out, c, &none, was, is, true};
+    const struct page p = {out, c, &none, was, is, true, NULL};
     pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
                     (unsigned long long)was->m.serial, hex(was->sha256).text,
                     (unsigned long long)is->m.serial, hex(is->sha256).text);

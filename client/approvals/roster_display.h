@@ -52,6 +52,23 @@ void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */
 void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is);
 
+/* ---- roster_logins.c ------------------------------------------------------------------------- */
+
+/* The first warns of what changed logins allow, and the second names who newly issues tokens. */
+void pl_display_logins(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
+void pl_display_issuers(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
+
+/* ---- roster_whole.c: the parts of a whole roster's summary ----------------------------------- */
+
+void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r, size_t i,
+                       const char *role);
+void pl_display_vaults(struct pl_wr *w, const struct pl_roster *r);
+/* If the profile has `new_tpms` TPMs, which the signer's command checks, it only counts them. */
+void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span profile,
+                      size_t new_tpms);
+void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
+                       struct pl_span config);
+
 /* ---- providers.c ----------------------------------------------------------------------------- */
 
 /* Warns of the shares that the check of providers cannot count. */

@@ -158,6 +158,25 @@ static void warn_of_absent(struct pl_wr *w, const struct pl_roster_request *r,
                     begins ? "once the new vaults serve, and " : "");
 }
 
+/* Says which of a restore's doubts should keep a signer from approving it. */
+static void tell_when_to_stop(struct pl_wr *w, const struct pl_roster_request *r)
+{
+    const struct pl_span report = pl_losses_among(r->m.policies);
+    if (pl_roster_awaits_restore(r->next) && !pl_roster_awaits_restore(r->current))
+        pl_display_line(w, "STOP only if a vault that is declared lost still runs, or if you do "
+                           "not expect a new vault, build or authority. The other notes are usual "
+                           "in a restore.");
+    if (!pl_json_member(report, "backup").n)
+        return;
+    if (pl_span_is(pl_json_member(report, "unread"), "true"))
+        pl_display_line(w, "STOP, because the report is UNCHECKED in part. Have the leader repeat "
+                           "`pleiad restore` once all vaults answer.");
+    pl_display_line(w,
+                    "STOP if there is a newer backup, or a later restriction that the new vaults "
+                    "have not got. Lost and unknown items are otherwise no reason to stop, "
+                    "because refusing does not bring them back.");
+}
+
 void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, const uint8_t *reader)
 {
     if (!request->content->roster.next)
@@ -169,4 +188,5 @@ void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, co
     warn_of_heirs(out, &request->content->roster);
     warn_of_later_holds(out, request);
     warn_of_absent(out, &request->content->roster, reader);
+    tell_when_to_stop(out, &request->content->roster);
 }

@@ -246,6 +246,14 @@ static void put_roster(struct pl_wr *w, const struct pl_approval *a, const uint8
     pl_display_line(w, "code       %s", a->content->info.code);
 }
 
+pl_err pl_roster_change_summary(struct pl_hsm_result **out, const struct pl_approval *request)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
+    *out = NULL;
+    PL_TRY(pl_roster_summary(&w, request->crypto, &request->content->roster, true));
+    return pl_result_of(out, &w, 0);
+}
+
 /* ---- Paragraphs ------------------------------------------------------------------------------ */
 
 static bool is_gift(struct group g)

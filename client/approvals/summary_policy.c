@@ -95,10 +95,10 @@ static void put_right(const struct rights *r, size_t rule, uint64_t who, uint64_
 
 static const struct {
     enum pl_guard guard;
-    const char *words;
-} acts[] = {{PL_GUARD_NARROW, "freeze those keys and take rights away."},
-            {PL_GUARD_TRANSFER, "copy those keys to the team's other vaults."},
-            {PL_GUARD_LIFECYCLE_ACTS, "DELETE and destroy those keys."}};
+    const char *words, *verb;
+} acts[] = {{PL_GUARD_NARROW, "freeze those keys and take rights away.", "restrict"},
+            {PL_GUARD_TRANSFER, "copy those keys to the team's other vaults.", "replicate"},
+            {PL_GUARD_LIFECYCLE_ACTS, "DELETE and destroy those keys.", "DELETE"}};
 
 static void put_act(const struct rights *r, uint64_t who, const char *words)
 {
@@ -492,5 +492,91 @@ void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struc
         put_folded(w, pl_wr_span(&text));
     } else {
         w->bad = true;
+    }
+}
+
+/* ---- Several policies in few lines ----------------------------------------------------------- */
+
+static const char *const overseers[] = {PL_GROUP_ADMINS, "auditors"};
+
+static void add_powers(struct pl_powers *out, const struct pl_policy *p, size_t principal)
+{
+    for (size_t i = 0; i < pl_policy_rules(p); i++) {
+        const struct pl_rule_info rule = pl_policy_rule(p, i);
+        if (!rule.deny && rule.to & BIT(principal))
+            out->ops |= rule.ops & ~pl_policy_never(p);
+    }
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
+        if (pl_policy_guard_by(p, acts[i].guard) & BIT(principal))
+            out->acts |= 1U << i;
+}
+
+/* Appends " inspect, sign, DELETE". */
+static void put_powers(struct pl_wr *w, struct pl_powers powers)
+{
+    const char *word[PL_OP_COUNT + sizeof(acts) / sizeof(*acts)];
+    size_t n = 0;
+    bool inspects = false;
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
+        if (!(powers.ops & PL_OP_BIT(op)))
+            continue;
+        if (pl_op_row(op)->event == PL_EVENT_LOOK)
+            inspects = true;
+        else
+            word[n++] = pl_op_row(op)->word;
+    }
+    if (inspects)
+        word[n++] = "inspect";
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
+        if (powers.acts >> i & 1)
+            word[n++] = acts[i].verb;
+    for (size_t i = 0; i < n; i++) {
+        pl_wr_str(w, i ? ", " : " ");
+        pl_wr_str(w, word[i]);
+    }
+    pl_wr_str(w, n ? "." : " nothing else.");
+}
+
+static struct pl_powers *powers_of(struct pl_overseers *all, const struct pl_policy *p, size_t i)
+{
+    const struct pl_principal *pr = pl_policy_principal(p, i);
+    if (pr->kind != PL_KIND_TEAM_GROUP || pr->group != PL_GROUP_AUDITORS)
+        return NULL;
+    for (size_t k = 0; k < sizeof(overseers) / sizeof(*overseers); k++)
+        if (pl_span_is(pl_principal_team_name(p, pr), overseers[k]))
+            return &all->of[k];
+    return NULL;
+}
+
+bool pl_condense_policy(struct pl_wr *w, struct pl_overseers *all, const char *name,
+                        const struct pl_policy *p, const struct pl_roster *roster)
+{
+    const struct rights r = {.w = w, .p = p, .roster = roster};
+    bool is_plain = stays_in_team(p, roster) && pl_policy_group(p, PL_GROUP_CLIENTS);
+    for (size_t i = 0; i < pl_policy_rules(p); i++)
+        is_plain &= !pl_policy_rule(p, i).conditional;
+    for (size_t i = 0; is_plain && i < pl_policy_principals(p); i++) {
+        const enum pl_group group = pl_policy_principal(p, i)->group;
+        struct pl_powers own = {0}, *shared = powers_of(all, p, i);
+        add_powers(shared ? shared : &own, p, i);
+        if (shared || group == PL_GROUP_OWNER)
+            continue;
+        pl_display_line(w, "Under the policy %s, let ", name);
+        put_principal(&r, i);
+        pl_wr_str(w, group == PL_GROUP_CLIENTS ? " create keys and" : "");
+        put_powers(w, own);
+        if (group == PL_GROUP_CLIENTS && own.ops & PL_OP_BIT(PL_OP_EXPORT))
+            pl_wr_str(w, " That covers its KV secrets.");
+    }
+    return is_plain;
+}
+
+void pl_summarise_overseers(struct pl_wr *w, const struct pl_overseers *all)
+{
+    for (size_t k = 0; k < sizeof(overseers) / sizeof(*overseers); k++) {
+        if (!all->of[k].ops && !all->of[k].acts)
+            continue;
+        pl_display_line(w, "For such keys, let the group %s", overseers[k]);
+        put_powers(w, all->of[k]);
     }
 }

@@ -14,4 +14,18 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
 void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p,
                          const struct pl_roster *roster);
 
+/* What the groups `admins` and `auditors` may do under any of several policies. */
+struct pl_overseers {
+    struct pl_powers {
+        uint64_t ops;
+        unsigned acts;
+    } of[2];
+};
+/* A line for each principal of such a policy, except that those two groups' rights are added to
+ * *all. It writes nothing and returns false unless the policy stays in the team, and its rules have
+ * no conditions. */
+bool pl_condense_policy(struct pl_wr *w, struct pl_overseers *all, const char *name,
+                        const struct pl_policy *p, const struct pl_roster *roster);
+void pl_summarise_overseers(struct pl_wr *w, const struct pl_overseers *all);
+
 #endif

@@ -20,6 +20,8 @@ bool pl_requests_take(struct pl_health *h, const struct pl_value *v)
     if (contents.n && head.complete)
         pl_request_manifest_read(&h->requests[slot], &manifest, h->crypto,
                                  pl_anchor_roster(h->hsm->anchor), head.manifest);
+    if (h->requests[slot].parts) /* its parts are listed */
+        h->requests[slot] = (struct pl_waiting_info){0};
     h->requests[slot].last_written_s = head.written_s;
     pl_failure_clear();
     if (before.error)
@@ -42,9 +44,9 @@ void pl_health_overtaken(struct pl_health *h, pl_health_warning *warn, void *arg
         if (pl_request_is_overtaken(r, &h->hsm->anchor->list->chain))
             warn(arg, NULL,
                  pl_health_text(h,
-                                "request %s is void, because another change of the team has "
-                                "overtaken it; %s must make that change again, and can then remove "
-                                "this note with `pleiad approve --decline %s`",
+                                "request %s from %s is overtaken by another change of the team; "
+                                "ask for it again with `pleiad approve %s`, or add --decline to "
+                                "remove it",
                                 r->code, r->requester, r->code));
     }
 }

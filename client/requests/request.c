@@ -70,6 +70,19 @@ pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
                                  (present ? PL_PLAN_PRESENT : 0));
 }
 
+pl_err pl_waiting_set_roster(struct pl_waiting *w, const struct pl_approval *roster)
+{
+    if (pl_waiting_roster(w))
+        pl_approval_close(w->item[--w->items]);
+    return roster ? pl_waiting_append(w, pl_span_of(pl_approval_bytes(roster)), 0) : PL_OK;
+}
+
+void pl_waiting_join(struct pl_waiting *joint, const struct pl_waiting *part)
+{
+    PL_ASSERT(joint->info.parts < PL_WAITING_PARTS);
+    memcpy(joint->info.part[joint->info.parts++], part->info.id, sizeof(part->info.id));
+}
+
 /* ---- What the items say ---------------------------------------------------------------------- */
 
 const struct pl_waiting_info *pl_waiting_about(const struct pl_waiting *w) { return &w->info; }

@@ -99,12 +99,14 @@ static int by_date(const void *a, const void *b)
 {
     const struct pl_waiting *x = *(struct pl_waiting *const *)a;
     const struct pl_waiting *y = *(struct pl_waiting *const *)b;
+    if (x->info.parts != y->info.parts)
+        return x->info.parts > y->info.parts ? -1 : 1;
     if (x->info.date_s != y->info.date_s)
         return x->info.date_s < y->info.date_s ? -1 : 1;
     return x->slot < y->slot ? -1 : 1;
 }
 
-pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm)
+pl_err pl_waiting_list_all(struct pl_waiting_list *out, struct pl_hsm *hsm)
 {
     struct records r PL_CLEANUP(records_close) = {0};
     struct heads *all PL_CLEANUP(heads_free) = NULL;
@@ -125,6 +127,36 @@ pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm)
     return PL_OK;
 }
 
+/* Whether request i is listed, if those before it are. */
+static bool is_offered(const struct pl_waiting_list *all, size_t i)
+{
+    const struct pl_waiting_info *info = &all->at[i]->info;
+    size_t waiting = 0;
+    if (!info->parts || info->in_force)
+        return true;
+    for (size_t k = 0; k < all->n; k++) {
+        const struct pl_waiting_info *other = &all->at[k]->info;
+        if (k < i && strcmp(other->requester, info->requester) == 0)
+            return false;
+        waiting += other->error == PL_OK && pl_waiting_joins(info, other);
+    }
+    return info->error == PL_OK && waiting == info->parts;
+}
+
+pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm)
+{
+    PL_TRY(pl_waiting_list_all(out, hsm));
+    for (size_t i = 0; i < out->n;) {
+        if (is_offered(out, i)) {
+            i++;
+            continue;
+        }
+        pl_waiting_close(out->at[i]);
+        memmove((void *)&out->at[i], (void *)&out->at[i + 1], (--out->n - i) * sizeof(*out->at));
+    }
+    return PL_OK;
+}
+
 /* Leaves the head in r->cell. */
 static pl_err find_head(bool *out_gone, struct records *r, const struct pl_waiting *w)
 {
@@ -133,14 +165,11 @@ static pl_err find_head(bool *out_gone, struct records *r, const struct pl_waiti
     return PL_OK;
 }
 
-pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team)
+static pl_err load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team)
 {
     struct records r PL_CLEANUP(records_close) = {0};
     const size_t parts = count_parts(w->manifest.body_bytes);
     bool gone = false;
-    pl_hsm_enter();
-    if (w->info.error != PL_OK || w->items)
-        return pl_hsm_explain(w->info.error, "%s", w->info.cause);
     PL_TRY(pl_register_open(&r.reg, hsm, 0));
     w->body.n = 0;
     for (size_t part = 1; part <= parts && part <= PL_REQUEST_PARTS; part++) {
@@ -153,6 +182,22 @@ pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl
         return pl_request_refuse(&w->info, PL_FAIL(STATEMENT_SPENT),
                                  "it has just been completed, renewed or withdrawn");
     return pl_waiting_take_body(w, team);
+}
+
+pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team)
+{
+    pl_hsm_enter();
+    if (w->info.error != PL_OK || w->items)
+        return pl_hsm_explain(w->info.error, "%s", w->info.cause);
+    return load(w, hsm, team);
+}
+
+pl_err pl_waiting_load_overtaken(struct pl_waiting *w, struct pl_hsm *hsm,
+                                 const struct pl_team *team)
+{
+    pl_hsm_enter();
+    const pl_err e = w->items ? PL_OK : load(w, hsm, team);
+    return pl_err_code(e) == PL_E_ROSTER_STALE ? PL_OK : e;
 }
 
 pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm)
@@ -208,7 +253,7 @@ static pl_err retract_head(struct records *r, const struct pl_waiting *w, bool r
     return e;
 }
 
-pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm)
+pl_err pl_waiting_remove_alone(struct pl_waiting *w, struct pl_hsm *hsm)
 {
     struct records r PL_CLEANUP(records_close) = {0};
     const size_t parts = count_parts(w->manifest.body_bytes);
@@ -229,8 +274,29 @@ pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm)
     return PL_OK;
 }
 
+static bool goes_with(const struct pl_waiting_info *other, const struct pl_waiting_info *removed)
+{
+    if (memcmp(other->id, removed->id, sizeof(other->id)) == 0)
+        return false;
+    if (removed->parts && other->parts)
+        return strcmp(other->requester, removed->requester) == 0;
+    return pl_waiting_joins(removed, other) || pl_waiting_joins(other, removed);
+}
+
+/* A completed joint request goes last, because only it shows that its parts are in force. */
+pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm)
+{
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    if (w->slot != PL_WAITING_SLOTS && !w->info.keys)
+        PL_TRY(pl_waiting_list_all(&all, hsm));
+    for (size_t i = 0; i < all.n; i++)
+        if (goes_with(&all.at[i]->info, &w->info))
+            PL_TRY(pl_waiting_remove_alone(all.at[i], hsm));
+    return pl_waiting_remove_alone(w, hsm);
+}
+
 /* The lower the rank, the sooner a new request takes the slot. */
-enum rank { RANK_FREE, RANK_DEAD, RANK_CREATORS, RANK_TAKEN };
+enum rank { RANK_FREE, RANK_DEAD, RANK_OVERTAKEN, RANK_JOINT, RANK_CREATORS, RANK_TAKEN };
 
 /* Creators could otherwise keep administrators from asking for anything. */
 static enum rank rank_of(const struct heads *all, size_t slot, const struct pl_register *reg)
@@ -248,10 +314,13 @@ static enum rank rank_of(const struct heads *all, size_t slot, const struct pl_r
     pl_request_manifest_read(&info, &m, reg->crypto, roster, head.manifest);
     const enum pl_code refusal = pl_err_code(info.error);
     const struct pl_roster_member *who = pl_roster_by_key(roster, m.signer);
-    if (refusal == PL_E_APPROVAL_FILE || refusal == PL_E_ROSTER_STALE ||
-        refusal == PL_E_STATEMENT_EXPIRED ||
+    if (refusal == PL_E_APPROVAL_FILE || refusal == PL_E_STATEMENT_EXPIRED ||
         (!head.complete && llabs(now_s - head.written_s) > ABANDONED_S))
         return RANK_DEAD;
+    if (refusal == PL_E_ROSTER_STALE)
+        return info.parts ? RANK_DEAD : RANK_OVERTAKEN;
+    if (info.parts)
+        return RANK_JOINT;
     return reg->by.admin && !who->admin_bit ? RANK_CREATORS : RANK_TAKEN;
 }
 
@@ -307,7 +376,8 @@ pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm)
     PL_TRY(read_heads(&all, &r.reg));
     for (size_t slot = 0; slot < PL_WAITING_SLOTS; slot++)
         rank[slot] = rank_of(all, slot, &r.reg);
-    for (size_t i = 0; i < (size_t)RANK_TAKEN * PL_WAITING_SLOTS; i++) {
+    const size_t ranks = w->info.parts ? RANK_OVERTAKEN : RANK_TAKEN;
+    for (size_t i = 0; i < ranks * PL_WAITING_SLOTS; i++) {
         w->slot = (i + w->info.id[0]) % PL_WAITING_SLOTS;
         if (rank[w->slot] != i / PL_WAITING_SLOTS)
             continue;
@@ -328,7 +398,7 @@ pl_err pl_waiting_find_same(struct pl_waiting **out, const struct pl_waiting *w,
     *out = NULL;
     PL_TRY(pl_waiting_list(&all, hsm));
     for (size_t i = 0; !*out && i < all.n; i++) {
-        if (strcmp(all.at[i]->info.requester, w->info.requester) != 0 ||
+        if (strcmp(all.at[i]->info.requester, w->info.requester) != 0 || all.at[i]->info.parts ||
             pl_waiting_load(all.at[i], hsm, team) != PL_OK || !pl_waiting_is_same(all.at[i], w))
             continue;
         *out = all.at[i];

@@ -8,6 +8,8 @@
 #include "client/approvals/approval.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
+#include "private/builds.h"
+#include "private/holds.h"
 #include "private/roster_warnings.h"
 
 #include <string.h>
@@ -146,15 +148,44 @@ static bool is_displayed(const struct review *r, const struct pl_hold *hold)
     return !stays_in_force(r, hold) && (is_of_flood || is_in_request(r, hold));
 }
 
-static pl_err begin(struct review *r, const struct pl_team *team, const struct pl_approval *request)
+static pl_err read_lists(struct review *r, const struct pl_approval *request)
 {
     const struct pl_spans documents = request->content->roster.m.policies;
-    struct pl_document_sources from = pl_team_sources(team);
-    from.deadline_ms = HOLDS_MS;
     for (size_t i = 0; i < documents.n && r->lists < PL_VAULTS_MAX; i++)
         if (pl_is_hold_list(documents.v[i]))
             PL_TRY(
                 pl_hold_list_read(&r->list[r->lists++], request->crypto, r->now, documents.v[i]));
+    return PL_OK;
+}
+
+pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *request)
+{
+    struct review r PL_CLEANUP(review_free) = {.now = request->content->roster.current,
+                                               .next = request->content->roster.next};
+    struct pl_resumption *resumed = &team->resumed;
+    struct pl_build_id build;
+    if (!pl_roster_takes_holds(r.now))
+        return PL_OK;
+    PL_TRY(read_lists(&r, request));
+    PL_TRY(pl_team_read_holds(team));
+    for (size_t i = 0; i < team->holds->n; i++) {
+        const struct pl_hold *hold = team->holds->at[i];
+        if (!is_in_request(&r, hold) || stays_in_force(&r, hold))
+            continue;
+        if (pl_hold_retires(&build, hold))
+            PL_TRY(pl_team_readmit(team, build.application, build.sha256));
+        PL_REQUIRE(resumed->ids < PL_MANIFEST_IDS, TEAM_CHANGE);
+        memcpy(resumed->id[resumed->ids++], hold->id, PL_HOLD_ID);
+        resumed->any = true;
+    }
+    return PL_OK;
+}
+
+static pl_err begin(struct review *r, const struct pl_team *team, const struct pl_approval *request)
+{
+    struct pl_document_sources from = pl_team_sources(team);
+    from.deadline_ms = HOLDS_MS;
+    PL_TRY(read_lists(r, request));
     PL_TRY(pl_hold_set_open(&r->set, from, r->now));
     return pl_hold_set_exchange(&r->set, from);
 }

@@ -113,6 +113,9 @@ static bool is_resumed(const struct drafting *d, const struct pl_hold *hold)
     const struct pl_resumption *asked = &d->team->resumed;
     const struct pl_roster_member *member = pl_hold_member(hold, d->now);
     struct pl_build_id build;
+    for (size_t i = 0; i < asked->ids; i++)
+        if (memcmp(asked->id[i], hold->id, PL_HOLD_ID) == 0)
+            return true;
     if (pl_hold_retires(&build, hold))
         return pl_team_readmits(d->team, &build);
     if (hold->m.subject == PL_API_HOLD_MEMBER)
@@ -378,4 +381,25 @@ pl_err pl_team_read_holds(const struct pl_team *team)
     /* A suspension has succeeded only if most vaults have it. */
     PL_REQUIRE(!set->roster || 2 * set->answered >= now->m.vaults.n, ROSTER_UNCONFIRMED);
     return PL_OK;
+}
+
+const char *pl_team_suspension(char out[static PL_HOLD_TEXT_SIZE], const struct pl_team *team,
+                               const char *member)
+{
+    const struct pl_hold_set *set = team->holds;
+    const struct pl_hold *hold = member && set->n ? pl_hold_set_suspension(set, member) : NULL;
+    for (size_t i = 0; !member && i < set->n; i++)
+        if (set->at[i]->m.subject == PL_API_HOLD_EVERYTHING)
+            hold = set->at[i];
+    return hold ? pl_hold_describe(out, hold, set->roster) : NULL;
+}
+
+bool pl_team_has_retired(const struct pl_team *team, size_t i)
+{
+    const struct pl_build_id *listed = &pl_anchor_roster(team->anchor)->listed.at[i].id;
+    struct pl_build_id retired;
+    for (size_t h = 0; h < team->holds->n; h++)
+        if (pl_hold_retires(&retired, team->holds->at[h]) && pl_build_is_same(&retired, listed))
+            return true;
+    return false;
 }

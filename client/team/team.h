@@ -3,6 +3,7 @@
 #define PL_CLIENT_TEAM_TEAM_H
 
 #include "client/vault_list/team.h"
+#include "policy/holds/hold.h"
 #include "policy/team/builds.h"
 
 /* ---- draft.c, draft_annex.c, publish.c ------------------------------------------------------- */
@@ -15,6 +16,8 @@ struct pl_resumption {
     bool member[PL_ROSTER_MEMBERS]; /* in the order of the present roster */
     struct pl_build_id build[PL_ENDED_RETIREMENTS];
     size_t builds;
+    uint8_t id[PL_MANIFEST_IDS][PL_HOLD_ID]; /* of further holds */
+    size_t ids;
 };
 
 struct pl_team {
@@ -69,6 +72,8 @@ PL_CHECKED pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_te
  * suspension forbids the request. */
 PL_CHECKED pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
                                            const struct pl_approval *request);
+/* later_holds.c: has the next roster end those holds that the request says it ends. */
+PL_CHECKED pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *request);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

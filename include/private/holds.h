@@ -28,6 +28,12 @@ void pl_hsm_each_suspension(struct pl_hsm *hsm, void (*tell)(void *arg, const ch
  * have answered to show every suspension. */
 pl_err pl_team_read_holds(const struct pl_team *team);
 
+/* After that: pl_hsm_suspension() for a member, or with NULL for all keys. */
+const char *pl_team_suspension(char out[static PL_HOLD_TEXT_SIZE], const struct pl_team *team,
+                               const char *member);
+/* Likewise whether build i of pl_team_listed_build() is retired. */
+bool pl_team_has_retired(const struct pl_team *team, size_t i);
+
 enum pl_resume_scope { PL_RESUME_MEMBER = 1, PL_RESUME_ALL, PL_RESUME_KEYS };
 /* Has the next roster end the suspension of a member, that of everything, or the holds on keys.
  * pl_team_request() makes no request if there is no such hold. TEAM_CHANGE. */

@@ -20,6 +20,7 @@
 enum {
     PL_WAITING_SLOTS = 32,
     PL_WAITING_ITEMS = 10000,
+    PL_WAITING_PARTS = 8,
     PL_WAITING_FILE_BYTES = 256 << 20,
 };
 
@@ -45,7 +46,14 @@ struct pl_waiting_info {
     int64_t lapses_s;       /* from then on, nobody can approve or renew it */
     bool in_force;          /* its roster is the present one, so the change is only unfinished */
     int64_t last_written_s; /* as the last writer claims */
+    /* A joint request makes the changes of these requests of the same member, in one roster. */
+    uint8_t part[PL_WAITING_PARTS][32];
+    size_t parts;
 };
+bool pl_waiting_joins(const struct pl_waiting_info *joint, const struct pl_waiting_info *part);
+
+/* The first 60 bits of a digest, as twelve digits of Crockford's base 32 in groups of four. */
+void pl_request_code(char out[static 15], const uint8_t digest[static 32]);
 
 /* ---- In an inventory ------------------------------------------------------------------------- */
 
@@ -61,6 +69,13 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
  * LIST_LONG. */
 pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
                       const struct pl_admin *planned, bool reserved);
+/* Before sealing: names `part` among the requests whose changes the roster of `joint` makes. */
+void pl_waiting_join(struct pl_waiting *joint, const struct pl_waiting *part);
+/* An unsigned request for the next roster, with the changes of these requests for this or earlier
+ * ones. *out is NULL if that changes nothing. The team must have no draft. TEAM_CHANGE if two
+ * changes conflict, or one concerns the vaults or custodians. Close *out in any case. */
+pl_err pl_team_redraft(struct pl_approval **out, struct pl_team *team,
+                       struct pl_approval *const *request, size_t n);
 struct pl_gift_spec {
     const char *application, *name;
     const struct pl_secret *secret;
@@ -84,6 +99,8 @@ pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl
  */
 pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, struct pl_hsm *hsm,
                         const struct pl_signing_key *key);
+/* Before sealing: replaces the item for the roster, or with NULL removes it. */
+pl_err pl_waiting_set_roster(struct pl_waiting *w, const struct pl_approval *roster);
 void pl_waiting_close(struct pl_waiting *w); /* NULL is allowed */
 static inline void pl_waiting_cleanup(struct pl_waiting **w) { pl_waiting_close(*w); }
 
@@ -123,14 +140,19 @@ pl_err pl_waiting_open(struct pl_waiting **out, const struct pl_team *team, stru
 /* ---- In the records -------------------------------------------------------------------------- */
 
 struct pl_waiting_list {
-    struct pl_waiting *at[PL_WAITING_SLOTS]; /* the oldest first */
+    struct pl_waiting *at[PL_WAITING_SLOTS]; /* the joint ones, and then the oldest first */
     size_t n;
 };
 void pl_waiting_list_free(struct pl_waiting_list *list);
-/* Reads what each request says about itself, including those that are refused. RECORD_*. */
+/* Reads what each request says about itself, including those that are refused. Of each member's
+ * joint requests, it lists only the largest whose parts all still wait. RECORD_*. */
 pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm);
+pl_err pl_waiting_list_all(struct pl_waiting_list *out, struct pl_hsm *hsm); /* with all of them */
 /* Reads and checks the items of a listed request. A refusal is also kept in its `error`. */
 pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team);
+/* Reads the items of an overtaken request, so that its change can be requested again. */
+pl_err pl_waiting_load_overtaken(struct pl_waiting *w, struct pl_hsm *hsm,
+                                 const struct pl_team *team);
 /* Loads the request for the same change that the requester of the sealed `w` has left earlier. *out
  * is NULL if there is none. */
 pl_err pl_waiting_find_same(struct pl_waiting **out, const struct pl_waiting *w, struct pl_hsm *hsm,
@@ -141,8 +163,10 @@ pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm);
 pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
 /* The same, and then stores all signatures, unless it is gone. */
 pl_err pl_waiting_store(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
-/* Succeeds also if the request is gone already, or has never been in the records. */
+/* Succeeds also if the request is gone already, or has never been in the records. It also removes
+ * the parts of a joint request, and the joint requests that then lack a part. */
 pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
+pl_err pl_waiting_remove_alone(struct pl_waiting *w, struct pl_hsm *hsm); /* without those */
 
 /* ---- Its keys -------------------------------------------------------------------------------- */
 

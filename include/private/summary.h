@@ -26,6 +26,10 @@ struct pl_summary_spec {
  * contacted. NO_MEMORY, NO_SPACE. */
 pl_err pl_approvals_summary(struct pl_hsm_result **out, const struct pl_summary_spec *spec);
 
+/* The same for the requester of a roster, before they sign: only the change. Free the text with
+ * pl_hsm_result_free(). */
+pl_err pl_roster_change_summary(struct pl_hsm_result **out, const struct pl_approval *request);
+
 /* pl_approval_current(), which then waits up to a minute if the change of a key is dated ahead.
  * Call it before a person sees the summary, so that their consent is no older than that date. */
 __attribute__((warn_unused_result)) pl_err pl_approval_await_date(const struct pl_approval *a);

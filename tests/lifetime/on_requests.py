@@ -1,5 +1,6 @@
 """Waiting requests that are rivals, come late, are approved twice, or are tampered with."""
 import contextlib
+import json
 
 from checks import must_refuse
 from harness import simulator_control as control
@@ -25,6 +26,20 @@ def regroup(life, _, admin):
     life.model.groups[group] = None
     team.approve(colleague, request)
     life.model.groups[group] = True
+
+
+def regroup_several(life, _, admin):
+    """Three changes wait for a colleague, who declines one and approves the others at once."""
+    team, colleague = life.team, life.team.colleague(admin)
+    asked = [request_group(life, admin) for _ in range(3)]
+    _, declined = asked.pop(life.dice.randrange(3))
+    team.does(colleague, 'approve', '--decline', declined)
+    joint = [each['code'] for each in json.loads(team.does(colleague, 'approve', '--json')) if 'joins' in each]
+    if not joint:
+        raise Violation('status', None, 'the remaining changes cannot be approved together')
+    life.model.groups.update((group, None) for group, _ in asked)
+    team.approve(colleague, joint[0])
+    life.model.groups.update((group, True) for group, _ in asked)
 
 
 def regroup_alone(life, _, admin):

@@ -8,6 +8,7 @@
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
 #include "tools/team/team.h"
+#include "tools/cli/joint.h"
 #include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/constellation/tpm_check.h"
@@ -60,12 +61,25 @@ static bool awaits_requester(const struct review *v)
 static int refuse(const struct review *v, pl_err e)
 {
     const int code = tool_request_fail(v->r->t, v->subject, e);
-    if (tool_request_is_void(e) && !awaits_requester(v))
+    if (!v->r->t->n_args && pl_err_code(e) == PL_E_ROSTER_STALE && awaits_requester(v))
+        return TOOL_DONE;
+    if (tool_request_is_void(e) && !awaits_requester(v) && !pl_waiting_about(v->w)->parts)
         discard(v);
     return code;
 }
 
 /* ---- Showing and signing --------------------------------------------------------------------- */
+
+static void show_parts(const struct pl_waiting_info *info)
+{
+    char code[sizeof(info->code)];
+    for (size_t i = 0; i < info->parts; i++) {
+        pl_request_code(code, info->part[i]);
+        (void)fprintf(stderr, "%s%s", i ? ", " : "It joins the requests ", code);
+    }
+    if (info->parts)
+        (void)fputs(".\nTo leave one out, first run `pleiad approve --decline CODE`.\n", stderr);
+}
 
 static int present(const struct review *v, const struct pl_waiting *w)
 {
@@ -83,6 +97,7 @@ static int present(const struct review *v, const struct pl_waiting *w)
     pl_time_format(date, info->date_s);
     (void)fprintf(stderr, "Request %s, made%s%s at %s:\n", info->code,
                   *info->requester ? " by " : "", info->requester, date);
+    show_parts(info);
     if (keys == 1)
         code = tool_approval_present(t, item[0], v->subject);
     else if (keys)
@@ -265,33 +280,6 @@ static int complete_or_pass_on(const struct review *v)
 
 /* ---- One request ----------------------------------------------------------------------------- */
 
-/* The approver becomes the requester, and any other administrator can then complete it. */
-static int take_over(const struct review *v)
-{
-    struct pl_waiting *next PL_CLEANUP(pl_waiting_cleanup) = NULL;
-    struct tool_requests *r = v->r;
-    pl_err e = tool_requests_renew(&next, r, v->w);
-    if (e != PL_OK)
-        return refuse(v, e);
-    tool_note(r->t,
-              "%s's signature on %s has expired [STATEMENT_EXPIRED]. You can ask for the same "
-              "change yourself, "
-              "and a colleague then completes it with `pleiad approve`.",
-              pl_waiting_about(v->w)->requester, v->subject);
-    int code = present(v, next);
-    if (code < 0)
-        code = ask(v, "Ask for this change in your own name?");
-    if (code >= 0)
-        return code;
-    e = v->path ? pl_waiting_seal(next, r->keys.hsm, r->key) : tool_requests_replace(r, v->w, next);
-    if (e == PL_OK && v->path)
-        e = write_file(v, next);
-    if (e != PL_OK)
-        return tool_request_fail(r->t, v->subject, e);
-    say_what_is_left(v, next);
-    return TOOL_DONE;
-}
-
 static void warn_of_unstaged(void *tool, const char *application, const char *name)
 {
     tool_note(tool,
@@ -345,6 +333,83 @@ static int sign_and_pass_on(const struct review *v)
     return code < 0 ? complete_or_pass_on(v) : code;
 }
 
+static int ask_to_take_over(const struct review *v, const struct pl_waiting *next, bool overtaken)
+{
+    struct tool_requests *r = v->r;
+    if (overtaken)
+        tool_note(r->t,
+                  "another change of the team has overtaken %s [ROSTER_STALE]. You can ask for "
+                  "the same change again, and a colleague then completes it with `pleiad approve`.",
+                  v->subject);
+    else
+        tool_note(r->t,
+                  "%s's signature on %s has expired [STATEMENT_EXPIRED]. You can ask for the same "
+                  "change yourself, and a colleague then completes it with `pleiad approve`.",
+                  pl_waiting_about(v->w)->requester, v->subject);
+    const int code = present(v, next);
+    if (code >= 0)
+        return code;
+    if (pl_waiting_roster(next))
+        compare_with_records(v, pl_waiting_roster(next));
+    warn_of_requester(v);
+    return ask(v, "Ask for this change in your own name?");
+}
+
+static pl_err replace(const struct review *v, struct pl_waiting *next, bool overtaken)
+{
+    struct tool_requests *r = v->r;
+    if (overtaken && pl_waiting_roster(next))
+        PL_TRY(tool_requests_sign_roster(r, pl_waiting_roster(next)));
+    if (!v->path)
+        return tool_requests_replace(r, v->w, next);
+    PL_TRY(pl_waiting_seal(next, r->keys.hsm, r->key));
+    return write_file(v, next);
+}
+
+/* The approver becomes the requester, and any other administrator can then complete it. */
+static int take_over(const struct review *v, bool overtaken)
+{
+    struct pl_waiting *next PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct tool_requests *r = v->r;
+    pl_err e = tool_requests_renew(&next, r, v->w, overtaken);
+    if (e != PL_OK)
+        return refuse(v, e);
+    if (!next) {
+        tool_note(r->t, "%s is removed, because it would no longer change anything", v->subject);
+        discard(v);
+        return r->t->n_args ? TOOL_REFUSED : TOOL_DONE;
+    }
+    const int code = ask_to_take_over(v, next, overtaken);
+    if (code >= 0)
+        return code;
+    e = replace(v, next, overtaken);
+    if (e != PL_OK)
+        return tool_request_fail(r->t, v->subject, e);
+    const struct review renewed = review_of(r, next, v->path);
+    if (can_complete(next))
+        return complete_or_pass_on(&renewed);
+    if (overtaken)
+        tool_join_requests(r);
+    say_what_is_left(v, next);
+    /* A script that names an overtaken request must learn that the change is not in force. */
+    return overtaken && r->t->n_args ? TOOL_REFUSED : TOOL_DONE;
+}
+
+/* Only the original command can plan again the keys that depend on a roster. */
+static int review_overtaken(const struct review *v)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    pl_err e = pl_waiting_load_overtaken(v->w, v->r->keys.hsm, v->r->team);
+    if (e == PL_OK && info->keys &&
+        (pl_waiting_roster_is_first(v->w) || !pl_waiting_is_portable(v->w) ||
+         time(NULL) > info->lapses_s))
+        e = pl_hsm_explain(PL_FAIL(ROSTER_STALE),
+                           "another change of the team has overtaken it, so %s must repeat the "
+                           "command",
+                           info->requester);
+    return e == PL_OK ? take_over(v, true) : refuse(v, e);
+}
+
 static bool has_expired(const struct pl_waiting *w)
 {
     return pl_waiting_valid_until(w) - time(NULL) < TOOL_REQUEST_MARGIN_S;
@@ -354,6 +419,12 @@ static int review(const struct review *v)
 {
     struct tool_requests *r = v->r;
     const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    if (pl_waiting_is_overtaken(v->w, r->team))
+        return review_overtaken(v);
+    if (pl_err_code(info->error) == PL_E_ROSTER_STALE && !r->t->n_args) {
+        discard(v); /* it was completed from its file */
+        return TOOL_DONE;
+    }
     pl_err e = pl_waiting_load(v->w, r->keys.hsm, r->team);
     if (e == PL_OK)
         e = tool_requests_examine(r, v->w);
@@ -365,7 +436,7 @@ static int review(const struct review *v)
         return finish(v);
     if (has_expired(v->w) && !keys_done) {
         if (portable && strcmp(info->requester, tool_requests_member(r)) != 0)
-            return take_over(v);
+            return take_over(v, false);
         return tool_request_fail(r->t, v->subject,
                                  pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED),
                                                 "its requester's signature has expired, so %s must "
@@ -385,6 +456,8 @@ static int decline(const struct review *v)
     if (e != PL_OK)
         return tool_use_fail(v->r->t, v->subject, e);
     printf("request %s is removed\n", info->code);
+    if (!info->keys && strcmp(info->requester, tool_requests_member(v->r)) == 0)
+        tool_join_requests(v->r);
     tool_note(v->r->t, "that revokes no signature: a copy of the request stays valid %s",
               info->keys ? "for up to an hour" : "until the team's next change");
     return TOOL_DONE;
@@ -484,19 +557,40 @@ static int approve_named(struct tool_requests *r, const struct pl_waiting_list *
     return TOOL_REFUSED;
 }
 
-/* A new roster overtakes the other requests for the team, so each is judged when its turn comes. */
+/* Returns the set of the requests that a joint one stands for; empty if it cannot be approved. */
+static uint32_t parts_of(struct tool_requests *r, const struct pl_waiting_list *all,
+                         struct pl_waiting *joint)
+{
+    uint32_t set = 0;
+    if (pl_waiting_is_overtaken(joint, r->team) ||
+        pl_waiting_load(joint, r->keys.hsm, r->team) != PL_OK)
+        return 0;
+    for (size_t i = 0; i < all->n; i++)
+        if (pl_waiting_joins(pl_waiting_about(joint), pl_waiting_about(all->at[i])))
+            set |= 1U << i;
+    return set;
+}
+
+/* A new roster overtakes the other requests for the team, so each is judged when its turn comes.
+ * The member's own come in a second pass, which can then renew them. */
 static int approve_each(struct tool_requests *r, const struct pl_waiting_list *all)
 {
     int worst = TOOL_DONE;
-    for (size_t i = 0; i < all->n; i++) {
+    uint32_t joined = 0;
+    for (size_t turn = 0, shown = 0; turn < 2 * all->n; turn++) {
+        const size_t i = turn % all->n;
         const struct review v = review_of(r, all->at[i], NULL);
         const struct pl_waiting_info *info = pl_waiting_about(v.w);
+        const bool is_own = strcmp(info->requester, tool_requests_member(r)) == 0;
+        if (is_own != (turn >= all->n) || joined >> i & 1)
+            continue;
+        const uint32_t parts = info->parts ? parts_of(r, all, v.w) : 0;
+        if (info->parts && !parts && !info->in_force)
+            continue;
+        joined |= parts;
         (void)fflush(stdout);
-        (void)fputs(i ? "\n" : "", stderr);
-        const bool is_known_void = awaits_requester(&v) && info->error != PL_OK;
-        if (is_known_void)
-            tool_note(r->t, "%s from %s is void: %s", v.subject, info->requester, info->cause);
-        const int code = is_known_void ? TOOL_DONE : review(&v);
+        (void)fputs(shown++ ? "\n" : "", stderr);
+        const int code = review(&v);
         worst = code > worst ? code : worst;
     }
     if (!all->n)

@@ -167,7 +167,7 @@ static pl_err renew(struct tool_asking *a)
     struct pl_waiting *next PL_CLEANUP(pl_waiting_cleanup) = NULL;
     struct pl_waiting *old = a->request;
     PL_TRY(tool_requests_reopen(&a->session));
-    PL_TRY(tool_requests_renew(&next, &a->session, old));
+    PL_TRY(tool_requests_renew(&next, &a->session, old, false));
     if (tool_requests_are_done(&a->session))
         return examine(a);
     PL_TRY(tool_requests_replace(&a->session, old, next));

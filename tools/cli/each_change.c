@@ -542,6 +542,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
     }
     code = send_one(&r, &k, &approvals);
     if (code < 0) {
+        e->t->request_waits = r.asking.state == TOOL_ASKED;
         code = c->one.print(&k);
         (void)fflush(stdout);
         if (r.asking.state == TOOL_ASKED)

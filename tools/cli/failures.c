@@ -1,4 +1,5 @@
 #include "tools/cli/failures.h"
+#include "pleiad/approval.h"
 #include "base/message.h"
 #include "pleiad/restore.h"
 
@@ -15,18 +16,27 @@ static bool has_one_cause(const struct pl_report *r)
     return r->vaults > 1;
 }
 
+/* A vault ends such a denial with the remedy for callers whose request cannot wait. */
+static struct pl_report_vault without_wrong_advice(const struct tool *t, struct pl_report_vault v)
+{
+    char *clause = strrchr(v.detail, ';');
+    if (t->request_waits && clause && strstr(clause, PL_DETAIL_NEEDS_APPROVAL))
+        *clause = '\0';
+    return v;
+}
+
 void tool_print_report(const struct tool *t, const struct pl_report *report)
 {
-    const struct pl_report_vault *first = report->vault;
+    struct pl_report_vault v = without_wrong_advice(t, report->vault[0]);
     char line[PL_REPORT_LINE];
     if (has_one_cause(report) && !(tool_takes(t, "report") && tool_flag(t, "report"))) {
-        pl_vault_message(line, sizeof(line), pl_err_code(first->why), first->detail,
-                         first->request_id);
-        tool_note(t, "all %zu vaults: %s [%s]", report->vaults, line, pl_error_name(first->why));
+        pl_vault_message(line, sizeof(line), pl_err_code(v.why), v.detail, v.request_id);
+        tool_note(t, "all %zu vaults: %s [%s]", report->vaults, line, pl_error_name(v.why));
         return;
     }
     for (size_t i = 0; i < report->vaults; i++) {
-        pl_report_line(line, &report->vault[i]);
+        v = without_wrong_advice(t, report->vault[i]);
+        pl_report_line(line, &v);
         tool_note(t, "%s", line);
     }
 }

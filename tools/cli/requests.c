@@ -258,11 +258,40 @@ bool tool_requests_are_done(const struct tool_requests *r)
 
 /* ---- Renewing -------------------------------------------------------------------------------- */
 
-pl_err tool_requests_renew(struct pl_waiting **out, struct tool_requests *r,
-                           const struct pl_waiting *old)
+static pl_err redraft(struct pl_approval **out, struct tool_requests *r,
+                      const struct pl_waiting *old)
 {
+    char cause[256];
+    struct pl_approval *roster = pl_waiting_roster(old);
+    const pl_err e = pl_team_redraft(out, r->team, &roster, 1);
+    if (pl_err_code(e) != PL_E_TEAM_CHANGE)
+        return e;
+    (void)snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
+    return pl_hsm_explain(PL_FAIL(ROSTER_STALE),
+                          "another change of the team has overtaken it, and %s must repeat the "
+                          "command%s%s",
+                          pl_waiting_about(old)->requester, *cause ? ": " : "", cause);
+}
+
+pl_err tool_requests_sign_roster(const struct tool_requests *r, struct pl_approval *roster)
+{
+    const pl_err e = pl_approval_sign(roster, r->key);
+    return pl_err_code(e) == PL_E_TEAM_ROLE ? PL_OK : e;
+}
+
+pl_err tool_requests_renew(struct pl_waiting **out, struct tool_requests *r,
+                           const struct pl_waiting *old, bool redrafts)
+{
+    struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
+    *out = NULL;
     PL_TRY(tool_requests_key(r));
+    if (redrafts)
+        PL_TRY(redraft(&roster, r, old));
+    if (redrafts && !roster && !pl_waiting_about(old)->keys)
+        return PL_OK;
     PL_TRY(pl_waiting_renew(out, old, r->keys.hsm, r->key));
+    if (redrafts)
+        PL_TRY(pl_waiting_set_roster(*out, roster));
     PL_TRY(tool_requests_examine(r, old));
     return pl_waiting_check(*out, r->team);
 }

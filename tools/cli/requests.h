@@ -37,9 +37,15 @@ const char *tool_requests_member(const struct tool_requests *r);
 PL_CHECKED pl_err tool_requests_examine(struct tool_requests *r, const struct pl_waiting *w);
 /* After that: whether every key has the change. */
 bool tool_requests_are_done(const struct tool_requests *r);
-/* pl_waiting_renew() in the member's name, which examines the old request. It is not sealed yet. */
+/* pl_waiting_renew() in the member's name, which examines the old request. It is not sealed yet.
+ * With `redrafts`, its roster follows the present one, and *out is NULL if that leaves nothing to
+ * ask for. ROSTER_STALE if the change cannot be made on the present roster. */
 PL_CHECKED pl_err tool_requests_renew(struct pl_waiting **out, struct tool_requests *r,
-                                      const struct pl_waiting *old);
+                                      const struct pl_waiting *old, bool redrafts);
+/* Signs a roster that the member requests. Any member may ask, so one who is no administrator
+ * succeeds without signing. */
+PL_CHECKED pl_err tool_requests_sign_roster(const struct tool_requests *r,
+                                            struct pl_approval *roster);
 /* Seals and posts `next`, and then removes `old`. */
 PL_CHECKED pl_err tool_requests_replace(struct tool_requests *r, struct pl_waiting *old,
                                         struct pl_waiting *next);

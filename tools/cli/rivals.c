@@ -12,7 +12,7 @@ static bool is_rival(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_t
                      const struct pl_approval *roster)
 {
     const struct pl_waiting_info *info = pl_waiting_about(w);
-    if (info->error != PL_OK || info->serial != pl_team_about(team)->serial)
+    if (info->error != PL_OK || info->parts || info->serial != pl_team_about(team)->serial)
         return false;
     if (info->keys && (pl_waiting_load(w, hsm, team) != PL_OK || !pl_waiting_roster(w)))
         return false;
@@ -34,6 +34,17 @@ static void remove_completed(const struct pl_waiting_list *all, struct pl_hsm *h
     }
 }
 
+static const struct pl_waiting_info *find_own(const struct pl_waiting_list *all,
+                                              const struct pl_approval *roster)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const struct pl_waiting_info *info = pl_waiting_about(all->at[i]);
+        if (memcmp(info->id, pl_approval_about(roster)->challenge, sizeof(info->id)) == 0)
+            return info;
+    }
+    return NULL;
+}
+
 void tool_rivals_find(struct tool_rivals *out, const char *folder, const struct pl_team *team,
                       const struct pl_approval *roster)
 {
@@ -43,10 +54,15 @@ void tool_rivals_find(struct tool_rivals *out, const char *folder, const struct 
                                                 .connections = 1, .deadline_ms = DEADLINE_MS));
     if (e == PL_OK)
         e = pl_waiting_list(&all, hsm);
-    out->n = 0;
-    for (size_t i = 0; e == PL_OK && i < all.n; i++)
-        if (is_rival(all.at[i], hsm, team, roster))
-            out->at[out->n++] = *pl_waiting_about(all.at[i]);
+    const struct pl_waiting_info *own = e == PL_OK ? find_own(&all, roster) : NULL;
+    out->n = out->joint.parts = 0;
+    for (size_t i = 0; e == PL_OK && i < all.n; i++) {
+        const struct pl_waiting_info *other = pl_waiting_about(all.at[i]);
+        if (own && pl_waiting_joins(other, own))
+            out->joint = *other;
+        if (!(own && pl_waiting_joins(own, other)) && is_rival(all.at[i], hsm, team, roster))
+            out->at[out->n++] = *other;
+    }
     if (e == PL_OK)
         remove_completed(&all, hsm, team);
     pl_failure_clear();
@@ -55,8 +71,8 @@ void tool_rivals_find(struct tool_rivals *out, const char *folder, const struct 
 void tool_rivals_tell(const struct tool *t, const struct tool_rivals *rivals)
 {
     for (const struct pl_waiting_info *r = rivals->at; r < rivals->at + rivals->n; r++)
-        tool_note(t, "warning: request %s is now void; tell %s to make that change again", r->code,
-                  r->requester);
+        tool_note(t, "request %s from %s is now overtaken; `pleiad approve` offers to renew it",
+                  r->code, r->requester);
 }
 
 void tool_warn_of_rivals(const struct tool *t, const struct pl_team *team,
@@ -64,9 +80,13 @@ void tool_warn_of_rivals(const struct tool *t, const struct pl_team *team,
 {
     struct tool_rivals rivals;
     tool_rivals_find(&rivals, tool_home_name(t), team, roster);
+    if (rivals.joint.parts)
+        tool_note(t, "this is one of %zu changes by %s, which `pleiad approve %s` approves at once",
+                  rivals.joint.parts, rivals.joint.requester, rivals.joint.code);
     for (const struct pl_waiting_info *r = rivals.at; r < rivals.at + rivals.n; r++)
-        tool_note(t,
-                  "warning: %s's request %s also changes the team, and whichever of the two is "
-                  "completed first makes the other void",
-                  r->requester, r->code);
+        if (!pl_waiting_joins(&rivals.joint, r))
+            tool_note(t,
+                      "%s's request %s also changes the team, so whichever of the two is approved "
+                      "second must be signed again",
+                      r->requester, r->code);
 }

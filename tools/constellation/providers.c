@@ -136,16 +136,43 @@ static void inspect(struct member *m, struct pl_app *app, struct pl_span item)
     memcpy(m->id, id, sizeof(id));
 }
 
+static bool awaits_authority(const struct member *m)
+{
+    return m->unseen && pl_err_code(m->unseen) == PL_E_UNTRUSTED_ROOT;
+}
+
 static void show_vault(FILE *out, const struct member *m)
 {
     if (m->unseen)
         (void)fprintf(out, "provider   NOT VERIFIED for the vault %.16s: %s\n", m->id,
-                      pl_err_code(m->unseen) == PL_E_UNTRUSTED_ROOT
-                          ? "the team has not yet accepted its enrolment authority"
-                          : pl_code_text(pl_err_code(m->unseen)));
+                      pl_code_text(pl_err_code(m->unseen)));
     else if (m->joins)
         (void)fprintf(out, "provider   %s for the new vault %.16s, as its evidence shows\n",
                       pl_provider_text(provider_of(m)), m->id);
+}
+
+/* The usual cases take one line for all vaults. */
+static void show_members(FILE *out, const struct record *r)
+{
+    size_t awaiting = 0, joining = 0, unnamed = 0;
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        awaiting += awaits_authority(m);
+        joining += m->joins && !m->unseen;
+        unnamed += m->joins && !m->unseen && provider_of(m) == PL_PROVIDER_NONE;
+    }
+    const bool are_unnamed = unnamed > 1 && unnamed == joining;
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if (m->unseen ? !awaits_authority(m) : !are_unnamed)
+            show_vault(out, m);
+    if (are_unnamed)
+        (void)fprintf(out, "provider   none for the %zu new vaults, as their evidence shows\n",
+                      unnamed);
+    if (awaiting)
+        (void)fprintf(
+            out,
+            "provider   NOT VERIFIED for %zu vault%s, which is usual with a new enrolment "
+            "authority and no reason to stop\n",
+            awaiting, awaiting == 1 ? "" : "s");
 }
 
 static pl_err show_vaults(FILE *out, const struct tool *t, struct pl_span before,
@@ -169,8 +196,8 @@ static pl_err show_vaults(FILE *out, const struct tool *t, struct pl_span before
         struct member *m = &r->member[r->members++];
         inspect(m, team.app, item);
         m->joins = !lists_vault(before, m->id);
-        show_vault(out, m);
     }
+    show_members(out, r);
     put_warnings(&w, r, next);
     if (w.n)
         (void)fprintf(out, "provider   %s\n", warnings);

@@ -14,7 +14,7 @@ struct check {
     const struct tool *t;
     struct pl_span present, next; /* the rosters */
     char open[NEW_MAX][HEX_SIZE]; /* the new TPMs that nothing has confirmed yet */
-    size_t n;
+    size_t n, seen;               /* their number, and that of those which hosts have shown */
 };
 
 /* False if the digest is not among the open ones. */
@@ -76,7 +76,7 @@ static void check_host(struct check *ck, const char *endpoint)
     if (code >= 0 && ssh_takes(endpoint) && !tool_nth_if_taken(ck->t, "yes", 0))
         ask_operator(digest, endpoint);
     if (*digest && confirm(ck, digest))
-        tool_note(ck->t, "%s: its host has the new TPM %.16s", endpoint, digest);
+        ck->seen++;
     else if (*digest && !tpms_has(ck->present, digest))
         tool_note(ck->t, "%s: its host has the TPM %s, which the request does NOT list", endpoint,
                   digest);
@@ -135,6 +135,9 @@ int tool_check_new_tpms(const struct tool *t, const struct pl_approval *request)
         check_hosts(&ck, ck.next, ck.present, true);
         check_hosts(&ck, ck.present, ck.next, false);
     }
+    if (ck.seen)
+        tool_note(t, "the vaults' hosts have confirmed %zu new TPM%s", ck.seen,
+                  ck.seen == 1 ? "" : "s");
     if (ck.n == 0)
         return -1;
     tool_fail_as(

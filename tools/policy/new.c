@@ -47,10 +47,11 @@ struct draft {
     const struct purpose *purpose;
     struct pl_wr text;
     struct tool_team team;     /* open if the folder is a team's */
-    struct tool_client client; /* if it has a name, it is the only principal; no option is read */
-    bool drafts_auditors;      /* the next roster adds the group `auditors` */
-    const char *application;   /* whose list of builds is the only app; NULL: those of --app */
-    char approvals[128];       /* the member that asks for approvals; empty without approvers */
+    struct tool_client client; /* a principal in place of the options, if it has a name */
+    bool reads_options;
+    bool drafts_auditors;    /* the next roster adds the group `auditors` */
+    const char *application; /* whose list of builds is the only app; NULL: those of --app */
+    char approvals[128];     /* the member that asks for approvals; empty without approvers */
 };
 
 struct member {
@@ -78,7 +79,7 @@ static const char *nth_value(const struct draft *d, const struct group *g, unsig
 {
     if (g == &apps && d->application)
         return i == 0 ? d->application : NULL;
-    if (!d->client.name)
+    if (d->reads_options)
         return tool_nth(d->t, g->option, i);
     return g == &clients && i == 0 ? d->client.name : NULL;
 }
@@ -494,20 +495,29 @@ static const struct purpose *find_purpose(const char *word)
     return NULL;
 }
 
+static int write_for_team(struct pl_wr *out, struct draft *d, const char *kind)
+{
+    d->purpose = find_purpose(kind);
+    d->text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    PL_ASSERT(d->purpose);
+    const int code = write_policy(d);
+    put(d, "\n");
+    *out = d->text;
+    return code < 0 ? check_policy(d) : code;
+}
+
 int tool_policy_for_client(struct tool *t, struct pl_wr *out, const struct tool_team *team,
                            const char *kind, struct tool_client client, bool has_auditors)
 {
-    struct draft d = {.t = t,
-                      .purpose = find_purpose(kind),
-                      .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES),
-                      .team = *team,
-                      .client = client,
-                      .drafts_auditors = has_auditors};
-    PL_ASSERT(d.purpose);
-    const int code = write_policy(&d);
-    put(&d, "\n");
-    *out = d.text;
-    return code < 0 ? check_policy(&d) : code;
+    struct draft d = {.t = t, .team = *team, .client = client, .drafts_auditors = has_auditors};
+    return write_for_team(out, &d, kind);
+}
+
+int tool_policy_for_application(struct tool *t, struct pl_wr *out, const struct tool_team *team,
+                                const char *kind, const char *application)
+{
+    struct draft d = {.t = t, .team = *team, .application = application};
+    return write_for_team(out, &d, kind);
 }
 
 static int read_application(struct draft *d)
@@ -560,7 +570,8 @@ static int read_options(struct draft *d)
 
 int tool_policy_new_run(struct tool *t)
 {
-    struct draft d PL_CLEANUP(draft_free) = {.t = t, .text = pl_wr_heap(2 * PL_POLICY_BYTES)};
+    struct draft d PL_CLEANUP(draft_free) = {
+        .t = t, .text = pl_wr_heap(2 * PL_POLICY_BYTES), .reads_options = true};
     int code = read_application(&d);
     if (code < 0)
         code = read_options(&d);

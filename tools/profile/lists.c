@@ -1,6 +1,9 @@
 #include "tools/profile/lists.h"
+#include "platform/platform.h"
 #include "private/builds.h"
 #include "private/cleanup.h"
+#include "private/templates.h"
+#include "tools/policy_new.h"
 #include "tools/seats.h"
 #include "tools/team/team.h"
 #include "private/new_name.h"
@@ -345,12 +348,46 @@ static int prepare_file(struct list *l, struct tool *t)
     return draft_promotion(l, t->args[0], name, (struct pl_bytes){profile.p, profile.n});
 }
 
+static pl_err save_template(const char *path, struct pl_span text)
+{
+    struct pl_wr earlier PL_CLEANUP(pl_wr_free) = {0};
+    if (tool_read(&earlier, path, text.n + 1) == PL_OK && pl_span_eq(pl_wr_span(&earlier), text))
+        return PL_OK;
+    return pl_file_write(path, text, 0644, PL_FILE_NEW);
+}
+
+/* A running application may depend on another template of this name, so that stays approved. */
+static int draft_template(struct list *l, const char *kind)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char name[64], path[sizeof(name) + sizeof(".json")];
+    (void)snprintf(name, sizeof(name), "%s-%s", l->application, kind);
+    (void)snprintf(path, sizeof(path), "%s.json", name);
+    const int code = tool_policy_for_application(l->t, &text, &l->team, kind, l->application);
+    if (code >= 0)
+        return code;
+    const struct pl_bytes policy = {text.p, text.n};
+    pl_err e =
+        pl_team_versions_of(l->team.team, name)
+            ? pl_team_add_template(l->team.team, name, policy)
+            : pl_team_change(l->team.team, &PL_TEAM_CHANGE(.policy_name = name, .policy = policy));
+    if (e != PL_OK)
+        return tool_use_fail(l->t, "--template", e);
+    e = save_template(path, pl_wr_span(&text));
+    if (e != PL_OK)
+        return tool_fail(l->t, path, e);
+    tool_note(l->t, "the application needs %s to create its keys", path);
+    return -1;
+}
+
 int tool_list_promote(struct tool *t)
 {
     struct list l PL_CLEANUP(list_end) = {0};
     if (is_given(t, "to") && is_given(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = is_given(t, "name") ? prepare_file(&l, t) : prepare_proposal(&l, t);
+    for (unsigned i = 0; code < 0 && tool_nth(t, "template", i); i++)
+        code = draft_template(&l, tool_nth(t, "template", i));
     if (code >= 0)
         return code;
     const uint64_t serial = pl_team_about(l.team.team)->serial;

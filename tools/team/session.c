@@ -3,14 +3,17 @@
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/roster_warnings.h"
+#include "private/summary.h"
 #include "tools/team/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
+#include "tools/cli/joint.h"
 #include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
+#include "tools/cli/screen.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
 #include "tools/team/leaving.h"
@@ -320,6 +323,7 @@ static int ask_colleagues(struct tool *t, struct tool_team *team, const struct p
         tool_ask(&a, t);
     if (a.state == TOOL_UNASKED)
         return tool_asking_exit(&a, leave_request(t, team, request, NULL));
+    tool_join_requests(&a.session);
     tool_warn_of_rivals(t, team->team, pl_waiting_roster(a.request));
     if (tool_is_typed(t) && team->waits) {
         const int code = tool_asking_wait(&a);
@@ -437,6 +441,7 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 static pl_err show_request(struct pl_approval **out, const struct tool *t, struct tool_team *team)
 {
     const char *given = tool_nth_if_taken(t, "reason", 0), *caveat = team->caveat;
+    struct pl_hsm_result *summary PL_CLEANUP(pl_result_cleanup) = NULL;
     char reason[2048];
     given = given ? given : team->reason;
     snprintf(reason, sizeof(reason), "%s%s%s", caveat ? caveat : "", caveat && given ? " " : "",
@@ -444,8 +449,12 @@ static pl_err show_request(struct pl_approval **out, const struct tool *t, struc
     PL_TRY(pl_team_request(team->team, reason, out));
     if (!*out)
         return PL_OK;
-    fprintf(stderr, "%s\n%s%s", pl_approval_about(*out)->display, caveat ? caveat : "",
-            caveat ? "\n" : "");
+    if (tool_is_brief(t))
+        PL_TRY(pl_roster_change_summary(&summary, *out));
+    fprintf(stderr, "%s\n%s%s",
+            summary ? (const char *)pl_hsm_result_bytes(summary, NULL)
+                    : pl_approval_about(*out)->display,
+            caveat ? caveat : "", caveat ? "\n" : "");
     return PL_OK;
 }
 

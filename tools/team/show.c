@@ -2,7 +2,9 @@
 #include "api/api.h"
 #include "policy/team/annex.h"
 #include "private/builds.h"
+#include "private/holds.h"
 #include "private/templates.h"
+#include "tools/cli/screen.h"
 #include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
@@ -44,7 +46,7 @@ static pl_err print_members(const struct page *p)
     pl_err e = PL_OK;
     for (size_t i = 0; e == PL_OK && i < p->m.members.n; i++) {
         const struct pl_api_team_member *m = &p->m.members.v[i];
-        char groups[64 * 32 + 1], key[17];
+        char groups[64 * 32 + 1], key[17], suspension[PL_HOLD_TEXT_SIZE];
         struct pl_wr w = pl_wr_fixed(groups, sizeof(groups));
         uint8_t digest[32] = {0};
         size_t passkeys = 0;
@@ -54,7 +56,9 @@ static pl_err print_members(const struct page *p)
         for (size_t k = 0; k < p->m.passkeys.n; k++)
             passkeys += strcmp(p->m.passkeys.v[k].member, m->name) == 0;
         tool_cell(&table, m->name);
-        tool_cell(&table, maintains ? PL_ROLE_MAINTAINER : pl_api_role_word(m->role));
+        const bool marks = tool_columns() && pl_team_suspension(suspension, p->team, m->name);
+        tool_cellf(&table, "%s%s", maintains ? PL_ROLE_MAINTAINER : pl_api_role_word(m->role),
+                   marks ? ", SUSPENDED" : "");
         tool_cell(&table, m->has_key ? key : "-");
         tool_cellf(&table, "%zu", passkeys);
         tool_cell(&table, *groups ? groups : "-");
@@ -109,7 +113,18 @@ static void print_applications(const struct pl_team *team)
 {
     const char *application, *name;
     for (size_t i = 0; pl_team_listed_build(team, i, &application, &name); i++)
-        printf("app     %s lists the build %s\n", application, name);
+        printf("app     %s lists the build %s%s\n", application, name,
+               pl_team_has_retired(team, i) ? ", which is RETIRED" : "");
+}
+
+static void tell_suspensions(const struct page *p)
+{
+    char text[PL_HOLD_TEXT_SIZE];
+    for (size_t i = 0; !tool_columns() && i < p->m.members.n; i++)
+        if (pl_team_suspension(text, p->team, p->m.members.v[i].name))
+            tool_note(p->t, "%s", text);
+    if (pl_team_suspension(text, p->team, NULL))
+        tool_note(p->t, "%s", text);
 }
 
 static size_t count_admins(const struct pl_api_roster *m)
@@ -137,6 +152,7 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     char id[65], digest[17];
     pl_hex(id, PL_ARR(info->id));
     pl_hex(digest, pl_span(info->roster_sha256, 8));
+    (void)!pl_team_read_holds(p->team); /* if too few vaults answer, the command says so */
     fputs("team    ", stdout);
     tool_put(stdout, info->name);
     printf(
@@ -150,6 +166,7 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);
     print_builds(p);
     print_applications(p->team);
+    tell_suspensions(p);
     return PL_OK;
 }
 

@@ -126,6 +126,8 @@ void pl_request_manifest_write(struct pl_wr *out, const struct pl_waiting_info *
     pl_jw_put_time(&j, "lapses", info->lapses_s);
     pl_jw_put_raw(&j, "marks", m->marks);
     pl_jw_put_text(&j, "op", info->op);
+    if (info->parts)
+        pl_jw_put_hex(&j, "parts", pl_span(info->part, info->parts * sizeof(*info->part)));
     pl_jw_put_u64(&j, "serial", info->serial);
     pl_jw_put_hex(&j, "team", pl_span(team, 32));
     pl_jw_put_text(&j, "typ", PL_MANIFEST_TYP);
@@ -138,6 +140,26 @@ static bool read_hex(uint8_t out[static 32], struct pl_span object, const char *
     struct pl_json j;
     return pl_json_plain(pl_json_at(&j, object, name), &digits) &&
            pl_unhex(out, 32, digits) == PL_OK;
+}
+
+static void read_parts(struct pl_waiting_info *info, struct pl_span text)
+{
+    struct pl_span digits = {0};
+    struct pl_json j;
+    if (info->keys || !pl_json_plain(pl_json_at(&j, text, "parts"), &digits))
+        return;
+    const size_t parts = digits.n / (2 * sizeof(*info->part));
+    if (parts <= PL_WAITING_PARTS &&
+        pl_unhex((uint8_t *)info->part, parts * sizeof(*info->part), digits) == PL_OK)
+        info->parts = parts;
+}
+
+bool pl_waiting_joins(const struct pl_waiting_info *joint, const struct pl_waiting_info *part)
+{
+    for (size_t i = 0; i < joint->parts; i++)
+        if (memcmp(joint->part[i], part->id, sizeof(part->id)) == 0)
+            return strcmp(joint->requester, part->requester) == 0;
+    return false;
 }
 
 /* The operation is printed, so it may have only the letters of op.def. */
@@ -159,6 +181,7 @@ static bool read_members(struct pl_waiting_info *info, struct pl_request_manifes
     m->marks = pl_json_member(text, "marks");
     m->has_descriptor = read_hex(m->descriptor_sha256, text, "descriptor_sha256");
     info->keys = (size_t)keys;
+    read_parts(info, text);
     pl_request_code(info->code, info->id);
     return valid && !info->op[strspn(info->op, "abcdefghijklmnopqrstuvwxyz0123456789_")];
 }
@@ -210,8 +233,8 @@ void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *rost
         return;
     if (info->serial && info->serial < roster->m.serial)
         (void)pl_request_refuse(info, PL_FAIL(ROSTER_STALE),
-                                "another change of the team has overtaken it, so its requester "
-                                "must make the change again");
+                                "another change of the team has overtaken it; if its change is "
+                                "missing, `pleiad approve` asks for that again");
     else if (info->serial > roster->m.serial)
         (void)pl_request_refuse(info, PL_FAIL(ROSTER_FORK),
                                 "it replaces roster %llu, and this folder knows only roster %llu; "
@@ -258,4 +281,10 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info)
     pl_jw_put_bool(j, "roster", info->serial != 0);
     pl_jw_put_bool(j, "in_force", info->in_force);
     pl_jw_put_i64(j, "time", info->date_s);
+    if (!info->parts)
+        return;
+    pl_jw_put_open(j, "joins", '[');
+    for (size_t i = 0; i < info->parts; i++)
+        pl_jw_hex(j, PL_ARR(info->part[i]));
+    pl_jw_close(j, ']');
 }

@@ -68,7 +68,4 @@ bool pl_request_is_overtaken(const struct pl_waiting_info *info, const struct pl
 pl_err pl_request_refuse(struct pl_waiting_info *info, pl_err e, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The first 60 bits of a digest, as twelve digits of Crockford's base 32 in groups of four. */
-void pl_request_code(char out[static 15], const uint8_t digest[static 32]);
-
 #endif

@@ -52,6 +52,12 @@ def the_guide():
        len(commands) <= 14 and not any(re.search(r'[;|&`]|\$\(', command) for _, command in commands), commands)
     approval, = (screen for (_, command), screen in zip(commands, screens) if ' approve ' in command)
     ok('one approval brings the vaults into service', 'all 4 vaults serve' in approval, approval)
+    summary = approval.partition('Approve this request?')[0]
+    ok('the signer reads at most 30 lines', summary.count('\n') <= 30 and
+       not re.search(r'0\.3\.0|parcel|annex|vouch', summary), summary)
+    ok('which name every widening', all(word in summary for word in (
+        'keeper-audit as a user, group auditors', 'QUORUM of 2', 'any 2 of the 3 custodians', 'pcr_digest',
+        'host_readable', 'root certificate', 'transit.shop, let shop create', 'export', 'DELETE', 'host4')), summary)
     shown = re.findall(r'key (\w{40,64})', ' '.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
     ok("the signer has seen every sender's fingerprints", len(shown) == 9 and all(one in approval for one in shown),
        shown, approval)
@@ -151,11 +157,14 @@ def restore_by_operators():
     tpms = [' --tpm ' + digest for digest in hosts.on(FOUR, 'pleiad tpm key --digest').split()]
     status, screen = attempt('Cy', f'pleiad approve {file} --tpm {"0" * 64}' + ''.join(tpms[1:]))
     ok('the signer still checks each TPM', status == 1 and 'Type yes' not in screen, screen)
-    run('Cy', f'pleiad approve {file}' + ''.join(tpms))
+    screen = run('Cy', f'pleiad approve {file}' + ''.join(tpms))
+    ok('the signer learns which doubts are a reason to stop', 'STOP only if a vault' in screen and
+       screen.count('NOT VERIFIED') == screen.count('no reason to stop') <= 1, screen)
     for who in 'Cy', 'Ben':
         run(who, f'pleiad restore --open {file}')
     run('Ben', 'pleiad restore backups')
-    run('Cy', f'pleiad approve {file}')
+    screen = run('Cy', f'pleiad approve {file}')
+    ok('and again when confirming', 'STOP if there is a newer backup' in screen and 'UNCHECKED' not in screen, screen)
     status, screen = attempt('Ann', 'pleiad sign --key release team.json > restored.signature')
     ok('the restored key signs', status == 0, screen)
     run('Ann', 'console host1 pleiad tee profile > v1.profile')

@@ -56,7 +56,7 @@ def on_request():
     done = approve('cy', code)
     ok('the quorum lists the TPMs, and the signer has checked each', done.returncode == 0 and
        sorted(profiles()['custom-tpm']) == sorted(on(FOUR, 'pleiad tpm key --digest').split()) and
-       said(done).count('its host has the new TPM') == 4, said(done), profiles())
+       'confirmed 4 new TPMs' in said(done), said(done), profiles())
     ok('that needs no new configuration', roster()['config'] == config)
     ok('the status no longer warns of the authority', 'forge' not in said(at('cy', 'status')))
     before = roster()

@@ -309,8 +309,8 @@ def update():
     works('all is well', team.at('ben', 'status'))
 
 
-def void_requests(team):
-    return [piece['text'].split()[1] for piece in team.status()['advice'] if 'is void' in piece['text']]
+def overtaken_requests(team):
+    return [piece['text'].split()[1] for piece in team.status()['advice'] if 'is overtaken' in piece['text']]
 
 
 def overtaken():
@@ -326,25 +326,27 @@ def overtaken():
        f'{file} had an earlier request' in told, told)
     refused('a signer is warned before the question', team.at('cy', 'approve', second), f'request {first} also changes')
     told = works('one of two rivals is approved', approve(team, 'cy', second))
-    ok('and its signer learns that the other is void', f'request {first} is now void; tell ann' in told and
-       f'{second} is now void' not in told, told)
-    ok('which no longer waits', waiting(team) == [])
-    refused('and is refused', approve(team, 'cy', first), 'overtaken', 'ROSTER_STALE')
-    works("it does not fail a colleague's further approvals", team.at('cy', 'approve'))
-    ok('the status still tells its requester', void_requests(team) == [first], team.status())
-    refused('whose own command removes it', team.at('ann', 'approve'), 'overtaken')
-    ok('from the status', void_requests(team) == [])
+    ok('and its signer learns that the other is overtaken', f'request {first} from ann is now overtaken' in told and
+       told.count('now overtaken') == 1, told)
+    ok('as does the status', waiting(team) == [] and overtaken_requests(team) == [first], team.status())
+    done = approve(team, 'cy', first)
+    refused('approving it asks for the change again', done, 'ROSTER_STALE', 'Add dora', 'waits for 1 more')
+    ok("its requester's earlier signature does not count", 'dora' not in members(team) and not overtaken_requests(team))
+    works('any other administrator completes it', approve(team, 'ann', CODE.search(done.stderr)[1]))
+    ok('both changes are in force', 'dora' in members(team) and 'eli' in members(team))
 
     applied = ask(team, 'ann', 'team', 'add', '--group', 'first', 'ben')
     team.does('ben', 'approve', next(name for name in glob.glob('roster-*.json') if '"first"' in read(name)), '--yes')
-    removal = ask(team, 'cy', 'team', 'remove', 'agent2')
-    told = said(team.at('ann', 'team', 'add', '--group', 'second', 'ben', *team.quorum()))
-    ok('a change that has its quorum at once names what it voids', f'request {removal} is now void; tell cy' in told,
+    removal = ask(team, 'cy', 'team', 'remove', 'dora')
+    told = said(team.at('ann', 'team', 'add', '--role', 'creator', 'dora', *team.quorum()))
+    ok('a change that has its quorum at once names what it overtakes', f'request {removal} from cy is now' in told,
        told)
-    ok('a request that was completed from its file is not called void',
-       void_requests(team) == [removal] and applied not in told, team.status())
+    ok('a request that was completed from its file is not called overtaken',
+       overtaken_requests(team) == [removal] and applied not in told, team.status())
+    refused('a conflicting request is not renewed', approve(team, 'ben', removal), 'the member dora', 'cy must repeat')
+    works("it does not fail a colleague's further approvals", team.at('ben', 'approve'))
     team.does('cy', 'approve', '--decline', removal)
-    ok('the advised command removes the note', void_requests(team) == [])
+    ok('the advised command removes the note', overtaken_requests(team) == [])
     team.does('ann', 'team', 'add', '--group', 'third', 'ben', *team.quorum())
     ok('the next change removes the completed request', team.does('cy', 'approve', '--json').strip() == '[]')
 
@@ -366,6 +368,71 @@ def overtaken():
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
     team.does('ben', 'team', 'add', f'ann={team.join("laptop")}', '--sign-with', team.folder('cy') + '/identity.pem')
     refused("the request of a key that has left is refused", team.at('ben', 'approve'), 'present member')
+
+
+def roster(team):
+    return json.loads(team.does('cy', 'team', 'show', '--json'))['roster']
+
+
+def groups(team):
+    return {group['name']: group['members'] for group in roster(team)['groups']}
+
+
+def approves_all(team, who, questions=1):
+    typed = Typed(team, who, 'approve', typing='yes\n' * questions)
+    ok(f'{who} answers {questions} time(s)', typed.ends() == 0 and typed.screen.count('Type yes') == questions,
+       typed.screen)
+    return typed.screen
+
+
+def several():
+    """Changes that are asked for while Ben is away."""
+    team = Reference()
+    create(team, 'release')
+    team.does('ann', 'team', 'add', 'dora=' + team.join('dora'), 'fay=' + team.join('fay'), *team.quorum())
+    team.does('cy', 'team', 'suspend', 'agent1', 'agent2')
+    team.does('ann', 'policy', 'new', 'signing', '--client', 'dora', '--out', 'dora.json')
+    serial = roster(team)['serial']
+    ask(team, 'ann', 'team', 'add', 'eli=' + team.join('eli'), '--group', 'builders', '--reason', 'new colleague')
+    declined = ask(team, 'ann', 'team', 'add', '--role', 'admin', 'dora')
+    ask(team, 'ann', 'team', 'resume', 'agent1')
+    ask(team, 'ann', 'team', 'add', '--policy', 'dora.json', 'for-dora')
+    withdrawn = ask(team, 'ann', 'team', 'set', '--replicas', '2')
+    ask(team, 'ann', 'team', 'remove', 'fay')
+    ok('the status lists each change once', len(waiting(team)) == 6, team.status())
+    team.does('ann', 'approve', '--decline', withdrawn)
+    team.does('ben', 'approve', '--decline', declined)
+    screen = approves_all(team, 'ben')
+    ok('Ben has seen the four that are left', all(text in screen for text in (
+        'Add eli', 'new colleague', 'agent1', 'for-dora', 'Remove fay')) and 'ADMIN' not in screen, screen)
+    now = roster(team)
+    roles = {member['name']: member['role'] for member in now['members']}
+    ok('one roster has exactly those', now['serial'] == serial + 1 and groups(team)['builders'] == ['eli'] and
+       'fay' not in roles and 'for-dora' in members(team) and (roles['dora'], now['replicas']) == ('user', 3), now)
+    ok('only the resumed agent works again', [team.at(agent, 'key', 'create', '--type', 'ed25519', '--name', agent)
+                                              .returncode == 0 for agent in ('agent1', 'agent2')] == [True, False])
+    ok('no request is left in the records', not Records(team, 'cy').read())
+
+    ask(team, 'ann', 'team', 'add', '--role', 'creator', 'eli')
+    told = said(team.at('ann', 'team', 'remove', 'eli'))
+    listed = json.loads(team.does('ben', 'approve', '--json'))
+    ok('conflicting changes are not joined', len(listed) == 2 and 'also changes the team' in told, listed, told)
+    for request in listed:
+        team.does('ann', 'approve', '--decline', request['code'])
+    for group in 'one', 'two':
+        ask(team, 'ann', 'team', 'add', '--group', group, 'eli')
+    joint, *parts = json.loads(team.does('ben', 'approve', '--json'))
+    ok('a script sees what a request joins', sorted(joint['joins']) == sorted(part['id'] for part in parts), joint)
+    team.does('ben', 'approve', '--decline', joint['code'])
+    ok('declining that declines its parts', not Records(team, 'cy').read())
+
+    for who, group in ('ann', 'a1'), ('ann', 'a2'), ('cy', 'c1'), ('cy', 'c2'), ('ben', 'b1'):
+        ask(team, who, 'team', 'add', '--group', group, 'eli')
+    approves_all(team, 'ben', questions=4)
+    ok("no administrator has signed another's change unseen", len({'a1', 'a2', 'c1', 'c2'} & set(groups(team))) == 2)
+    approves_all(team, 'ann')
+    ok("three administrators' changes take one further approval", {'a1', 'a2', 'c1', 'c2', 'b1'} <= set(groups(team)))
+    ok('and nothing waits', team.does('cy', 'approve', '--json').strip() == '[]')
 
 
 def tampering():

@@ -1,0 +1,92 @@
+/* What a change of logins means, beyond the paths at which the documents differ. */
+#include "client/approvals/logins_warnings.h"
+#include "client/approvals/roster_display.h"
+#include "policy/team/annex.h"
+
+#include <stdio.h>
+
+struct logins {
+    struct pl_wr *w;
+    const struct pl_roster *was, *is;
+};
+
+static struct pl_span key_of(const struct pl_roster *r, const char *member)
+{
+    return r->m.members.v[pl_roster_named(r, pl_span_str(member)) - r->member].key;
+}
+
+/* The group whose members issue the tokens of a logins document. */
+static struct pl_span agents_of(struct pl_span document)
+{
+    const struct pl_span quoted = pl_json_member_wide(document, "agents"); /* it has no escapes */
+    return quoted.n > 2 ? pl_span_sub(quoted, 1, quoted.n - 2) : (struct pl_span){0};
+}
+
+static bool issues_tokens(const struct pl_roster *r, struct pl_span agents, const char *member)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(member));
+    return who && !who->admin_bit && pl_roster_in_group(r, who, agents);
+}
+
+static void tell_token_issuers(const struct logins *p, const char *name, struct pl_span document)
+{
+    const struct pl_span old = agents_of(pl_json_member_wide(pl_roster_logins(p->was), name));
+    const struct pl_span agents = agents_of(document);
+    for (size_t i = 0; pl_is_policy_name(pl_span_str(name)) && i < p->is->m.members.n; i++) {
+        const struct pl_api_team_member *is = &p->is->m.members.v[i];
+        if (issues_tokens(p->is, agents, is->name) &&
+            !(issues_tokens(p->was, old, is->name) &&
+              pl_span_eq(key_of(p->was, is->name), is->key)))
+            pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
+                            name);
+    }
+}
+
+static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
+
+/* A new version changes the meaning of rules that the difference does not show. */
+static void tell_logins(const struct logins *p, const char *name, struct pl_span is)
+{
+    const struct pl_span was = pl_json_member_wide(pl_roster_logins(p->was), name);
+    if (pl_span_eq(was, is))
+        return;
+    if (was.n && !pl_span_eq(pl_json_member_wide(was, "pleiad_logins"),
+                             pl_json_member_wide(is, "pleiad_logins")))
+        pl_display_line(p->w,
+                        "The logins %s change their version, and with it the meaning of ALL "
+                        "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
+                        "only version 1.",
+                        name);
+    p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
+}
+
+/* Calls `tell` for each logins document of the new roster. */
+static void each_logins(const struct logins *p,
+                        void (*tell)(const struct logins *p, const char *name,
+                                     struct pl_span document))
+{
+    const struct pl_span all = pl_roster_logins(p->is);
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, document;
+    struct pl_json j;
+    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (pl_json_raw(&j, &document))
+            tell(p, name, document);
+    }
+}
+
+void pl_display_logins(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is)
+{
+    const struct pl_span logins = pl_roster_logins(is);
+    if (logins.n && !pl_span_eq(logins, pl_roster_logins(was)))
+        pl_display_line(w, "Whoever generated a secret id has its role. Whoever controls a "
+                           "mount's keys or jwks_url has all of its roles.");
+    each_logins(&(struct logins){w, was, is}, tell_logins);
+}
+
+void pl_display_issuers(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is)
+{
+    each_logins(&(struct logins){w, was, is}, tell_token_issuers);
+}

@@ -1,0 +1,190 @@
+/* A whole roster in few lines, for the summary of a founding or for a new administrator. Values
+ * that grant nothing are left out, and every other field is shown as it is. */
+#include "attest/tpm/personal.h"
+#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_request.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { HEX_SIZE = 65, SHORT_DIGITS = 32, CERTIFICATE_BYTES = 8192 };
+
+static const char *digest_of(char out[static HEX_SIZE], struct pl_wr *w, struct pl_crypto *c,
+                             struct pl_span bytes)
+{
+    uint8_t digest[32] = {0};
+    w->bad |= pl_sha256_one(c, digest, bytes) != PL_OK;
+    pl_hex(out, PL_ARR(digest));
+    return out;
+}
+
+void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r, size_t i,
+                       const char *role)
+{
+    const struct pl_api_team_member *m = &r->m.members.v[i];
+    char digest[HEX_SIZE];
+    pl_display_line(w, "Add %s as %s", m->name, role);
+    for (size_t g = 0; g < r->m.groups.n; g++) {
+        const char *group = r->m.groups.v[g].name;
+        const bool is_role = r->member[i].maintains && strcmp(group, PL_GROUP_MAINTAINERS) == 0;
+        if (is_role || !pl_roster_in_group(r, &r->member[i], pl_span_str(group)))
+            continue;
+        pl_wr_str(w, ", group ");
+        pl_display_text(w, pl_span_str(group));
+    }
+    if (m->has_key) {
+        pl_wr_str(w, ": key ");
+        pl_wr_str(w, digest_of(digest, w, c, m->key));
+    }
+}
+
+void pl_display_vaults(struct pl_wr *w, const struct pl_roster *r)
+{
+    char id[HEX_SIZE];
+    for (size_t i = 0; i < r->m.vaults.n; i++) {
+        if (i == 0)
+            pl_display_line(w, "Add the vaults at ");
+        pl_wr_str(w, i ? ", " : "");
+        pl_display_text(w, pl_span_str(r->m.vaults.v[i].endpoint));
+        pl_hex(id, pl_span(r->m.vaults.v[i].vault_id, 8));
+        pl_wr_str(w, " (");
+        pl_wr_str(w, id);
+        pl_wr_str(w, ")");
+    }
+}
+
+/* ---- Documents ------------------------------------------------------------------------------- */
+
+/* A field with this value needs no mention. NULL stands for any value. */
+struct usual {
+    const char *name, *value;
+};
+
+/* Appends the object's other fields. The list ends with a zeroed entry. */
+static void put_fields(struct pl_wr *w, struct pl_span object, const struct usual *usual)
+{
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, value;
+    struct pl_json j;
+    pl_json_init(&j, object);
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        const struct usual *u = usual;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &value))
+            break;
+        while (u->name && strcmp(u->name, name) != 0)
+            u++;
+        if (u->name && (!u->value || pl_span_is(value, u->value)))
+            continue;
+        pl_wr_u8(w, ' ');
+        pl_display_text(w, pl_span_str(name));
+        pl_wr_u8(w, '=');
+        pl_display_text(w, value);
+    }
+    w->bad |= pl_json_end(&j) != PL_OK;
+}
+
+static size_t count_items(struct pl_span array)
+{
+    struct pl_json j;
+    size_t n = 0;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j); pl_json_skip(&j))
+        n++;
+    return n;
+}
+
+/* The signer's command compares each new TPM with its host, so their number is enough. */
+void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span profile,
+                      size_t new_tpms)
+{
+    char id[HEX_SIZE], config[HEX_SIZE + 4];
+    pl_hex(id, PL_ARR(r->m.config));
+    (void)snprintf(config, sizeof(config), "[\"%s\"]", id);
+    const size_t platforms = count_items(pl_json_member(profile, "platforms"));
+    const bool counts = new_tpms && platforms == new_tpms && pl_profile_may_be_enrolled(profile);
+    const struct usual usual[] = {
+        {"config_root", config}, {counts ? "platforms" : NULL, NULL}, {0}};
+    pl_display_line(w, "Accept a BUILD, which can then receive and read the team's keys");
+    if (counts) {
+        (void)snprintf(id, sizeof(id), ", on %zu listed TPMs", platforms);
+        pl_wr_str(w, id);
+    }
+    pl_wr_u8(w, ':');
+    pl_display_line(w, "   ");
+    put_fields(w, profile, usual);
+}
+
+static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
+{
+    char id[HEX_SIZE], text[512];
+    pl_hex(id, PL_ARR(v->vault_id));
+    (void)snprintf(text, sizeof(text), "\"pleiad/vault/%s+", id);
+    const bool is_named = pl_span_contains(pl_json_member(entry, "key"), text) &&
+                          pl_span_contains(pl_json_member(entry, "log"), text);
+    (void)snprintf(text, sizeof(text), "\"https://%s/witness\"", v->endpoint);
+    return is_named && pl_span_is(pl_json_member(entry, "url"), text);
+}
+
+static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
+{
+    uint64_t found = 0;
+    struct pl_span entry;
+    struct pl_json j;
+    pl_json_init(&j, list);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
+        for (size_t i = 0; i < r->m.vaults.n; i++)
+            found |= (uint64_t)is_witness(entry, &r->m.vaults.v[i]) << i;
+    return found && count_items(list) == r->m.vaults.n &&
+           (size_t)__builtin_popcountll(found) == r->m.vaults.n;
+}
+
+/* A certificate appears as its digest. */
+static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots)
+{
+    uint8_t der[CERTIFICATE_BYTES];
+    char digest[HEX_SIZE];
+    struct pl_span root, digits;
+    struct pl_json j, cert;
+    bool is_first = true;
+    pl_json_init(&j, roots);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);) {
+        const bool is_plain = pl_json_plain(pl_json_at(&cert, root, "cert"), &digits);
+        const size_t n = is_plain ? digits.n * 3 / 4 : 0;
+        const bool is_read = n && n <= sizeof(der) && pl_unb64u_exact(der, n, digits) == PL_OK;
+        if (is_first)
+            pl_display_line(w, "    Trust the root certificate");
+        pl_wr_str(w, is_first ? " " : "; and ");
+        is_first = false;
+        if (is_read)
+            pl_wr_bytes(w, pl_span(digest_of(digest, w, c, pl_span(der, n)), SHORT_DIGITS));
+        put_fields(w, root, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
+    }
+}
+
+void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
+                       struct pl_span config)
+{
+    char id[HEX_SIZE], authority[HEX_SIZE + 16];
+    pl_hex(id, PL_ARR(r->team));
+    (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", id);
+    const struct pl_span witnesses = pl_json_member(config, "witnesses");
+    const bool is_mutual = are_witnesses(r, pl_json_member(witnesses, "list"));
+    const struct usual usual[] = {{"authority", authority},
+                                  {"create", "{\"allow\":[]}"},
+                                  {"labels", "[]"},
+                                  {"pleiad_config", "1"},
+                                  {"retired", "[]"},
+                                  {"roots", NULL},
+                                  {"serial", NULL},
+                                  {"vault_witnesses", "\"rotating\""},
+                                  {is_mutual ? "witnesses" : NULL, NULL},
+                                  {0}};
+    pl_display_line(w, "Configure the vaults with");
+    put_fields(w, config, usual);
+    if (is_mutual) {
+        pl_wr_str(w, ", and as each other's witnesses with");
+        put_fields(w, witnesses, (const struct usual[]){{"list", NULL}, {0}});
+    }
+    put_roots(w, c, pl_json_member(config, "roots"));
+}

@@ -1,0 +1,318 @@
+/* Drafting the changes of earlier requests again, on the present roster. Each entry that a request
+ * changes must still be as that request found it, or already as it wants it. */
+#include "client/approvals/approval.h"
+#include "client/approvals/roster_display.h"
+#include "client/team/draft.h"
+#include "pleiad/logins.h"
+#include "policy/change.h"
+#include "private/builds.h"
+#include "private/holds.h"
+#include "private/requests.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { REASON_BYTES = 1024 }; /* as in api.def */
+
+struct merge {
+    struct pl_team *team;
+    const struct pl_roster_request *request;
+    const struct pl_roster *was, *is; /* the request's */
+    struct pl_roster *ours;           /* the draft before this request */
+};
+
+static void merge_free(struct merge *m) { pl_roster_put(m->ours); }
+
+static pl_err conflict(const char *what, const char *name)
+{
+    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "both concern %s%s", what, name);
+}
+
+/* These changes were checked against the vaults or the custodians' keys when they were made. */
+static pl_err check_kind(const struct merge *m)
+{
+    static const char *const fixed[] = {
+        "adopted", "config",   "custodian_quorum", "custodians", "lost",
+        "name",    "restored", "successors",       "vaults",     "vault_profiles"};
+    bool repeatable = !pl_roster_awaits_restore(m->was) && !pl_roster_awaits_restore(m->ours) &&
+                      !pl_losses_among(m->request->m.policies).n;
+    for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
+        repeatable &= pl_span_eq(pl_json_member(m->was->statement, fixed[i]),
+                                 pl_json_member(m->is->statement, fixed[i]));
+    if (!m->is->strict)
+        repeatable &= pl_roster_has_annex(m->was) == pl_roster_has_annex(m->is) &&
+                      pl_roster_takes_holds(m->was) == pl_roster_takes_holds(m->is);
+    return pl_hsm_explain(repeatable ? PL_OK : PL_FAIL(TEAM_CHANGE),
+                          "it concerns the vaults or their custodians");
+}
+
+/* ---- People ---------------------------------------------------------------------------------- */
+
+static const struct pl_api_team_member *entry_of(const struct pl_roster *r, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    return who ? &r->m.members.v[who - r->member] : NULL;
+}
+
+static bool same_member(const struct pl_api_team_member *a, const struct pl_api_team_member *b)
+{
+    return a && b ? a->role == b->role && pl_span_eq(a->key, b->key) : a == b;
+}
+
+static pl_err merge_member(const struct merge *m, const char *name)
+{
+    struct pl_roster_draft *d = m->team->draft;
+    const struct pl_api_team_member *was = entry_of(m->was, name), *is = entry_of(m->is, name),
+                                    *ours = entry_of(m->ours, name);
+    size_t at = 0;
+    if (same_member(was, is) || same_member(ours, is))
+        return PL_OK;
+    if (!same_member(ours, was))
+        return conflict("the member ", name);
+    if (!is)
+        return pl_team_change(m->team, &PL_TEAM_CHANGE(.remove = true, .member = name));
+    while (at < d->m.members.n && strcmp(d->member[at].name, name) != 0)
+        at++;
+    PL_REQUIRE(at < PL_ROSTER_MEMBERS, TEAM_CHANGE);
+    d->member[at] = *is;
+    d->m.members.n += at == d->m.members.n;
+    return PL_OK;
+}
+
+static pl_err merge_passkeys(const struct merge *m)
+{
+    struct pl_roster_draft *d = m->team->draft;
+    size_t n = 0;
+    for (const struct pl_api_team_passkey *k = d->passkey; k < d->passkey + d->m.passkeys.n; k++)
+        if (!pl_roster_has_passkey(m->was, k) || pl_roster_has_passkey(m->is, k))
+            d->passkey[n++] = *k;
+    for (size_t i = 0; i < m->is->m.passkeys.n; i++) {
+        const struct pl_api_team_passkey *k = &m->is->m.passkeys.v[i];
+        if (pl_roster_has_passkey(m->was, k) || pl_roster_has_passkey(m->ours, k))
+            continue;
+        PL_REQUIRE(n < PL_ROSTER_LIST, TEAM_CHANGE);
+        d->passkey[n++] = *k;
+    }
+    d->m.passkeys.n = n;
+    return PL_OK;
+}
+
+static bool is_in(const struct pl_roster *r, struct pl_span member, const char *group)
+{
+    return pl_roster_in_group(r, pl_roster_named(r, member), pl_span_str(group));
+}
+
+/* Adds or removes what the group has in one of the request's rosters, and lacks in the other. */
+static pl_err merge_group(const struct merge *m, const struct pl_api_team_group *g, bool removes)
+{
+    const struct pl_roster *other = removes ? m->is : m->was;
+    char name[PL_POLICY_NAME + 1];
+    for (const struct pl_span *who = g->members.v; who && who < g->members.v + g->members.n;
+         who++) {
+        if (is_in(other, *who, g->name) || is_in(m->ours, *who, g->name) != removes)
+            continue;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)who->n, (const char *)who->p);
+        PL_TRY(pl_team_change(
+            m->team, &PL_TEAM_CHANGE(.remove = removes, .group = g->name, .member = name)));
+    }
+    const struct pl_span group = pl_span_str(g->name);
+    if (pl_roster_has_group(other, group) || pl_roster_has_group(m->ours, group) != removes)
+        return PL_OK;
+    return pl_team_change(m->team, &PL_TEAM_CHANGE(.remove = removes, .group = g->name));
+}
+
+static pl_err merge_people(const struct merge *m)
+{
+    for (size_t g = 0; g < m->was->m.groups.n; g++)
+        PL_TRY(merge_group(m, &m->was->m.groups.v[g], true));
+    for (size_t i = 0; i < m->was->m.members.n; i++)
+        if (!entry_of(m->is, m->was->member[i].name))
+            PL_TRY(merge_member(m, m->was->member[i].name));
+    for (size_t i = 0; i < m->is->m.members.n; i++)
+        PL_TRY(merge_member(m, m->is->member[i].name));
+    for (size_t g = 0; g < m->is->m.groups.n; g++)
+        PL_TRY(merge_group(m, &m->is->m.groups.v[g], false));
+    return merge_passkeys(m);
+}
+
+/* ---- Policies -------------------------------------------------------------------------------- */
+
+/* Returns all.n if it is not there. */
+static size_t find_policy(struct pl_approved_policies all, const struct pl_api_team_policy *one)
+{
+    size_t i = 0;
+    while (i < all.n && (strcmp(all.v[i].name, one->name) != 0 ||
+                         memcmp(all.v[i].sha256, one->sha256, sizeof(one->sha256)) != 0))
+        i++;
+    return i;
+}
+
+static bool lacks_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
+{
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 &&
+           find_policy(r->approved, one) == r->approved.n;
+}
+
+/* The draft may have no version of this name that the request does not know. */
+static pl_err check_versions(const struct merge *m, const char *name)
+{
+    for (size_t i = 0; i < m->ours->approved.n; i++) {
+        const struct pl_api_team_policy *one = &m->ours->approved.v[i];
+        if (strcmp(one->name, name) == 0 && lacks_policy(m->was, one) && lacks_policy(m->is, one))
+            return conflict("the policy ", name);
+    }
+    return PL_OK;
+}
+
+/* It follows the other versions of its name, because the last is the newest. */
+static pl_err add_policy(const struct merge *m, const struct pl_api_team_policy *one)
+{
+    const struct pl_approved_policies all = pl_team_draft_policies(m->team);
+    const struct pl_spans texts = m->request->m.policies;
+    uint8_t digest[PL_SHA256_BYTES];
+    size_t at = all.n;
+    for (size_t i = 0; i < m->was->approved.n; i++) {
+        const struct pl_api_team_policy *former = &m->was->approved.v[i];
+        if (strcmp(former->name, one->name) == 0 && lacks_policy(m->ours, former))
+            return conflict("the policy ", one->name);
+    }
+    for (size_t i = 0; i < all.n; i++)
+        if (strcmp(all.v[i].name, one->name) == 0)
+            at = i + 1;
+    for (size_t i = 0; i < texts.n; i++)
+        if (pl_policy_common(m->team->app->crypto, digest, texts.v[i]) == PL_OK &&
+            memcmp(digest, one->sha256, sizeof(digest)) == 0)
+            return pl_team_draft_policy(m->team, at, one, texts.v[i]);
+    return PL_FAIL(APPROVAL_FILE);
+}
+
+static pl_err merge_policies(const struct merge *m)
+{
+    for (size_t i = 0; i < m->is->approved.n; i++) {
+        const struct pl_api_team_policy *one = &m->is->approved.v[i];
+        if (!lacks_policy(m->was, one) || !lacks_policy(m->ours, one))
+            continue;
+        PL_TRY(check_versions(m, one->name));
+        PL_TRY(add_policy(m, one));
+    }
+    for (size_t i = 0; i < m->was->approved.n; i++) {
+        const struct pl_api_team_policy *one = &m->was->approved.v[i];
+        const struct pl_approved_policies all = pl_team_draft_policies(m->team);
+        if (!lacks_policy(m->is, one))
+            continue;
+        PL_TRY(check_versions(m, one->name));
+        if (find_policy(all, one) < all.n)
+            PL_TRY(pl_team_draft_withdrawal(m->team, find_policy(all, one)));
+    }
+    return PL_OK;
+}
+
+/* ---- The annex and the numbers --------------------------------------------------------------- */
+
+static pl_err merge_logins(const struct merge *m, const struct pl_roster *of)
+{
+    const struct pl_span all = pl_roster_logins(of);
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key;
+    struct pl_json j;
+    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        const struct pl_span was = pl_json_member_wide(pl_roster_logins(m->was), name);
+        const struct pl_span is = pl_json_member_wide(pl_roster_logins(m->is), name);
+        const struct pl_span ours = pl_json_member_wide(pl_team_draft_logins(m->team), name);
+        if (pl_span_eq(was, is) || pl_span_eq(ours, is))
+            continue;
+        if (!pl_span_eq(ours, was))
+            return conflict("the logins ", name);
+        PL_TRY(pl_team_set_logins(m->team, name, pl_bytes_of(is)));
+    }
+    return PL_OK;
+}
+
+/* A build leaves a list only through its retirement, which every draft follows. */
+static pl_err merge_builds(const struct merge *m)
+{
+    for (size_t i = 0; i < m->is->listed.n; i++) {
+        const struct pl_listed_build *b = &m->is->listed.at[i];
+        bool is_new = true;
+        for (size_t k = 0; k < m->was->listed.n; k++)
+            is_new &= !pl_build_is_same(&m->was->listed.at[k].id, &b->id);
+        if (is_new)
+            PL_TRY(pl_team_admit(m->team, b->id.application, b->id.name, pl_bytes_of(b->profile),
+                                 NULL));
+    }
+    return PL_OK;
+}
+
+static pl_err merge_number(uint64_t *ours, uint64_t was, uint64_t is, const char *what)
+{
+    if (was == is || *ours == is)
+        return PL_OK;
+    if (*ours != was)
+        return conflict(what, "");
+    *ours = is;
+    return PL_OK;
+}
+
+static pl_err merge_numbers(const struct merge *m)
+{
+    struct pl_roster_draft *d = m->team->draft;
+    const struct pl_api_roster *was = &m->was->m, *is = &m->is->m;
+    uint64_t threshold = d->m.has_threshold ? d->m.threshold : 0;
+    PL_TRY(merge_number(&d->m.quorum, was->quorum, is->quorum, "the quorum"));
+    PL_TRY(merge_number(&d->m.replicas, was->replicas, is->replicas, "the replicas"));
+    PL_TRY(merge_number(&threshold, was->threshold, is->threshold, "the threshold"));
+    d->m.threshold = threshold;
+    d->m.has_threshold = threshold > 0;
+    d->new_basis |=
+        is->new_basis && pl_roster_same_admins(m->was, m->is) && pl_roster_has_annex(m->was);
+    return PL_OK;
+}
+
+/* ---- The request ----------------------------------------------------------------------------- */
+
+/* The draft then borrows from the request. */
+static pl_err merge(struct pl_team *team, const struct pl_approval *request)
+{
+    const struct pl_roster_request *r = &request->content->roster;
+    struct merge m PL_CLEANUP(merge_free) = {team, r, r->current, r->next, NULL};
+    PL_TRY(pl_draft_begin(team));
+    PL_TRY(pl_roster_draft_load(&m.ours, team));
+    PL_TRY(check_kind(&m));
+    if (m.is->strict && !m.was->strict)
+        PL_TRY(pl_team_upgrade_fully(team));
+    PL_TRY(merge_people(&m));
+    PL_TRY(merge_policies(&m));
+    PL_TRY(merge_logins(&m, m.was));
+    PL_TRY(merge_logins(&m, m.is));
+    PL_TRY(merge_builds(&m));
+    PL_TRY(merge_numbers(&m));
+    return pl_team_end_same_holds(team, request);
+}
+
+static pl_err draft_all(struct pl_approval **out, struct pl_team *team,
+                        struct pl_approval *const *request, size_t n)
+{
+    char text[REASON_BYTES + 1] = "";
+    struct pl_wr reasons = pl_wr_fixed(text, REASON_BYTES);
+    for (size_t i = 0; i < n; i++) {
+        const char *reason = pl_approval_about(request[i])->reason;
+        PL_TRY(merge(team, request[i]));
+        pl_wr_str(&reasons, reasons.n && *reason ? "; " : "");
+        pl_wr_str(&reasons, reason);
+    }
+    PL_REQUIRE(pl_wr_end(&reasons) == PL_OK, TEAM_CHANGE);
+    return pl_team_request(team, text, out);
+}
+
+pl_err pl_team_redraft(struct pl_approval **out, struct pl_team *team,
+                       struct pl_approval *const *request, size_t n)
+{
+    *out = NULL;
+    PL_ASSERT(!team->draft);
+    const pl_err e = draft_all(out, team, request, n);
+    pl_roster_draft_free(&team->draft);
+    team->resumed = (struct pl_resumption){0};
+    return e;
+}
