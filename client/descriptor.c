@@ -1,5 +1,5 @@
 /* The descriptor file, and what a share is tied to. */
-#include "client/internal.h"
+#include "client/split.h"
 #include "platform/input/input.h"
 #include "threshold/terms.h"
 
@@ -26,6 +26,40 @@ static pl_err check_shape(const struct pl_api_descriptor *m, unsigned least_k)
     return PL_OK;
 }
 
+/* An unlinkable secret has its own type, which earlier releases refuse, because they would tell the
+ * vaults about each other's shares. Both types have the same fields, so one schema serves both. */
+#define ORDINARY_TYP   "\"pleiad-descriptor-1\""
+#define UNLINKABLE_TYP "\"pleiad-unlinkable-1\""
+_Static_assert(sizeof(ORDINARY_TYP) == sizeof(UNLINKABLE_TYP), "set_typ() overwrites in place");
+
+/* `text` lies in `buffer`, and has one of the two types. */
+static void set_typ(struct pl_wr *buffer, struct pl_span text, const char *typ)
+{
+    const struct pl_span old = pl_json_member(text, "typ");
+    PL_ASSERT(old.n == strlen(typ));
+    memcpy(buffer->p + (old.p - buffer->p), typ, old.n);
+}
+
+bool pl_descriptor_is_unlinkable(const struct pl_descriptor *d)
+{
+    return d->text.n && pl_span_is(pl_json_member(d->text, "typ"), UNLINKABLE_TYP);
+}
+
+void pl_descriptor_make_unlinkable(struct pl_wr *text)
+{
+    set_typ(text, pl_wr_span(text), UNLINKABLE_TYP);
+}
+
+static pl_err read_either_typ(struct pl_descriptor *d, struct pl_api_in *in)
+{
+    if (!pl_descriptor_is_unlinkable(d))
+        return pl_api_read_descriptor(&d->m, in);
+    set_typ(&d->copy, d->text, ORDINARY_TYP);
+    const pl_err e = pl_api_read_descriptor(&d->m, in);
+    set_typ(&d->copy, d->text, UNLINKABLE_TYP);
+    return e;
+}
+
 static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
 {
     struct pl_api_descriptor_file f;
@@ -34,7 +68,7 @@ static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
     d->text = f.descriptor;
     memcpy(d->mac, f.mac, sizeof(d->mac));
     in->body = f.descriptor;
-    PL_TRY(pl_api_read_descriptor(&d->m, in));
+    PL_TRY(read_either_typ(d, in));
     d->origin = d->m.vaults.v;
     PL_TRY(check_shape(&d->m, 2));
     if (!f.has_vaults)

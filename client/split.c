@@ -398,6 +398,11 @@ static pl_err begin_activate(struct split *s)
     return PL_OK;
 }
 
+static bool exchanges_cards(const struct split *s)
+{
+    return !s->resplit.unlinkable && pl_cards_are_possible(s->o.anchor, s->s.n);
+}
+
 /* A vault that refuses cards, as under a policy with a further owner, leaves them to a repair. */
 static pl_err after_cards(struct split *s)
 {
@@ -412,7 +417,7 @@ static pl_err after_create(struct split *s)
 {
     if (chosen_failed(s))
         return begin_undo(s);
-    if (!pl_cards_are_possible(s->o.anchor, s->s.n) || !pl_first_cards_come_early(s))
+    if (!exchanges_cards(s) || !pl_first_cards_come_early(s))
         return begin_activate(s);
     s->w.fan.refusals = 0;
     pl_first_cards_begin(s, CARDS);
@@ -454,7 +459,7 @@ static pl_err after_activate(struct split *s)
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : commit(s));
     pl_shareholders_warn(s->w.app, &s->chosen);
-    if (pl_cards_are_possible(s->o.anchor, s->s.n) && !pl_first_cards_come_early(s)) {
+    if (exchanges_cards(s) && !pl_first_cards_come_early(s)) {
         pl_first_cards_begin(s, LATE_CARDS);
         return after_late_cards(s);
     }

@@ -50,9 +50,16 @@ struct pl_vouchers {
     size_t bytes; /* of all of them */
 };
 
+/* Whether no vault may be told this secret's k, its n, or the vault or handle of another share.
+ * docs/protocols/split.md lists the requests that a client then leaves out. */
+bool pl_descriptor_is_unlinkable(const struct pl_descriptor *d);
+/* Gives the text that pl_api_write_descriptor() has written the type of such a secret. */
+void pl_descriptor_make_unlinkable(struct pl_wr *text);
+
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
+    bool unlinkable;             /* see pl_descriptor_is_unlinkable() */
     struct pl_vouchers vouchers; /* for the policy of a team's application; may be none */
     /* Of the order's places, the first `required` are chosen before all others, and the first
      * `preferred` before the rest. */
@@ -73,6 +80,9 @@ struct pl_resplit {
 };
 PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
                                  const struct pl_resplit *resplit, struct pl_report *report);
+/* pl_split(), which can also make the secret unlinkable. An application then gets CALL_ARGUMENT. */
+PL_CHECKED pl_err pl_split_first(struct pl_app *app, const struct pl_split_order *order,
+                                 bool unlinkable, struct pl_report *report);
 /* pl_split_commit() for a team's named secret. `sync` is a struct pl_app_sync that has
  * claimed the name. Its record comes first, so no machine uses a secret that the others lack. */
 PL_CHECKED pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f);

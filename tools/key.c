@@ -97,7 +97,8 @@ static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *ho
     o.secret = &secret;
     struct pl_split_turn turn PL_CLEANUP(pl_split_turn_end) = {0};
     PL_TRY(pl_split_turn_take(&turn, o.descriptor, o.deadline_ms));
-    const pl_err e = pl_split_in_turn(j->j.app, &o, &turn, how, &j->j.report);
+    const bool unlinkable = tool_flag(t, "unlinkable");
+    const pl_err e = pl_split_in_turn(j->j.app, &o, unlinkable, &turn, how, &j->j.report);
     if (*how == PL_RESUMED_DONE)
         tool_note(t, "an interrupted split was completed");
     if (*how == PL_RESUMED_UNDONE)
@@ -159,6 +160,8 @@ static int split(struct tool *t)
         return tool_usage(t, "-k must not exceed -n");
     if (tool_text(t, "grant") && tool_text(t, "policy"))
         return tool_usage(t, "give either --grant, as an app, or --policy, as the owner");
+    if (tool_flag(t, "unlinkable") && (tool_text(t, "grant") || tool_text(t, "application")))
+        return tool_usage(t, "an application's secret cannot be --unlinkable");
     if (!tool_diversity(t, &(unsigned){0}))
         return TOOL_USAGE;
     if (tool_text(t, "application"))
@@ -171,6 +174,10 @@ static int split(struct tool *t)
     pl_err e = do_split(t, &j, &how);
     if (e == PL_OK)
         tool_advise_tracking_split(t, &j.j, tool_text(t, "descriptor"));
+    if (e == PL_OK && tool_flag(t, "unlinkable"))
+        tool_note(t, "the secret is unlinkable: after a vault is lost, somebody who may read it "
+                     "must reshare it; a freeze or deletion misses a vault that is down; and "
+                     "Pleiad 0.4.0 cannot use it");
     if (e == PL_OK && t->json)
         e = tell_split(t, &j.j.report, how);
     return ended(t, &j, e);
@@ -274,6 +281,9 @@ static const struct tool_opt split_opts[] = {
     TOOL_K_OPT,
     TOOL_N_OPT,
     TOOL_MIN_VAULTS_OPT,
+    {.name = "unlinkable",
+     .arg = TOOL_FLAG,
+     .help = "tell no vault the other shares, k or n; the vaults then cannot rebuild a lost share"},
     TOOL_ANEW_OPT,
     TOOL_DIVERSITY_OPT,
     {.name = "deadline",

@@ -2,6 +2,7 @@
 #include "client/holds/holds.h"
 #include "client/hsm/attempts.h"
 #include "client/hsm/verdict.h"
+#include "client/split.h"
 #include "pleiad/admin.h"
 
 #include <stdlib.h>
@@ -71,6 +72,8 @@ static bool can_hold(const struct pl_custody *c)
     struct pl_missed *m = c->run->missed;
     struct pl_failure kept;
     bool may;
+    if (pl_descriptor_is_unlinkable(&c->stored.d)) /* a hold lists all handles for every vault */
+        return false;
     if (m && m->team == MISSED_UNASKED) {
         pl_failure_keep(&kept, pl_failure_last()->error);
         m->team = pl_hsm_may_hold(&may, c->run->hsm) == PL_OK && may && is_teams_alone(c)

@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/shares/rebuild.h"
 #include "client/place.h"
+#include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
 
@@ -186,7 +187,7 @@ static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
 }
 
 /* Asking a vault about a share that it never had would link the two. So a share is sought only
- * where it was made, and at the target of a hand-over. */
+ * where it was made and, unless the secret is unlinkable, at the target of a hand-over. */
 static pl_err add_candidates(struct pl_custody *c)
 {
     static const uint8_t none[16];
@@ -198,7 +199,9 @@ static pl_err add_candidates(struct pl_custody *c)
         /* A handle is random, so this spreads new replicas over the vaults. */
         const struct pl_place *place =
             &c->run->place[(n + d->m.vaults.v->handle[0]) % c->run->places];
-        const bool target = c->order.target && pl_id_starts_with(place->vault_id, c->order.target);
+        const bool target = c->order.target &&
+                            pl_id_starts_with(place->vault_id, c->order.target) &&
+                            !pl_descriptor_is_unlinkable(d);
         if (all && !entry_of(c, place->vault_id))
             PL_TRY(pl_custody_add(
                 &copy, c, place, pl_plan_has_own_handles(&c->plan) ? none : d->m.vaults.v->handle));

@@ -392,9 +392,14 @@ static pl_err check_present(struct pl_reshare *r)
 
 static pl_err check_entitled(struct pl_reshare *r)
 {
-    if (!pl_is_application(r->app, r->o.anchor) || *r->as.application)
+    const bool unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d);
+    if (!pl_is_application(r->app, r->o.anchor) || (*r->as.application && !unlinkable))
         return PL_OK;
     r->report.vaults = 0;
+    if (unlinkable) /* it would show each vault the vouchers of the other holders */
+        return refuse(r, PL_FAIL(DESCRIPTOR_KIND),
+                      "an application cannot reshare an unlinkable secret",
+                      "have a member of the team who may read it reshare it");
     return refuse(
         r, PL_FAIL(TEAM_CONSENT), "the key's policy is not the one that the team approved",
         pl_roster_has_annex(pl_anchor_roster(r->o.anchor))
@@ -450,6 +455,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
+                                       .unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d),
                                        .vouchers = r->as.vouchers,
                                        .required = c->added,
                                        .preferred = c->preferred,
@@ -525,7 +531,11 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
             m->place[r->o.places++] = c->run->place[i];
     PL_TRY(begin(r, c));
     PL_TRY(resume(r));
-    return lost && !satisfies_order(r) ? replace_shares(r) : PL_OK;
+    if (!lost || satisfies_order(r))
+        return PL_OK;
+    if (c->plan.maintains && pl_descriptor_is_unlinkable(&c->stored.d))
+        return refuse(r, PL_FAIL(DENIED), "", "a maintainer may not read the secret");
+    return replace_shares(r);
 }
 
 pl_err pl_custody_reshare(struct pl_custody *c)

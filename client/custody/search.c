@@ -7,6 +7,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
 #include "client/custody/plan_shared.h"
+#include "client/split.h"
 #include "client/store/kv_names.h"
 #include "pleiad/team.h"
 
@@ -52,6 +53,15 @@ static bool lags(const struct pl_plan *p, const struct pl_copy *copy)
         compared = true;
     }
     return compared;
+}
+
+/* Whether every vault is asked for every handle. That would be too slow for a KV value, since each
+ * write destroys one, and it would link the shares of an unlinkable secret. Successors and recorded
+ * former copies are asked in any case. */
+static bool asks_every_vault(const struct pl_custody *c)
+{
+    return pl_kv_name_kind(pl_span_str(c->name)) != PL_KV_PART &&
+           !pl_descriptor_is_unlinkable(&c->stored.d);
 }
 
 static pl_err add_every_vault(struct pl_custody *c)
@@ -125,8 +135,7 @@ pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)
 {
     if (!pl_custody_binds_all(c))
         return PL_OK;
-    /* Every write of a KV secret destroys a value, and a successor is asked in any case. */
-    if (pl_kv_name_kind(pl_span_str(c->name)) != PL_KV_PART)
+    if (asks_every_vault(c))
         PL_TRY(add_every_vault(c));
     if (pl_custody_freeze_further(c) != PL_OK)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),

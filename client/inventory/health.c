@@ -1,6 +1,7 @@
 #include "client/inventory/owners.h"
 #include "client/shares/rebuild.h"
 #include "client/records/sync/sync.h"
+#include "client/split.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
@@ -182,6 +183,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     else if (n)
         e->created_s = pl_creation_time(d->m.vaults.v);
     e->takes_cards = pl_descriptor_takes_cards(h->hsm->anchor, d);
+    e->unlinkable = pl_descriptor_is_unlinkable(d);
     e->lineage = pl_descent_of(d);
     return PL_OK;
 }

@@ -178,6 +178,7 @@ struct pl_health_entry {
     bool dormant;     /* a restored member is frozen, and joins a reshare only once unfrozen */
     bool lacks_copy;  /* one of its vaults has left */
     bool takes_cards; /* pl_descriptor_takes_cards() */
+    bool unlinkable;  /* pl_descriptor_is_unlinkable() */
     bool hidden;      /* some vault has a copy that it does not list to the caller */
     bool is_split;    /* it is a KV secret in the old format */
     bool recounted;   /* see issuers.h */

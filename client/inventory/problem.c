@@ -143,6 +143,10 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
     else
         (void)snprintf(what, sizeof(what), "%s",
                        *warning || !failing ? warning : failing->holder.detail);
+    const size_t n = strlen(what);
+    if (left < e->total && e->unlinkable && !t.deleted)
+        (void)snprintf(what + n, sizeof(what) - n,
+                       "; it is unlinkable, so somebody who may read it must reshare it");
     if (pl_entry_rebuilds_any(e) && !e->unfinished)
         say_rebuildable(p, e, what);
     else
@@ -294,6 +298,12 @@ static bool has_unbegun_stop(const struct pl_health_entry *e)
     return e->key.maker && e->wanted_state && e->unfinished && t.active == t.possible && !t.deleted;
 }
 
+/* An unlinkable secret has no hold that would show this. */
+static bool has_missed_deletion(const struct pl_health_entry *e)
+{
+    return pl_entry_missed_deletion(e) || (e->unlinkable && e->unfinished && pl_tally(e).deleted);
+}
+
 /* Returns whether a copy lacks a restriction. */
 static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
 {
@@ -301,7 +311,7 @@ static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, "pleiad team resume --keys",
             "a copy is up to date, but has missed a restriction that was later undone or replaced, "
             "so it serves only when the quorum says so");
-    else if (pl_entry_missed_deletion(e))
+    else if (has_missed_deletion(e))
         say_deleted_in_part(p, e);
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");

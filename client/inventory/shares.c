@@ -118,6 +118,8 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {
     *out = (struct pl_problem){.status = PL_HEALTH_OK};
+    if (e->unlinkable) /* its maker has chosen to do without rebuilding */
+        return false;
     if (!is_in_use(e) || e->fresh || !pl_roster_has_annex(pl_anchor_roster(h->hsm->anchor)))
         return false;
     PL_EACH_HOLDER(c, e)

@@ -17,7 +17,7 @@ static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *o
                               const struct pl_split_turn *turn, struct pl_report *report)
 {
     enum pl_resumed earlier;
-    PL_TRY(pl_split_in_turn(app, order, turn, &earlier, report));
+    PL_TRY(pl_split_in_turn(app, order, false, turn, &earlier, report));
     if (earlier != PL_RESUMED_DONE)
         return PL_OK;
     pl_app_say(app, "", "its interrupted creation is now complete");

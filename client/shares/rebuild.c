@@ -1,6 +1,7 @@
 #include "client/shares/rebuild.h"
 #include "attest/tpm/provider.h"
 #include "client/hsm/round.h"
+#include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 
@@ -68,7 +69,8 @@ bool pl_cards_are_possible(const struct pl_anchor *a, size_t n)
 bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descriptor *d)
 {
     const struct pl_roster *roster = pl_anchor_roster(a);
-    bool takes = d->type == PL_KEY_RAW_SHARE && pl_cards_are_possible(a, d->m.vaults.n);
+    bool takes = d->type == PL_KEY_RAW_SHARE && !pl_descriptor_is_unlinkable(d) &&
+                 pl_cards_are_possible(a, d->m.vaults.n);
     for (size_t i = 0; takes && i < d->m.vaults.n; i++) {
         const uint8_t *origin = d->origin[i].vault_id;
         struct pl_place now;

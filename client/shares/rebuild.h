@@ -24,7 +24,8 @@ PL_CHECKED pl_err pl_share_offer_check(struct pl_span answer, unsigned position,
 
 /* Whether a split with n shares can have cards under this anchor. */
 bool pl_cards_are_possible(const struct pl_anchor *a, size_t n);
-/* The same for a descriptor. Each share must also be where it was created, or at that successor. */
+/* The same for a descriptor, which must not be unlinkable. Each share must also be where it was
+ * created, or at that successor. */
 bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descriptor *d);
 
 /* Whether a share at the vendor `target` would let a cloud provider read a secret that none can

@@ -62,6 +62,8 @@ pl_err pl_split_write_descriptor(struct split *s)
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_api_descriptor_file m = {0};
     PL_TRY(write_inner(s, &inner));
+    if (s->resplit.unlinkable)
+        pl_descriptor_make_unlinkable(&inner);
     m.descriptor = pl_wr_span(&inner);
     PL_TRY(pl_descriptor_mac(s->w.app->crypto, m.mac, pl_span(s->mac_key, PL_MAC_KEY_BYTES),
                              m.descriptor));

@@ -168,21 +168,28 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
     return e;
 }
 
-static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
+static pl_err split_once(struct pl_app *app, const struct pl_split_order *order, bool unlinkable,
                          struct pl_report *report)
 {
     struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
     struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
     struct pl_split_order named = *order;
     memset(report, 0, sizeof(*report));
+    if (unlinkable && pl_is_application(app, order->anchor)) {
+        pl_app_say(app, "an application cannot make an unlinkable secret",
+                   "have a member of the team split it");
+        return PL_FAIL(CALL_ARGUMENT);
+    }
     PL_TRY(pl_acting_split(&as, &named, app));
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
         return split_tracked(app, order, report);
     if (!sync.record)
-        return pl_split_again(app, order, &(struct pl_resplit){0}, report);
-    const struct pl_resplit recorded = {
-        .announce = pl_split_announce_recorded, .commit = pl_split_commit_recorded, .arg = &sync};
+        return pl_split_again(app, order, &(struct pl_resplit){.unlinkable = unlinkable}, report);
+    const struct pl_resplit recorded = {.unlinkable = unlinkable,
+                                        .announce = pl_split_announce_recorded,
+                                        .commit = pl_split_commit_recorded,
+                                        .arg = &sync};
     return pl_split_again(app, *as.name ? &named : order, &recorded, report);
 }
 
@@ -250,7 +257,8 @@ static bool can_repeat(const struct pl_split_order *o, pl_err e)
            (!pl_file_there(f.journal) && !pl_file_there(f.fresh));
 }
 
-pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+pl_err pl_split_first(struct pl_app *app, const struct pl_split_order *order, bool unlinkable,
+                      struct pl_report *report)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     struct splitting *s PL_CLEANUP(splitting_free) = calloc(1, sizeof(*s));
@@ -258,7 +266,7 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
     PL_REQUIRE(s, NO_MEMORY);
     s->order = *order;
     report = report ? report : &s->report;
-    pl_err e = split_once(app, order, report);
+    pl_err e = split_once(app, order, unlinkable, report);
     while (can_repeat(order, e)) {
         const bool is_stuck = pl_err_code(e) == PL_E_SPLIT_STUCK;
         pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n),
@@ -269,7 +277,13 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
             !pl_app_try_again(&attempts, app, &s->order.anchor, &cause))
             break;
         follow_roster(s, order);
-        e = is_stuck ? finish_split(app, s, report) : split_once(app, &s->order, report);
+        e = is_stuck ? finish_split(app, s, report)
+                     : split_once(app, &s->order, unlinkable, report);
     }
     return e;
+}
+
+pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+{
+    return pl_split_first(app, order, false, report);
 }

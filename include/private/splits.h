@@ -17,8 +17,9 @@ pl_err pl_split_turn_take(struct pl_split_turn *out, const char *descriptor, uns
 void pl_split_turn_end(struct pl_split_turn *turn);
 
 /* pl_split_resume(), and then pl_split() unless that has completed an earlier split. In that case
- * *out is PL_RESUMED_DONE, and the order's secret was not stored. */
-pl_err pl_split_in_turn(struct pl_app *app, const struct pl_split_order *order,
+ * *out is PL_RESUMED_DONE, and the order's secret was not stored. With `unlinkable`, no vault is
+ * told the other shares, k or n, and a completed split that lacks this property is FILE_EXISTS. */
+pl_err pl_split_in_turn(struct pl_app *app, const struct pl_split_order *order, bool unlinkable,
                         const struct pl_split_turn *turn, enum pl_resumed *out,
                         struct pl_report *report);
 
