@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/splits.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
@@ -138,6 +139,18 @@ static pl_err tell_split(struct tool *t, const struct pl_report *r, enum pl_resu
     return tool_json(t, pl_wr_span(&w));
 }
 
+/* Scripts expect a split to print nothing. The secret exists by now, so this cannot fail. */
+static void show_split(const struct tool *t)
+{
+    static struct pl_descriptor_info info;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    if (tool_columns() && tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX) == PL_OK &&
+        pl_descriptor_info(&info, NULL, text.p, text.n) == PL_OK)
+        tool_line_end(tool_line(0),
+                      "split the secret %s into %zu shares, of which any %u recover it",
+                      tool_text(t, "name"), info.vaults, (unsigned)info.k);
+}
+
 /* Without --descriptor, the key is kept in the folder under its name. */
 static int default_descriptor(struct tool *t)
 {
@@ -180,6 +193,8 @@ static int split(struct tool *t)
                      "Pleiad 0.4.0 cannot use it");
     if (e == PL_OK && t->json)
         e = tell_split(t, &j.j.report, how);
+    else if (e == PL_OK)
+        show_split(t);
     return ended(t, &j, e);
 }
 
