@@ -2,6 +2,7 @@
  * somebody looks, so that no page waits for a vault. A tap is judged by the records, not by a card:
  *
  *   id, code, requester, date, op, keys   what the requester has signed; see pleiad-approve(1)
+ *   parts           the ids of the requester's other requests that it combines
  *   state, note     waiting, done, refused, declined, withdrawn, or closed if it has left the
  * records for an unknown reason; and what keeps it from being approved here signable        whether
  * the page offers a passkey text, missing   the signer's summary, and the most signatures that an
@@ -175,6 +176,18 @@ static void complete_if_ready(json_t *card, const struct review *v)
         set_unfinished(card);
 }
 
+static bool is_declined_here(const struct console *c, const struct pl_waiting_info *info)
+{
+    char id[ID_SIZE];
+    for (size_t i = 0; i < info->parts; i++) {
+        pl_hex(id, PL_ARR(info->part[i]));
+        if (discarded_has(c, id, 0))
+            return true;
+    }
+    pl_hex(id, PL_ARR(info->id));
+    return discarded_has(c, id, info->date_s);
+}
+
 static void judge(json_t *card, struct review *v, struct pl_waiting *w)
 {
     size_t n;
@@ -195,10 +208,21 @@ static void judge(json_t *card, struct review *v, struct pl_waiting *w)
         set_failure(card, PL_FAIL(NO_SPACE));
     json_object_set_new(card, "text", text);
     set_items(card, v);
-    if (!done && discarded_has(v->console, v->id, pl_waiting_about(w)->date_s))
+    if (!done && is_declined_here(v->console, pl_waiting_about(w)))
         set_declined_here(card);
     if (json_is_true(json_object_get(card, "signable")))
         complete_if_ready(card, v);
+}
+
+static json_t *ids_of_parts(const struct pl_waiting_info *info)
+{
+    json_t *ids = json_array();
+    char id[ID_SIZE];
+    for (size_t i = 0; i < info->parts; i++) {
+        pl_hex(id, PL_ARR(info->part[i]));
+        json_array_append_new(ids, json_string(id));
+    }
+    return ids;
 }
 
 static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
@@ -209,6 +233,7 @@ static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
         json_pack("{ss,ss,ss,ss,sI,sI,sI}", "id", id, "code", info->code, "requester",
                   info->requester, "op", info->op, "keys", (json_int_t)info->keys, "date",
                   (json_int_t)info->date_s, "written", (json_int_t)info->last_written_s);
+    json_object_set_new(card, "parts", ids_of_parts(info));
     judge(card, v, w);
     const int64_t rest_s = (has_state(card, "waiting") ? CHECK_S : ENDED_S) +
                            REST_FACTOR * (pl_clock_mono_ms() - began_ms) / 1000;
@@ -218,8 +243,11 @@ static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
 
 /* ---- Following the records ------------------------------------------------------------------- */
 
-static bool is_current(const json_t *card, const struct pl_waiting_info *info)
+static bool is_current(const struct console *c, const json_t *card,
+                       const struct pl_waiting_info *info)
 {
+    if (info->parts && !has_state(card, "declined") && is_declined_here(c, info))
+        return false;
     return card && !number_of(card, "closed") && info->error == PL_OK && !info->in_force &&
            number_of(card, "written") == info->last_written_s &&
            number_of(card, "due") > console_now();
@@ -240,7 +268,8 @@ static void add_card(json_t *cards, struct review *v, size_t i)
         return;
     json_auto_t *old = first ? NULL : copy_card(v->console->waiting, id);
     json_object_set_new(cards, id,
-                        is_current(old, info) ? json_incref(old) : make_card(v, v->all.at[i], id));
+                        is_current(v->console, old, info) ? json_incref(old)
+                                                          : make_card(v, v->all.at[i], id));
 }
 
 static json_t *ended_cards(struct waiting *all)
@@ -258,6 +287,16 @@ static json_t *ended_cards(struct waiting *all)
     return cards;
 }
 
+/* Whether a request is the one for this roster, or a part of it. */
+static bool is_within(const json_t *cards, const char *roster, const char *id)
+{
+    const json_t *parts = json_object_get(json_object_get(cards, roster), "parts");
+    for (size_t i = 0; i < json_array_size(parts); i++)
+        if (strcmp(json_string_value(json_array_get(parts, i)), id) == 0)
+            return true;
+    return strcmp(id, roster) == 0;
+}
+
 /* Adds the cards of the requests that somebody else has completed or removed. */
 static void add_vanished(json_t *cards, const struct review *v)
 {
@@ -273,7 +312,8 @@ static void add_vanished(json_t *cards, const struct review *v)
             number_of(old, "completed"))
             continue;
         json_t *card = json_deep_copy(old);
-        close_card(card, has_state(old, "done") || strcmp(id, roster) == 0 ? "done" : "closed");
+        close_card(card,
+                   has_state(old, "done") || is_within(all->cards, roster, id) ? "done" : "closed");
         json_object_set_new(cards, id, card);
     }
     pthread_mutex_unlock(&all->lock);
@@ -480,6 +520,9 @@ static struct reply approve(const struct call *call, const struct assertion *a)
     if (is_void(e))
         set_failure(card, e);
     if (e == PL_OK) {
+        struct pl_approval *roster = pl_waiting_roster(v.w);
+        if (roster && !pl_waiting_about(v.w)->keys) /* its summary names the first signer */
+            json_object_set_new(card, "text", request_text(&roster, 1));
         set_items(card, &v);
         complete_if_ready(card, &v);
     }
@@ -539,6 +582,7 @@ static pl_err end_request(struct console *c, const char *id, const char *state)
     if (e == PL_OK) {
         review_forget(c, id);
         replace_card(all, id, card);
+        waiting_outdate(c); /* joint requests and their parts go together */
     }
     pthread_mutex_unlock(&all->working);
     return e;

@@ -24,8 +24,7 @@ function row(record) {
   const { summary } = record;
   const differs = isWaiting(record) && record.check && record.check.state === 'differs';
   return el('a', { class: 'row', href: `#/request/${record.id}` },
-    el('div', 'grow', el('strong', '', requestTitle(record)),
-      isWaiting(record) && record.text && preview(record.text),
+    el('div', 'grow', preview((isWaiting(record) && record.text) || '', requestTitle(record)),
       el('p', 'faint', `For ${beneficiary(record).replace(/^[A-Z]/, (first) => first.toLowerCase())}`,
         isWaiting(record) && record.from && ` \u00b7 from ${record.from} (claimed)`, ' \u00b7 ',
         isWaiting(record) ? ['expires ', relative(record.expires)] : relative(record.received)),

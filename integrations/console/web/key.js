@@ -3,7 +3,7 @@ import { api } from './api.js';
 import { mayChange, measurements, reviewChange } from './change.js';
 import { back, badge, button, card, el, facts, fill, follow, heading, loading, notice, problem, table } from './dom.js';
 import { policyOf, stagedCards } from './upgrades.js';
-import { custody, failure, isFrozen, keyLabel, keyState, margin, short } from './words.js';
+import { custody, failure, isFrozen, keyLabel, keyState, margin, sentence, short } from './words.js';
 
 /** @param {View} view @param {KeyHealth} key @param {Vault[]} vaults */
 function health(view, key, vaults) {
@@ -23,7 +23,8 @@ function health(view, key, vaults) {
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
     key.threshold > 0 && el('p', 'faint', `No vault has the whole key. Any ${key.threshold} of its members can `,
       key.needed > key.threshold ? `decrypt, and any ${key.needed} can encrypt.` : 'sign.'),
-    key.vendors && el('p', 'faint', `Vendors: ${key.vendors}.`),
+    key.vendors && el('details', '', el('summary', '', 'What a flaw in one vendor\u2019s hardware could expose'),
+      el('p', 'faint', sentence(key.vendors))),
     key.whole && el('p', 'faint', 'This key is whole in each vault that holds it.'),
     key.warning && notice('warn', key.warning),
     key.repairable && notice('warn', el('code', '', `pleiad repair --key ${label}`), ' restores what is missing.'),

@@ -1,7 +1,7 @@
 // Registering passkeys, adding them to policies, and inviting people.
 import { api } from './api.js';
 import { mayChange, reviewChange } from './change.js';
-import { badge, button, card, copyButton, date, dialog, download, drawing, el, field, fill, heading, notice, select } from './dom.js';
+import { badge, button, card, copyButton, date, dialog, download, drawing, el, field, fill, follow, heading, notice, select } from './dom.js';
 import { register } from './webauthn.js';
 
 const NAME = /^[a-z0-9][a-z0-9_-]{0,30}$/;
@@ -138,11 +138,15 @@ export async function passkeysPage(view) {
   const team = view.session && view.session.team ? await api('team') : null;
   const roster = team && team.roster;
   const names = Object.keys(passkeys).sort(), errors = el('div', '');
+  const standings = names.map(() => el('span', 'standing'));
   fill(view.root, heading('Passkeys', 'Approve with a fingerprint, a face or a security key'), registration(view, names, roster), errors,
-    names.length > 0 && card('Registered', names.map((name) => el('div', 'row wrap',
+    names.length > 0 && card('Registered', names.map((name, i) => el('div', 'row wrap',
       el('div', 'grow', el('strong', '', name), el('p', 'faint', origin(passkeys[name]))),
-      el('div', 'actions', roster && standing(name, passkeys[name], roster), button('Principal', '', () => showPrincipal(name, passkeys[name])),
+      el('div', 'actions', roster && standings[i], button('Principal', '', () => showPrincipal(name, passkeys[name])),
         mayChange(view) && [button('Add to a key', '', () => addToKey(view, name), errors), button('Remove', 'quiet', () => remove(view, name))])))),
     mayChange(view) && teamInvitation(),
     mayChange(view) && view.session && view.session.data_owners && dataOwnerInvitation());
+  /** @param {Team} newest */
+  const draw = (newest) => names.forEach((name, i) => fill(standings[i], standing(name, passkeys[name], newest.roster)));
+  if (roster) await follow(view, () => api('team'), draw, () => 2000);
 }

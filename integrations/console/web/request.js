@@ -120,7 +120,8 @@ function change({ own, check, summary }) {
 /** @param {Pick<Summary, 'approvals'>} summary */
 export const signers = (summary) => summary.approvals.length > 0 && el('ul', 'signers', summary.approvals.map((approval) =>
   el('li', '', approval.error ? badge('bad', 'Invalid signature') : approval.principal && icon('check'),
-    approval.principal || (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
+    approval.principal?.replace(/^team\//, '') ||
+      (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
 
 /** @param {InboxRecord} record @param {() => unknown} refresh */
 function decline(record, refresh) {

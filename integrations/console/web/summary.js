@@ -5,9 +5,13 @@ import { date, el, facts, notice } from './dom.js';
 const LABELLED = /^(?=.{9} {2}\S)([a-z]+(?: \d+)?) {2,}(.*)$/;
 const CONTINUED = /^ {11}\S/;
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
+const PATH = /^[-+~] \//;
 
 /** @param {string} text */
 const withCode = (text) => text.split(/(`[^`]+`|\b[0-9a-f]{16,}\b)/).map((part, i) => (i % 2 ? el('code', '', part.replace(/`/g, '')) : part));
+
+/** @param {string} line */
+const depth = (line) => line.search(/\S/);
 
 /** @param {string} text */
 function parse(text) {
@@ -26,11 +30,15 @@ function parse(text) {
     else changes.push(line);
     labelled = Boolean(match) || continues;
   }
-  return { title, rows, changes };
+  const introduces = changes.length > 1 && changes[0].endsWith(':') && depth(changes[1]) <= depth(changes[0]);
+  return { title, introduction: introduces && changes.shift(), rows, changes };
 }
 
-/** @param {string} line */
-const depth = (line) => line.search(/\S/);
+/** @param {string} text @param {Child} details */
+function item(text, details) {
+  if (text.startsWith('WARNING')) return el('li', 'warning', notice('warn', withCode(text)), details);
+  return PATH.test(text) ? el('li', 'path', el('code', '', text), details) : el('li', '', withCode(text), details);
+}
 
 /**
  * A line that is indented further than the one before gives its details.
@@ -40,9 +48,7 @@ function outline(lines) {
   const items = [];
   for (let at = 0, end; at < lines.length; at = end) {
     for (end = at + 1; end < lines.length && depth(lines[end]) > depth(lines[at]);) end++;
-    const text = lines[at].trim(), warns = text.startsWith('WARNING');
-    items.push(el('li', warns ? 'warning' : '', warns ? notice('warn', withCode(text)) : withCode(text),
-      end > at + 1 && outline(lines.slice(at + 1, end))));
+    items.push(item(lines[at].trim(), end > at + 1 && outline(lines.slice(at + 1, end))));
   }
   return el('ul', 'outline', items);
 }
@@ -56,19 +62,20 @@ const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1)
  */
 export function summaryCard(text) {
   return text && text.trim().split(/\n\n+/).map((paragraph, _, all) => {
-    const { title, rows, changes } = parse(paragraph);
+    const { title, introduction, rows, changes } = parse(paragraph);
     const shown = rows.filter(([label]) => label !== 'code' && (label !== 'approved' || all.length > 1));
-    return el('section', 'card summary', el('h2', 'title', withCode(title)), changes.length > 0 && outline(changes),
-      shown.length > 0 && facts(shown.map(fact)));
+    return el('section', 'card summary', el('h2', 'title', withCode(title)), introduction && el('p', 'faint', withCode(introduction)),
+      changes.length > 0 && outline(changes), shown.length > 0 && facts(shown.map(fact)));
   });
 }
 
 /**
  * The first lines, for a row of the inbox.
- * @param {string} text
+ * @param {string} text @param {string} [heading] in place of the first
  */
-export function preview(text) {
+export function preview(text, heading) {
   const { title, changes } = parse(text), main = changes.filter((line) => depth(line) <= depth(changes[0]));
-  return [el('p', '', title), main.slice(0, 2).map((line) => el('p', 'faint clipped', line.trim())),
+  return [el('strong', '', heading || title.replace(/\.$/, '')),
+    main.slice(0, 2).map((line) => el('p', 'clipped', line.trim().replace(/:$/, '.'))),
     main.length > 2 && el('p', 'faint', `and ${main.length - 2} more`)];
 }

@@ -52,10 +52,10 @@ function suspend(name, administrator, refresh) {
 function memberCells(view, team, member, refresh) {
   const { name, role, spki_sha256: key } = member, service = serviceOf(team, member);
   const suspended = team.suspensions.some((each) => each.member === name);
+  const sites = team.roster.passkeys.filter((passkey) => passkey.member === name).map((passkey) => passkey.rp_id);
   return [
     [el('strong', 'name', name), suspended && [' ', badge('bad', 'Suspended')]], service || ROLES[role],
-    key ? el('code', 'nowrap', key.slice(0, 16)) : '\u2013',
-    names(team.roster.passkeys.filter((passkey) => passkey.member === name).map(({ rp_id: site }) => site)),
+    [key && el('code', 'nowrap', key.slice(0, 16)), sites.length > 0 && el('p', 'faint', 'Passkey at ', names(sites))],
     names(groupsOf(team.roster, name)),
     mayChange(view) && !suspended && role !== 'admin' && service !== 'Maintainer' &&
       button('Suspend', 'quiet', () => suspend(name, team.administrator, refresh))];
@@ -63,7 +63,7 @@ function memberCells(view, team, member, refresh) {
 
 /** @param {string} title @param {Child[][]} rows */
 const members = (title, rows) => rows.length > 0 && [el('h2', 'section', title),
-  el('section', 'card flush', table(['Name', 'Role', 'Key', 'Passkeys', 'Groups', ''], rows, 'members'))];
+  el('section', 'card flush', table(['Name', 'Role', 'Key', 'Groups', ''], rows, 'members'))];
 
 /** @param {Suspension} suspension */
 const suspension = ({ member, by, date: when }) => notice('bad',

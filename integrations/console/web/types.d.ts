@@ -39,7 +39,7 @@ interface InboxRecord {
 interface WaitingItem extends Challenge, Pick<Summary, 'op' | 'name' | 'missing' | 'approvals'> {}
 /** A request in the team's records; see waiting.c. A forgery has no code. */
 interface WaitingCard {
-  id: string; code: string; requester: string; date: number; op: string; keys: number;
+  id: string; code: string; requester: string; date: number; op: string; keys: number; parts: string[];
   state: 'waiting' | 'done' | 'refused' | 'declined' | 'withdrawn' | 'closed'; note: string;
   signable: boolean; text?: string; missing?: number; items?: WaitingItem[];
 }

@@ -22,10 +22,10 @@ const stateBadge = ({ state, missing }) =>
 
 /** @param {WaitingCard} request */
 export const waitingRow = (request) => el('a', { class: 'row', href: `#/waiting/${request.id}` },
-  el('div', 'grow', el('strong', '', title(request)),
-    request.text && preview(request.text),
+  el('div', 'grow', request.text ? preview(request.text) : el('strong', '', title(request)),
     request.state === 'refused' && el('p', 'text-bad', sentence(request.note)),
-    request.code && el('p', 'faint', `Made by ${request.requester} \u00b7 `, relative(request.date))),
+    request.code && el('p', 'faint', request.parts.length > 0 && `Combines ${request.parts.length} requests \u00b7 `,
+      `Made by ${request.requester} \u00b7 `, relative(request.date))),
   el('code', 'faint wide-only nowrap', request.code), stateBadge(request));
 
 /** @param {string} id @param {WaitingItem[]} items */
@@ -64,14 +64,15 @@ function signing({ id, code, missing, items = [] }, errors, refresh) {
 }
 
 /** @param {WaitingCard} request @param {() => unknown} refresh */
-function decline({ id }, refresh) {
+function decline({ id, parts }, refresh) {
   const { body, close } = dialog('Decline this request?'), errors = el('div', '');
   const send = async () => {
     await api(`waiting/${id}/decline`, {});
     close();
     await refresh();
   };
-  fill(body, el('p', '', 'Nothing changes, and the requester can ask again. This revokes no signature that somebody has given.'), errors,
+  fill(body, el('p', '', 'Nothing changes, and the requester can ask again. This revokes no signature that somebody has given.'),
+    parts.length > 0 && el('p', '', `It combines ${parts.length} requests. To keep some of them, decline the others one by one instead.`), errors,
     el('div', 'actions', button('Cancel', '', close), button('Decline', 'danger', send, errors)));
 }
 

@@ -140,7 +140,19 @@ def actions():
        answer.get('state') == 'declined' and waiting(team) == [] and not signs(team, 'ann', 'one'), answer)
     has_code('only once', b.console.send(decline, {}, approver)[1], 'NOT_FOUND')
 
-    has_code('an approver suspends nobody', b.console.send('/api/suspensions', {'member': 'agent1'}, approver)[1], 'ROLE')
+    codes = [ask(team, 'ann', 'team', 'add', '--group', group, 'ben') for group in ('red', 'green', 'blue')]
+    joint = server.find(lambda card: len(card['parts']) == 3)
+    server.api(f'waiting/{server.card(codes[0])["id"]}/decline', {})
+    ok('a joint request is not offered once its part is declined', server.card(joint['code'], 'declined')['note'])
+    b.api(f'waiting/{b.card(codes[0])["id"]}/decline', {})
+    answer = b.tap('ben', b.find(lambda card: (len(card['parts']), card['state']) == (2, 'waiting')))
+    groups = {group['name'] for group in json.loads(team.does('cy', 'team', 'show', '--json'))['roster']['groups']}
+    ok('one tap approves the other two',
+       groups & {'red', 'green', 'blue'} == {'green', 'blue'} and waiting(team) == [], answer)
+    ok('whose cards say so', all(b.card(code, 'done') for code in codes[1:]))
+
+    has_code('an approver suspends nobody',
+             b.console.send('/api/suspensions', {'member': 'agent1'}, approver)[1], 'ROLE')
     has_code("nor does a user's console", server.api('suspensions', {'member': 'agent1'}), 'NOT_OWNER')
     has_code('a missing name does not suspend everything', b.api('suspensions', {}), 'NAME_FORM')
     for name in 'ben', 'maintainer', 'nobody', 'auditors':

@@ -20,7 +20,7 @@ const server = await startConsole(), { url } = server;
 const browser = await launch();
 const ann = await person(browser), ben = await person(browser);
 const { step, finish } = story(browser, [ann, ben], url);
-for (const page of [ann, ben]) page.setDefaultTimeout(90000);
+for (const page of [ann, ben]) page.setDefaultTimeout(60000);
 
 async function visit(page, path, text) {
   await page.goto(`${url}/#/${path}`);
@@ -133,7 +133,7 @@ await step('the Team page names services and custodians, and Ann suspends an age
 await step('the Audit page has one row for each event of all keys, and marks a disputed one', async () => {
   pleiad('key', 'split', '--name', 'backups', '-k', '2', '-n', '4');
   await visit(ben, 'audit', 'created the key backups');
-  for (const text of ['ann created the key release', 'ann froze the key release', 'unfroze the key release', 'dora was refused']) {
+  for (const text of ['ann created the key release', 'ann froze the key release', 'unfroze the key release', 'ann signed with the key release']) {
     assert.equal(await ben.locator('.log tr', { hasText: text }).count(), 1, text);
   }
   assert.equal(await ben.getByText('Disputed', { exact: true }).count(), 0);
