@@ -86,7 +86,8 @@ def test():
     ok("that key is then deleted", b"deleted" in f.run("key", "status", "--key", "unused").stdout)
     done = f.run("approve", "--dir", "cy")
     ok("the overtaken request is refused", b"overtaken" in done.stderr, done.stderr)
-    ok("and stays until its requester knows", b"overtaken" in f.run("approve").stderr)
+    ok("its requester can ask for it again", b"ask for the same change again" in f.run("approve").stderr)
+    f.must("approve", "--decline", listed[1]["code"])
     ok("nothing waits any more", f.json("approve") == [])
 
 

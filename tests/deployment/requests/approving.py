@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 import sys
 import time
@@ -412,6 +413,9 @@ def several():
     ok('only the resumed agent works again', [team.at(agent, 'key', 'create', '--type', 'ed25519', '--name', agent)
                                               .returncode == 0 for agent in ('agent1', 'agent2')] == [True, False])
     ok('no request is left in the records', not Records(team, 'cy').read())
+    shown = Typed(team, 'cy', 'team', 'show')
+    ok('the team shows who is still suspended', shown.ends() == 0 and
+       re.findall(r'(?m)^(\w+) +\w+, SUSPENDED', shown.screen) == ['agent2'], shown.screen)
 
     ask(team, 'ann', 'team', 'add', '--role', 'creator', 'eli')
     told = said(team.at('ann', 'team', 'remove', 'eli'))
@@ -433,6 +437,25 @@ def several():
     approves_all(team, 'ann')
     ok("three administrators' changes take one further approval", {'a1', 'a2', 'c1', 'c2', 'b1'} <= set(groups(team)))
     ok('and nothing waits', team.does('cy', 'approve', '--json').strip() == '[]')
+
+
+def application():
+    team = Reference()
+    write('v1.profile', team.does('ann', 'sim', 'measure', '--as', 'shop', '--', team.program))
+    promote = 'profile', 'promote', '--app', 'shop', '--template', 'signing', '--template', 'disk', 'v1.profile'
+    refused("a first build's name is checked", team.at('ann', *promote, '--name=-rf'), '-rf')
+    write('shop-disk.json', 'mine')
+    refused('no other file is replaced', team.at('ann', *promote, '--name=v1'), 'shop-disk.json', 'FILE_EXISTS')
+    ok('neither has left a request', waiting(team) == [] and read('shop-disk.json') == 'mine')
+    os.remove('shop-disk.json')
+    works('one approval sets the application up', approve(team, 'ben', ask(team, 'ann', *promote, '--name=v1')))
+    ok('with its templates and its build', all(text in members(team) for text in (
+        'shop-signing is approved', 'shop-disk is approved', 'shop lists the build v1\n')), members(team))
+    ok('the files are those of `policy new`',
+       read('shop-disk.json') == team.does('ann', 'policy', 'new', 'disk', '--application', 'shop'))
+    ok('repeating it changes nothing', 'already lists' in team.does('ann', *promote, '--name=v1'))
+    team.does('ann', 'profile', 'retire', '--app', 'shop', '--yes', 'v1')
+    ok('the team shows a retirement', 'v1, which is RETIRED' in members(team), members(team))
 
 
 def tampering():
@@ -575,6 +598,17 @@ def void_roster():
     team.does('ben', 'team', 'add', '--group', 'rivals', 'ben', *team.quorum('ben'))
     ok('the waiting command notices that', ann.ends() == 1 and 'has overtaken it' in ann.screen, ann.screen)
     ok('and the key stays frozen', not signs(team, 'ann', 'release'))
+
+    stop(next(iter(vaults())))
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+    team.does('ann', 'repair', '--all')
+    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    team.does('ben', 'team', 'add', '--group', 'others', 'ben', *team.quorum('ben'))
+    done = approve(team, 'ben', code)
+    refused('a colleague takes over an overtaken unfreeze', done, 'ROSTER_STALE', 'waits for 1 more')
+    works('and another completes it', approve(team, 'cy', CODE.search(done.stderr)[1]))
+    ok('the key then signs', signs(team, 'ann', 'release'))
 
 
 def maintainer():
