@@ -6,6 +6,7 @@
 #include "client/records/kinds/kv_entry.h"
 #include "platform/retry.h"
 #include "pleiad/access.h"
+#include "private/rotation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -610,10 +611,14 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     PL_TRY(explain_doubt(add_version(&added, key, options)));
     struct pl_hsm_result *result =
         pl_result_new(pl_span_str(added.resumed ? PL_HSM_CAUGHT_UP : ""), added.version);
-    if (result->error == PL_OK)
+    if (result->error == PL_OK) {
         result->fresh = added.fresh;
-    if (*added.lagging.text)
-        pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the replica in vault %s lacks the new version",
-                       added.lagging.text);
+        memcpy(result->lagging, added.lagging.text, sizeof(result->lagging));
+    }
     return pl_result_deliver(out, result);
+}
+
+const char *pl_rotation_lagging(const struct pl_hsm_result *r)
+{
+    return *r->lagging ? r->lagging : NULL;
 }

@@ -1,10 +1,10 @@
 /* pleiad key rotate. */
-#include "platform/failure.h"
 #include "pleiad/policy.h"
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/rights.h"
+#include "private/rotation.h"
 #include "tools/key/custody.h"
 
 #include <string.h>
@@ -38,8 +38,12 @@ static pl_err rotate(const struct tool_changing *k)
     if (k->text)
         return pl_hsm_approval_request(u->key, &call, 1, NULL, k->life_s, k->text);
     PL_TRY(tool_note_unsearched(t, pl_hsm_run(u->key, &call, &u->result)));
-    if (pl_err_code(pl_failure_last()->error) == PL_E_REPLICA_LAGS)
-        tool_note(t, "%s; a repair gives it the version once its vault serves", pl_hsm_detail());
+    const char *lagging = pl_rotation_lagging(u->result);
+    if (lagging)
+        tool_note(t,
+                  "the replica in vault %s lacks the new version; a repair gives it the version "
+                  "once its vault serves",
+                  lagging);
     if (pl_hsm_result_is_fresh(u->result) && pl_team_is_folder(tool_home_name(t)))
         tool_advise_once(
             t, "no backup has this version yet, and none can derive it; unless the vaults are "
