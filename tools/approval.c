@@ -7,12 +7,14 @@
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
+#include "private/rights.h"
 #include "tools/agent/command.h"
 #include "tools/team/restore.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/later.h"
+#include "tools/cli/screen.h"
 #include "tools/console/send.h"
 #include "tools/constellation/providers.h"
 #include "tools/document.h"
@@ -341,17 +343,27 @@ static int sign(struct tool *t)
 
 /* ---- verify, list ---- */
 
+/* Whether it has signatures, but too few. If they cannot be counted, a person is told so, whereas
+ * scripts get the released word. */
+static bool is_only_signed(const struct pl_approval *a)
+{
+    if (strcmp(pl_approval_state(a), "approved") != 0)
+        return false;
+    return pl_approval_is_uncounted(a) ? tool_columns() > 0 : pl_approval_missing(a) > 0;
+}
+
 static pl_err print_one(const struct tool *t, struct pl_approval *a, const char *path)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_APPROVAL_JSON);
     struct pl_jw j = pl_jw(&w);
     if (!t->json) {
         tool_approval_show(stdout, a);
-        const size_t missing = pl_approval_missing(a);
-        if (missing && strcmp(pl_approval_state(a), "approved") == 0)
-            printf("state      signed, but %zu more must sign\n", missing);
-        else
+        if (!is_only_signed(a))
             printf("state      %s\n", pl_approval_state(a));
+        else if (pl_approval_is_uncounted(a))
+            printf("state      signed; only a member's folder shows whether that is enough\n");
+        else
+            printf("state      signed, but %zu more must sign\n", pl_approval_missing(a));
         return PL_OK;
     }
     PL_TRY(tool_approval_json(&j, a, path));
@@ -397,7 +409,15 @@ struct listing {
     struct tool_table table;
     struct pl_wr w;
     struct pl_jw j;
+    struct tool_names names;
 };
+
+static const char *listed_state(const struct tool *t, struct listing *l, struct pl_approval *a)
+{
+    if (pl_approval_about(a)->signatures && pl_approval_is_uncounted(a))
+        (void)!tool_names_check_team(&l->names, t, a); /* or else it stays uncounted */
+    return is_only_signed(a) ? "signed" : pl_approval_state(a);
+}
 
 /* Other files are passed over; one of ours that does not hold is shown as such. */
 static pl_err list_one(const struct tool *t, struct listing *l, const char *path, const char *name)
@@ -421,9 +441,7 @@ static pl_err list_one(const struct tool *t, struct listing *l, const char *path
     tool_cell(&l->table, info->op);
     tool_cell(&l->table, pl_team_key_name(shown, info->key));
     tool_cellf(&l->table, "%zu", info->signatures);
-    const char *state = a ? pl_approval_state(a) : pl_error_name(e);
-    const bool lacks_quorum = a && pl_approval_missing(a);
-    tool_cell(&l->table, lacks_quorum && strcmp(state, "approved") == 0 ? "signed" : state);
+    tool_cell(&l->table, a ? listed_state(t, l, a) : pl_error_name(e));
     tool_cell(&l->table, until);
     return PL_OK;
 }
@@ -460,6 +478,7 @@ static int list(struct tool *t)
         e = print_list(t, &l);
     pl_wr_free(&l.table.cells);
     pl_wr_free(&l.w);
+    tool_names_close(&l.names);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, dir, e);
 }
 
@@ -681,6 +700,7 @@ const struct tool_cmd tool_approval[] = {
      .summary = "list the approval files in a folder, with their purpose and state",
      .args = "[DIR]",
      .max_args = 1,
+     .opts = verify_opts,
      .example = "pleiad approval list approvals",
      .run = list},
     {.verb = "export",

@@ -3,6 +3,7 @@
 #include "client/inbox/http.h"
 #include "client/approvals/approval.h"
 #include "policy/transfer.h"
+#include "private/rights.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -252,4 +253,15 @@ size_t pl_approval_missing(const struct pl_approval *request)
     if (request->content->roster.next)
         return pl_team_missing(request, NULL);
     return larger(missing_by_policy(request), pl_approval_about(request)->signatures == 0);
+}
+
+bool pl_approval_is_uncounted(const struct pl_approval *request)
+{
+    if (request->team || request->content->roster.next)
+        return false;
+    const struct pl_policy *p = request->content->file.at[0].policy;
+    for (size_t i = 0; i < pl_policy_principals(p); i++)
+        if (pl_policy_principal(p, i)->kind == PL_KIND_TEAM)
+            return true;
+    return false;
 }

@@ -50,13 +50,20 @@ static bool fetch_if_new(struct tool_names *names, const struct tool *t,
     return true;
 }
 
+pl_err tool_names_check_team(struct tool_names *names, const struct tool *t,
+                             struct pl_approval *request)
+{
+    if (!names->app)
+        PL_TRY(open_folder(names, t));
+    return names->team ? pl_team_check(names->team, request) : PL_OK;
+}
+
 /* A cached descriptor that matches needs no record, since its vaults are asked about it. */
 pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct pl_approval *request)
 {
     if (!tool_takes(t, "dir") || !tool_exists(tool_home_name(t)))
         return PL_OK;
-    PL_TRY(names->app ? PL_OK : open_folder(names, t));
-    PL_TRY(names->team ? pl_team_check(names->team, request) : PL_OK);
+    PL_TRY(tool_names_check_team(names, t, request));
     const struct pl_approval_info *info = pl_approval_about(request);
     const bool online = names->team && pl_team_about(names->team)->confirmed;
     for (const char *name = fetch_if_new(names, t, info) ? NULL : info->key;; name = NULL) {

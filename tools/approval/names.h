@@ -19,8 +19,11 @@ struct tool_names {
  * a folder, the request's key stays unknown. */
 PL_CHECKED pl_err tool_names_check(struct tool_names *names, const struct tool *t,
                                    struct pl_approval *request);
-/* After that check: whether it acts only on shares that a reshare of a team's secret has replaced.
- */
+/* Only pl_team_check(), after which the request's signatures can be counted. */
+PL_CHECKED pl_err tool_names_check_team(struct tool_names *names, const struct tool *t,
+                                        struct pl_approval *request);
+/* After the full check: whether it acts only on shares that a reshare of a team's secret has
+ * replaced. */
 bool tool_names_retired(struct tool_names *names, const struct tool *t,
                         const struct pl_approval *request);
 void tool_names_close(struct tool_names *names);
