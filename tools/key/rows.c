@@ -146,7 +146,7 @@ static bool is_stopped(const struct tool_key_row *row)
     return row->key->verdict == PL_VERDICT_SUSPENDED && row->first && !row->mixed;
 }
 
-static void custody_cells(struct tool_table *tab, const struct tool_key_row *row)
+static void custody_cells(struct tool_table *tab, const struct tool_key_row *row, bool is_brief)
 {
     const struct pl_key_health *k = row->key;
     if (k->needed > 1)
@@ -156,7 +156,7 @@ static void custody_cells(struct tool_table *tab, const struct tool_key_row *row
         tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else
         tool_cell(tab, k->custody);
-    if (is_stopped(row) && tool_columns())
+    if (is_stopped(row) && is_brief)
         tool_cell(tab, "-");
     else if (k->status == PL_HEALTH_UNAVAILABLE)
         tool_cell(tab, "unavailable");
@@ -191,7 +191,7 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
     size_t unwell = 0, repairable = 0;
     for (size_t i = 0; i < r->rows; i++) {
         named_cells(&tab, &r->row[i]);
-        custody_cells(&tab, &r->row[i]);
+        custody_cells(&tab, &r->row[i], tool_is_brief(t));
         if (shows_held)
             tool_cell(&tab, r->row[i].key->whole ? "whole" : "in shares");
         unwell += r->row[i].key->status != PL_HEALTH_OK && !is_stopped(&r->row[i]);

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""What a person sees on a terminal: the audit's sentences, and help and tables that fit."""
+"""What a person sees on a terminal: the audit's sentences, brief results, true states, and help and tables that fit."""
+import glob
 import re
 
-from harness.reference import Reference, end, ok, play
-from harness.waiting import Typed
+from harness.reference import Reference, constellation, end, ok, play
+from harness.waiting import Typed, approve, ask
 
 LONG_PATH = 'secret/' + 'folder/' * 27 + 'name'
 
@@ -14,6 +15,13 @@ def screen(team, columns, *args):
     typed = Typed(team, 'ann', *args, shell=shell)
     typed.ends()
     return typed.screen.splitlines()
+
+
+def shown(team, *args, who='ann'):
+    """The lines of both outputs at 100 columns, without any progress."""
+    typed = Typed(team, who, *args, shell=('sh', '-c', 'stty cols 100; NO_COLOR=1 "$@"', 'sh'))
+    typed.ends()
+    return [line.rpartition('\x1b[K')[2] for line in typed.screen.replace('\r\n', '\n').split('\n') if line]
 
 
 def fits(lines, columns):
@@ -57,6 +65,61 @@ def tables(team):
            fits(lines, 80) and all(cell in letters(''.join(lines)) for cell in cells), lines)
 
 
+def results(team):
+    for command, wanted in (
+            ('key create --type ed25519 --name a', ['created the ed25519 key a as a 2-of-4 threshold key']),
+            ('key split --name b --generate 32', ['split the secret b into 4 shares, of which any 2 recover it']),
+            ('key rotate --key a --min-version 1', ['a is at version 1; no version is retired']),
+            ('key freeze --key a', ['a is frozen in all its vaults']),
+            ('key freeze --key .pleiad/keys/b.key',
+             ['pleiad: the key is called b', '.pleiad/keys/b.key is frozen in all its vaults'])):
+        lines = shown(team, *command.split())
+        ok(f'{command} prints only its result', lines == wanted, lines)
+    lines = shown(team, 'constellation', 'backup', 'saved')
+    ok('so does a backup', len(lines) == 1 and ' restores ' in lines[0], lines)
+    ok('a script still gets the table', team.does('ann', 'key', 'freeze', '--key', 'a').startswith('VAULT '))
+
+
+def states(team):
+    approve(team, 'ben', ask(team, 'ann', 'key', 'delete', '--key', 'a'))
+    lines = shown(team, 'status')
+    ok('the status tells frozen from deleted',
+       any(re.fullmatch(r'Keys +\d healthy, 1 frozen, 1 deleted', line) for line in lines), lines)
+    ok('and names the one vendor once', fits(lines, 100) and [line for line in lines if 'intel' in line.lower()] == [
+        'Hardware  All 4 vaults run on Intel SGX, so one flaw in SGX could expose every key.'], lines)
+    piped = team.at('ann', 'status').stdout
+    ok('a script gets the released rows', '2 frozen or deleted' in piped and 'intel alone' in piped, piped)
+    lines = shown(team, 'key', 'list')
+    ok('the list takes neither for an outage', not any('unavailable' in line for line in lines), lines)
+    team.does('agent1', 'kv', 'delete', 'secret/db')
+    lines = shown(team, 'kv', 'list', 'secret', who='agent1')
+    ok('a deleted secret is marked', lines == ['db  (deleted)', 'folder/'], lines)
+    team.does('ann', 'key', 'delete', '--key', 'b', '--out', 'requests')
+    team.does('ann', 'approval', 'sign', 'requests', '--yes')
+    listed = team.does('ann', 'approval', 'list', 'requests')
+    ok('a request that lacks a signature is not listed as approved', ' signed ' in listed, listed)
+    lines = shown(team, 'approval', 'verify', *glob.glob('requests/*.json'), '--dir', 'none')
+    ok('nor shown so to an outsider', lines[-1].startswith("state      signed; only a member's"), lines)
+    team.does('ben', 'approval', 'sign', 'requests', '--yes')
+    listed = team.does('ann', 'approval', 'list', 'requests')
+    ok('with that signature it is', ' approved ' in listed, listed)
+    team.does('ann', 'team', 'suspend', 'agent2')
+    lines = shown(team, 'key', 'access', '--key', 'release')
+    ok('the rights show a freeze and a suspension',
+       '    frozen, so nobody can use it now' in lines and 'ann suspended agent2' in lines[-1], lines)
+
+
+def missed_vault(team):
+    team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'old')
+    constellation.stop(min(constellation.holders('old')))
+    lines = shown(team, 'key', 'rotate', '--key', 'old')
+    ok('a rotation names the replica that it has missed', len(lines) == 2 and
+       re.match(r'pleiad: the replica in vault \w{8} lacks the new version; a repair', lines[0]), lines)
+    lines = shown(team, 'key', 'rotate', '--key', 'old', '--min-version', '2')
+    ok('a retirement that misses a vault warns of that once',
+       len(lines) == 2 and re.match(r'pleiad: vault \w+ has not confirmed this', lines[0]), lines)
+
+
 def help_pages(team):
     nouns = re.findall(r'^  pleiad (\S+)', team.does('ann', '--help', '--all'), re.M)
     commands = [[], ['--all']] + [[noun] for noun in nouns]
@@ -79,6 +142,9 @@ def test():
     audit(team)
     tables(team)
     help_pages(team)
+    results(team)
+    states(team)
+    missed_vault(team)
 
 
 play(test, end)
