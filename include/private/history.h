@@ -4,9 +4,10 @@
 #ifndef PL_PRIVATE_HISTORY_H
 #define PL_PRIVATE_HISTORY_H
 
-#include "base/base.h"
 #include "pleiad/inventory.h"
 #include "private/audit_events.h"
+
+struct pl_span;
 
 enum {
     PL_HISTORY_NAME_SIZE = 1024,
@@ -30,8 +31,8 @@ struct pl_history_paths {
 };
 
 /* Learns from any entry, which the history shows if it is `selected`. NO_MEMORY. */
-PL_CHECKED pl_err pl_history_paths_learn(struct pl_history_paths *all,
-                                         const struct pl_audit_entry *entry, bool selected);
+__attribute__((warn_unused_result)) pl_err pl_history_paths_learn(
+    struct pl_history_paths *all, const struct pl_audit_entry *entry, bool selected);
 /* Lists the team's secrets if a path is lacking. After a failure, it stays unknown. */
 void pl_history_paths_complete(struct pl_history_paths *all, struct pl_hsm *hsm);
 const struct pl_history_path *pl_history_paths_find(const struct pl_history_paths *all,
@@ -74,15 +75,19 @@ struct pl_history_sources {
 };
 
 /* Begins a listing: drops the finished sources, and marks the others as not listed. */
-PL_CHECKED pl_err pl_history_sources_begin(struct pl_history_sources *s, const char *folder);
+__attribute__((warn_unused_result)) pl_err pl_history_sources_begin(struct pl_history_sources *s,
+                                                                    const char *folder);
 /* Lists a descriptor, or the `error` that explains its absence. A named key brings its retired
  * copies, which have its history before a reshare or a move. */
-PL_CHECKED pl_err pl_history_sources_add(struct pl_history_sources *s, const char *name, bool named,
-                                         struct pl_span descriptor, pl_err error);
+__attribute__((warn_unused_result)) pl_err pl_history_sources_add(struct pl_history_sources *s,
+                                                                  const char *name, bool named,
+                                                                  struct pl_span descriptor,
+                                                                  pl_err error);
 /* A whole listing of all named and tracked keys. After an error, it may lack some but can be used.
  */
-PL_CHECKED pl_err pl_history_sources_list_all(struct pl_history_sources *s, struct pl_hsm *hsm,
-                                              const char *folder);
+__attribute__((warn_unused_result)) pl_err pl_history_sources_list_all(struct pl_history_sources *s,
+                                                                       struct pl_hsm *hsm,
+                                                                       const char *folder);
 void pl_history_sources_free(struct pl_history_sources *s);
 
 /* The name under which a descriptor is shown. Freezing or deleting retired shares does not affect
@@ -105,8 +110,8 @@ struct pl_history_copies {
     size_t n;
 };
 
-PL_CHECKED pl_err pl_history_copies_add(struct pl_history_copies *all, const char *name,
-                                        const struct pl_descriptor_info *key);
+__attribute__((warn_unused_result)) pl_err pl_history_copies_add(
+    struct pl_history_copies *all, const char *name, const struct pl_descriptor_info *key);
 void pl_history_copies_sort(struct pl_history_copies *all); /* prepares the list for searching */
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -125,9 +130,9 @@ struct pl_history_positions {
 };
 
 /* Finds or adds the position of a copy. *out is valid until another is added. */
-PL_CHECKED pl_err pl_history_position_of(struct pl_history_position **out,
-                                         struct pl_history_positions *p,
-                                         const struct pl_descriptor_place *copy);
+__attribute__((warn_unused_result)) pl_err
+pl_history_position_of(struct pl_history_position **out, struct pl_history_positions *p,
+                       const struct pl_descriptor_place *copy);
 
 /* Why a history may lack entries. */
 struct pl_history_problem {
@@ -179,18 +184,19 @@ struct pl_history {
 void pl_history_end(struct pl_history *h);
 
 /* Reports the failure of a key, a vault, or with neither of the listing. Success is ignored. */
-PL_CHECKED pl_err pl_history_report(const struct pl_history *h, const char *key,
-                                    const uint8_t *vault_id, pl_err why);
+__attribute__((warn_unused_result)) pl_err pl_history_report(const struct pl_history *h,
+                                                             const char *key,
+                                                             const uint8_t *vault_id, pl_err why);
 /* Reads the logs of all sources. A log that cannot be read is a problem, and no error. */
-PL_CHECKED pl_err pl_history_read(struct pl_history *h);
+__attribute__((warn_unused_result)) pl_err pl_history_read(struct pl_history *h);
 /* For entries from an archive: names the sources' copies, unless the reading has done that. */
-PL_CHECKED pl_err pl_history_name_copies(struct pl_history *h);
+__attribute__((warn_unused_result)) pl_err pl_history_name_copies(struct pl_history *h);
 /* Adds such an entry to `named`, if it is selected. One whose copy has no name is left out unless
  * `any` is set, or it is about the whole vault. The copies must be sorted. */
-PL_CHECKED pl_err pl_history_add_archived(struct pl_audit_events *named, struct pl_history *h,
-                                          const uint8_t vault_id[static PL_ID_BYTES],
-                                          const struct pl_audit_entry *entry, bool any);
+__attribute__((warn_unused_result)) pl_err pl_history_add_archived(
+    struct pl_audit_events *named, struct pl_history *h, const uint8_t vault_id[static PL_ID_BYTES],
+    const struct pl_audit_entry *entry, bool any);
 /* After a reading: completes `ready` and the paths. */
-PL_CHECKED pl_err pl_history_finish(struct pl_history *h);
+__attribute__((warn_unused_result)) pl_err pl_history_finish(struct pl_history *h);
 
 #endif

@@ -9,11 +9,11 @@ const DAY = 24 * 3600;
 
 /** @type {[string, string, (event: AuditEvent) => boolean][]} */
 const KINDS = [
-  ['activity', 'All but reads of metadata', (event) => !event.only_reads || event.doubtful],
+  ['activity', 'Activity', (event) => !event.only_reads || event.doubtful],
   ['doubtful', 'Disputed or not proved', (event) => event.doubtful || !event.proved],
   ['denied', 'Refusals', (event) => event.refused],
   ['approved', 'With approvals', (event) => event.approved],
-  ['all', 'Everything', () => true],
+  ['all', 'Also reads of metadata', () => true],
 ];
 
 /** @type {[number, string][]} */
@@ -21,7 +21,9 @@ const PERIODS = [[3600, 'The last hour'], [DAY, 'The last day'], [7 * DAY, 'The 
 
 /** @param {AuditProblem} problem */
 function problemLine({ key, vault_id: vault, problem: code, text, failed }) {
-  if (vault && code.startsWith('NET_')) return notice('warn', `Vault ${short(vault)} is down, so its entries are missing.`);
+  if (vault && code.startsWith('NET_')) {
+    return notice('warn', `Vault ${short(vault)} is down, so its entries are missing. Until it returns, changes of its keys show as disputed.`);
+  }
   const subject = [key, vault && `vault ${short(vault)}`].filter(Boolean).join(' at ');
   const cause = code === 'DENIED' ? `the log cannot be read. ${failure(code)}` : text;
   return notice(failed && code !== 'DENIED' ? 'bad' : 'warn', subject ? [el('strong', '', subject), `: ${cause}`] : sentence(cause));
@@ -39,10 +41,10 @@ function verdicts({ events, problems, omitted }) {
 
 /** @param {AuditEvent} event */
 const cells = ({ time, who, what, vaults, proved, doubtful, refused }) => [
-  el('span', refused ? 'text-bad' : '', el('strong', '', who), ` ${what}`),
+  [el('span', refused ? 'text-bad' : '', el('strong', '', who), ` ${what}`),
+    doubtful && [' ', badge('bad', 'Disputed')], !proved && [' ', badge('warn', 'Not proved yet')]],
   el('span', 'nowrap faint', time ? date(time) : '\u2013'),
-  [el('span', doubtful ? 'text-bad' : 'faint', vaults),
-    doubtful && [' ', badge('bad', 'Disputed')], !proved && [' ', badge('warn', 'Not proved yet')]]];
+  el('span', doubtful ? 'text-bad' : 'faint', vaults)];
 
 /** @param {View} view @param {string} name */
 export async function auditPage(view, name) {
@@ -51,7 +53,7 @@ export async function auditPage(view, name) {
   const key = select([['', 'All keys'], ...keys.map((each) => /** @type {[string, string]} */ ([each, labels[each]]))]);
   const period = select(PERIODS.map(([length, label]) => [String(length), label]));
   const kind = select(KINDS.map(([value, label]) => [value, label]));
-  const search = el('input', { type: 'search', placeholder: 'Person, build or action' }), body = el('div', 'stack');
+  const search = el('input', { type: 'search', placeholder: 'Who or what' }), body = el('div', 'stack');
   /** @type {AuditLog | null} */
   let log = null;
   let latest = 0;

@@ -1,5 +1,6 @@
 // The totals and the advice that `pleiad status` prints.
 import { card, el, notice, relative } from './dom.js';
+import { withCode, withDates } from './summary.js';
 import { count } from './words.js';
 
 const ADVICE_SHOWN = 8;
@@ -37,7 +38,7 @@ export function totals(inventory) {
 }
 
 /** @param {Advice} advice */
-const piece = ({ status, text, command, as }) => el('li', '', el('p', status === 'unavailable' ? 'text-bad' : '', text),
+const piece = ({ status, text, command, as }) => el('li', '', el('p', status === 'unavailable' ? 'text-bad' : '', withCode(withDates(text))),
   command && el('p', 'faint', as ? `Run as ${as}: ` : 'Run: ', el('code', '', command)));
 
 /** @param {string} title @param {'ol' | 'ul'} list @param {Advice[]} advice */

@@ -4,11 +4,14 @@ import { date, el, facts, notice } from './dom.js';
 // A label takes eleven columns, and its value may continue below it.
 const LABELLED = /^(?=.{9} {2}\S)([a-z]+(?: \d+)?) {2,}(.*)$/;
 const CONTINUED = /^ {11}\S/;
-const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
+const TIME = /\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\b/g;
 const PATH = /^[-+~] \//;
 
 /** @param {string} text */
-const withCode = (text) => text.split(/(`[^`]+`|\b[0-9a-f]{16,}\b)/).map((part, i) => (i % 2 ? el('code', '', part.replace(/`/g, '')) : part));
+export const withDates = (text) => text.replace(TIME, (time) => (Date.parse(time) ? date(time) : time));
+
+/** @param {string} text */
+export const withCode = (text) => text.split(/(`[^`]+`|\b[0-9a-f]{16,}\b)/).map((part, i) => (i % 2 ? el('code', '', part.replace(/`/g, '')) : part));
 
 /** @param {string} line */
 const depth = (line) => line.search(/\S/);
@@ -53,8 +56,11 @@ function outline(lines) {
   return el('ul', 'outline', items);
 }
 
-/** @param {[string, string]} row @returns {[string, Child]} */
-const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1), TIME.test(value) ? date(value) : withCode(value)];
+/**
+ * A value may be what a key would sign, so it stays as it is.
+ * @param {[string, string]} row @returns {[string, Child]}
+ */
+const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1), label === 'expires' ? withDates(value) : value];
 
 /**
  * The page shows the code and the signatures beside the button, so the card leaves those of a single request out.
@@ -64,7 +70,7 @@ export function summaryCard(text) {
   return text && text.trim().split(/\n\n+/).map((paragraph, _, all) => {
     const { title, introduction, rows, changes } = parse(paragraph);
     const shown = rows.filter(([label]) => label !== 'code' && (label !== 'approved' || all.length > 1));
-    return el('section', 'card summary', el('h2', 'title', withCode(title)), introduction && el('p', 'faint', withCode(introduction)),
+    return el('section', 'card summary', el('h2', 'title', withCode(title)), introduction && el('p', 'faint', withCode(withDates(introduction))),
       changes.length > 0 && outline(changes), shown.length > 0 && facts(shown.map(fact)));
   });
 }
@@ -76,6 +82,5 @@ export function summaryCard(text) {
 export function preview(text, heading) {
   const { title, changes } = parse(text), main = changes.filter((line) => depth(line) <= depth(changes[0]));
   return [el('strong', '', heading || title.replace(/\.$/, '')),
-    main.slice(0, 2).map((line) => el('p', 'clipped', line.trim().replace(/:$/, '.'))),
-    main.length > 2 && el('p', 'faint', `and ${main.length - 2} more`)];
+    main.length > 0 && el('p', '', main[0].trim().replace(/:$/, '.'), main.length > 1 && el('span', 'faint', ` (and ${main.length - 1} more)`))];
 }
