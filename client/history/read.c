@@ -265,7 +265,7 @@ static pl_err open_source(struct reading *r)
     const char *name = r->h->order.name;
     const unsigned patience_s = r->h->order.patience_s;
     PL_TRY(s->error);
-    PL_TRY(pl_admin_load(&r->admin, r->h->hsm, s->descriptor.p, s->descriptor.n,
+    PL_TRY(pl_admin_load(&r->admin, r->h->hsm, s->descriptor, s->descriptor_bytes,
                          s->named && !name ? s->name : name));
     s->generation = pl_admin_key(r->admin)->generation;
     memcpy(s->key_id, pl_admin_key(r->admin)->key_id, sizeof(s->key_id));

@@ -21,7 +21,7 @@ static void files_free(struct pl_history_files *list)
 static void source_free(struct pl_history_source *source)
 {
     free(source->name);
-    pl_wr_free(&source->descriptor);
+    free(source->descriptor);
     pl_audit_events_free(&source->held);
 }
 
@@ -52,7 +52,8 @@ static pl_err add(struct pl_history_sources *s, const char *name, struct pl_span
 {
     for (size_t i = 0; i < s->n; i++)
         if (strcmp(s->source[i].name, name) == 0 &&
-            pl_span_eq(pl_wr_span(&s->source[i].descriptor), descriptor)) {
+            pl_span_eq(pl_span(s->source[i].descriptor, s->source[i].descriptor_bytes),
+                       descriptor)) {
             s->source[i].listed = true;
             s->source[i].retired = origin == RETIRED;
             s->source[i].error = error;
@@ -63,15 +64,20 @@ static pl_err add(struct pl_history_sources *s, const char *name, struct pl_span
     s->source = more;
     struct pl_history_source *source = &more[s->n];
     *source = (struct pl_history_source){.name = strdup(name),
-                                         .descriptor = pl_wr_heap(PL_HISTORY_DESCRIPTOR_MAX),
+                                         .descriptor = malloc(descriptor.n + 1),
+                                         .descriptor_bytes = descriptor.n,
                                          .error = error,
                                          .named = origin != OUTSIDE,
                                          .retired = origin == RETIRED,
                                          .listed = true};
-    PL_REQUIRE(source->name, NO_MEMORY);
+    if (!source->name || !source->descriptor) {
+        source_free(source);
+        return PL_FAIL(NO_MEMORY);
+    }
+    if (descriptor.n)
+        memcpy(source->descriptor, descriptor.p, descriptor.n);
     s->n++;
-    pl_wr_bytes(&source->descriptor, descriptor);
-    return pl_wr_end(&source->descriptor);
+    return PL_OK;
 }
 
 /* Vaults log by copy, so retired copies have the history before a reshare or a move. */

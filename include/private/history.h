@@ -46,7 +46,8 @@ void pl_history_paths_free(struct pl_history_paths *all);
 /* One descriptor. A key that has moved has two, until its former copies have been read. */
 struct pl_history_source {
     char *name;
-    struct pl_wr descriptor;
+    uint8_t *descriptor;
+    size_t descriptor_bytes;
     pl_err error;       /* why it has no descriptor */
     bool named;         /* the descriptor must have this name */
     bool retired;       /* a reshare or a move has replaced these copies */

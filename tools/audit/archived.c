@@ -36,12 +36,12 @@ static pl_err keep(struct pl_crypto *c, const char *archive, const struct pl_his
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct pl_jw j = pl_jw(&w);
     char file[FILE_NAME_SIZE], path[PATH_MAX];
-    PL_TRY(name_file(file, c, s->name, pl_wr_span(&s->descriptor)));
+    PL_TRY(name_file(file, c, s->name, pl_span(s->descriptor, s->descriptor_bytes)));
     PL_TRY(path_of(path, archive, file));
-    if (!s->descriptor.n || tool_exists(path))
+    if (!s->descriptor_bytes || tool_exists(path))
         return PL_OK;
     pl_jw_open(&j, '{');
-    pl_jw_put_b64u(&j, "descriptor", pl_wr_span(&s->descriptor));
+    pl_jw_put_b64u(&j, "descriptor", pl_span(s->descriptor, s->descriptor_bytes));
     pl_jw_put_text(&j, "name", s->name);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
