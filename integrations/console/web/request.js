@@ -77,6 +77,12 @@ function signAtTerminal({ id, summary }) {
     el('div', 'actions', button('Download', '', save, errors), button('Close', 'primary', close)));
 }
 
+/**
+ * The labels of a signer's summary that the card below repeats.
+ * @param {Summary} summary
+ */
+const detailed = ({ document }) => ['key', 'reason', 'file', 'signs', 'expires', ...(document && document.summary ? ['with'] : [])];
+
 /** @param {InboxRecord} record */
 function details(record) {
   const { summary } = record;
@@ -181,7 +187,7 @@ export async function requestPage(view, id) {
     const waiting = record.state === 'waiting';
     fill(view.root, view.session && back('#/inbox', 'Inbox'), heading([requestTitle(record), ' ', badge(tone, word)]),
       !waiting && notice(tone, ENDINGS[record.state], ' ', record.note), verdict(record),
-      el('div', 'columns', el('div', 'stack', summaryCard(record.text), details(record), batch(summary), change(record)),
+      el('div', 'columns', el('div', 'stack', summaryCard(record.text, detailed(summary)), details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && (!record.own || isRoster(summary)) && el('p', 'faint', 'Approve only if the requester sees the same code.')),

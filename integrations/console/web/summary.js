@@ -64,12 +64,12 @@ const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1)
 
 /**
  * The page shows the code and the signatures beside the button, so the card leaves those of a single request out.
- * @param {string | undefined} text
+ * @param {string | undefined} text @param {string[]} [elsewhere] further labels whose values the page shows
  */
-export function summaryCard(text) {
+export function summaryCard(text, elsewhere = []) {
   return text && text.trim().split(/\n\n+/).map((paragraph, _, all) => {
     const { title, introduction, rows, changes } = parse(paragraph);
-    const shown = rows.filter(([label]) => label !== 'code' && (label !== 'approved' || all.length > 1));
+    const shown = rows.filter(([label]) => !['code', ...elsewhere].includes(label) && (label !== 'approved' || all.length > 1));
     return el('section', 'card summary', el('h2', 'title', withCode(title)), introduction && el('p', 'faint', withCode(withDates(introduction))),
       changes.length > 0 && outline(changes), shown.length > 0 && facts(shown.map(fact)));
   });
