@@ -165,7 +165,8 @@ await step('several unfinished changes are folded', async () => {
 await step('when the vault returns, the freeze is finished and open pages recover', async () => {
   silent.forEach((pid) => process.kill(pid, 'SIGCONT'));
   silent.clear();
-  await see(bob, 'The logs of 4 of 4 vaults verified');
+  await bob.getByText('so its entries are missing').waitFor({ state: 'detached' });
+  await see(bob, '4 vaults agree');
   await ann.locator('.notices > *').first().waitFor({ state: 'detached' });
   await ann.locator('tr .badge', { hasText: 'Frozen' }).nth(3).waitFor();
   assert.equal(pleiad('key', 'status', '--key', 'billing-disk').match(/\bfrozen\b/g).length, 4);
