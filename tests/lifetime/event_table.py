@@ -66,8 +66,8 @@ def has_ended(model, thing):
 
 
 def takes_no_hold(model, thing):
-    """A data owner's decision must reach every copy."""
-    return not thing.is_teams
+    """A data owner's decision must reach every copy, and so must a restriction of an unlinkable secret."""
+    return not thing.is_teams or thing.is_unlinkable
 
 
 def has_one_user(model, thing):
@@ -154,7 +154,8 @@ EVENTS = {
     'unfreeze-many': change(on_things.unfreeze_many, 'is_named', movable),
     'allow': change_of_rights(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
                               needs_every_vault=always),
-    'disallow': change_of_rights(on_things.disallow, 'disallow', lambda model, thing: thing.guests),
+    'disallow': change_of_rights(on_things.disallow, 'disallow', lambda model, thing: thing.guests,
+                                 needs_every_vault=takes_no_hold),
     'promote': change_of_rights(on_things.promote, 'promote', needs_every_vault=always),
     'retire': change_of_rights(on_things.retire, 'retire', lambda model, thing: thing.old_builds,
                                needs_every_vault=takes_no_hold),
@@ -197,6 +198,7 @@ EVENTS = {
     'suspend': Event(on_restrictions.suspend, None, always, keeps_backup=True, is_toured=False),
     'resume': of_all(on_restrictions.resume, lambda model, thing: model.maybe_suspended, is_toured=False),
     'regroup': of_all(on_requests.regroup, is_toured=False),
+    'regroup-several': of_requests(on_requests.regroup_several),
     'regroup-alone': of_requests(on_requests.regroup_alone),
     'approve-again': of_requests(on_requests.approve_again),
     'tamper': of_all(on_requests.tamper, keeps_backup=True, is_toured=False),

@@ -3,7 +3,7 @@ import re
 import signal
 from typing import Any, Callable, NamedTuple
 
-from user_model import DELETED, LOST, SPOILED, Violation
+from user_model import DELETED, FROZEN, LOST, SPOILED, Violation
 from operators import NO_ANSWER, node_of
 from troubles import LOCAL_KINDS
 
@@ -76,7 +76,9 @@ def has_rival(call):
 
 def waits_for_stopped_client(call):
     others = call.troubles.clients() - {node_of(call.failure.who or '')}
-    needs_lease = call.thing.is_rebuilt if call.event == 'freeze' else call.event not in USES
+    needs_lease = call.event not in USES
+    if call.event == 'freeze':
+        needs_lease = call.thing.is_rebuilt or call.thing.is_unlinkable
     return not is_final(call.failure) and needs_lease and others
 
 
@@ -111,6 +113,12 @@ def has_missed_change_of_quorum(call):
     return call.thing and 'missed' in call.thing.past and (call.thing.state == DELETED or call.thing.repetition)
 
 
+def awaits_reader(call):
+    thing = call.thing
+    return thing and thing.is_unlinkable and (thing.state == FROZEN if '[STATE]' in call.failure.text else
+                                              f'`pleiad repair --all` as {thing.user}' in call.failure.text)
+
+
 def is_given_up(call):
     return call.thing and call.thing.state in (LOST, SPOILED)
 
@@ -133,6 +141,7 @@ LEFT_TO_PEOPLE = [
     Excuse(REPAIR, 'KEYS_SOME RECOVER_FEW', is_unfinished_split),
     Excuse(REPAIR, 'REPLICA_LAGS DENIED TEAM_ROLE DESCRIPTOR_BUSY', has_failed_change),
     Excuse(REPAIR, 'REPLICA_LAGS DENIED TEAM_ROLE', has_missed_change_of_quorum),
+    Excuse(REPAIR, 'DENIED STATE', awaits_reader),
 ]
 
 

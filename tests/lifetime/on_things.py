@@ -8,6 +8,7 @@ from harness.reference import Build, Failed
 
 SAME_POLICY = r'already in this state|approval sign .*\n.*FILE_MISSING'  # No request is written if nothing changes.
 UNCONFIRMED = 'has not confirmed this'
+MISSED_ONE = 'failed at 1 of 4 vaults|IS IN FORCE at the copies'
 
 
 @contextmanager
@@ -30,8 +31,16 @@ def note_miss(life, things):
 
 
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
-    """A repair must finish it at a vault that has missed it, unless it needs the quorum."""
-    restriction(admin, *args)
+    """A repair must finish it at a vault that has missed it, unless it needs the quorum. For an unlinkable secret,
+    such a command fails and may have to be repeated, but the one share that it has missed opens nothing."""
+    try:
+        restriction(admin, *args)
+    except Failed as failure:
+        if not (thing.is_unlinkable and failure.status == 3 and re.search(MISSED_ONE, failure.text) and
+                len(life.troubles.vaults()) == 1):
+            raise
+        thing.past.append('missed')
+        needs_quorum = True
     note_miss(life, [thing])
     thing.deletion = None
     thing.repetition = (lambda other: restriction(other, *args)) if needs_quorum else None

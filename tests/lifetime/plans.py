@@ -15,7 +15,7 @@ VAULTS = [f'vault-{number}' for number in range(1, 5)]
 # The others take too long to create, or have events that assume that nothing else happens.
 THING_WEIGHTS = {'replicated-key': 3, 'threshold-signer': 3, 'threshold-cipher': 3, 'transit-key': 2, 'split-secret': 2,
                  'kv-secret': 1, 'threshold-agreer': 1, 'imported-key': 1, 'disk': 1, 'application-key': 1,
-                 'application-replicas': 1, 'data-owners-key': 1}
+                 'application-replicas': 1, 'data-owners-key': 1, 'unlinkable-secret': 1}
 # For each state of a thing: the changes that it allows, with their weights and the state that follows.
 CHANGES = {
     'active': {'rotate': (4, 'active'), 'freeze': (5, 'frozen'), 'reshare': (2, 'active'),

@@ -18,9 +18,12 @@ LOGGED = 'replicated-key', 'threshold-signer', 'imported-key', 'transit-key', 't
 # For each kind of thing, the events after which its users rely on something new.
 WRITES = {'replicated-key': ('create', 'rotate'), 'kv-secret': ('create', 'use'), 'split-secret': ('create', 'reshare'),
           'threshold-cipher': ('create', 'rotate', 'rotate-fresh'), 'transit-key': ('create', 'rotate'),
-          'threshold-signer': ('create', 'reshare'), 'imported-key': ('create',), 'application-key': ('create',)}
+          'threshold-signer': ('create', 'reshare'), 'imported-key': ('create',), 'application-key': ('create',),
+          'unlinkable-secret': ('create', 'reshare')}
+SECRETS = 'split-secret', 'unlinkable-secret'
 # Only a replica can serve alone, so most restrictions concern one.
-RESTRICTED = {**dict.fromkeys(REPLICATED, 6), 'threshold-signer': 1, 'threshold-cipher': 1, 'split-secret': 1}
+RESTRICTED = {**dict.fromkeys(REPLICATED, 6), 'threshold-signer': 1, 'threshold-cipher': 1,
+              'split-secret': 1, 'unlinkable-secret': 3}
 REPAIRED = 'freeze', 'freeze', 'disallow', 'delete', 'freeze', 'retire-versions', 'freeze'
 LONE_ATTEMPTS = 'widen-alone', 'replace-alone', 'destroy-alone'
 # The events that lead to a change which the quorum approves, that change, and the restriction that undoes it.
@@ -168,7 +171,7 @@ class ShortDrawing(Drawing):
 
     def reused_approval_of_change(self):
         """The quorum's change is undone, and somebody then presents its approval again."""
-        self.create(kind := self.dice.choice(['replicated-key', *EVERYDAY_KEYS, 'split-secret']))
+        self.create(kind := self.dice.choice(['replicated-key', *EVERYDAY_KEYS, *SECRETS]))
         for event in self.in_turn(UNDONE):
             self.add(SETUP, event, kind, 'ben')
         if self.dice.random() < 0.5:
@@ -178,7 +181,7 @@ class ShortDrawing(Drawing):
         return 'ended'
 
     def lone_administrator(self):
-        self.create(kind := self.in_turn([*EVERYDAY_KEYS, 'split-secret', 'transit-key', 'application-replicas']))
+        self.create(kind := self.in_turn([*EVERYDAY_KEYS, *SECRETS, 'transit-key', 'application-replicas']))
         events = [event for event in LONE_ATTEMPTS if EVENTS[event].concerns(kind)]
         for event in self.dice.sample(events, 2):
             self.add('cy', event, kind, 'cy')
@@ -205,7 +208,7 @@ class ShortDrawing(Drawing):
     def interrupted_change(self):
         """The caller dies in the middle of a change, and the healing must finish or undo it."""
         event = self.in_turn(INTERRUPTED)
-        kind = self.dice.choice([kind for kind in (*EVERYDAY_KEYS, 'split-secret') if EVENTS[event].concerns(kind)])
+        kind = self.dice.choice([kind for kind in (*EVERYDAY_KEYS, *SECRETS) if EVENTS[event].concerns(kind)])
         if event != 'create':
             self.create(kind)
         self.add('ann', event, kind, 'ann')

@@ -139,6 +139,8 @@ class Model:
     def repaired(self):
         self.unrepaired = 0
         for thing in self.having(ACTIVE, FROZEN):
+            if thing.is_unlinkable and thing.state == FROZEN:
+                continue
             thing.reshared |= thing.missing > 0
             thing.missing, thing.behind = 0, False
 
