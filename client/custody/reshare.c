@@ -531,11 +531,17 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
             m->place[r->o.places++] = c->run->place[i];
     PL_TRY(begin(r, c));
     PL_TRY(resume(r));
-    if (!lost || satisfies_order(r))
-        return PL_OK;
-    if (c->plan.maintains && pl_descriptor_is_unlinkable(&c->stored.d))
-        return refuse(r, PL_FAIL(DENIED), "", "a maintainer may not read the secret");
-    return replace_shares(r);
+    return lost && !satisfies_order(r) ? replace_shares(r) : PL_OK;
+}
+
+/* Returns a refusal with the vault's own words, which say who may export the secret, or NULL. A
+ * successor that has no share refuses without any. */
+static const struct pl_report_vault *find_explained_refusal(const struct pl_report *report)
+{
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
+        if (v->why && pl_has_declined(pl_standing_of(v->why)) && *v->detail)
+            return v;
+    return NULL;
 }
 
 pl_err pl_custody_reshare(struct pl_custody *c)
@@ -544,12 +550,12 @@ pl_err pl_custody_reshare(struct pl_custody *c)
     PL_REQUIRE(m, NO_MEMORY);
     m->r.app = pl_hsm_lock(c->run->hsm);
     pl_err e = pl_hsm_unlock(c->run->hsm, replace_lost(m, c));
-    /* The vault's own words say who may export the secret. */
     const struct pl_report *report = &m->r.report;
     const struct pl_round_verdict v = pl_report_verdict(report, report->vaults, c->plan.of_team);
+    const struct pl_report_vault *refusal = find_explained_refusal(report);
     if (e != PL_OK && !pl_has_declined(pl_standing_of(e)) &&
-        pl_has_declined(pl_standing_of(v.error)) && *report->vault[v.at].detail)
-        e = pl_hsm_explain(v.error, "%s", report->vault[v.at].detail);
+        pl_has_declined(pl_standing_of(v.error)) && refusal)
+        e = pl_hsm_explain(refusal->why, "%s", refusal->detail);
     free(m);
     return e;
 }

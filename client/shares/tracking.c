@@ -175,11 +175,7 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
     struct pl_split_order named = *order;
     memset(report, 0, sizeof(*report));
-    if (unlinkable && pl_is_application(app, order->anchor)) {
-        pl_app_say(app, "an application cannot make an unlinkable secret",
-                   "have a member of the team split it");
-        return PL_FAIL(CALL_ARGUMENT);
-    }
+    PL_REQUIRE(!unlinkable || !pl_is_application(app, order->anchor), CALL_ARGUMENT);
     PL_TRY(pl_acting_split(&as, &named, app));
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
