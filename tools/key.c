@@ -151,6 +151,19 @@ static void show_split(const struct tool *t)
                       tool_text(t, "name"), info.vaults, (unsigned)info.k);
 }
 
+static pl_err report_split(struct tool *t, const struct tool_job *j, enum pl_resumed how)
+{
+    tool_advise_tracking_split(t, j, tool_text(t, "descriptor"));
+    if (tool_flag(t, "unlinkable"))
+        tool_note(t, "the secret is unlinkable: after a vault is lost, somebody who may read it "
+                     "must reshare it; a freeze or deletion misses a vault that is down; and "
+                     "Pleiad 0.4.0 cannot use it");
+    if (t->json)
+        return tell_split(t, &j->report, how);
+    show_split(t);
+    return PL_OK;
+}
+
 /* Without --descriptor, the key is kept in the folder under its name. */
 static int default_descriptor(struct tool *t)
 {
@@ -184,18 +197,8 @@ static int split(struct tool *t)
         code = default_descriptor(t);
     if (code >= 0)
         return code;
-    pl_err e = do_split(t, &j, &how);
-    if (e == PL_OK)
-        tool_advise_tracking_split(t, &j.j, tool_text(t, "descriptor"));
-    if (e == PL_OK && tool_flag(t, "unlinkable"))
-        tool_note(t, "the secret is unlinkable: after a vault is lost, somebody who may read it "
-                     "must reshare it; a freeze or deletion misses a vault that is down; and "
-                     "Pleiad 0.4.0 cannot use it");
-    if (e == PL_OK && t->json)
-        e = tell_split(t, &j.j.report, how);
-    else if (e == PL_OK)
-        show_split(t);
-    return ended(t, &j, e);
+    const pl_err e = do_split(t, &j, &how);
+    return ended(t, &j, e == PL_OK ? report_split(t, &j.j, how) : e);
 }
 
 /* ---- recover ---- */
