@@ -1,18 +1,13 @@
 """What two vaults could join. Each writes down all that it receives and keeps; a joiner that knows the code
 looks for anything that names one key at both. Arrival time is excluded: it pairs them, and always will. TAP."""
-import base64
 import json
 import os
 import re
 
 import world as w
+from harness.joining import PARTS, grams, only, recorded_at
 
 KEYS = 4
-GRAM, PIECE = 12, 4  # bytes: a handle has 16, a digest 32, a serial 16
-PARTS = "headers", "bodies", "leaf", "entries"  # what came is in .raw too, with headers packed bit by bit
-TOKEN = re.compile(rb"[A-Za-z0-9_-]{16,}")
-# Moments, in the forms of certificates, statements and entries, and the lengths in front of DER integers.
-MOMENT = re.compile(rb"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ|\d{12}Z|\x00{4}[\x60-\x7f]...|\x30[\x43-\x46]\x02[\x1e-\x21]\x00?", re.S)
 
 
 class Witnessed(w.World):
@@ -25,27 +20,7 @@ class Witnessed(w.World):
 
 
 def recorded(x, v):
-    names = {part: x.path(f"{v['name']}.{part}") for part in PARTS}
-    return {part: open(f, "rb").read() if os.path.exists(f) else b"" for part, f in names.items()}
-
-
-def grams(view):
-    """Every run of bytes, as it came and as what its text stands for."""
-    texts = [MOMENT.sub(b"", view[part]) for part in PARTS]
-    for part in "bodies", "headers":
-        for token in TOKEN.findall(view[part]):
-            texts.append(MOMENT.sub(b"", base64.urlsafe_b64decode(token[:len(token) // 4 * 4])))
-    return {text[i:i + GRAM] for text in texts for i in range(len(text) - GRAM + 1)}
-
-
-def pieces(g):
-    return {s[i:i + PIECE] for s in g for i in (0, PIECE, 2 * PIECE)}
-
-
-def only(both, others):
-    """What none of the others has, not even in pieces: else it is known text with a random letter at its end."""
-    rest = set().union(*map(pieces, others))
-    return {g for g in both.difference(*others) if not pieces([g]) & rest}
+    return recorded_at(x.path(v["name"]))
 
 
 def sessions(view):

@@ -18,6 +18,7 @@ uint64_t __real_pl_frame_add(struct pl_frame *f, enum pl_entry_kind kind, struct
 uint64_t __wrap_pl_frame_add(struct pl_frame *f, enum pl_entry_kind kind, struct pl_span body);
 uint64_t __wrap_pl_frame_add(struct pl_frame *f, enum pl_entry_kind kind, struct pl_span body)
 {
-    record("entries", body);
+    if (kind != PL_ENTRY_COSIGNED) /* all of a vault's witnesses log its checkpoints */
+        record("entries", body);
     return __real_pl_frame_add(f, kind, body);
 }

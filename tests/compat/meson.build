@@ -80,6 +80,7 @@ compat_tests = {
   # Vaults and their logs
   'compat_history': {'script': 'history.py', 'direct': true, 'suite': 'e2e'},
   'compat_receipts': {'script': 'receipts.py'},
+  'compat_unlinkable': {'script': 'unlinkable_secret.py'},
   'compat_archive': {'script': 'archive.py', 'also': [pleiad_agent]},
   'compat_collateral': {'script': 'collateral.py'},
   'compat_vault_list': {'script': 'vault_list.py'},

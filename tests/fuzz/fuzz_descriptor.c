@@ -68,6 +68,7 @@ static void check_again(struct pl_app *app, const struct pl_descriptor *d)
     FUZZ_CHECK(pl_descriptor_read(&again, app, pl_wr_span(&file)) == PL_OK);
     FUZZ_CHECK(again.m.vaults.n == d->m.vaults.n && strcmp(again.m.name, d->m.name) == 0);
     FUZZ_CHECK(memcmp(again.m.key_id, d->m.key_id, 32) == 0);
+    FUZZ_CHECK(pl_span_eq(again.text, d->text));
     pl_descriptor_free(&again);
 }
 

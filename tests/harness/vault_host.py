@@ -43,6 +43,7 @@ class Host:
         self.node = self.place = f'vault-{number}'  # its name in the simulator, and that of the first host in its place
         self.build = build or program('pleiad-vaultd-sim')
         self.disk, self.log = f'{HOME}/vault-{number}', f'vault-{number}.log'
+        self.record = os.path.abspath(self.node)  # where a build with tests/client/witness.c writes what it learns
         self.authority, self.collateral = authority, authority + '/collateral'
         self.tee, self.tcb = tee, tcb
         self.operator = operator or pleiad('vault', 'operator', '--dir', admin_folder, *['--sealed'] * sealed).strip()
@@ -77,7 +78,8 @@ class Host:
             self.process = subprocess.Popen(
                 [*self.launcher(), self.build, '--dir', self.disk, '--workers', '1', '--listen', self.endpoint,
                  '--operator', self.operator, '--collateral', self.collateral, *self.options],
-                stdout=log, stderr=log, restore_signals=False, env={**os.environ, 'SIMULATION_NODE': self.node})
+                stdout=log, stderr=log, restore_signals=False,
+                env={**os.environ, 'SIMULATION_NODE': self.node, 'PL_RECORD': self.record})
         threading.Thread(target=self._supervise, args=[self.process], daemon=True).start()
 
     def _supervise(self, process):

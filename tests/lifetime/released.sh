@@ -42,3 +42,7 @@ PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
 
 PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
     tests/integrations/logins/older_agent.py "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad"
+
+ci/meson.py build gcc tests/client/pleiad-vaultd-witness > /dev/null
+PLEIAD=$PWD/build/gcc/tools/pleiad WITNESS_VAULT=$PWD/build/gcc/tests/client/pleiad-vaultd-witness PYTHONDONTWRITEBYTECODE=1 \
+    tests/deployment/rebuild/unlinkable.py released "$(tests/lifetime/build_release.sh 05ffe1e8)/tools/pleiad"

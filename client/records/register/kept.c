@@ -15,7 +15,8 @@
 #include <string.h>
 #include <time.h>
 
-#define MAGIC "pleiad-listing-1\n"
+/* The file keeps judgements of pins, so each new kind of descriptor needs a new version. */
+#define MAGIC "pleiad-listing-2\n"
 
 enum {
     FILE_BYTES = 1 << 30,

@@ -1,0 +1,294 @@
+#!/usr/bin/python3
+"""A team's unlinkable secret: what its vaults are told, and what it gives up. TAP.
+
+    unlinkable.py life | limits | released PLEIAD
+
+The vaults are those of $WITNESS_VAULT, which write down all that they receive and log. PLEIAD is the command of 0.4.0.
+"""
+import base64
+import contextlib
+import itertools
+import json
+import os
+import re
+import sys
+
+from rebuilding import Team, decode
+from harness import vault_host
+from harness.joining import PARTS, grams, only, recorded_at
+from harness.reference import (APP, CUSTODIANS, PLEIAD, WithVaults, end, ok, play, policy, read, refused, said, works,
+                               write)
+from harness.waiting import approve, ask
+
+WITNESS = os.environ['WITNESS_VAULT']
+RELEASED = os.path.realpath(sys.argv[-1])
+TAG_BYTES = 8  # A hold has only the start of each handle.
+CHECKPOINT = re.compile(rb'old \d+\n([\w+/=]+\n)*\npleiad/vault/([^\n]+\n)+\n|\xe2\x80\x94 pleiad/[^\n]+\n|'
+                        rb'/witness/[^\n]+\n')
+NEEDS_READER = 'somebody who may read it must reshare it'
+
+
+class Witnessed(Team, WithVaults):
+    """Cy makes the secrets, and nobody else may read them."""
+
+    def set_up(self):
+        self.splits = {}
+        os.environ['PL_RECORD'] = os.path.abspath('founding')
+        super().set_up(WITNESS)
+
+    def start_hosts(self):
+        vault_host.start_machine(0)
+        self.hosts = [vault_host.Host(*vault, WITNESS) for vault in json.loads(read(vault_host.ENDPOINTS))]
+
+    def lose(self, *places):
+        super().lose(*places, build=WITNESS)
+
+    def create(self, name, *options):
+        return self.at('cy', 'key', 'split', '--name', name, *options, input='the secret of ' + name)
+
+    def recovers(self, name):
+        return self.at('cy', 'key', 'recover', '--key', name).stdout == 'the secret of ' + name
+
+    def descriptor(self, name):
+        """It also notes each split for linked_by_one()."""
+        file = json.loads(read(f'{self.folder("cy")}/keys/{name}.key'))
+        self.splits[file['descriptor']['split_id']] = file['descriptor']
+        return {**file['descriptor'], 'vaults': file.get('vaults', file['descriptor']['vaults'])}
+
+    def holders(self, name):
+        return [vault['vault_id'] for vault in self.descriptor(name)['vaults']]
+
+    def place_of(self, vault):
+        return [host.endpoint for host in self.hosts].index(self.addresses[vault])
+
+    def by_quorum(self, *command):
+        return approve(self, 'ben', ask(self, 'ann', *command))
+
+    @contextlib.contextmanager
+    def without_holder(self, name):
+        vault = self.holders(name)[0]
+        host = self.hosts[self.place_of(vault)]
+        host.kill()
+        yield vault[:8]
+        host.start()
+        self.await_vaults()
+
+    def restore(self):
+        self.lose(0, 1, 2, 3)
+        for custodian in CUSTODIANS[:2]:
+            self.join(custodian)
+            self.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
+        self.does('ann', 'constellation', 'confirm', *self.quorum())
+        for follower in 'ben', 'cy', 'maintainer':
+            self.join(follower)
+        self.follow_restore()
+
+    def verdict(self, name):
+        return next(item for item in self.status()['items'] if item['name'] == name)['verdict']
+
+
+# ---- What one vault is told
+
+def forms(raw):
+    """As bytes, in hexadecimal, and at each position that it can have in base64url."""
+    shifted = (base64.urlsafe_b64encode(bytes(i) + raw)[(0, 2, 3)[i]:(i + len(raw)) * 4 // 3] for i in range(3))
+    return raw, raw.hex().encode(), *shifted
+
+
+def linked_by_one(team, name):
+    """Describes each vault that knows two shares of a split, or the terms that come with its k and n."""
+    found = []
+    for host in vault_host.hosts:
+        view = recorded_at(host.record)
+
+        def knows(text):
+            return any(form in view[part] for form in forms(decode(text)[:TAG_BYTES]) for part in PARTS)
+
+        for split in (split for split in team.splits.values() if split['name'] == name):
+            known = [field for field in ('link_secret', 'split_id', 'key_id') if knows(split[field])]
+            shares = [vault['statement']['statement'] for vault in split['vaults']]
+            known += [field + 's' for field in ('handle', 'commitment') if sum(knows(s[field]) for s in shares) > 1]
+            found += [(host.node, split['generation'], known)] if known else []
+    return found
+
+
+# ---- What two vaults have in common
+
+def during(team, action):
+    """What each vault has learnt meanwhile, apart from the checkpoints that every vault sends to all its witnesses."""
+    before = [recorded_at(host.record) for host in team.hosts]
+    action()
+    return [{part: CHECKPOINT.sub(b'', now[len(old[part]):]) for part, now in recorded_at(host.record).items()}
+            for old, host in zip(before, team.hosts)]
+
+
+def linked_by_two(views, others):
+    pairs = itertools.combinations(map(grams, views), 2)
+    return only(set().union(*(one & other for one, other in pairs)), [grams(view) for view in others])
+
+
+def life(team):
+    """The search of two vaults leaves out approvals and restarts, which all vaults see alike. That of one does not."""
+    def split(name):
+        return during(team, lambda: team.create(name, '-n', '3', *['--unlinkable'] * (name != 'ordinary')))
+
+    def run(who, name, *commands):
+        return during(team, lambda: [team.at(who, *command.split(), '--key', name) for command in commands])
+
+    def use(name):
+        ok(f'{name} is recovered', team.recovers(name))
+        return run('cy', name, 'key recover', 'key status', 'key describe', 'key access', 'policy show', 'audit read',
+                   'drill', 'repair')
+
+    def disallow(name):
+        right = 'allow --to ben --op export'
+        works(f'the quorum lets Ben read {name}', team.by_quorum('key', *right.split(), '--key', name))
+        return run('ann', name, 'key dis' + right)
+
+    def freeze(name):
+        with team.without_holder(name):
+            views = run('ann', name, 'key freeze')
+        team.at('ann', 'repair', '--key', name)
+        works(f'{name} is unfrozen', team.by_quorum('key', 'unfreeze', '--key', name))
+        return views
+
+    def reshare(name):
+        team.descriptor(name)
+        return run('cy', name, 'key reshare')
+
+    def none_is_told(when):
+        found = linked_by_one(team, 'hidden')
+        ok(when + ', no vault has been told of another share', not found, found)
+
+    def by_everybody(when):
+        for command in 'status', 'drill --all', 'audit read', 'key list', 'repair --all':
+            team.at('ann', *command.split())
+        team.at('maintainer', 'maintain', '--once', '--backup', 'backups', '--archive', 'archive')
+        team.agent().stop()
+        works(f'{when}, the reader repairs', team.at('cy', 'repair', '--key', 'hidden'))
+        ok('the secret opens, and has its type',
+           team.recovers('hidden') and team.descriptor('hidden')['typ'] == 'pleiad-unlinkable-1')
+        none_is_told(when)
+
+    for step in split, use, disallow, freeze, reshare:
+        others = step('twin')
+        common = linked_by_two(step('hidden'), others)
+        ok(f'{step.__name__}: no two vaults have anything of the secret in common', not common, sorted(common)[:9],
+           len(common))
+        if step in (split, freeze):
+            ok("they have something of an ordinary secret's", linked_by_two(step('ordinary'), others))
+    ok('one vault knows the other shares of that one', linked_by_one(team, 'ordinary'))
+    ok('the secret has got new shares', team.descriptor('hidden')['generation'] == 1)
+    none_is_told('so far')
+
+    for position in 0, 1:  # The second target must not be asked for the share that has moved first.
+        holders = team.holders('hidden')
+        target, = team.endpoints.keys() - set(holders)
+        move = 'key', 'hand-over', '--key', 'hidden', '--from', holders[position], '--to', target
+        works('a share moves', team.at('cy', *move, *team.approval('cy', *move)))
+        team.lose(team.place_of(holders[position]))
+        for name in 'twin', 'ordinary':
+            team.does('cy', 'repair', '--key', name)
+    team.lose(team.place_of(team.holders('hidden')[2]))
+    by_everybody('after two hand-overs and a loss')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    team.restore()
+    by_everybody('after a restore')
+    with team.without_holder('hidden'):
+        team.by_quorum('key', 'delete', '--key', 'hidden')
+    ok('it is deleted', not team.recovers('hidden'))
+    none_is_told('in the end')
+
+
+# ---- What it gives up
+
+def limits(team):
+    made = team.create('db', '--unlinkable')
+    ok('the command says what the secret gives up', made.returncode == 0 and NEEDS_READER in made.stderr, said(made))
+    ok('the status has no complaint', team.verdict('db') == 'ok' and not team.advice('db'), team.advice('db'))
+    for who, *options in (APP, '--grant', policy('secret')), ('ann', '--application', 'shop'):
+        done = team.at(who, 'key', 'split', '--name', 'token', '--unlinkable', *options, input='a token')
+        ok(f'{options[0]} is refused', done.returncode == 2 and "an application's secret" in done.stderr, said(done))
+    template, shared = ('--policy', policy('secret')), ('--descriptor', 'shared.key')
+    team.create('shared', '--unlinkable', *shared)
+    approval = team.approval('cy', 'approval', 'request', '--op', 'update-policy', *template, *shared)
+    works('the quorum gives one to an application',
+          team.at('cy', 'policy', 'set', '--yes', template[1], *shared, *approval))
+    works('the application reads it', team.at(APP, 'key', 'recover', *shared))
+    refused('but cannot reshare it', team.at(APP, 'key', 'reshare', '--key', './shared.key', '--grant', template[1]),
+            'an application cannot reshare')
+    team.create('ordinary', '--descriptor', 'ordinary.key')
+    write('ordinary.key.lock', '')  # A split that was killed at its end leaves this.
+    refused('an earlier, ordinary split does not pass for one',
+            team.create('ordinary', '--descriptor', 'ordinary.key', '--unlinkable'), 'that is not unlinkable')
+
+    team.lose(team.place_of(team.holders('db')[0]))
+    for who, command in ('maintainer', 'maintain --once'), ('ann', 'repair --all'):
+        done = team.at(who, *command.split())
+        ok(f'{who} leaves a lost share to the reader', done.returncode and '--all` as cy' in said(done), said(done))
+    advice = [(piece['command'], piece['as']) for piece in team.advice('db') if NEEDS_READER in piece['text']]
+    ok('so does the status', team.verdict('db') == 'degraded' and advice == [('pleiad repair --all', 'cy')],
+       team.advice('db'))
+    team.does('ann', 'key', 'freeze', '--key', 'db')
+    ok('even while it is frozen', team.verdict('db') == 'degraded' and NEEDS_READER in str(team.advice('db')),
+       team.advice('db'))
+    works('it is unfrozen', team.by_quorum('key', 'unfreeze', '--key', 'db'))
+    works('and repaired', team.at('cy', 'repair', '--key', 'db'))
+    ok('which makes it well', team.verdict('db') == 'ok' and team.recovers('db'), team.advice('db'))
+
+    with team.without_holder('db') as vault:
+        done = team.at('ann', 'key', 'freeze', '--key', 'db')
+    ok('a freeze names the vault that it has missed', done.returncode == 3 and vault in done.stderr, said(done))
+    ok('that share does not open it', not team.recovers('db'))
+    ok('the status advises a repair', [piece['command'] for piece in team.advice('db')] == ['pleiad repair --all'],
+       team.advice('db'))
+    team.at('ann', 'repair', '--all')
+    ok('which freezes that share', team.verdict('db') == 'suspended', team.advice('db'))
+
+    team.create('old', '--unlinkable')
+    with team.without_holder('old') as vault:
+        done = team.by_quorum('key', 'delete', '--key', 'old')
+    ok('a deletion names it too', done.returncode == 3 and vault in done.stdout and 'another lacks it' in done.stderr,
+       said(done))
+    ok('the status asks for a repetition', 'repeat `pleiad key delete`' in str(team.advice('old')), team.advice('old'))
+    works('which succeeds', team.by_quorum('key', 'delete', '--key', 'old'))
+
+
+# ---- Release 0.4.0
+
+def released(team):
+    def old(who, command):
+        team.program = RELEASED
+        done = team.at(who, *command.split(), input='another secret')
+        team.program = PLEIAD
+        return done
+
+    def is_unharmed(when):
+        ok(f'{when}, it is unharmed', team.recovers('db') and team.verdict('db') == 'ok' and not team.advice('db') and
+           team.descriptor('db') == before, team.advice('db'))
+        ok('and no vault is told of another share', not linked_by_one(team, 'db'), linked_by_one(team, 'db'))
+
+    team.create('db', '--unlinkable')
+    before = team.descriptor('db')
+    refused('that release refuses it', old('cy', 'key recover --key db'), 'db.key', '/typ')
+    for who, command in (('ann', 'status'), ('ann', 'drill --all'), ('ann', 'repair --all'), ('cy', 'repair --all'),
+                         ('maintainer', 'maintain --once --backup maintained'), ('ann', 'repair --give-up --key db'),
+                         ('ben', 'repair --key db'), ('cy', 'repair --key db')):
+        done = old(who, command)
+        ok(f"{who}'s {command} fails for it", done.returncode and 'db: ' in said(done), said(done))
+        is_unharmed('after that')
+    for who, command in itertools.product(('ben', 'cy'), ('split --name', 'freeze --key', 'delete --key',
+                                                          'reshare --key')):
+        refused(f"{who}'s key {command} is refused", old(who, f'key {command} db'), 'db')
+        others = [piece for piece in team.advice('db') if piece['kind'] != 'name']
+        ok("which affects only the name's pins", team.recovers('db') and team.descriptor('db') == before and not others,
+           others)
+    team.does('ann', 'repair', '--all')
+    is_unharmed('after a repair')
+    works('that release takes a backup', old('ann', 'constellation backup backups'))
+    team.restore()
+    ok('from which the secret returns', team.recovers('db'), team.status())
+    ok('and no vault is told of another share', not linked_by_one(team, 'db'), linked_by_one(team, 'db'))
+
+
+play(lambda: globals()[sys.argv[1]](Witnessed()), end)
