@@ -315,13 +315,15 @@ static size_t expected_vaults(const struct act *a, const struct newcomers *later
     return n;
 }
 
-/* For the acts about one subject, oldest first. */
-static void count_vaults(struct act **act, size_t n)
+/* For the acts about one subject, oldest first. A silent vault may have logged each of them. */
+static void count_vaults(struct act **act, size_t n, size_t silent_vaults)
 {
     struct newcomers later = {0};
     for (size_t i = n; i-- > 0;) {
         struct act *a = act[i];
         a->expected = expected_vaults(a, &later);
+        if (a->n + silent_vaults >= a->expected)
+            a->expected = 0;
         if (a->role == CREATION || a->role == ARRIVAL)
             add_newcomers(&later, a);
     }
@@ -544,7 +546,7 @@ pl_err pl_audit_sentences(struct pl_audit_events *all, const struct pl_audit_wor
     qsort((void *)acts.sorted, acts.n, sizeof(struct act *), by_subject);
     for (size_t i = 0, n; i < acts.n; i += n) {
         n = run_length(&acts, i, false);
-        count_vaults(acts.sorted + i, n);
+        count_vaults(acts.sorted + i, n, all->silent_vaults);
     }
     qsort((void *)acts.sorted, acts.n, sizeof(struct act *), by_caller);
     for (size_t i = 0, n; i < acts.n; i += n) {

@@ -169,17 +169,22 @@ static pl_err report_archive(struct pl_history *h, const struct pl_history_vault
 
 static bool is_former(const struct pl_history_source *s) { return s->retired || !s->listed; }
 
+static bool is_listed(const struct pl_history *h, const uint8_t id[static PL_ID_BYTES])
+{
+    const struct pl_place *listed;
+    for (size_t i = 0; (listed = pl_hsm_vault_at(h->hsm, i)); i++)
+        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
 /* A vault denies the log of a copy that it has destroyed. Another may have left for good. */
 static bool is_gone(const struct reading *r, size_t i)
 {
     const uint8_t *id = pl_admin_key(r->admin)->vault[i].place.vault_id;
-    const struct pl_place *listed;
     if (pl_err_code(r->at[i].error) == PL_E_DENIED)
         return true;
-    for (size_t k = 0; (listed = pl_hsm_vault_at(r->h->hsm, k)); k++)
-        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
-            return false;
-    return r->at[i].error != PL_OK && is_former(r->source);
+    return !is_listed(r->h, id) && r->at[i].error != PL_OK && is_former(r->source);
 }
 
 static pl_err read_copy(struct reading *r, size_t i)
@@ -414,6 +419,9 @@ pl_err pl_history_read(struct pl_history *h)
         if (h->order.follows && h->order.flush && h->ready.n >= BATCH)
             PL_TRY(h->order.flush(h->order.arg));
     }
+    h->ready.silent_vaults = 0;
+    for (const struct pl_history_vault *v = h->vault; v < h->vault + h->vaults; v++)
+        h->ready.silent_vaults += v->silent && is_listed(h, v->id);
     return PL_OK;
 }
 

@@ -36,6 +36,7 @@ struct pl_audit_event {
 struct pl_audit_events {
     struct pl_audit_event *event;
     size_t n;
+    size_t silent_vaults; /* of the vault list; what they have logged is unknown */
 };
 
 /* Copies an entry. `key` is the name to show. Of `info` it reads k, vaults and the id of the

@@ -37,9 +37,11 @@ static pl_err append(void *arg, const struct pl_audit_sentence *s)
     return PL_OK;
 }
 
+static size_t silent_vaults;
+
 static bool tells(const char *key, const struct logged *log, bool shows_steps, const char *wanted)
 {
-    struct pl_audit_events all PL_CLEANUP(pl_audit_events_free) = {0};
+    struct pl_audit_events all PL_CLEANUP(pl_audit_events_free) = {.silent_vaults = silent_vaults};
     struct pl_descriptor_info info = {.k = 2, .vaults = 4};
     char told[4096] = "";
     const struct pl_audit_wording order = {
@@ -109,6 +111,15 @@ TEST(an_unproved_step_marks_its_event)
 {
     TELLS(LOG(AT("0123", OPEN), {"0123", STEP("ann", "commit", ), true}),
           "?ann reshared the key k (4 vaults agree)+1\n");
+}
+
+TEST(a_silent_vault_does_not_disagree)
+{
+    silent_vaults = 1;
+    TELLS(LOG(AT("012", ANN("FREEZE", "freeze", ))), "ann froze the key k (3 vaults agree)+0\n");
+    TELLS(LOG(AT("01", ANN("FREEZE", "freeze", ))),
+          "!ann froze the key k (ONLY vaults 00000000, 01000000 logged it, of 4)+0\n");
+    silent_vaults = 0;
 }
 
 TEST(disagreement_stands_out)

@@ -22,7 +22,7 @@ const PERIODS = [[3600, 'The last hour'], [DAY, 'The last day'], [7 * DAY, 'The 
 /** @param {AuditProblem} problem */
 function problemLine({ key, vault_id: vault, problem: code, text, failed }) {
   if (vault && code.startsWith('NET_')) {
-    return notice('warn', `Vault ${short(vault)} is down, so its entries are missing. Until it returns, changes of its keys show as disputed.`);
+    return notice('warn', `Vault ${short(vault)} is down, so its entries are missing.`);
   }
   const subject = [key, vault && `vault ${short(vault)}`].filter(Boolean).join(' at ');
   const cause = code === 'DENIED' ? `the log cannot be read. ${failure(code)}` : text;

@@ -130,7 +130,7 @@ await step('the Team page names services and custodians, and Ann suspends an age
   }
 });
 
-await step('the Audit page has one row for each event of all keys, and marks a disputed one', async () => {
+await step('the Audit page has one row for each event of all keys, and marks one that a vault has missed', async () => {
   pleiad('key', 'split', '--name', 'backups', '-k', '2', '-n', '4');
   await visit(ben, 'audit', 'created the key backups');
   for (const text of ['ann created the key release', 'ann froze the key release', 'unfroze the key release', 'ann signed with the key release']) {
@@ -143,7 +143,11 @@ await step('the Audit page has one row for each event of all keys, and marks a d
   process.kill(Number(pleiad('dev', 'status').match(/vault-4 .*?pid (\d+)/)[1]));
   await run('key', 'freeze', '--key', 'backups').done;
   await visit(ben, 'audit', 'so its entries are missing');
-  await ben.locator('.log tr', { hasText: 'froze the key backups' }).getByText('Disputed').waitFor();
+  await ben.locator('.log tr', { hasText: 'froze the key backups' }).getByText('3 vaults agree').waitFor();
+  assert.equal(await ben.getByText('Disputed', { exact: true }).count(), 0);
+  await run('dev', 'up').done;
+  await visit(ben, 'audit', 'froze the key backups');
+  await ben.locator('.log tr', { hasText: 'froze the key backups' }).getByText('Disputed').first().waitFor();
   await look(ben, 'shared-audit-disputed');
 });
 
