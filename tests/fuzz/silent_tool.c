@@ -1,5 +1,6 @@
 /* For targets that link files of tools/: the command line's error reports without their output, and
  * its paths without the folder. */
+#include "tools/cli/screen.h"
 #include "tools/home.h"
 
 #include <stdarg.h>
@@ -34,3 +35,17 @@ int tool_usage(const struct tool *t, const char *what, ...)
 void tool_note(const struct tool *t, const char *text, ...) { (void)t, (void)text; }
 
 int tool_exit_of(enum pl_code c) { return c == PL_E_OK ? TOOL_DONE : TOOL_USAGE; }
+
+bool tool_is_brief(const struct tool *t)
+{
+    (void)t;
+    return false;
+}
+
+struct tool_line tool_line(int indent)
+{
+    (void)indent;
+    return (struct tool_line){0};
+}
+
+void tool_line_end(struct tool_line line, const char *format, ...) { (void)line, (void)format; }
