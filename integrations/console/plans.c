@@ -186,10 +186,24 @@ pl_err change_plan(struct key *key, const json_t *change)
 
 void outcome_free(struct outcome *o) { json_decref(o->lagging); }
 
+/* The report of a change leaves out a successor that has no copy yet, and later rows move up. */
+static const struct pl_report_vault *row_of(const struct pl_admin *admin, size_t i)
+{
+    static const struct pl_report_vault none;
+    const struct pl_report *report = pl_admin_report(admin);
+    const struct pl_descriptor_info *key = pl_admin_key(admin);
+    if (report->vaults == key->vaults)
+        return &report->vault[i];
+    for (size_t row = 0; row < report->vaults; row++)
+        if (memcmp(report->vault[row].vault_id, key->vault[i].place.vault_id, PL_ID_BYTES) == 0)
+            return &report->vault[row];
+    return &none;
+}
+
 static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t i, pl_err why)
 {
     char id[2 * PL_ID_BYTES + 1];
-    const struct pl_report_vault *seen = &pl_admin_report(admin)->vault[i];
+    const struct pl_report_vault *seen = row_of(admin, i);
     const struct pl_place *place = &pl_admin_key(admin)->vault[i].place;
     json_auto_t *detail = json_string(seen->detail[0] ? seen->detail : pl_error_text(why));
     pl_hex(id, PL_ARR(place->vault_id));
@@ -205,11 +219,10 @@ static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t 
 /* `sent` is false if the change failed before any vault was asked to make it. */
 static struct outcome count(const struct pl_admin *admin, const json_t *change, pl_err e, bool sent)
 {
-    const struct pl_report *report = pl_admin_report(admin);
     struct outcome o = {e, pl_admin_key(admin)->vaults, .lagging = json_object()};
     for (size_t i = 0; i < o.vaults; i++) {
         const bool unchanged = pl_admin_vault_at(admin, i)->outcome == PL_ADMIN_UNCHANGED;
-        pl_err why = report->vault[i].why;
+        pl_err why = row_of(admin, i)->why;
         if (!why && e != PL_OK && (!sent || (pl_admin_planned(admin) && unchanged)))
             why = e;
         if (is_meant(change, admin, i) && why)

@@ -14,14 +14,18 @@
 
 enum { REQUEST_MS = 5000, JSON_MAX = 64 << 20, LINE_COLUMNS = 100 };
 
-static bool is_down(void *each, const struct pl_place *vault, unsigned waited_ms)
+static bool lists_as_down(const struct tool_each *e, const uint8_t vault_id[static PL_ID_BYTES])
 {
-    const struct tool_each *e = each;
-    (void)waited_ms;
     for (size_t i = 0; i < e->downs; i++)
-        if (memcmp(e->down[i], vault->vault_id, PL_ID_BYTES) == 0)
+        if (memcmp(e->down[i], vault_id, PL_ID_BYTES) == 0)
             return true;
     return false;
+}
+
+static bool is_down(void *each, const struct pl_place *vault, unsigned waited_ms)
+{
+    (void)waited_ms;
+    return lists_as_down(each, vault->vault_id);
 }
 
 static bool is_unanswered(pl_err why)
@@ -31,10 +35,10 @@ static bool is_unanswered(pl_err why)
            code == PL_E_NET_HANDSHAKE_TIME;
 }
 
-static void note_vault(struct tool_each *e, const struct pl_place *vault, pl_err why)
+static void note_vault(struct tool_each *e, const uint8_t vault_id[static PL_ID_BYTES], pl_err why)
 {
-    if (is_unanswered(why) && e->downs < PL_VAULTS_MAX && !is_down(e, vault, 0))
-        memcpy(e->down[e->downs++], vault->vault_id, PL_ID_BYTES);
+    if (is_unanswered(why) && e->downs < PL_VAULTS_MAX && !lists_as_down(e, vault_id))
+        memcpy(e->down[e->downs++], vault_id, PL_ID_BYTES);
 }
 
 static bool is_deleted(const struct pl_holder_health *v)
@@ -49,7 +53,7 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
     *key = (struct tool_each_key){.health = health, .text = ""};
     for (size_t i = 0; i < health->holders; i++) {
         const struct pl_holder_health *v = pl_health_holder(health, i);
-        note_vault(e, v->place, v->error);
+        note_vault(e, v->place->vault_id, v->error);
         deleted |= is_deleted(v);
         live |= *v->state && !is_deleted(v);
     }
@@ -442,10 +446,13 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
     tool_each_set(e, key, TOOL_KEY_FAILED, text);
 }
 
+/* A row need not have the position of its vault in the descriptor, because the report of a change
+ * leaves out a successor that has no copy yet. */
 void tool_each_note_silent(struct tool_each *e, const struct pl_admin *admin)
 {
-    for (size_t i = 0; i < pl_admin_report(admin)->vaults; i++)
-        note_vault(e, &pl_admin_key(admin)->vault[i].place, pl_admin_report(admin)->vault[i].why);
+    const struct pl_report *report = pl_admin_report(admin);
+    for (size_t i = 0; i < report->vaults; i++)
+        note_vault(e, report->vault[i].vault_id, report->vault[i].why);
 }
 
 void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome from,

@@ -245,13 +245,13 @@ def limits(team):
     team.at('ann', 'repair', '--all')
     ok('which freezes that share', team.verdict('db') == 'suspended', team.advice('db'))
 
-    team.create('old', '--unlinkable')
-    with team.without_holder('old') as vault:
-        done = team.by_quorum('key', 'delete', '--key', 'old')
-    ok('a deletion names it too', done.returncode == 3 and vault in done.stdout and 'another lacks it' in done.stderr,
+    # Its retired shares name the vault that was lost, whose successor must not pass for one that is down.
+    with team.without_holder('db') as vault:
+        done = team.by_quorum('key', 'delete', '--key', 'db')
+    ok('a deletion names it too', done.returncode == 3 and vault in done.stdout and 'RECORD_FEW' not in said(done),
        said(done))
-    ok('the status asks for a repetition', 'repeat `pleiad key delete`' in str(team.advice('old')), team.advice('old'))
-    works('which succeeds', team.by_quorum('key', 'delete', '--key', 'old'))
+    ok('the status asks for a repetition', 'repeat `pleiad key delete`' in str(team.advice('db')), team.advice('db'))
+    works('which succeeds', team.by_quorum('key', 'delete', '--key', 'db'))
 
 
 # ---- Release 0.4.0
