@@ -566,7 +566,7 @@ bool pl_condense_policy(struct pl_wr *w, struct pl_overseers *all, const char *n
         pl_wr_str(w, group == PL_GROUP_CLIENTS ? " create keys and" : "");
         put_powers(w, own);
         if (group == PL_GROUP_CLIENTS && own.ops & PL_OP_BIT(PL_OP_EXPORT))
-            pl_wr_str(w, " That covers its KV secrets.");
+            pl_wr_str(w, " Creators also write and DESTROY its KV secrets, which export reads.");
     }
     return is_plain;
 }
