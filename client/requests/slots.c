@@ -121,6 +121,7 @@ pl_err pl_waiting_list_all(struct pl_waiting_list *out, struct pl_hsm *hsm)
         PL_TRY(pl_waiting_new(&out->at[out->n++]));
         out->at[out->n - 1]->slot = slot;
         PL_TRY(pl_waiting_take_head(out->at[out->n - 1], pl_anchor_roster(hsm->anchor), &head));
+        out->at[out->n - 1]->info.vouched = all->cell[slot].value.vouched;
     }
     qsort((void *)out->at, out->n, sizeof(*out->at), by_date);
     pl_hsm_enter();
@@ -298,7 +299,8 @@ pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm)
 /* The lower the rank, the sooner a new request takes the slot. */
 enum rank { RANK_FREE, RANK_DEAD, RANK_OVERTAKEN, RANK_JOINT, RANK_CREATORS, RANK_TAKEN };
 
-/* Creators could otherwise keep administrators from asking for anything. */
+/* Creators could otherwise keep administrators from asking for anything, also with copies of an
+ * administrator's requests. */
 static enum rank rank_of(const struct heads *all, size_t slot, const struct pl_register *reg)
 {
     const struct pl_cell *cell = &all->cell[slot];
@@ -321,7 +323,8 @@ static enum rank rank_of(const struct heads *all, size_t slot, const struct pl_r
         return info.parts ? RANK_DEAD : RANK_OVERTAKEN;
     if (info.parts)
         return RANK_JOINT;
-    return reg->by.admin && !who->admin_bit ? RANK_CREATORS : RANK_TAKEN;
+    const bool is_administrators = who->admin_bit && cell->value.vouched;
+    return reg->by.admin && !is_administrators ? RANK_CREATORS : RANK_TAKEN;
 }
 
 static pl_err write_parts(struct records *r, const struct pl_waiting *w)

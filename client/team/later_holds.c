@@ -167,6 +167,8 @@ pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *re
     if (!pl_roster_takes_holds(r.now))
         return PL_OK;
     PL_TRY(read_lists(&r, request));
+    if (pl_hold_lists_omit(r.list, r.lists, 2))
+        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "it was made during a flood of holds");
     PL_TRY(pl_team_read_holds(team));
     for (size_t i = 0; i < team->holds->n; i++) {
         const struct pl_hold *hold = team->holds->at[i];
@@ -207,6 +209,16 @@ static bool is_accepted(const struct pl_approval *request, const struct pl_hold 
     return pl_ids_have(pl_wr_span(&request->accepted_holds), hold->id);
 }
 
+static pl_err refuse_bypass(const struct pl_hold *hold, const struct pl_roster *now)
+{
+    char text[PL_HOLD_TEXT_SIZE];
+    pl_hold_describe(text, hold, now);
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                          "%s, after the request was made, and the request would end that; its "
+                          "requester must make the change again",
+                          text);
+}
+
 pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
                                 const struct pl_approval *request)
 {
@@ -223,18 +235,62 @@ pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
         if (!loses_effect(&r, hold) || is_displayed(&r, hold) || is_accepted(request, hold) ||
             is_replaced(&r, hold))
             continue;
-        pl_hold_describe(text, hold, r.now);
         if (pl_hold_signer(hold, r.next) && !is_in_request(&r, hold))
-            return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
-                                  "%s, after the request was made, and the request would end that; "
-                                  "its requester must make the change again",
-                                  text);
+            return refuse_bypass(hold, r.now);
         if (!out)
             continue;
+        pl_hold_describe(text, hold, r.now);
         pl_wr_vec(out, pl_span(text, strlen(text) + 1));
         pl_wr_vec(out, hold->text);
     }
     return out ? pl_wr_end(out) : PL_OK;
+}
+
+/* ---- A change that is drafted again ---------------------------------------------------------- */
+
+static bool changes_role_or_credentials(const struct review *r, const char *member)
+{
+    const struct pl_roster_member *was = pl_roster_named(r->now, pl_span_str(member));
+    const struct pl_roster_member *is = pl_roster_named(r->next, pl_span_str(member));
+    if (!was || !is)
+        return was != is;
+    const struct credentials after = credentials_of(r->next, is);
+    for (size_t i = 0; i < after.n; i++)
+        if (pl_roster_by_credential(r->now, after.v[i].p) != was)
+            return true;
+    return can_be_suspended(was) != can_be_suspended(is);
+}
+
+static pl_err check_known(const struct pl_hold *hold, const struct pl_roster *now,
+                          const struct pl_approval *request)
+{
+    struct review r PL_CLEANUP(review_free) = {.now = request->content->roster.current,
+                                               .next = request->content->roster.next};
+    if (!changes_role_or_credentials(&r, pl_hold_member(hold, now)->name))
+        return PL_OK;
+    if (pl_roster_takes_holds(r.now))
+        PL_TRY(read_lists(&r, request));
+    return is_in_request(&r, hold) ? PL_OK : refuse_bypass(hold, now);
+}
+
+/* A redraft lists every present hold, so only the first requests show which holds are later. */
+pl_err pl_team_check_redraft(const struct pl_team *team, const struct pl_approval *redraft,
+                             struct pl_approval *const *request, size_t n)
+{
+    struct review r PL_CLEANUP(review_free) = {.now = redraft->content->roster.current,
+                                               .next = redraft->content->roster.next};
+    if (!pl_roster_takes_holds(r.now) || !changes_credentials(r.now, r.next))
+        return PL_OK;
+    PL_TRY(begin(&r, team, redraft));
+    PL_TRY(check_answered(&r));
+    for (size_t i = 0; i < r.set.n; i++) {
+        const struct pl_hold *hold = r.set.at[i];
+        if (!is_bypassed(hold, r.now, r.next) || is_replaced(&r, hold))
+            continue;
+        for (size_t k = 0; k < n; k++)
+            PL_TRY(check_known(hold, r.now, request[k]));
+    }
+    return PL_OK;
 }
 
 /* ---- The signer's choice --------------------------------------------------------------------- */

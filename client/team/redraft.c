@@ -28,19 +28,46 @@ static pl_err conflict(const char *what, const char *name)
     return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "both concern %s%s", what, name);
 }
 
-/* These changes were checked against the vaults or the custodians' keys when they were made. */
+/* The fields that this file merges, or that each draft sets. A change of any other field is
+ * refused. Those of the vaults and custodians were checked against their keys when the request was
+ * made. */
+static const char *const roster_fields[] = {
+    "basis",    "date",   "groups",   "members", "new_basis", "nonce",     "passkeys", "policies",
+    "previous", "quorum", "replicas", "serial",  "team",      "threshold", NULL};
+static const char *const annex_fields[] = {"applications", "holds",         "logins",
+                                           "logins_bytes", "logins_sha256", "policies_sha256",
+                                           "strict",       "typ",           NULL};
+
+/* Refuses if `other` lacks a field of `object`, or has another value, and the field is not merged.
+ */
+static pl_err check_fields(struct pl_span object, struct pl_span other, const char *const *merged)
+{
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key;
+    struct pl_json j;
+    pl_json_init(&j, object.n ? object : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
+        const char *const *field = merged;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        while (*field && strcmp(*field, name) != 0)
+            field++;
+        if (!*field && !pl_span_eq(pl_json_member(object, name), pl_json_member(other, name)))
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "it changes the roster's `%s`", name);
+    }
+    return pl_json_end(&j);
+}
+
 static pl_err check_kind(const struct merge *m)
 {
-    static const char *const fixed[] = {
-        "adopted", "config",   "custodian_quorum", "custodians", "lost",
-        "name",    "restored", "successors",       "vaults",     "vault_profiles"};
+    PL_TRY(check_fields(m->was->statement, m->is->statement, roster_fields));
+    PL_TRY(check_fields(m->is->statement, m->was->statement, roster_fields));
+    PL_TRY(check_fields(m->was->annex, m->is->annex, annex_fields));
+    PL_TRY(check_fields(m->is->annex, m->was->annex, annex_fields));
     bool repeatable = !pl_roster_awaits_restore(m->was) && !pl_roster_awaits_restore(m->ours) &&
                       !pl_losses_among(m->request->m.policies).n;
-    for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
-        repeatable &= pl_span_eq(pl_json_member(m->was->statement, fixed[i]),
-                                 pl_json_member(m->is->statement, fixed[i]));
     if (!m->is->strict)
-        repeatable &= pl_roster_has_annex(m->was) == pl_roster_has_annex(m->is) &&
+        repeatable &= !m->was->strict &&
+                      pl_roster_has_annex(m->was) == pl_roster_has_annex(m->is) &&
                       pl_roster_takes_holds(m->was) == pl_roster_takes_holds(m->is);
     return pl_hsm_explain(repeatable ? PL_OK : PL_FAIL(TEAM_CHANGE),
                           "it concerns the vaults or their custodians");
@@ -291,6 +318,20 @@ static pl_err merge(struct pl_team *team, const struct pl_approval *request)
     return pl_team_end_same_holds(team, request);
 }
 
+/* A manifest keeps every hold that stays in force. `team resume --all` also ends the kept holds
+ * that no vault lists, which a merge cannot find. */
+static pl_err check_holds_end(const struct pl_roster *next, const struct pl_roster_request *request)
+{
+    const struct pl_manifest *was = &request->current->manifest, *is = &request->next->manifest;
+    for (size_t at = 0; at < next->manifest.kept.n; at += PL_HOLD_ID) {
+        const uint8_t *id = next->manifest.kept.p + at;
+        const bool is_dropped = pl_ids_have(was->kept, id) && !pl_ids_have(is->kept, id);
+        if (is_dropped || pl_ids_have(is->lifted, id))
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "it ends a hold that it does not list");
+    }
+    return PL_OK;
+}
+
 static pl_err draft_all(struct pl_approval **out, struct pl_team *team,
                         struct pl_approval *const *request, size_t n)
 {
@@ -303,7 +344,12 @@ static pl_err draft_all(struct pl_approval **out, struct pl_team *team,
         pl_wr_str(&reasons, reason);
     }
     PL_REQUIRE(pl_wr_end(&reasons) == PL_OK, TEAM_CHANGE);
-    return pl_team_request(team, text, out);
+    PL_TRY(pl_team_request(team, text, out));
+    const struct pl_roster *next =
+        *out ? (*out)->content->roster.next : pl_anchor_roster(team->anchor);
+    for (size_t i = 0; i < n; i++)
+        PL_TRY(check_holds_end(next, &request[i]->content->roster));
+    return *out ? pl_team_check_redraft(team, *out, request, n) : PL_OK;
 }
 
 pl_err pl_team_redraft(struct pl_approval **out, struct pl_team *team,

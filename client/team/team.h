@@ -72,7 +72,13 @@ PL_CHECKED pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_te
  * suspension forbids the request. */
 PL_CHECKED pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
                                            const struct pl_approval *request);
-/* later_holds.c: has the next roster end those holds that the request says it ends. */
+/* later_holds.c: CHANGE_OVERTAKEN if `redraft` bypasses a suspension of a member whom one of these
+ * requests has changed without listing that suspension. */
+PL_CHECKED pl_err pl_team_check_redraft(const struct pl_team *team,
+                                        const struct pl_approval *redraft,
+                                        struct pl_approval *const *request, size_t n);
+/* later_holds.c: has the next roster end those holds that the request says it ends. TEAM_CHANGE if
+ * it may also end holds that it does not list. */
 PL_CHECKED pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *request);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);

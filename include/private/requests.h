@@ -46,6 +46,7 @@ struct pl_waiting_info {
     int64_t lapses_s;       /* from then on, nobody can approve or renew it */
     bool in_force;          /* its roster is the present one, so the change is only unfinished */
     int64_t last_written_s; /* as the last writer claims */
+    bool vouched;           /* in a pl_waiting_list: that writer was an administrator */
     /* A joint request makes the changes of these requests of the same member, in one roster. */
     uint8_t part[PL_WAITING_PARTS][32];
     size_t parts;
@@ -73,7 +74,8 @@ pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
 void pl_waiting_join(struct pl_waiting *joint, const struct pl_waiting *part);
 /* An unsigned request for the next roster, with the changes of these requests for this or earlier
  * ones. *out is NULL if that changes nothing. The team must have no draft. TEAM_CHANGE if two
- * changes conflict, or one concerns the vaults or custodians. Close *out in any case. */
+ * changes conflict, or one cannot be repeated completely. CHANGE_OVERTAKEN if the result would
+ * bypass a suspension that is later than its change. Close *out in any case. */
 pl_err pl_team_redraft(struct pl_approval **out, struct pl_team *team,
                        struct pl_approval *const *request, size_t n);
 struct pl_gift_spec {

@@ -396,6 +396,21 @@ static json_t *without_details(json_t *card)
     return card;
 }
 
+/* Approving a part would overtake the others. A member's request hides only their own. */
+static bool is_joined(json_t *cards, const json_t *part)
+{
+    const char *id;
+    json_t *joint;
+    json_object_foreach(cards, id, joint)
+    {
+        if (joint != part && json_is_true(json_object_get(joint, "signable")) &&
+            is_within(cards, id, text_of(part, "id")) &&
+            strcmp(text_of(joint, "requester"), text_of(part, "requester")) == 0)
+            return true;
+    }
+    return false;
+}
+
 json_t *waiting_list(struct console *c)
 {
     struct waiting *all = c->waiting;
@@ -410,6 +425,8 @@ json_t *waiting_list(struct console *c)
     pthread_mutex_lock(&all->lock);
     json_object_foreach(all->cards, id, card)
     {
+        if (is_joined(all->cards, card))
+            continue;
         json_auto_t *brief = without_details(json_copy(card));
         json_object_del(brief, "items");
         json_array_append_new(list, json_deep_copy(brief));
@@ -547,8 +564,30 @@ struct reply waiting_approve(const struct call *call)
 
 /* ---- Declining ------------------------------------------------------------------------------- */
 
+/* Without a name, the session or call is that of the console's own member. An administrator of the
+ * team cannot be suspended. */
+static pl_err check_may_remove(const struct review *v, const struct pl_waiting *w,
+                               const char *person)
+{
+    const struct pl_bytes text = pl_team_about(v->reading.team)->roster;
+    const json_t *member;
+    size_t i;
+    if (!*person || strcmp(person, pl_waiting_about(w)->requester) == 0)
+        return PL_OK;
+    json_auto_t *roster = json_loadb(text.p, text.n, 0, NULL);
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        if (strcmp(text_of(member, "name"), person) == 0 &&
+            strcmp(text_of(member, "role"), "admin") == 0)
+            return PL_OK;
+    }
+    return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
+                          "only its requester or an administrator of the team can decline it");
+}
+
 /* Removes the request from the records, and closes its card. `working` is held. */
-static pl_err remove_request(struct console *c, json_t *card, const char *id, const char *state)
+static pl_err remove_request(struct console *c, json_t *card, const char *id, const char *state,
+                             const char *person)
 {
     struct review v PL_CLEANUP(review_end) = {0};
     size_t found = 0;
@@ -558,6 +597,7 @@ static pl_err remove_request(struct console *c, json_t *card, const char *id, co
             continue;
         if (pl_waiting_about(v.all.at[i])->in_force)
             return pl_hsm_explain(PL_FAIL(STATEMENT_SPENT), "its change has been made");
+        PL_TRY(check_may_remove(&v, v.all.at[i], person));
         PL_TRY(review_remove(&v, v.all.at[i]));
         found++;
     }
@@ -569,12 +609,12 @@ static pl_err remove_request(struct console *c, json_t *card, const char *id, co
 }
 
 /* A request that the console may not remove is at least no longer offered here. */
-static pl_err end_request(struct console *c, const char *id, const char *state)
+static pl_err end_request(struct console *c, const char *id, const char *state, const char *person)
 {
     struct waiting *all = c->waiting;
     pthread_mutex_lock(&all->working);
     json_auto_t *card = copy_card(all, id);
-    pl_err e = remove_request(c, card, id, state);
+    pl_err e = remove_request(c, card, id, state, person);
     if (pl_err_code(e) == PL_E_RECORD_DENIED) {
         e = discarded_add(c, id, number_of(card, "date"));
         set_declined_here(card);
@@ -596,7 +636,7 @@ static bool can_end(const json_t *card)
 pl_err waiting_withdraw(struct console *c, const char *id)
 {
     json_auto_t *card = find_card(c, id, true);
-    const pl_err e = can_end(card) ? end_request(c, id, "withdrawn") : PL_OK;
+    const pl_err e = can_end(card) ? end_request(c, id, "withdrawn", "") : PL_OK;
     return pl_err_code(e) == PL_E_STATEMENT_SPENT ? PL_OK : e;
 }
 
@@ -605,7 +645,7 @@ struct reply waiting_decline(const struct call *call)
     json_auto_t *card = called_card(call);
     if (!can_end(card))
         return refuse_unknown();
-    const pl_err e = end_request(call->console, call->subject, "declined");
+    const pl_err e = end_request(call->console, call->subject, "declined", call->person);
     if (e != PL_OK)
         return reply_refuse(422, pl_error_name(e), "%s", cause_of(e));
     pl_event(PL_LOG_INFO, "request-state", "code", text_of(card, "code"), "state", "declined", "by",

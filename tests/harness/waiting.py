@@ -25,7 +25,14 @@ def ask(team, who, *command, **more):
 
 def id_in(listed, request):
     """The id for `--yes`, from the output of `pleiad approve --json`. A file, or a code that is not listed, stays."""
-    return next((each['id'] for each in json.loads(listed or '[]') if each['code'] == request), request)
+    entries = json.loads(listed or '[]')
+    entries += [each['joint'] for each in entries if 'joint' in each]
+    return next((each['id'] for each in entries if each['code'] == request), request)
+
+
+def joined(team):
+    """The codes of the requests that a joint one stands for."""
+    return {each['code'] for each in json.loads(team.does('ben', 'approve', '--json')) if 'joint' in each}
 
 
 def id_of(team, who, request):

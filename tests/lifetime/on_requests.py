@@ -34,7 +34,7 @@ def regroup_several(life, _, admin):
     asked = [request_group(life, admin) for _ in range(3)]
     _, declined = asked.pop(life.dice.randrange(3))
     team.does(colleague, 'approve', '--decline', declined)
-    joint = [each['code'] for each in json.loads(team.does(colleague, 'approve', '--json')) if 'joins' in each]
+    joint = [each['joint']['code'] for each in json.loads(team.does(colleague, 'approve', '--json')) if 'joint' in each]
     if not joint:
         raise Violation('status', None, 'the remaining changes cannot be approved together')
     life.model.groups.update((group, None) for group, _ in asked)

@@ -61,7 +61,7 @@ static bool awaits_requester(const struct review *v)
 static int refuse(const struct review *v, pl_err e)
 {
     const int code = tool_request_fail(v->r->t, v->subject, e);
-    if (!v->r->t->n_args && pl_err_code(e) == PL_E_ROSTER_STALE && awaits_requester(v))
+    if (!v->r->t->n_args && tool_request_is_void(e) && awaits_requester(v))
         return TOOL_DONE;
     if (tool_request_is_void(e) && !awaits_requester(v) && !pl_waiting_about(v->w)->parts)
         discard(v);
@@ -379,7 +379,9 @@ static int take_over(const struct review *v, bool overtaken)
         discard(v);
         return r->t->n_args ? TOOL_REFUSED : TOOL_DONE;
     }
-    const int code = ask_to_take_over(v, next, overtaken);
+    int code = ask_to_take_over(v, next, overtaken);
+    if (code < 0 && overtaken && pl_waiting_roster(next))
+        code = tool_settle_later_holds(r->t, pl_waiting_roster(next));
     if (code >= 0)
         return code;
     e = replace(v, next, overtaken);
@@ -389,16 +391,30 @@ static int take_over(const struct review *v, bool overtaken)
     if (can_complete(next))
         return complete_or_pass_on(&renewed);
     if (overtaken)
-        tool_join_requests(r);
+        tool_join_requests(r, next);
     say_what_is_left(v, next);
-    /* A script that names an overtaken request must learn that the change is not in force. */
-    return overtaken && r->t->n_args ? TOOL_REFUSED : TOOL_DONE;
+    return TOOL_DONE;
+}
+
+/* A renewal signs another roster than the request's, which only a person can agree to. */
+static pl_err refuse_to_renew(const struct review *v)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    return pl_hsm_explain(PL_FAIL(ROSTER_STALE),
+                          "another change of the team has overtaken it, so %s must repeat the "
+                          "command%s",
+                          info->requester,
+                          awaits_requester(v) ? ", unless you renew it with `pleiad approve` at a "
+                                                "terminal"
+                                              : "");
 }
 
 /* Only the original command can plan again the keys that depend on a roster. */
 static int review_overtaken(const struct review *v)
 {
     const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    if (tool_flag(v->r->t, "yes") || !isatty(STDIN_FILENO))
+        return refuse(v, refuse_to_renew(v));
     pl_err e = pl_waiting_load_overtaken(v->w, v->r->keys.hsm, v->r->team);
     if (e == PL_OK && info->keys &&
         (pl_waiting_roster_is_first(v->w) || !pl_waiting_is_portable(v->w) ||
@@ -452,12 +468,14 @@ static int decline(const struct review *v)
     if (info->in_force)
         return tool_usage(v->r->t, "%s is in force already; approve it, to finish the change",
                           v->subject);
-    const pl_err e = pl_waiting_remove(v->w, v->r->keys.hsm);
+    pl_err e = tool_never_join(v->r, info);
+    if (e == PL_OK)
+        e = pl_waiting_remove(v->w, v->r->keys.hsm);
     if (e != PL_OK)
         return tool_use_fail(v->r->t, v->subject, e);
     printf("request %s is removed\n", info->code);
     if (!info->keys && strcmp(info->requester, tool_requests_member(v->r)) == 0)
-        tool_join_requests(v->r);
+        tool_join_requests(v->r, NULL);
     tool_note(v->r->t, "that revokes no signature: a copy of the request stays valid %s",
               info->keys ? "for up to an hour" : "until the team's next change");
     return TOOL_DONE;
@@ -598,6 +616,20 @@ static int approve_each(struct tool_requests *r, const struct pl_waiting_list *a
     return worst;
 }
 
+static void put_joint(struct pl_jw *j, const struct pl_waiting_list *all,
+                      const struct pl_waiting_info *part)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (!pl_waiting_joins(pl_waiting_about(all->at[i]), part))
+            continue;
+        pl_jw_put_open(j, "joint", '{');
+        pl_waiting_put(j, pl_waiting_about(all->at[i]));
+        pl_jw_close(j, '}');
+        return;
+    }
+}
+
+/* Scripts count and approve the entries, so a joint request is one only while it is unfinished. */
 static int print_list(const struct tool *t, const struct pl_waiting_list *all)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
@@ -605,8 +637,11 @@ static int print_list(const struct tool *t, const struct pl_waiting_list *all)
     pl_jw_open(&j, '[');
     for (size_t i = 0; i < all->n; i++) {
         const struct pl_waiting_info *info = pl_waiting_about(all->at[i]);
+        if (info->parts && !info->in_force)
+            continue;
         pl_jw_open(&j, '{');
         pl_waiting_put(&j, info);
+        put_joint(&j, all, info);
         pl_jw_put_text(&j, "error", info->error == PL_OK ? "" : pl_error_name(info->error));
         pl_jw_put_text(&j, "cause", info->cause);
         pl_jw_close(&j, '}');

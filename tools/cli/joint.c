@@ -1,16 +1,93 @@
 #include "tools/cli/joint.h"
 #include "platform/failure.h"
+#include "platform/platform.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/summary.h"
+#include "tools/home.h"
 
+#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { ID_DIGITS = 2 * PL_SHA256_BYTES };
 
 /* The member's waiting changes of the team, the oldest first. A set has a bit for each. */
 struct changes {
     struct tool_requests *r;
     struct pl_waiting *at[PL_WAITING_SLOTS];
     size_t n;
+    uint32_t shown; /* by this command */
 };
+
+/* ---- The folder's own requests --------------------------------------------------------------- */
+
+/* A signature stays valid after a withdrawal, and whoever writes records can put the request back.
+ * The folder therefore has an empty file own-requests/ID for each change that it still asks for.
+ * Without an id, this is the path of that directory. */
+static pl_err path_of(char out[static PATH_MAX], const struct tool_requests *r, const uint8_t *id)
+{
+    char name[ID_DIGITS + 1] = "";
+    if (id)
+        pl_hex(name, pl_span(id, PL_SHA256_BYTES));
+    const int n = snprintf(out, PATH_MAX, "%s/own-requests/%s", tool_home_name(r->t), name);
+    PL_REQUIRE(n > 0 && n < PATH_MAX, NO_SPACE);
+    return PL_OK;
+}
+
+static pl_err remember(const struct tool_requests *r, const struct pl_waiting_info *info)
+{
+    char path[PATH_MAX];
+    PL_TRY(path_of(path, r, NULL));
+    (void)mkdir(path, 0700); /* writing the file shows a failure */
+    PL_TRY(path_of(path, r, info->id));
+    return pl_file_write(path, PL_LIT(""), 0600, PL_FILE_REPLACE);
+}
+
+static bool is_remembered(const struct tool_requests *r, const struct pl_waiting_info *info)
+{
+    char path[PATH_MAX];
+    return path_of(path, r, info->id) == PL_OK && tool_exists(path);
+}
+
+static pl_err forget(const struct tool_requests *r, const uint8_t *id)
+{
+    char path[PATH_MAX];
+    PL_TRY(path_of(path, r, id));
+    if (unlink(path) == 0)
+        return pl_folder_sync(path);
+    return errno == ENOENT ? PL_OK
+                           : pl_hsm_explain(PL_FAIL(FILE_IO), "%s: %s", path, strerror(errno));
+}
+
+pl_err tool_never_join(const struct tool_requests *r, const struct pl_waiting_info *info)
+{
+    for (size_t i = 0; i < info->parts; i++)
+        PL_TRY(forget(r, info->part[i]));
+    return forget(r, info->id);
+}
+
+static pl_err forget_ended(const struct tool_requests *r, const struct pl_waiting_list *all)
+{
+    char path[PATH_MAX];
+    uint8_t id[PL_SHA256_BYTES];
+    PL_TRY(path_of(path, r, NULL));
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(path);
+    for (const struct dirent *file; dir && (file = readdir(dir));) {
+        if (strlen(file->d_name) != ID_DIGITS ||
+            pl_unhex(id, sizeof(id), pl_span_str(file->d_name)) != PL_OK)
+            continue;
+        bool waits = false;
+        for (size_t i = 0; i < all->n; i++)
+            waits |= memcmp(pl_waiting_about(all->at[i])->id, id, sizeof(id)) == 0;
+        if (!waits)
+            PL_TRY(forget(r, id));
+    }
+    return PL_OK;
+}
+
+/* ---- Joining --------------------------------------------------------------------------------- */
 
 static bool is_own(struct tool_requests *r, const struct pl_waiting_info *info)
 {
@@ -27,7 +104,11 @@ static pl_err draft(struct pl_approval **out, const struct changes *c, uint32_t 
         if (set >> i & 1)
             roster[n++] = pl_waiting_roster(c->at[i]);
     const pl_err e = pl_team_redraft(out, c->r->team, roster, n);
-    return pl_err_code(e) == PL_E_TEAM_CHANGE ? PL_OK : e;
+    if (pl_err_code(e) != PL_E_TEAM_CHANGE && pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
+        return e;
+    pl_approval_close(*out);
+    *out = NULL;
+    return PL_OK;
 }
 
 /* Where two changes conflict, the later one is taken. */
@@ -50,7 +131,23 @@ static bool has_line(const char *text, const char *line, size_t n)
     return false;
 }
 
-/* The member has seen each change, and so is shown only what their combination adds. */
+static pl_err show_parts(struct changes *c, uint32_t set)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+        size_t n = 0;
+        if (!((set & ~c->shown) >> i & 1))
+            continue;
+        PL_TRY(pl_roster_change_summary(&text, pl_waiting_roster(c->at[i])));
+        const char *lines = pl_hsm_result_bytes(text, &n);
+        (void)fprintf(stderr, "You also sign a joint request that includes your request %s:\n%.*s",
+                      pl_waiting_about(c->at[i])->code, (int)n, lines);
+    }
+    c->shown |= set;
+    return PL_OK;
+}
+
+/* Shows what the combination of the changes adds to them. */
 static void show_unseen(const struct changes *c, uint32_t set, const struct pl_approval *joint)
 {
     bool is_first = true;
@@ -68,7 +165,7 @@ static void show_unseen(const struct changes *c, uint32_t set, const struct pl_a
     }
 }
 
-static pl_err post(const struct changes *c, uint32_t set)
+static pl_err post(struct changes *c, uint32_t set)
 {
     struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_waiting *joint PL_CLEANUP(pl_waiting_cleanup) = NULL;
@@ -76,6 +173,7 @@ static pl_err post(const struct changes *c, uint32_t set)
     PL_TRY(draft(&roster, c, set));
     if (!roster)
         return PL_OK;
+    PL_TRY(show_parts(c, set));
     show_unseen(c, set, roster);
     PL_TRY(tool_requests_sign_roster(r, roster));
     PL_TRY(pl_waiting_add(&joint, roster, NULL, false));
@@ -95,8 +193,7 @@ static uint32_t set_of(const struct changes *c, const struct pl_waiting_info *jo
     return (size_t)__builtin_popcount(set) == joint->parts ? set : 0;
 }
 
-static pl_err post_unless_there(const struct changes *c, const struct pl_waiting_list *all,
-                                uint32_t set)
+static pl_err post_unless_there(struct changes *c, const struct pl_waiting_list *all, uint32_t set)
 {
     for (size_t i = 0; i < all->n; i++)
         if (is_own(c->r, pl_waiting_about(all->at[i])) &&
@@ -105,27 +202,34 @@ static pl_err post_unless_there(const struct changes *c, const struct pl_waiting
     return __builtin_popcount(set) > 1 ? post(c, set) : PL_OK;
 }
 
-/* A member's signature on a change is the proof that they have seen it. */
-static void find_changes(struct changes *c, const struct pl_waiting_list *all)
+/* A creator's copy does not count, since the request may have been withdrawn from elsewhere. */
+static void find_changes(struct changes *c, const struct pl_waiting_list *all,
+                         const struct pl_waiting *made)
 {
     struct tool_requests *r = c->r;
     const char *member = tool_requests_member(r);
     for (size_t i = 0; i < all->n; i++) {
         const struct pl_waiting_info *info = pl_waiting_about(all->at[i]);
-        if (is_own(r, info) && !info->parts &&
-            pl_waiting_load(all->at[i], r->keys.hsm, r->team) == PL_OK &&
-            pl_waiting_has_signed(all->at[i], member))
-            c->at[c->n++] = all->at[i];
+        if (!is_own(r, info) || info->parts || !info->vouched || !is_remembered(r, info) ||
+            pl_waiting_load(all->at[i], r->keys.hsm, r->team) != PL_OK ||
+            !pl_waiting_has_signed(all->at[i], member))
+            continue;
+        if (made && memcmp(pl_waiting_about(made)->id, info->id, sizeof(info->id)) == 0)
+            c->shown |= 1U << c->n;
+        c->at[c->n++] = all->at[i];
     }
 }
 
-static pl_err join(struct tool_requests *r)
+static pl_err join(struct tool_requests *r, const struct pl_waiting *made)
 {
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     struct changes c = {.r = r};
     uint32_t whole = 0;
+    if (made)
+        PL_TRY(remember(r, pl_waiting_about(made)));
     PL_TRY(pl_waiting_list_all(&all, r->keys.hsm));
-    find_changes(&c, &all);
+    PL_TRY(forget_ended(r, &all));
+    find_changes(&c, &all, made);
     if (c.n < 2)
         return PL_OK;
     if (c.n > PL_WAITING_PARTS)
@@ -146,9 +250,9 @@ static pl_err join(struct tool_requests *r)
     return PL_OK;
 }
 
-void tool_join_requests(struct tool_requests *r)
+void tool_join_requests(struct tool_requests *r, const struct pl_waiting *made)
 {
-    const pl_err e = join(r);
+    const pl_err e = join(r, made);
     if (e != PL_OK)
         tool_note(r->t, "warning: your waiting changes may need an approval each: %s [%s]",
                   *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e), pl_error_name(e));

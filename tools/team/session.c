@@ -323,7 +323,7 @@ static int ask_colleagues(struct tool *t, struct tool_team *team, const struct p
         tool_ask(&a, t);
     if (a.state == TOOL_UNASKED)
         return tool_asking_exit(&a, leave_request(t, team, request, NULL));
-    tool_join_requests(&a.session);
+    tool_join_requests(&a.session, a.request);
     tool_warn_of_rivals(t, team->team, pl_waiting_roster(a.request));
     if (tool_is_typed(t) && team->waits) {
         const int code = tool_asking_wait(&a);

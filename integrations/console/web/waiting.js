@@ -72,7 +72,7 @@ function decline({ id, parts }, refresh) {
     await refresh();
   };
   fill(body, el('p', '', 'Nothing changes, and the requester can ask again. This revokes no signature that somebody has given.'),
-    parts.length > 0 && el('p', '', `It combines ${parts.length} requests. To keep some of them, decline the others one by one instead.`), errors,
+    parts.length > 0 && el('p', '', `It combines ${parts.length} requests. To keep some of them, open and decline the other parts instead.`), errors,
     el('div', 'actions', button('Cancel', '', close), button('Decline', 'danger', send, errors)));
 }
 
@@ -109,6 +109,8 @@ export async function waitingPage(view, id) {
     fill(view.root, back('#/inbox', 'Inbox'), heading([title(request), ' ', stateBadge(request)]), outcome(request),
       request.code && el('div', 'columns',
         el('div', 'stack', summaryCard(request.text), builds,
+          request.parts.length > 0 && card('Parts', el('p', '', 'To leave a change out, open and decline it: ',
+            request.parts.map((part, i) => [i > 0 && ', ', el('a', { href: `#/waiting/${part}` }, `part ${i + 1}`)]), '.')),
           card('Request', facts([['Made by', request.requester], ['Made on', [date(request.date), ' (', relative(request.date), ')']]]), exact)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', request.code),

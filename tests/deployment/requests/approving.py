@@ -12,7 +12,7 @@ from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.reference import HOME, Reference, end, ok, play, read, refused, said, works, write
 from harness.simulator_control import IS_SIMULATED
-from harness.waiting import CODE, Records, Typed, approve, ask, id_of, waiting
+from harness.waiting import CODE, Records, Typed, approve, ask, id_of, joined, waiting
 
 
 def create(team, *names, kind='ed25519'):
@@ -310,6 +310,10 @@ def update():
     works('all is well', team.at('ben', 'status'))
 
 
+def unwrapped(typed):
+    return ' '.join(typed.screen.split())
+
+
 def overtaken_requests(team):
     return [piece['text'].split()[1] for piece in team.status()['advice'] if 'is overtaken' in piece['text']]
 
@@ -330,10 +334,14 @@ def overtaken():
     ok('and its signer learns that the other is overtaken', f'request {first} from ann is now overtaken' in told and
        told.count('now overtaken') == 1, told)
     ok('as does the status', waiting(team) == [] and overtaken_requests(team) == [first], team.status())
-    done = approve(team, 'cy', first)
-    refused('approving it asks for the change again', done, 'ROSTER_STALE', 'Add dora', 'waits for 1 more')
+    before = Records(team, 'cy').read()
+    refused('a script is refused', approve(team, 'cy', first), 'ROSTER_STALE', 'at a terminal')
+    works("it does not fail a colleague's script", team.at('cy', 'approve'))
+    ok('and neither has signed anything', Records(team, 'cy').read() == before)
+    cy = Typed(team, 'cy', 'approve', first, typing='yes\n')
+    ok('a person asks for the change again', cy.ends() == 0 and 'Add dora' in cy.screen, cy.screen)
     ok("its requester's earlier signature does not count", 'dora' not in members(team) and not overtaken_requests(team))
-    works('any other administrator completes it', approve(team, 'ann', CODE.search(done.stderr)[1]))
+    works('any other administrator completes it', approve(team, 'ann', CODE.search(cy.screen)[1]))
     ok('both changes are in force', 'dora' in members(team) and 'eli' in members(team))
 
     applied = ask(team, 'ann', 'team', 'add', '--group', 'first', 'ben')
@@ -344,7 +352,8 @@ def overtaken():
        told)
     ok('a request that was completed from its file is not called overtaken',
        overtaken_requests(team) == [removal] and applied not in told, team.status())
-    refused('a conflicting request is not renewed', approve(team, 'ben', removal), 'the member dora', 'cy must repeat')
+    ben = Typed(team, 'ben', 'approve', removal)
+    ok('a conflicting request is not renewed', ben.ends() == 1 and 'member dora' in unwrapped(ben), ben.screen)
     works("it does not fail a colleague's further approvals", team.at('ben', 'approve'))
     team.does('cy', 'approve', '--decline', removal)
     ok('the advised command removes the note', overtaken_requests(team) == [])
@@ -425,8 +434,10 @@ def several():
         team.does('ann', 'approve', '--decline', request['code'])
     for group in 'one', 'two':
         ask(team, 'ann', 'team', 'add', '--group', group, 'eli')
-    joint, *parts = json.loads(team.does('ben', 'approve', '--json'))
-    ok('a script sees what a request joins', sorted(joint['joins']) == sorted(part['id'] for part in parts), joint)
+    parts = json.loads(team.does('ben', 'approve', '--json'))
+    joint = parts[0]['joint']
+    ok('a script counts each change once, and finds their joint request',
+       len(parts) == 2 and sorted(joint['joins']) == sorted(part['id'] for part in parts), parts)
     team.does('ben', 'approve', '--decline', joint['code'])
     ok('declining that declines its parts', not Records(team, 'cy').read())
 
@@ -437,6 +448,58 @@ def several():
     approves_all(team, 'ann')
     ok("three administrators' changes take one further approval", {'a1', 'a2', 'c1', 'c2', 'b1'} <= set(groups(team)))
     ok('and nothing waits', team.does('cy', 'approve', '--json').strip() == '[]')
+
+
+def put_back():
+    """Withdrawn requests come back into the records."""
+    team = Reference()
+    eve = ask(team, 'ann', 'team', 'add', 'eve=' + team.join('eve'))
+    copy = Records(team, 'cy').read()
+    team.does('ann', 'approve', '--decline', eve)
+    Records(team, 'cy').write(copy)
+    one = ask(team, 'ann', 'team', 'add', '--group', 'one', 'ben')
+    ok('a folder does not join what it has withdrawn', not joined(team) and eve in waiting(team), waiting(team))
+    told = said(team.at('ann', 'team', 'add', '--group', 'two', 'ben'))
+    ok('it joins the others', len(joined(team)) == 2 and eve not in joined(team), told)
+    ok('and shows each part that it signs', re.search(f'includes your request {one}:\n(.*\n)*.*\\bone\\b', told), told)
+    for code in waiting(team):
+        team.does('ann', 'approve', '--decline', code)
+
+    eve = ask(team, 'ann', 'team', 'add', 'eve=' + team.folder('eve') + '/identity.pem.pub', '--group', 'late')
+    copy = Records(team, 'cy').read()
+    team.does('ben', 'approve', '--decline', eve)
+    Records(team, 'agent1').write(copy)
+    one = ask(team, 'ann', 'team', 'add', '--group', 'one', 'ben')
+    ok("nor a creator's copy of what was removed elsewhere", not joined(team) and eve in waiting(team), waiting(team))
+    team.does('ann', 'approve', '--decline', one)
+    head = next(iter(copy.values()))
+    Records(team, 'agent1').write({f'pleiad.request.{slot}': head for slot in range(32)})
+    works('copies in every slot stop no administrator',
+          approve(team, 'ben', ask(team, 'ann', 'team', 'add', '--group', 'three', 'ben')))
+
+
+def later_suspension():
+    """Cy suspends Bob while a change of Bob waits, and another roster then overtakes that request."""
+    team = Reference()
+    team.does('ann', 'team', 'add', 'bob=' + team.join('bob'), *team.quorum())
+    for i, change in enumerate((['bob=' + team.join('./laptop')], ['--role', 'admin', 'bob'])):
+        code = ask(team, 'ann', 'team', 'add', *change)
+        team.does('cy', 'team', 'suspend', 'bob')
+        team.does('cy', 'team', 'add', '--group', f'rival{i}', 'ben', *team.quorum('cy'))
+        ben = Typed(team, 'ben', 'approve', code, typing='yes\nyes\n')
+        ok('the renewal is refused', ben.ends() == 1 and 'CHANGE_OVERTAKEN' in ben.screen and
+           'cy suspended bob' in unwrapped(ben) and waiting(team) == [], ben.screen)
+        team.does('ann', 'approve', '--decline', code)
+        team.does('ann', 'team', 'resume', 'bob', *team.quorum())
+
+    group = ask(team, 'ann', 'team', 'add', '--group', 'earlier', 'ben')
+    team.does('cy', 'team', 'suspend', 'bob')
+    key = ask(team, 'ann', 'team', 'add', 'bob=laptop/identity.pem.pub')
+    ok('a new key that follows the suspension is joined with an earlier change', joined(team) == {group, key})
+    team.does('ann', 'approve', '--decline', group)
+    team.does('cy', 'team', 'add', '--group', 'rival', 'ben', *team.quorum('cy'))
+    ben = Typed(team, 'ben', 'approve', key, typing='yes\nyes\n')
+    ok('and is renewed', ben.ends() == 0 and len(waiting(team)) == 1, ben.screen)
 
 
 def application():
@@ -455,7 +518,9 @@ def application():
        read('shop-disk.json') == team.does('ann', 'policy', 'new', 'disk', '--application', 'shop'))
     ok('repeating it changes nothing', 'already lists' in team.does('ann', *promote, '--name=v1'))
     team.does('ann', 'profile', 'retire', '--app', 'shop', '--yes', 'v1')
-    ok('the team shows a retirement', 'v1, which is RETIRED' in members(team), members(team))
+    shown = Typed(team, 'cy', 'team', 'show')
+    ok('a terminal shows a retirement', shown.ends() == 0 and 'v1, which is RETIRED' in shown.screen, shown.screen)
+    ok("a script's line stays as it is", 'shop lists the build v1\n' in members(team), members(team))
 
 
 def tampering():
@@ -605,9 +670,9 @@ def void_roster():
     team.does('ann', 'repair', '--all')
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
     team.does('ben', 'team', 'add', '--group', 'others', 'ben', *team.quorum('ben'))
-    done = approve(team, 'ben', code)
-    refused('a colleague takes over an overtaken unfreeze', done, 'ROSTER_STALE', 'waits for 1 more')
-    works('and another completes it', approve(team, 'cy', CODE.search(done.stderr)[1]))
+    ben = Typed(team, 'ben', 'approve', code, typing='yes\n')
+    ok('a colleague takes over an overtaken unfreeze', ben.ends() == 0, ben.screen)
+    works('and another completes it', approve(team, 'cy', CODE.search(ben.screen)[1]))
     ok('the key then signs', signs(team, 'ann', 'release'))
 
 

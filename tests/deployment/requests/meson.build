@@ -1,7 +1,7 @@
 # Requests that wait in the team's records.
 request_records = executable('request_records', 'request_records.c', kwargs: records_args)
 foreach name : ['scripts', 'two_commands', 'three', 'requesters_turn',
-    'overtaken', 'several', 'application', 'tampering', 'full', 'expiry', 'maintainer', 'void_roster',
+    'overtaken', 'several', 'put_back', 'later_suspension', 'application', 'tampering', 'full', 'expiry', 'maintainer', 'void_roster',
     'update', 'retired', 'moved', 'destructions',
     'unattended', 'interrupted']
   test('approving_' + name, simulated, args: [files('approving.py'), name], env: reference_env,

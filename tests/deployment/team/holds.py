@@ -19,6 +19,7 @@ from harness.held_team import REST_S, Team
 from harness.killing import can_kill
 from harness.parcel import Courier
 from harness.reference import CUSTODIANS, Host, end, ok, play, read, refused, said, until, works, write
+from harness.waiting import ask, joined, waiting
 
 
 def suspension():
@@ -190,6 +191,10 @@ def flood(team):
     ok('the status names its signer, and no command that would let a thief go on',
        [piece['command'] for piece in team.status()['advice'] if 'cy has signed more holds' in piece['text']] == [''],
        team.advice())
+    codes = [ask(team, 'ann', 'team', *change) for change in (('resume', '--all'), ('add', '--group', 'late', 'ben'))]
+    ok('a joint request does not leave out the end of a flood', not joined(team) and sorted(waiting(team)) == sorted(codes))
+    for code in codes:
+        team.does('ann', 'approve', '--decline', code)
     team.does('ann', 'team', 'remove', 'cy', '--out', 'removal.json')
     ok('signers see that the holds end unread', 'cy UNREAD' in team.does('ben', 'approval', 'show', 'removal.json'))
     works('the quorum removes the signer', team.at('ann', 'team', 'remove', 'cy', *team.quorum()))

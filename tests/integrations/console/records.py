@@ -8,7 +8,7 @@ from harness import consoles
 from harness.console_user import Administrator, until
 from harness.reference import Reference, end, ok, play, read, refused, works, write
 from harness.simulator_control import IS_SIMULATED
-from harness.waiting import Records, approve, ask, waiting
+from harness.waiting import Records, approve, ask, id_of, waiting
 from harness.passkeys import Passkey
 
 
@@ -135,16 +135,27 @@ def actions():
     signed = b.passkeys['ben'].sign(card['items'][0]['challenge'], server.console.url)
     has_code('but takes no approval for it, even after a restart',
              server.api(f'waiting/{card["id"]}/approve', signed), 'NOT_FOUND')
+    team.does('cy', 'team', 'suspend', 'agent2')
+    for role, name in ('approver', 'stranger'), ('approver', 'server'), ('administrator', 'agent2'):
+        session = b.console.sign_in(team.does('cy', 'console', '--invite', role, '--name', name))
+        for path in decline, f'/api/requests/{card["id"]}/decline':
+            has_code(f"{name} does not decline a colleague's request", b.console.send(path, {}, session)[1], 'TEAM_ROLE')
+    team.does('ann', 'team', 'resume', 'agent2', *team.quorum())
     answer = b.console.send(decline, {}, approver)[1]
-    ok("an approver removes it at an administrator's console",
+    ok("an administrator of the team removes it with an approver's session",
        answer.get('state') == 'declined' and waiting(team) == [] and not signs(team, 'ann', 'one'), answer)
     has_code('only once', b.console.send(decline, {}, approver)[1], 'NOT_FOUND')
 
     codes = [ask(team, 'ann', 'team', 'add', '--group', group, 'ben') for group in ('red', 'green', 'blue')]
     joint = server.find(lambda card: len(card['parts']) == 3)
-    server.api(f'waiting/{server.card(codes[0])["id"]}/decline', {})
+    red = id_of(team, 'ann', codes[0])
+    for at in server, b:
+        at.card(joint['code'])
+        ok('the inbox has only the joint request',
+           [each['id'] for each in at.api('requests')['team']['cards'] if each['state'] == 'waiting'] == [joint['id']])
+    server.api(f'waiting/{red}/decline', {})
     ok('a joint request is not offered once its part is declined', server.card(joint['code'], 'declined')['note'])
-    b.api(f'waiting/{b.card(codes[0])["id"]}/decline', {})
+    b.api(f'waiting/{red}/decline', {})
     answer = b.tap('ben', b.find(lambda card: (len(card['parts']), card['state']) == (2, 'waiting')))
     groups = {group['name'] for group in json.loads(team.does('cy', 'team', 'show', '--json'))['roster']['groups']}
     ok('one tap approves the other two',
