@@ -57,8 +57,7 @@ static pl_err forget(const struct tool_requests *r, const uint8_t *id)
     PL_TRY(path_of(path, r, id));
     if (unlink(path) == 0)
         return pl_folder_sync(path);
-    return errno == ENOENT ? PL_OK
-                           : pl_hsm_explain(PL_FAIL(FILE_IO), "%s: %s", path, strerror(errno));
+    return errno == ENOENT ? PL_OK : pl_hsm_explain(PL_FAIL(FILE_IO), "%s", path);
 }
 
 pl_err tool_never_join(const struct tool_requests *r, const struct pl_waiting_info *info)

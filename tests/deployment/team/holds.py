@@ -192,7 +192,8 @@ def flood(team):
        [piece['command'] for piece in team.status()['advice'] if 'cy has signed more holds' in piece['text']] == [''],
        team.advice())
     codes = [ask(team, 'ann', 'team', *change) for change in (('resume', '--all'), ('add', '--group', 'late', 'ben'))]
-    ok('a joint request does not leave out the end of a flood', not joined(team) and sorted(waiting(team)) == sorted(codes))
+    ok('a joint request does not leave out the end of a flood',
+       not joined(team) and sorted(waiting(team)) == sorted(codes))
     for code in codes:
         team.does('ann', 'approve', '--decline', code)
     team.does('ann', 'team', 'remove', 'cy', '--out', 'removal.json')

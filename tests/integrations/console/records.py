@@ -139,7 +139,8 @@ def actions():
     for role, name in ('approver', 'stranger'), ('approver', 'server'), ('administrator', 'agent2'):
         session = b.console.sign_in(team.does('cy', 'console', '--invite', role, '--name', name))
         for path in decline, f'/api/requests/{card["id"]}/decline':
-            has_code(f"{name} does not decline a colleague's request", b.console.send(path, {}, session)[1], 'TEAM_ROLE')
+            has_code(f"{name} does not decline a colleague's request",
+                     b.console.send(path, {}, session)[1], 'TEAM_ROLE')
     team.does('ann', 'team', 'resume', 'agent2', *team.quorum())
     answer = b.console.send(decline, {}, approver)[1]
     ok("an administrator of the team removes it with an approver's session",
