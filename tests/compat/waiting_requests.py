@@ -86,8 +86,7 @@ def test():
     ok("that key is then deleted", b"deleted" in f.run("key", "status", "--key", "unused").stdout)
     done = f.run("approve", "--dir", "cy")
     ok("the overtaken request is refused", b"overtaken" in done.stderr, done.stderr)
-    ok("its requester can ask for it again", b"ask for the same change again" in f.run("approve").stderr)
-    f.must("approve", "--decline", listed[1]["code"])
+    ok("and stays until its requester knows", b"overtaken" in f.run("approve").stderr)
     ok("nothing waits any more", f.json("approve") == [])
 
 
