@@ -432,8 +432,11 @@ def several():
     ok('conflicting changes are not joined', len(listed) == 2 and 'also changes the team' in told, listed, told)
     for request in listed:
         team.does('ann', 'approve', '--decline', request['code'])
-    for group in 'one', 'two':
-        ask(team, 'ann', 'team', 'add', '--group', group, 'eli')
+    write('limits.json', '{"limits": {"log_days": 200}}')
+    limits = ask(team, 'ann', 'constellation', 'set', '--with', 'limits.json', '--yes')
+    codes = {ask(team, 'ann', 'team', 'add', '--group', group, 'eli') for group in ('one', 'two')}
+    ok('nor is a change of a field that has no merge', joined(team) == codes, joined(team))
+    team.does('ann', 'approve', '--decline', limits)
     parts = json.loads(team.does('ben', 'approve', '--json'))
     joint = parts[0]['joint']
     ok('a script counts each change once, and finds their joint request',

@@ -19,7 +19,7 @@ from harness.held_team import REST_S, Team
 from harness.killing import can_kill
 from harness.parcel import Courier
 from harness.reference import CUSTODIANS, Host, end, ok, play, read, refused, said, until, works, write
-from harness.waiting import ask, joined, waiting
+from harness.waiting import approve, ask, joined, waiting
 
 
 def suspension():
@@ -167,6 +167,31 @@ def forged_requests(team):
         file = write('forged.json', json.dumps({**request, 'policies': others + shown}))
         refused(f'nobody signs a request with {name}', team.at('ben', 'approval', 'sign', file, '--yes'), cause)
     team.does('ann', 'team', 'resume', 'agent1', *team.quorum())
+
+
+def lost_hold():
+    """The roster keeps a hold that nobody has, which only `team resume --all` ends."""
+    team = Team()
+    team.create('release')
+    team.does('cy', 'team', 'suspend', 'agent1')
+    team.does('ann', 'team', 'add', '--group', 'first', 'ben', '--out', 'request.json')
+    request = json.loads(read('request.json'))
+    named = json.dumps(request['next'])
+    annex = next(each for each in request['policies'] if 'holds' in each and holds.annex_digest(each) in named)
+    honest = holds.annex_digest(annex)
+    annex['holds']['kept'] = b64u(bytes(16) + unb64u(annex['holds']['kept']))
+    request['next']['proofs'] = []
+    write('request.json', json.dumps(request).replace(honest, holds.annex_digest(annex)))
+    team.does('ann', 'approval', 'sign', 'request.json', '--yes', '--out', 'once.json')
+    team.does('ben', 'approval', 'sign', 'once.json', '--yes', '--out', 'twice.json')
+    team.does('ann', 'team', 'apply', 'twice.json')
+    ok('a lost hold stops the keys', not team.signers('release'))
+
+    resumption = ask(team, 'ann', 'team', 'resume', '--all')
+    groups = {ask(team, 'ann', 'team', 'add', '--group', group, 'ben') for group in ('one', 'two')}
+    ok('only the other changes are joined', joined(team) == groups, resumption, joined(team))
+    works('the resumption is approved by itself', approve(team, 'ben', resumption))
+    ok('and the keys work again', len(team.signers('release')) == 3)
 
 
 def flood(team):
@@ -443,4 +468,4 @@ def full_disk():
 
 play({part.__name__: part for part in (suspension, readmission, guards, missed, old_approval, other_owner,
                                        lagging_leaver, two_steps, costly_lists, unrecorded, restore,
-                                       dry_run, full_disk)}[sys.argv[1]], end)
+                                       dry_run, full_disk, lost_hold)}[sys.argv[1]], end)

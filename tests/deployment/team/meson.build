@@ -43,7 +43,7 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
 endforeach
 foreach name : ['suspension', 'missed', 'guards', 'old_approval', 'other_owner',
     'lagging_leaver', 'two_steps', 'costly_lists', 'unrecorded',
-    'restore', 'dry_run', 'readmission', 'full_disk']
+    'restore', 'dry_run', 'readmission', 'full_disk', 'lost_hold']
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
