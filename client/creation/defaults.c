@@ -53,21 +53,22 @@ static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *
 /* ---- Size ------------------------------------------------------------------------------------ */
 
 /* How many members beyond its threshold a key needs to tolerate as many failures as vaults that
- * witness each other do. Wrapping takes one member more than the threshold. */
+ * witness each other do. Wrapping and ECDSA take one member more than the threshold. */
 static size_t spares_needed(enum pl_key_type type, size_t vaults)
 {
     const size_t failures = vaults ? least((vaults - 1) / 3, FAILURES_MAX) : 0;
-    return failures + (type == PL_KEY_AES256_GCM);
+    return failures + (type == PL_KEY_AES256_GCM || type == PL_KEY_P256);
 }
 
-/* Each member spends an approval for itself, so it is good for one use only if any two sets of k
- * members overlap. Returns the number of members with which they do, or 0 if that key would
+/* Each member spends an approval for itself, so it is good for one use only if any two sets of
+ * signers overlap. Returns the number of members with which they do, or 0 if that key would
  * tolerate fewer failures than its vaults, or the deployment does not size keys for approvals. */
 static size_t members_for_approvals(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
                                     size_t k)
 {
     const size_t spares = spares_needed(type_of(spec), hsm->places);
-    const size_t n = least(least(2 * k - 1, k + most(spares, SPARE_MEMBERS)), hsm->places);
+    const size_t signers = pl_threshold_signers(type_of(spec), (unsigned)k);
+    const size_t n = least(least(2 * signers - 1, k + most(spares, SPARE_MEMBERS)), hsm->places);
     const bool fits =
         n >= k + spares && n >= spec->vendors && pl_threshold_check(type_of(spec), k, n) == PL_OK;
     return fits && pl_hsm_prefers_threshold(hsm) && has_approved_uses(hsm, spec) ? n : 0;
@@ -81,7 +82,8 @@ size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *sp
     if (n)
         return n;
     n = least(k + SPARE_MEMBERS, vaults);
-    while (type == PL_KEY_AES256_GCM && n < least(k + spares_needed(type, vaults), vaults) &&
+    while ((type == PL_KEY_AES256_GCM || type == PL_KEY_P256) &&
+           n < least(k + spares_needed(type, vaults), vaults) &&
            pl_threshold_check(type, k, n + 1) == PL_OK)
         n++;
     return n;
@@ -177,15 +179,21 @@ static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key 
                  key->replicas, why_whole(key, spec));
 }
 
-static bool has_disjoint_sets(unsigned k, unsigned n) { return n >= 2 * k; }
-
-static void say_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
+static bool has_disjoint_sets(enum pl_key_type type, unsigned k, unsigned n)
 {
+    return n >= 2 * pl_threshold_signers(type, k);
+}
+
+static void say_reusable(char out[static PL_CAVEAT_BYTES], enum pl_key_type type, unsigned k,
+                         unsigned n)
+{
+    const unsigned signers = pl_threshold_signers(type, k);
     snprintf(out, PL_CAVEAT_BYTES,
              "one approval is not one use of this key: a dishonest caller can spend it %u "
-             "times, each with %u other members; a threshold above half of the members "
-             "prevents that",
-             n / k, k);
+             "times, each with %u other members; %s prevents that",
+             n / signers, signers,
+             type == PL_KEY_P256 ? "a key with four members"
+                                 : "a threshold above half of the members");
 }
 
 /* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
@@ -199,16 +207,16 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
         snprintf(out, PL_CAVEAT_BYTES,
                  "this key needs all %u of its members%s; it takes a key with %u members, on as "
                  "many vaults, to tolerate a failure",
-                 n, needed > k ? " to encrypt" : "", n + 1);
-    else if (has_disjoint_sets(k, n) && has_approved_uses(key->hsm, spec))
-        say_reusable(out, k, n);
+                 n, key->type == PL_KEY_AES256_GCM ? " to encrypt" : "", n + 1);
+    else if (has_disjoint_sets(key->type, k, n) && has_approved_uses(key->hsm, spec))
+        say_reusable(out, key->type, k, n);
 }
 
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
                          struct pl_hsm_result **out)
 {
     struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_CAVEAT_BYTES);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)3 * PL_CAVEAT_BYTES);
     char text[PL_CAVEAT_BYTES] = "";
     *out = NULL;
     pl_hsm_enter();
@@ -217,6 +225,10 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
         say_shared(text, key, &s);
     else if (key->hsm->default_threshold > 1)
         say_whole(text, key, &s);
+    if (key->threshold && key->type == PL_KEY_P256)
+        pl_wr_str(&w, "threshold P-256 is experimental: its protocol has no published proof and no "
+                      "outside review");
+    pl_wr_str(&w, w.n && *text ? "; " : "");
     pl_wr_str(&w, text);
     if (key->vacancies) {
         snprintf(text, sizeof(text),
@@ -248,7 +260,7 @@ bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admi
     if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
         return false;
     const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
-    if (has_disjoint_sets(k, n) && (added & pl_type_row(d.type)->uses))
-        say_reusable(out, k, n);
+    if (has_disjoint_sets(d.type, k, n) && (added & pl_type_row(d.type)->uses))
+        say_reusable(out, d.type, k, n);
     return *out != '\0';
 }

@@ -6,7 +6,7 @@
 #include "client/base/recent.h"
 #include "client/hsm/engine.h"
 #include "client/store/store.h"
-#include "pleiad/threshold.h"
+#include "private/suspects.h"
 
 #include <pthread.h>
 #include <sys/stat.h>
@@ -45,6 +45,7 @@ struct pl_hsm {
     _Atomic unsigned default_replicas;  /* of new typed keys, from the folder; 0: none */
     _Atomic unsigned default_threshold; /* likewise */
     pl_hsm_faulty *faulty;
+    pl_hsm_suspected *suspected; /* may be NULL */
     void *faulty_arg;
     struct pl_busy_choice *busy_choice; /* for client/threshold/busy.c; may be NULL */
 

@@ -425,7 +425,10 @@ static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
     k->vendors = pl_health_vendors(h, e);
     k->repairable &= described >= k->threshold;
     if (k->margin < 0 && k->ready >= k->threshold)
-        pl_health_warn(h, e, "it can still unwrap, but not wrap");
+        pl_health_warn(h, e,
+                       e->kind == PL_KIND_THRESHOLD_ECDSA
+                           ? "too few members are ready to sign, but their shares keep the key"
+                           : "it can still unwrap, but not wrap");
 }
 
 void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)

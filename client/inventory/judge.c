@@ -94,7 +94,8 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
     j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST &&
               !is_unwanted(e);
     j.owners_lost = j.loses && e->cohort ? e->cohort->keys : 0;
-    j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;
+    j.only_unwraps =
+        e->kind == PL_KIND_THRESHOLD_ENCRYPTION && j.margin < 0 && t.ready >= e->need.to_survive;
     return j;
 }
 

@@ -79,7 +79,7 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             lacks_share(e, c, PL_FAIL(RESHARE_UNFINISHED), "a reshare or rotation is unfinished");
         } else if (is_dormant(c)) {
             e->dormant = true;
-        } else if (c->at_successor && e->key.needed > e->key.threshold) {
+        } else if (c->at_successor && e->kind == PL_KIND_THRESHOLD_ENCRYPTION) {
             pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER),
                            "this successor cannot wrap before a repair");
             e->key.repairable = true;

@@ -107,7 +107,7 @@ pl_err pl_health_exercise_members(struct pl_health *h, struct pl_health_entry *e
     const unsigned k = e->key.threshold;
     PL_TRY(pl_hsm_key_load(&t.key, h->hsm, descriptor.p, descriptor.n, NULL));
     if (pl_type_has(pl_hsm_row(t.key), PL_OP_SIGN))
-        try_members(&t, PL_HSM_SIGN, free_to_use(e, s, PL_OP_SIGN), k);
+        try_members(&t, PL_HSM_SIGN, free_to_use(e, s, PL_OP_SIGN), e->need.to_use);
     else if (t.key->type == PL_KEY_X25519)
         try_members(&t, PL_HSM_AGREE, free_to_use(e, s, PL_OP_AGREE), k);
     else

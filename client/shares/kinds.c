@@ -8,7 +8,7 @@ static struct pl_need threshold(unsigned k, unsigned n)
     return (struct pl_need){k, k};
 }
 
-static struct pl_need one_more_to_wrap(unsigned k, unsigned n)
+static struct pl_need one_more_to_use(unsigned k, unsigned n)
 {
     (void)n;
     return (struct pl_need){k, k + 1};
@@ -33,8 +33,10 @@ static const struct pl_kind_row rows[PL_CUSTODY_KINDS] = {
                           PL_API_CUSTODY_REPLICATED},
     [PL_KIND_THRESHOLD_SIGNING] = {threshold, has_sharing, PL_BY_CEREMONY, false, "shares",
                                    PL_API_CUSTODY_THRESHOLD},
-    [PL_KIND_THRESHOLD_ENCRYPTION] = {one_more_to_wrap, has_sharing, PL_BY_CEREMONY, false,
-                                      "shares", PL_API_CUSTODY_THRESHOLD},
+    [PL_KIND_THRESHOLD_ENCRYPTION] = {one_more_to_use, has_sharing, PL_BY_CEREMONY, false, "shares",
+                                      PL_API_CUSTODY_THRESHOLD},
+    [PL_KIND_THRESHOLD_ECDSA] = {one_more_to_use, has_sharing, PL_BY_CEREMONY, false, "shares",
+                                 PL_API_CUSTODY_THRESHOLD},
     [PL_KIND_SPLIT] = {threshold, has_version, PL_BY_RESHARING, true, "shares",
                        PL_API_CUSTODY_SPLIT},
     [PL_KIND_RECORD] = {majority, has_version, PL_BY_REWRITING, false, "copies of its record",
@@ -53,5 +55,7 @@ enum pl_custody_kind pl_kind_of(enum pl_key_type type, uint64_t k)
         return PL_KIND_SPLIT;
     if (k <= 1)
         return PL_KIND_REPLICAS;
+    if (type == PL_KEY_P256)
+        return PL_KIND_THRESHOLD_ECDSA;
     return type == PL_KEY_AES256_GCM ? PL_KIND_THRESHOLD_ENCRYPTION : PL_KIND_THRESHOLD_SIGNING;
 }

@@ -15,6 +15,7 @@ enum pl_custody_kind {
     PL_KIND_THRESHOLD_ENCRYPTION,
     PL_KIND_SPLIT,
     PL_KIND_RECORD, /* of a team, in one of its sets of vaults */
+    PL_KIND_THRESHOLD_ECDSA,
     PL_CUSTODY_KINDS,
 };
 

@@ -10,9 +10,10 @@ static pl_err begin(struct joint *j, struct item *item)
     return pl_point_of_peer(&item->peer, item->use.data);
 }
 
-static bool fits_request(const struct item *item, const struct answer *a)
+static bool fits_request(const struct joint *j, const struct item *item, const struct answer *a)
 {
-    return pl_answer_has_sharing(a) && (!item->use.has_version || a->version == item->use.version);
+    return pl_answer_has_sharing(j, a) &&
+           (!item->use.has_version || a->version == item->use.version);
 }
 
 /* Sets the item's result from members that state the same sharing, or returns those to pass over.
@@ -52,7 +53,7 @@ static void decide(struct joint *j, struct item *item)
     pl_member_set answered = 0;
     for (size_t m = 0; m < pl_joint_members(j); m++) {
         const struct answer *a = pl_joint_answer(j, item, m);
-        if (fits_request(item, a))
+        if (fits_request(j, item, a))
             answered |= pl_bit(m);
         else if (a)
             pl_joint_blame(j, pl_bit(m));

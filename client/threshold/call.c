@@ -24,6 +24,20 @@ void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg)
     hsm->faulty_arg = arg;
 }
 
+void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected)
+{
+    hsm->suspected = suspected;
+}
+
+static const struct joint_kind *kind_of(const struct pl_hsm_key *key, enum pl_hsm_op op)
+{
+    if (op == PL_HSM_SIGN && pl_type_is_rsa(key->type))
+        return &pl_joint_sign_rsa;
+    if (op == PL_HSM_SIGN && key->type == PL_KEY_P256)
+        return &pl_joint_sign_ecdsa;
+    return kinds[op];
+}
+
 bool pl_joint_takes(const struct pl_hsm_key *key, enum pl_hsm_op op)
 {
     return key->threshold && kinds[op];
@@ -59,6 +73,8 @@ static void forget_members(struct joint *j)
     free(j->member);
     j->member = NULL;
     j->faulty = j->fastest = 0;
+    for (size_t i = 0; i < j->items; i++)
+        j->item[i].suspects = 0;
 }
 
 /* A straggler keeps the call alive, but not its secrets. */
@@ -133,12 +149,12 @@ static struct answer *new_answer(struct pl_span data, struct pl_span sharing)
     return a;
 }
 
-static void take_signature_share(struct answer *a, const struct pl_api_used *used, pl_err e)
+static void take_signature_part(struct answer *a, const struct pl_api_used *used, pl_err e)
 {
     a->error = e;
-    a->has_share = used->data.n == sizeof(a->share);
-    if (a->has_share)
-        memcpy(a->share, used->data.p, sizeof(a->share));
+    a->part_n = used->data.n <= sizeof(a->part) ? used->data.n : 0;
+    if (a->part_n)
+        memcpy(a->part, used->data.p, a->part_n);
     a->has_group_commitment = used->ticket.n == sizeof(a->group_commitment);
     if (a->has_group_commitment)
         memcpy(a->group_commitment, used->ticket.p, sizeof(a->group_commitment));
@@ -151,9 +167,9 @@ static pl_err take_used(struct joint *j, struct item *item, size_t m,
     const pl_err e =
         used->has_error ? pl_told_err(pl_api_code_of(pl_span_str(used->error))) : PL_OK;
     struct answer *a = item->answer[m];
-    if (errand == ERRAND_SIGN && (item->signers & pl_bit(m)))
-        take_signature_share(a, used, e);
-    if (errand == ERRAND_SIGN || item->result || (errand == ERRAND_RENEW && (!a || a->fresh)))
+    if (pl_errand_signs(errand) && (item->signers & pl_bit(m)))
+        take_signature_part(a, used, e);
+    if (pl_errand_signs(errand) || item->result || (errand == ERRAND_RENEW && (!a || a->fresh)))
         return PL_OK;
     const size_t room = j->kind == &pl_joint_sign_rsa ? (size_t)PL_RSA_POWERS_MAX : PL_ITEM_ROOM;
     PL_REQUIRE(used->data.n <= room, VAULT_ANSWER);
@@ -289,7 +305,7 @@ static int64_t deadline_of(const struct joint *j, size_t m, enum errand errand)
                                                                                    : j->deadline_ms;
 }
 
-void pl_joint_send(struct joint *j, size_t m, enum errand errand)
+static void send_to(struct joint *j, size_t m, enum errand errand)
 {
     struct member *member = &j->member[m];
     member->call = j;
@@ -314,16 +330,16 @@ void pl_joint_send(struct joint *j, size_t m, enum errand errand)
         note_failure(member, e, pl_hsm_detail());
 }
 
-static void ask(struct joint *j, pl_member_set members)
+void pl_joint_send(struct joint *j, pl_member_set members, enum errand errand)
 {
     for (size_t m = 0; m < pl_joint_members(j); m++)
         if (members & pl_bit(m))
-            pl_joint_send(j, m, ERRAND_ASK);
+            send_to(j, m, errand);
 }
 
 void pl_joint_ask_others(struct joint *j)
 {
-    ask(j, j->unasked);
+    pl_joint_send(j, j->unasked, ERRAND_ASK);
     j->unasked = 0;
 }
 
@@ -396,7 +412,7 @@ static bool try_again(struct joint *j)
         j->key->opened->before_refetch = pl_joint_finish_ceremony;
     if (!moved)
         pl_hsm_key_doubt(j->key);
-    ask(j, again);
+    pl_joint_send(j, again, ERRAND_ASK);
     return again != 0;
 }
 
@@ -459,7 +475,7 @@ static void advance(struct joint *j)
 void pl_joint_run(struct joint *j, pl_member_set members)
 {
     j->unasked = pl_joint_all(j) & ~members;
-    ask(j, members);
+    pl_joint_send(j, members, ERRAND_ASK);
     advance(j);
 }
 
@@ -576,12 +592,12 @@ static pl_err prepare(struct joint *j, const struct pl_encoded *e)
 pl_err pl_joint_start(struct pl_hsm_key *key, const struct pl_encoded *e, pl_hsm_done *done,
                       void *arg)
 {
-    const bool signs_rsa = e->op == PL_HSM_SIGN && pl_type_is_rsa(key->type);
-    PL_REQUIRE(!signs_rsa || e->items == 1, BATCH_SLOW);
+    const struct joint_kind *kind = kind_of(key, e->op);
+    PL_REQUIRE(kind != &pl_joint_sign_rsa || e->items == 1, BATCH_SLOW);
     struct joint *j = calloc(1, sizeof(*j) + e->items * sizeof(*j->item));
     PL_REQUIRE(j, NO_MEMORY);
     j->key = key;
-    j->kind = signs_rsa ? &pl_joint_sign_rsa : kinds[e->op];
+    j->kind = kind;
     j->request = (struct pl_encoded){.op = e->op,
                                      .batch = e->batch,
                                      .options.approvals = e->options.approvals,

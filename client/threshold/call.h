@@ -4,6 +4,7 @@
 #define PL_CLIENT_THRESHOLD_CALL_H
 
 #include "client/threshold/joint.h"
+#include "threshold/ecdsa.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
 
@@ -15,27 +16,41 @@ struct answer {
     uint32_t version;
     unsigned number; /* that it claims to have */
     bool valid;
-    bool fresh; /* its nonce is unused */
-    bool has_share, has_group_commitment;
-    uint8_t ticket[16], share[PL_FROST_SHARE_BYTES], group_commitment[PL_POINT_BYTES];
-    struct pl_span data, sharing; /* in `bytes` */
+    bool fresh; /* the nonce or salt of its ticket is unused */
+    bool has_group_commitment;
+    uint8_t ticket[16], group_commitment[PL_POINT_BYTES];
+    uint8_t part[sizeof(struct pl_ecdsa_tagged_points)]; /* from a later round of a signature */
+    size_t part_n;                                       /* 0 if that was too long */
+    struct pl_span data, sharing;                        /* in `bytes` */
     size_t n;
     uint8_t bytes[];
 };
+
+/* What the signers of a P-256 signature are asked for. In between, their points wait to be sent. */
+enum ecdsa_stage { STAGE_POINTS = 0, STAGE_RELAYED, STAGE_PARTS };
 
 struct item {
     struct pl_api_use use;        /* as all members get it */
     struct pl_hsm_result *result; /* NULL while it is open */
     struct answer *answer[PL_MEMBERS_MAX];
-    pl_member_set signers; /* those that have been asked for a signature share */
+    pl_member_set signers;  /* those that have been asked for a part of a signature */
+    pl_member_set suspects; /* one of these has spoilt each failed attempt at a P-256 signature */
+    enum ecdsa_stage stage;
+    struct pl_ecdsa_relay relay;
     struct pl_blob_job *job;
-    uint8_t digest[PL_SHA256_BYTES]; /* of an unwrap: what stands for the blob in approvals */
-    uint8_t *blob;                   /* of a wrap */
+    /* What a P-256 key signs, or what stands for the blob in the approvals of an unwrap. */
+    uint8_t digest[PL_SHA256_BYTES];
+    uint8_t *blob; /* of a wrap */
     size_t blob_n;
     struct pl_point peer; /* of an agreement */
 };
 
-enum errand { ERRAND_ASK = 1, ERRAND_SIGN, ERRAND_RENEW };
+/* ERRAND_SIGN is round two of a signature, and ERRAND_COMPLETE is round three with a P-256 key. */
+enum errand { ERRAND_ASK = 1, ERRAND_SIGN, ERRAND_COMPLETE, ERRAND_RENEW };
+static inline bool pl_errand_signs(enum errand errand)
+{
+    return errand == ERRAND_SIGN || errand == ERRAND_COMPLETE;
+}
 
 struct member {
     struct pl_exchange x; /* first */
@@ -80,7 +95,8 @@ struct joint {
 
 /* What differs between the operations. Only `decide` is required. */
 struct joint_kind {
-    unsigned spare; /* members that it needs beyond the threshold */
+    unsigned spare;            /* members that it needs beyond the threshold */
+    size_t ticket_value_bytes; /* see tickets.h */
     pl_err (*begin)(struct joint *j, struct item *item);
     /* Completes the item for one member. `room` has PL_ITEM_ROOM bytes for it to borrow. */
     void (*write)(struct pl_api_use *out, struct pl_wr *room, const struct joint *j,
@@ -91,8 +107,8 @@ struct joint_kind {
     bool (*proceed)(struct joint *j);
 };
 enum { PL_ITEM_ROOM = 1024 };
-extern const struct joint_kind pl_joint_sign, pl_joint_sign_rsa, pl_joint_wrap, pl_joint_unwrap,
-    pl_joint_verify, pl_joint_describe, pl_joint_agree;
+extern const struct joint_kind pl_joint_sign, pl_joint_sign_ecdsa, pl_joint_sign_rsa, pl_joint_wrap,
+    pl_joint_unwrap, pl_joint_verify, pl_joint_describe, pl_joint_agree;
 
 /* ---- call.c --------------------------------------------------------------------------------- */
 
@@ -102,7 +118,7 @@ void pl_joint_ask_others(struct joint *j);
 /* A call with the items of the calls that `first` has gathered, which must outlast its result.
  * `done` gets `first` as its argument. NULL without memory. */
 struct joint *pl_joint_batch_of(struct joint *first, pl_hsm_done *done);
-void pl_joint_send(struct joint *j, size_t member, enum errand errand);
+void pl_joint_send(struct joint *j, pl_member_set members, enum errand errand);
 /* The member's answer, or NULL if it has none that counts. */
 const struct answer *pl_joint_answer(const struct joint *j, const struct item *item, size_t member);
 /* These have sent a wrong part. */
@@ -131,5 +147,10 @@ bool pl_joint_awaits_commit(const struct joint *j);
 /* Whether so many have refused the item that the others cannot complete it. */
 bool pl_joint_is_refused(const struct joint *j, const struct item *item);
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item);
+/* Writes the short ids of these members' vaults, separated by commas, and returns `out`. */
+const char *pl_joint_name_vaults(char out[static PL_VAULT_NAMES_SIZE], const struct joint *j,
+                                 pl_member_set members);
+/* The failure of a signature whose parts do not show which of these members is wrong. */
+struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members);
 
 #endif

@@ -10,6 +10,9 @@ struct pl_dealer {
     uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
     struct pl_threshold_share share[PL_MEMBERS_MAX];
     uint8_t sharing[PL_THRESHOLD_KEY_MAX];
+    /* A P-256 key has these instead. */
+    struct pl_ecdsa_line line;
+    struct pl_p256_scalar line_share[PL_ECDSA_MEMBERS_MAX];
     /* An RSA key has these instead of shares. */
     struct pl_rsa_shape shape;
     uint8_t seeds[PL_SUBKEYS_MAX * PL_SUBKEY_SEED_BYTES];
@@ -30,6 +33,25 @@ static pl_err deal_shares(struct pl_dealer *d, struct pl_wr *sharing, const stru
     for (unsigned i = 0; i < n; i++)
         d->secret[i] = PL_ARR(d->share[i].secret.bytes);
     pl_threshold_key_write(sharing, &key);
+    return PL_OK;
+}
+
+static pl_err deal_line(struct pl_dealer *d, struct pl_wr *sharing, const struct pl_ceremony *c,
+                        unsigned n)
+{
+    PL_P256_MATH(m);
+    struct pl_ecdsa_points points;
+    PL_REQUIRE(c->imported.n == PL_P256_PRIV_BYTES, KEY_PUBLIC_ONLY);
+    PL_TRY(pl_threshold_check(PL_KEY_P256, c->m.threshold, n));
+    PL_TRY(pl_entropy(d->entropy, sizeof(d->entropy)));
+    PL_TRY(pl_p256_math_begin(&m, c->crypto));
+    PL_TRY(pl_ecdsa_line_of_key(m, &d->line, c->imported.p, d->entropy));
+    PL_TRY(pl_ecdsa_line_points(m, &points, &d->line));
+    for (unsigned i = 0; i < n; i++) {
+        PL_TRY(pl_ecdsa_line_share(m, &d->line_share[i], &d->line, i + 1));
+        d->secret[i] = PL_ARR(d->line_share[i].bytes);
+    }
+    pl_ecdsa_sharing_write(sharing, n, pl_span(&points, sizeof(points)));
     return PL_OK;
 }
 
@@ -55,13 +77,18 @@ pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing,
                      const struct pl_ceremony *c)
 {
     const enum pl_key_type type = pl_key_type_of(pl_span_str(c->m.type));
-    const unsigned n = (unsigned)(c->parties + c->m.vacancies.n);
+    const unsigned present = (unsigned)c->parties;
     struct pl_locked locked;
     PL_TRY(pl_locked_map(&locked, sizeof(**out)));
     struct pl_dealer *d = *out = (void *)locked.base;
     struct pl_wr w = pl_wr_fixed(d->sharing, sizeof(d->sharing));
     d->locked = locked;
-    PL_TRY((pl_type_is_rsa(type) ? deal_rsa : deal_shares)(d, &w, c, type, n));
+    if (pl_type_is_rsa(type)) /* its subkeys are laid out for the vacancies too */
+        PL_TRY(deal_rsa(d, &w, c, type, present + (unsigned)c->m.vacancies.n));
+    else if (type == PL_KEY_P256)
+        PL_TRY(deal_line(d, &w, c, present));
+    else
+        PL_TRY(deal_shares(d, &w, c, type, present));
     *out_sharing = pl_wr_span(&w);
     return PL_OK;
 }

@@ -192,6 +192,27 @@ struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item 
     return explains_failure(j, item, v) ? failure_of(j, v) : too_few(j, item, v.error);
 }
 
+const char *pl_joint_name_vaults(char out[static PL_VAULT_NAMES_SIZE], const struct joint *j,
+                                 pl_member_set members)
+{
+    struct pl_wr w = pl_wr_fixed(out, PL_VAULT_NAMES_SIZE - 1);
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        if (members & pl_bit(m)) {
+            pl_wr_str(&w, w.n ? ", " : "");
+            pl_wr_str(&w, pl_short_id(&j->located->replica[m].place).text);
+        }
+    out[w.n] = '\0';
+    return out;
+}
+
+struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members)
+{
+    char detail[PL_DETAIL_SIZE], vaults[PL_VAULT_NAMES_SIZE];
+    snprintf(detail, sizeof(detail), "no valid signature follows from the parts of vault%s %s",
+             pl_members_count(members) > 1 ? "s" : "", pl_joint_name_vaults(vaults, j, members));
+    return pl_result_failed(PL_FAIL(THRESHOLD_PART), detail);
+}
+
 /* ---- Operations whose result is what k members say ------------------------------------------ */
 
 static bool say_the_same(const struct answer *a, const struct answer *b)

@@ -62,22 +62,6 @@ static pl_err combine(struct joint *j, struct item *item, const struct group *g)
     return PL_OK;
 }
 
-/* Without a signature to compare with, nothing shows which of them is wrong. */
-static struct pl_hsm_result *no_signature(const struct joint *j, pl_member_set members)
-{
-    char detail[PL_DETAIL_SIZE];
-    struct pl_wr w = pl_wr_fixed(detail, sizeof(detail) - 1);
-    const char *separator = "no valid signature follows from the parts of vaults ";
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (members & pl_bit(m)) {
-            pl_wr_str(&w, separator);
-            pl_wr_str(&w, pl_short_id(&j->located->replica[m].place).text);
-            separator = ", ";
-        }
-    detail[w.n] = '\0';
-    return pl_result_failed(PL_FAIL(THRESHOLD_PART), detail);
-}
-
 static void decide(struct joint *j, struct item *item)
 {
     pl_member_set tried = 0, suspects = 0;
@@ -96,7 +80,7 @@ static void decide(struct joint *j, struct item *item)
     /* The members that have not answered for this version get one more chance. */
     if (!item->result && suspects && !j->busy &&
         (j->attempts || pl_members_count(suspects) == pl_joint_members(j)))
-        item->result = no_signature(j, suspects);
+        item->result = pl_joint_no_signature(j, suspects);
 }
 
 const struct joint_kind pl_joint_sign_rsa = {.decide = decide};

@@ -1,12 +1,18 @@
 #include "client/threshold/sharing.h"
+#include "threshold/terms.h"
 
-bool pl_answer_has_sharing(const struct answer *a)
+bool pl_answer_has_sharing(const struct joint *j, const struct answer *a)
 {
     if (!a || a->sharing.n < 2)
         return false;
     const size_t k = a->sharing.p[0], n = a->sharing.p[1];
-    return a->sharing.n == 2 + k * PL_POINT_BYTES && k >= 2 && k <= n && n <= PL_MEMBERS_MAX &&
-           a->number >= 1 && a->number <= n;
+    return a->sharing.n == 2 + k * pl_hsm_row(j->key)->public_n &&
+           pl_threshold_check(j->key->type, k, n) == PL_OK && a->number >= 1 && a->number <= n;
+}
+
+struct pl_span pl_answer_public_key(const struct joint *j, const struct answer *a)
+{
+    return pl_span_sub(a->sharing, 2, pl_hsm_row(j->key)->public_n);
 }
 
 /* Among `from`, enough members with distinct numbers that agree with this answer; or none. */

@@ -179,6 +179,7 @@ pl_err pl_joint_approved_items(struct pl_encoded *e, uint8_t *digests, struct pl
         struct pl_blob_job *job PL_CLEANUP(pl_heap_cleanup) = NULL;
         struct pl_api_use *use = &e->item[i];
         use->has_operation = true;
+        use->has_round = key->type == PL_KEY_P256 && e->op == PL_HSM_SIGN;
         if (e->op != PL_HSM_WRAP && e->op != PL_HSM_UNWRAP)
             continue;
         PL_REQUIRE(!use->has_raw && !use->has_iv, KEY_THRESHOLD);

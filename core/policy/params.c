@@ -13,8 +13,9 @@ static const uint64_t use_layout = USE(context) | USE(data) | USE(digest) | USE(
 /* The members after the first two differ between the members or the rounds of one use of a
  * threshold key. */
 static const uint64_t use_envelopes = USE(kek_statements) | USE(statements) | USE(agreed_version) |
-                                      USE(commitments) | USE(operation) | USE(parts) | USE(round) |
-                                      USE(signers) | USE(ticket);
+                                      USE(commitments) | USE(operation) | USE(parts) |
+                                      USE(relayed) | USE(round) | USE(salts) | USE(signers) |
+                                      USE(ticket);
 static const uint64_t create_layout = CREATE(commitment) | CREATE(exportable) |
                                       CREATE(fault_check) | CREATE(generation) | CREATE(import) |
                                       CREATE(parcel) | CREATE(policy) | CREATE(share) |
@@ -167,9 +168,10 @@ bool pl_use_line_is_joint(struct pl_span line)
 static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api_use *u)
 {
     uint8_t input[32];
+    const bool names_blob = u->has_operation && !u->has_round;
     PL_TRY(pl_use_input_sha256(c, input, u));
     if (u->has_digest)
-        say_hex(w, u->has_operation ? "the blob with fingerprint " : "the digest ", u->digest);
+        say_hex(w, names_blob ? "the blob with fingerprint " : "the digest ", u->digest);
     else if (u->has_data)
         say_digest(w, "data with SHA-256 ", input);
     else

@@ -55,7 +55,7 @@ size_t pl_membership_public_bytes(const struct pl_membership *m)
     if (pl_type_is_rsa(m->type))
         return pl_rsa_public_bytes(pl_type_row(m->type), pl_subkey_count(m->k, m->n));
     return m->encrypts ? (size_t)pl_subkey_count(m->k, m->n) * PL_SHA256_BYTES
-                       : (size_t)m->k * PL_POINT_BYTES;
+                       : (size_t)m->k * pl_type_row(m->type)->public_n;
 }
 
 static enum pl_key_type read_type(struct pl_rd *r, unsigned format)

@@ -10,6 +10,9 @@ pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n)
     struct pl_subkey_layout layout;
     PL_REQUIRE(pl_type_has_threshold(type), THRESHOLD_TYPE);
     PL_REQUIRE(k <= PL_MEMBERS_MAX && n <= PL_MEMBERS_MAX, THRESHOLD_PARAMS);
+    if (type == PL_KEY_P256)
+        PL_REQUIRE(k == PL_ECDSA_THRESHOLD && n >= PL_ECDSA_SIGNERS && n <= PL_ECDSA_MEMBERS_MAX,
+                   THRESHOLD_PARAMS);
     return pl_type_has_shares(type) ? pl_threshold_check_size((unsigned)k, (unsigned)n)
                                     : pl_subkey_layout(&layout, (unsigned)k, (unsigned)n);
 }
@@ -143,12 +146,19 @@ pl_err pl_terms_read(struct pl_terms *out, struct pl_crypto *c, struct pl_api_in
 pl_err pl_offer_read(struct pl_offer_parts *out, const struct pl_terms *terms, struct pl_span offer)
 {
     struct pl_rd r = pl_rd(offer);
-    out->key = pl_rd_vec(&r, PL_X25519_BYTES + PL_HPKE_HYBRID_PUB_BYTES);
+    out->keys = pl_rd_vec(&r, offer.n);
+    struct pl_rd keys = pl_rd(out->keys);
+    out->pair_public = out->promise = (struct pl_span){0};
+    if (terms->type == PL_KEY_P256) {
+        out->pair_public = pl_rd_bytes(&keys, PL_X25519_BYTES);
+        out->promise = pl_rd_bytes(&keys, PL_ECDSA_PROMISE_BYTES);
+    }
+    out->key = pl_rd_bytes(&keys, pl_rd_left(&keys));
     out->lines = pl_rd_vec(&r, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
     pl_rd_bytes(&r, PL_CONTRIBUTION_SIGNATURE_BYTES);
     const bool hybrid =
         !pl_terms_use_dkg(terms) && out->key.n == PL_X25519_BYTES + PL_HPKE_HYBRID_PUB_BYTES;
-    PL_REQUIRE(pl_rd_end(&r) == PL_OK && (hybrid || out->key.n == PL_POINT_BYTES) &&
+    PL_REQUIRE(pl_rd_end(&r) == PL_OK && !keys.bad && (hybrid || out->key.n == PL_POINT_BYTES) &&
                    out->lines.n % PL_LINE_BYTES == 0,
                CEREMONY_SIGNATURE);
     return PL_OK;

@@ -5,19 +5,25 @@
 
 #include "api/api.h"
 #include "key/key.h"
+#include "threshold/ecdsa_sharing.h"
 #include "threshold/rsa.h"
 
 enum { PL_PARTICIPANTS_MAX = 2 * PL_MEMBERS_MAX, PL_CONTRIBUTION_SIGNATURE_BYTES = 64 };
 
-static inline bool pl_type_has_threshold(enum pl_key_type type)
-{
-    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_AES256_GCM ||
-           pl_type_is_rsa(type);
-}
 /* Whether a threshold key of this type is a Shamir sharing. The others have replicated subkeys. */
 static inline bool pl_type_has_shares(enum pl_key_type type)
 {
-    return type == PL_KEY_ED25519 || type == PL_KEY_X25519;
+    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_P256;
+}
+static inline bool pl_type_has_threshold(enum pl_key_type type)
+{
+    return pl_type_has_shares(type) || type == PL_KEY_AES256_GCM || pl_type_is_rsa(type);
+}
+/* How many members take part in a signature, an agreement or an unwrap, if k shares give the key.
+ */
+static inline unsigned pl_threshold_signers(enum pl_key_type type, unsigned k)
+{
+    return type == PL_KEY_P256 ? PL_ECDSA_SIGNERS : k;
 }
 /* Whether it can have derived versions. Only these types fit a membership of format 1. */
 static inline bool pl_type_derives(enum pl_key_type type)
@@ -76,15 +82,19 @@ static inline const struct pl_api_participant *pl_terms_dealer(const struct pl_t
     return &terms->m.participants.v[terms->dealer_at[number - 1]];
 }
 
-/* An offer is a vec of its key, a vec of lines (membership.h), and a signature. The key is a
- * ceremony key of dkg.h if the ceremony generates or reshares a signing key. Otherwise it is an
- * X25519 key for HPKE, followed by a hybrid one if the vault has ML-KEM. */
+/* An offer is a vec of its keys, a vec of lines (membership.h), and a signature. The key is a
+ * ceremony key of dkg.h if the ceremony generates or reshares an Ed25519 or X25519 key. Otherwise
+ * it is an X25519 key for HPKE, followed by a hybrid one if the vault has ML-KEM. For a P-256 key,
+ * two fields of 32 bytes precede it: an X25519 key for the pair keys, and a promise or zeros. */
 struct pl_offer_parts {
-    struct pl_span key, lines;
+    struct pl_span keys; /* the whole vec, in which the next three lie */
+    struct pl_span pair_public, promise, key;
+    struct pl_span lines;
 };
 static inline bool pl_terms_use_dkg(const struct pl_terms *terms)
 {
-    return pl_type_has_shares(terms->type) && terms->m.kind != PL_API_CEREMONY_IMPORT;
+    return (terms->type == PL_KEY_ED25519 || terms->type == PL_KEY_X25519) &&
+           terms->m.kind != PL_API_CEREMONY_IMPORT;
 }
 /* Does not verify the signature. CEREMONY_SIGNATURE. */
 PL_CHECKED pl_err pl_offer_read(struct pl_offer_parts *out, const struct pl_terms *terms,

@@ -238,7 +238,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_version(t));
     /* The same statement once more is no news of the passkey that signed it: what was answered is
      * told again, what is spent is refused for that. */
-    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, t) == PL_OK)
+    if (!birth && !t->answered && t->use.round < 2 && check_spent(v, t) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->facts.restores |= pl_maintainer_obeys_hold(v, t);
@@ -539,7 +539,7 @@ static pl_err commit_key(struct pl_vault *v, struct pl_turn *t, const struct pl_
     uint64_t index = 0, last = 0;
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
-    if (e == PL_OK && t->use.round == 2) { /* the entries of round one stand for it */
+    if (e == PL_OK && t->use.round >= 2) { /* the entries of round one stand for it */
         t->permit =
             (struct permit){true, t->call.op, t->record, pl_open_rounds_take(v, t), t->use.items};
         return PL_OK;

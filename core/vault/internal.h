@@ -610,6 +610,7 @@ struct round {
     int64_t ends_s; /* 0: there is none */
     uint64_t index; /* the entry that began it */
     bool used;
+    bool gave_points; /* the salt of a P-256 signature has had its round 2 */
     bool forced; /* a forced reshare, which the owners have opened here */
     uint8_t renewals;
 };

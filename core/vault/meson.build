@@ -4,6 +4,7 @@ lib_vault = static_library('pl_vault', 'backup.c', 'boot.c', 'change.c', 'code.c
   'source.c', 'staged.c', 'state.c', 'token.c', 'turn.c', 'update.c', 'versions.c', 'wait.c', 'backup/changes.c',
   'backup/contents.c', 'backup/pages.c', 'backup/receipt.c', 'backup/rehearse.c', 'backup/restore.c', 'backup/unlock.c',
   'holds/decide.c', 'holds/holds.c', 'holds/share.c', 'member/ceremony.c', 'member/certify.c', 'member/channel.c',
+  'member/ecdsa_ceremony.c', 'member/ecdsa_rounds.c',
   'member/commit.c', 'member/epochs.c', 'member/frozen.c', 'member/member.c', 'member/open.c', 'member/rounds.c',
   'member/rsa.c', 'member/shares.c', 'member/signers.c', 'member/subkeys.c', 'member/uses.c', 'ops/agree.c',
   'ops/confirm.c', 'ops/create.c', 'ops/derive.c', 'ops/further.c', 'ops/import.c', 'ops/mac.c', 'ops/parcel.c',

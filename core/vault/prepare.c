@@ -694,7 +694,7 @@ static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
         t->unfit = check_references(t, t->next);
     if (t->unfit == PL_OK)
         PL_TRY(check_words(t));
-    if (t->use.round == 2) { /* round one has spent the statements and charged the quotas */
+    if (t->use.round >= 2) { /* round one has spent the statements and charged the quotas */
         t->change.spends = 0;
         memset(t->facts.room_is, 0xff, sizeof(t->facts.room_is));
         return PL_OK;

@@ -86,7 +86,7 @@ static void print_summary(const struct pl_key_health *k, bool with_cause)
     printf("%s: ", headline(k));
     tool_put(stdout, k->name);
     printf(": %u of %u vaults ready, %u needed", k->ready, k->holders, k->needed);
-    fputs(k->threshold && k->needed > k->threshold ? " to wrap" : "", stdout);
+    fputs(k->threshold && strcmp(k->type, "aes256_gcm") == 0 ? " to wrap" : "", stdout);
     if (k->margin > 0)
         printf("; %d more may fail", k->margin);
     else if (k->margin == 0)

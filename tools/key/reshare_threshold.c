@@ -35,7 +35,7 @@ int tool_threshold_print(const struct tool_changing *k)
 
 static void advise(const struct tool *t, const struct pl_threshold_outcome *o, const char *type)
 {
-    const bool encrypts = strcmp(type, "ed25519") != 0 && strcmp(type, "x25519") != 0;
+    const bool encrypts = strcmp(type, "aes256_gcm") == 0 || strncmp(type, "rsa", 3) == 0;
     char id[2 * PL_ID_BYTES + 1];
     if (o->resumed)
         tool_note(t, "an interrupted reshare was completed");

@@ -106,7 +106,7 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
      .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"}
 #define TOOL_THRESHOLD_OPTS \
     {.name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = PL_HSM_MEMBERS_MAX, \
-     .help = "ed25519, x25519, RSA, aes256_gcm: no vault has the key, and any K members use it (1: a whole key)"}, \
+     .help = "no vault has the key, and any K members use it (1: a whole key); for ed25519, x25519, RSA and aes256_gcm, and as an experiment for p256, where K is 2 and three members sign"}, \
     {.name = "n", .letter = 'n', .arg = TOOL_NUMBER, .meta = "N", .min = 2, .max = PL_HSM_MEMBERS_MAX, \
      .help = "its number of members (default: usually K + 2, or all vaults if those are fewer)"}, \
     TOOL_DIVERSITY_OPT

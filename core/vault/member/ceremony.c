@@ -9,6 +9,8 @@ const struct scheme *pl_ceremony_scheme(const struct pl_terms *terms)
 {
     if (pl_type_is_rsa(terms->type))
         return pl_rsa_scheme(terms);
+    if (terms->type == PL_KEY_P256)
+        return pl_ecdsa_scheme(terms);
     return !pl_type_has_shares(terms->type) ? &pl_scheme_subkeys
            : pl_terms_use_dkg(terms)        ? &pl_scheme_shares
                                             : &pl_scheme_imported;
@@ -231,7 +233,7 @@ static pl_err read_offers(struct pl_turn *t, const struct pl_env *env)
         PL_TRY(pl_ceremony_blame(t, i, pl_offer_read(&c->offer[i], &c->terms, c->m.offers.v[i])));
     }
     PL_TRY(pl_ceremony_scheme(&c->terms)->offer(&own, c, env));
-    PL_REQUIRE(pl_span_eq(pl_wr_span(&own), c->offer[c->self - c->terms.m.participants.v].key),
+    PL_REQUIRE(pl_span_eq(pl_wr_span(&own), c->offer[c->self - c->terms.m.participants.v].keys),
                CEREMONY_CLOSED);
     PL_TRY(pl_ceremony_session(env->crypto, c->session, c->m.offers));
     return set_id(c, env->crypto);

@@ -98,7 +98,7 @@ PL_CHECKED pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *en
 PL_CHECKED pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env);
 
-/* ---- shares.c, subkeys.c, rsa.c: what differs between the types of keys ---------------------- */
+/* ---- shares.c, subkeys.c, rsa.c, ecdsa_ceremony.c: what differs between the types of keys ---- */
 
 /* What a member takes from the dealings. Both are appended to, for epochs in ascending order. */
 struct received {
@@ -106,7 +106,7 @@ struct received {
     struct pl_wr secrets; /* in the arena */
 };
 struct scheme {
-    /* Appends the offer's key. */
+    /* Appends the offer's keys. */
     pl_err (*offer)(struct pl_wr *out, const struct ceremony *c, const struct pl_env *env);
     /* Appends the dealing, under a permit. */
     pl_err (*deal)(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env);
@@ -116,6 +116,7 @@ struct scheme {
     pl_err (*prepare)(struct pl_turn *t, const struct pl_env *env);
 };
 const struct scheme *pl_rsa_scheme(const struct pl_terms *terms);
+const struct scheme *pl_ecdsa_scheme(const struct pl_terms *terms);
 extern const struct scheme pl_scheme_shares, pl_scheme_imported, pl_scheme_subkeys;
 const struct scheme *pl_ceremony_scheme(const struct pl_terms *terms);
 
@@ -132,7 +133,13 @@ PL_CHECKED pl_err pl_channel_offer(struct pl_wr *out, const struct ceremony *c,
 /* Appends u8 KEM and the sealed text, from this dealer to that member. */
 PL_CHECKED pl_err pl_channel_seal(struct pl_wr *out, const struct pl_turn *t,
                                   const struct pl_env *env, unsigned member, struct pl_span plain);
-/* Opens it into the arena. DKG_SHARE, HYBRID_REQUIRED. */
+/* Appends the same as a vec. */
+PL_CHECKED pl_err pl_channel_seal_vec(struct pl_wr *out, const struct pl_turn *t,
+                                      const struct pl_env *env, unsigned member,
+                                      struct pl_span plain);
+/* Reads one such vec for each member that is present, and returns this vault's. */
+struct pl_span pl_channel_own_vec(struct pl_rd *in, const struct ceremony *c);
+/* Opens a sealed text into the arena. DKG_SHARE, HYBRID_REQUIRED. */
 PL_CHECKED pl_err pl_channel_open(struct pl_span *out, const struct pl_turn *t,
                                   const struct pl_env *env, unsigned dealer, struct pl_span sealed);
 

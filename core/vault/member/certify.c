@@ -154,9 +154,9 @@ pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(c->self->member, DKG_MEMBERS);
     PL_TRY(pl_terms_are_new(&c->terms) ? PL_OK : read_old(t, env));
     PL_TRY(verify_dealings(transcript, t, env));
-    const size_t each =
-        pl_type_has_shares(c->terms.type) ? 1 : pl_subkey_count(c->terms.k, c->terms.n);
-    const size_t room = ((size_t)c->old.epochs + 1) * each * SUBKEY_SEED_BYTES;
+    const size_t room =
+        ((size_t)c->old.epochs + 1) *
+        pl_epoch_secret_bytes(c->terms.type, c->terms.k, c->terms.n, c->terms.present);
     uint8_t *secrets = pl_arena_take(env->secrets, room);
     PL_REQUIRE(secrets, NO_MEMORY);
     got.secrets = pl_wr_fixed(secrets, room);

@@ -1,4 +1,5 @@
-/* Secrets that no Diffie-Hellman of COCKTAIL-DKG carries: subkeys, and imported shares. */
+/* Secrets that no Diffie-Hellman of COCKTAIL-DKG carries: subkeys, imported shares, and those of a
+ * P-256 key. */
 #include "crypto/hpke.h"
 #include "vault/member/ceremony.h"
 
@@ -56,6 +57,26 @@ pl_err pl_channel_seal(struct pl_wr *out, const struct pl_turn *t, const struct 
     PL_REQUIRE(entropy && sealed, NO_MEMORY);
     PL_TRY(pl_round_secret(entropy, PL_HPKE_ENTROPY_BYTES, env, &c->round, binding.info));
     return pl_hpke_seal(env->crypto, sealed, &to, entropy, &binding, plain);
+}
+
+pl_err pl_channel_seal_vec(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
+                           unsigned member, struct pl_span plain)
+{
+    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    PL_TRY(pl_channel_seal(&sealed, t, env, member, plain));
+    pl_wr_vec(out, pl_wr_span(&sealed));
+    return PL_OK;
+}
+
+struct pl_span pl_channel_own_vec(struct pl_rd *in, const struct ceremony *c)
+{
+    struct pl_span own = {0};
+    for (unsigned member = 1; member <= c->terms.present; member++) {
+        const struct pl_span sealed = pl_rd_vec(in, PL_LIMIT_BODY_BYTES);
+        if (member == c->self->member)
+            own = sealed;
+    }
+    return own;
 }
 
 pl_err pl_channel_open(struct pl_span *out, const struct pl_turn *t, const struct pl_env *env,

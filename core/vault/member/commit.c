@@ -158,7 +158,7 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     struct pl_span secrets;
     PL_TRY(read_pending(&next->of, &secrets, t, env));
     const struct pl_membership *m = &next->of;
-    const size_t each = (size_t)SUBKEY_SEED_BYTES * (m->encrypts ? pl_subkeys_held(m->k, m->n) : 1);
+    const size_t each = pl_epoch_secret_bytes(m->type, m->k, m->n, pl_membership_present(m));
     const uint32_t kept = m->epochs - (uint32_t)(secrets.n / each);
     t->change.use.version = keep_later_versions(t, pl_membership_range(m, m->epochs).last);
     for (uint32_t epoch = m->epochs; epoch > 0; epoch--)

@@ -8,6 +8,15 @@
 
 #include <string.h>
 
+size_t pl_epoch_secret_bytes(enum pl_key_type type, unsigned k, unsigned n, unsigned present)
+{
+    if (type == PL_KEY_P256)
+        return pl_ecdsa_secret_bytes(present);
+    if (pl_type_has_shares(type))
+        return PL_SCALAR_BYTES;
+    return (size_t)pl_subkeys_held(k, n) * SUBKEY_SEED_BYTES;
+}
+
 pl_err pl_member_epoch(struct key_version *out, const struct record *r, const struct member *m,
                        uint32_t epoch)
 {

@@ -9,9 +9,9 @@
 /* ---- member.c: the record of a threshold key ---------------------------------------------------
  *
  * The first version of each epoch (vault/versions.h) has the membership's public bytes. Its secret
- * is this member's share, or the 32-byte seed of each of its subkeys. A derived version has no
- * secret, its number as its seed, and any public key as its public bytes. Version MEMBER_STATE
- * follows, with
+ * is this member's share, or the 32-byte seed of each of its subkeys. The share of a P-256 key is
+ * followed by its pair keys. A derived version has no secret, its number as its seed, and any
+ * public key as its public bytes. Version MEMBER_STATE follows, with
  *
  *     u8 number, flag voted, flag retired, 32 digest, 32 dealt, vec head, vec promised, vec proof
  *
@@ -74,6 +74,8 @@ static inline bool pl_version_is_derived(const struct key_version *v)
 {
     return !pl_span_zero(pl_span(v->seed, VERSION_SEED_BYTES));
 }
+/* The size of a member's secret for one epoch. `present` leaves the vacancies out of n. */
+size_t pl_epoch_secret_bytes(enum pl_key_type type, unsigned k, unsigned n, unsigned present);
 /* The record's entry for the first version of an epoch. */
 PL_CHECKED pl_err pl_member_epoch(struct key_version *out, const struct record *r,
                                   const struct member *m, uint32_t epoch);
@@ -120,6 +122,18 @@ extern const struct use_kind pl_use_sign_share, pl_use_sign_parts, pl_use_agree_
     pl_use_wrap_parts, pl_use_unwrap_parts;
 /* After the items' versions are chosen. */
 PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env);
+/* Tells the client whether a quota counts this use. */
+void pl_member_mark_counted(struct pl_api_used *out, const struct use_run *u);
+
+/* ---- ecdsa_rounds.c ------------------------------------------------------------------------- */
+
+/* Checks item i, whose round is prepared. If the item has salts, this sets that round's random
+ * value to this member's salt, or sets the item's error. DIGEST_SIZE, SIGN_SCHEME. */
+PL_CHECKED pl_err pl_ecdsa_prepare_round(const struct pl_turn *t, const struct member *member,
+                                         size_t i);
+/* The `run` of a signature, after pl_open_rounds_take() has advanced the item's ticket. */
+PL_CHECKED pl_err pl_ecdsa_answer_round(struct use_run *u, const struct member *member,
+                                        const struct pl_api_use *item, struct pl_api_used *out);
 
 /* ---- rounds.c: what a member remembers between two requests; all under the mutex ----------------
  *
@@ -128,8 +142,7 @@ PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_e
 
 /* Gives each of the first `items` a nonce, and its ticket. */
 void pl_open_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items);
-/* Round two: moves each item's nonce out of the table, or replaces it. Returns an entry of round
- * one. */
+/* A later round: advances each item's ticket, or renews it. Returns an entry of round one. */
 uint64_t pl_open_rounds_take(struct pl_vault *v, struct pl_turn *t);
 /* The key's open ceremony; zeros if it has none. */
 void pl_open_rounds_get_ceremony(struct round *out, const struct pl_vault *v,

@@ -103,7 +103,45 @@ void pl_open_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items)
     }
 }
 
-/* s->round has the request's binding, and a fresh random value. */
+static void spend(struct round *slot)
+{
+    slot->used = true;
+    pl_wipe(slot->random, sizeof(slot->random));
+}
+
+/* A nonce of FROST gives one signature share. */
+static pl_err take_nonce(struct round *slot, struct round *request)
+{
+    PL_REQUIRE(!slot->used, THRESHOLD_NONCE);
+    *request = *slot;
+    spend(slot);
+    return PL_OK;
+}
+
+/* A salt of ECDSA gets round 2 once, and then round 3 once. The ticket advances before anything is
+ * computed, so neither an error nor a lost reply allows a second answer. */
+static pl_err take_salt(struct round *slot, const struct round *request, bool is_round_three)
+{
+    PL_REQUIRE(!slot->used && slot->gave_points == is_round_three, THRESHOLD_NONCE);
+    PL_REQUIRE(pl_ct_eq(slot->random, request->random, sizeof(slot->random)), THRESHOLD_NONCE);
+    slot->gave_points = true;
+    if (is_round_three)
+        spend(slot);
+    return PL_OK;
+}
+
+static pl_err renew(struct round *slot, struct round *request)
+{
+    PL_REQUIRE(slot->renewals < RENEWALS_MAX, THRESHOLD_NONCE);
+    memcpy(slot->random, request->random, sizeof(slot->random));
+    slot->renewals++;
+    slot->used = slot->gave_points = false;
+    *request = *slot;
+    return PL_OK;
+}
+
+/* s->round has the request's binding. Its random value is the salt that the request names for this
+ * member, or else is fresh. */
 static pl_err take(struct use_state *s, struct ring *ring, const struct pl_api_use *item,
                    struct pl_interval now)
 {
@@ -113,18 +151,12 @@ static pl_err take(struct use_state *s, struct ring *ring, const struct pl_api_u
     PL_REQUIRE(is_open(slot, now) && pl_ct_eq(slot->ticket, item->ticket, sizeof(slot->ticket)) &&
                    memcmp(slot->binding, s->round->binding, sizeof(slot->binding)) == 0,
                THRESHOLD_NONCE);
-    PL_REQUIRE(item->has_commitments ? !slot->used : slot->renewals < RENEWALS_MAX,
-               THRESHOLD_NONCE);
-    if (!item->has_commitments) {
-        memcpy(slot->random, s->round->random, sizeof(slot->random));
-        slot->renewals++;
-    }
-    *s->round = *slot;
     s->index = slot->index;
-    slot->used = item->has_commitments;
-    if (slot->used)
-        pl_wipe(slot->random, sizeof(slot->random));
-    return PL_OK;
+    if (item->has_commitments)
+        return take_nonce(slot, s->round);
+    if (item->has_salts)
+        return take_salt(slot, s->round, item->round == 3);
+    return renew(slot, s->round);
 }
 
 uint64_t pl_open_rounds_take(struct pl_vault *v, struct pl_turn *t)

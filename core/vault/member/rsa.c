@@ -29,14 +29,11 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
 static pl_err deal_to(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
                       const struct pl_rsa_shape *shape, const uint8_t *seeds, unsigned member)
 {
-    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     uint8_t *room = pl_arena_take(env->secrets, SEEDS_MAX);
     PL_REQUIRE(room, NO_MEMORY);
     struct pl_wr plain = pl_wr_fixed(room, SEEDS_MAX);
     pl_rsa_seeds_of(&plain, shape, seeds, member);
-    PL_TRY(pl_channel_seal(&sealed, t, env, member, pl_wr_span(&plain)));
-    pl_wr_vec(out, pl_wr_span(&sealed));
-    return PL_OK;
+    return pl_channel_seal_vec(out, t, env, member, pl_wr_span(&plain));
 }
 
 static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
@@ -90,10 +87,7 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
     struct dealing d = {.dealer = DEALER};
     PL_TRY(shape_of(&d.shape, c));
     d.announcement = pl_rd_bytes(&in, pl_rsa_announcement_bytes(&d.shape));
-    for (unsigned member = 1; member <= c->terms.present; member++) {
-        const struct pl_span sealed = pl_rd_vec(&in, PL_LIMIT_BODY_BYTES);
-        d.sealed = member == c->self->member ? sealed : d.sealed;
-    }
+    d.sealed = pl_channel_own_vec(&in, c);
     return pl_ceremony_blame(
         t, at, pl_rd_end(&in) == PL_OK ? take_dealing(out, t, env, &d) : PL_FAIL(DKG_DEALING));
 }

@@ -46,6 +46,20 @@ static pl_err check_kind(const struct pl_turn *t)
     return PL_OK;
 }
 
+/* FROST and ECDSA share their first round, and each refuses the other's later ones. */
+static pl_err prepare_signature(struct pl_turn *t, const struct pl_env *env, size_t i)
+{
+    const struct pl_api_use *item = &t->use.item[i];
+    PL_TRY(prepare_round(&t->use.state[i], t, env, i));
+    if (t->record->birth.type == PL_KEY_P256) {
+        PL_REQUIRE(!item->has_commitments, USE_MEMBER);
+        return pl_ecdsa_prepare_round(t, &t->use.member->member, i);
+    }
+    PL_REQUIRE(!item->has_salts && item->round <= 2 && !item->has_digest && !item->has_scheme,
+               USE_MEMBER);
+    return PL_OK;
+}
+
 pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
 {
     struct use_member_state *m = (void *)pl_arena_take(env->secrets, sizeof(*m));
@@ -63,7 +77,7 @@ pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
         return pl_subkey_layout(&m->layout, m->member.of.k, m->member.of.n);
     }
     for (size_t i = 0; t->call.op == PL_OP_SIGN && i < t->use.items; i++)
-        PL_TRY(prepare_round(&t->use.state[i], t, env, i));
+        PL_TRY(prepare_signature(t, env, i));
     return PL_OK;
 }
 
@@ -101,7 +115,7 @@ static pl_err agreed_version(uint32_t *out, const struct record *r, const struct
     return PL_OK;
 }
 
-static void mark_counted(struct pl_api_used *out, const struct use_run *u)
+void pl_member_mark_counted(struct pl_api_used *out, const struct use_run *u)
 {
     out->has_counted = out->counted = u->turn->counted > 0;
 }
@@ -125,9 +139,14 @@ static pl_err state_sharing(struct use_run *u, const struct pl_threshold_key *ke
 static pl_err check_sign(const struct pl_api_use *item)
 {
     PL_REQUIRE(!item->has_version || !item->has_agreed_version, USE_MEMBER);
-    PL_REQUIRE(item->round == 2 || !(item->has_ticket || item->has_commitments), USE_MEMBER);
-    PL_REQUIRE(item->has_signers == item->has_commitments, JSON_MISSING);
-    return PL_OK;
+    PL_REQUIRE(item->round >= 2 || !(item->has_ticket || item->has_commitments || item->has_salts),
+               USE_MEMBER);
+    PL_REQUIRE(item->round == 3 || !item->has_relayed, USE_MEMBER);
+    PL_REQUIRE(item->has_signers == (item->has_commitments || item->has_salts), JSON_MISSING);
+    if (item->round == 3) /* it renews no ticket, but a batch may skip an item */
+        PL_REQUIRE(item->has_salts == item->has_ticket && item->has_relayed == item->has_ticket,
+                   JSON_MISSING);
+    return pl_use_sign.check(item);
 }
 
 /* Secret. */
@@ -145,11 +164,12 @@ static pl_err commit(struct use_run *u, const struct signer *s, struct pl_api_us
     out->has_ticket = true;
     out->ticket = PL_ARR(u->turn->use.state[u->item].round->ticket);
     out->data = PL_ARR(s->nonce.commitment);
-    mark_counted(out, u);
+    pl_member_mark_counted(out, u);
     return PL_OK;
 }
 
-static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+static pl_err sign_with_frost(struct use_run *u, const struct pl_api_use *item,
+                              struct pl_api_used *out)
 {
     const struct member *member = &u->turn->use.member->member;
     const struct pl_frost_request request = {(pl_member_set)item->signers, item->commitments,
@@ -170,10 +190,18 @@ static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_a
     return pl_frost_sign(&s->answer, &s->nonce, &s->key, &s->share, &request, u->env->point_check);
 }
 
+static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    if (u->record->birth.type == PL_KEY_P256)
+        return pl_ecdsa_answer_round(u, &u->turn->use.member->member, item, out);
+    return sign_with_frost(u, item, out);
+}
+
 const struct use_kind pl_use_sign_share = {
-    .takes = USE_AGREED_VERSION | USE_COMMITMENTS | USE_DATA | USE_OPERATION | USE_ROUND |
-             USE_SIGNERS | USE_TICKET | USE_VERSION,
-    .needs = USE_DATA | USE_OPERATION | USE_ROUND,
+    .takes = USE_AGREED_VERSION | USE_COMMITMENTS | USE_DATA | USE_DIGEST | USE_OPERATION |
+             USE_RELAYED | USE_ROUND | USE_SALTS | USE_SCHEME | USE_SIGNERS | USE_TICKET |
+             USE_VERSION,
+    .needs = USE_OPERATION | USE_ROUND,
     .logs_input = true,
     .check = check_sign,
     .version = agreed_version,
@@ -181,12 +209,6 @@ const struct use_kind pl_use_sign_share = {
 };
 
 /* ---- sign with RSA -------------------------------------------------------------------------- */
-
-static pl_err check_sign_parts(const struct pl_api_use *item)
-{
-    PL_TRY(check_sign(item));
-    return pl_use_sign.check(item);
-}
 
 static pl_err sign_parts(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
@@ -202,7 +224,7 @@ static pl_err sign_parts(struct use_run *u, const struct pl_api_use *item, struc
     out->has_data = out->has_member = out->has_sharing = true;
     out->member = u->turn->use.member->member.number;
     out->sharing = pl_span_sub(u->pub, 0, pl_rsa_sharing_bytes(row));
-    mark_counted(out, u);
+    pl_member_mark_counted(out, u);
     return pl_rsa_powers(u->env->crypto, &w, pl_span_sub(u->pub, 0, row->signature_n), encoded,
                          u->held);
 }
@@ -211,7 +233,7 @@ const struct use_kind pl_use_sign_parts = {
     .takes = USE_AGREED_VERSION | USE_DATA | USE_DIGEST | USE_OPERATION | USE_SCHEME | USE_VERSION,
     .needs = USE_OPERATION,
     .logs_input = true,
-    .check = check_sign_parts,
+    .check = check_sign,
     .version = agreed_version,
     .run = sign_parts,
 };
@@ -239,7 +261,7 @@ static pl_err agree(struct use_run *u, const struct pl_api_use *item, struct pl_
     pl_agree_part(a->part, &key, &a->share, &peer, a->entropy);
     out->has_data = true;
     out->data = PL_ARR(a->part);
-    mark_counted(out, u);
+    pl_member_mark_counted(out, u);
     return state_sharing(u, &key, out);
 }
 
@@ -270,7 +292,7 @@ static pl_err process_parts(struct use_run *u, const struct pl_api_use *item,
         u->env->crypto, &w, m->subkeys, &binding, pl_rd_bytes(&in, pl_rd_left(&in))));
     out->has_data = true;
     out->data = pl_wr_span(&w);
-    mark_counted(out, u);
+    pl_member_mark_counted(out, u);
     return PL_OK;
 }
 

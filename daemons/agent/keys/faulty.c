@@ -10,13 +10,14 @@ enum { REPEAT_MS = 60000 };
 
 struct faulty_vault {
     struct pl_place place;
-    char key[PL_HSM_NAME_MAX + 1]; /* of the last call */
-    uint64_t calls;                /* since the last event */
+    char suspects[PL_VAULT_NAMES_SIZE]; /* instead of the place, if the vault is not known */
+    char key[PL_HSM_NAME_MAX + 1];      /* of the last call */
+    uint64_t calls;                     /* since the last event */
     int64_t quiet_until_ms;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* never held during I/O */
-static struct faulty_vault vaults[PL_VAULTS_MAX];
+static struct faulty_vault vaults[PL_VAULTS_MAX], unknown;
 
 /* The vault's entry, or else one that has nothing left to log. */
 static struct faulty_vault *entry_for(const struct pl_place *member)
@@ -44,6 +45,16 @@ void agent_faulty_count(void *unused, const char *key_name, const struct pl_plac
     pthread_mutex_unlock(&lock);
 }
 
+void agent_suspects_count(void *unused, const char *key_name, const char *suspects)
+{
+    (void)unused;
+    pthread_mutex_lock(&lock);
+    snprintf(unknown.suspects, sizeof(unknown.suspects), "%s", suspects);
+    snprintf(unknown.key, sizeof(unknown.key), "%s", key_name);
+    unknown.calls++;
+    pthread_mutex_unlock(&lock);
+}
+
 static bool take_due(struct faulty_vault *out, struct faulty_vault *v, int64_t now_ms,
                      bool stopping)
 {
@@ -61,8 +72,14 @@ static bool take_due(struct faulty_vault *out, struct faulty_vault *v, int64_t n
 void agent_faulty_log(bool stopping)
 {
     const int64_t now_ms = pl_clock_mono_ms();
+    struct faulty_vault v;
+    if (take_due(&v, &unknown, now_ms, stopping))
+        pl_event(PL_LOG_ERROR, "suspected-members", "vaults", v.suspects, "key", v.key, "calls",
+                 pl_num(v.calls), "text",
+                 "one of these vaults sent a wrong part of a threshold key's signature; find it "
+                 "with `pleiad drill`",
+                 NULL);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
-        struct faulty_vault v;
         char id[2 * PL_ID_BYTES + 1];
         if (!take_due(&v, &vaults[i], now_ms, stopping))
             continue;

@@ -5,8 +5,8 @@
 #include "daemons/agent/clients/clients.h"
 #include "key/key.h"
 #include "pleiad/import.h"
-#include "pleiad/threshold.h"
 #include "private/origin.h"
+#include "private/suspects.h"
 
 /* FNV-1a, for spreading values that no attacker chooses. */
 static inline uint32_t agent_hash(struct pl_span value)
@@ -57,6 +57,7 @@ void agent_session_note(pl_err e);
 void agent_session_stop(void); /* also after a start that failed */
 
 pl_hsm_faulty agent_faulty_count;
+pl_hsm_suspected agent_suspects_count;
 /* Logs the vaults that were counted, each at most once a minute unless `stopping`. */
 void agent_faulty_log(bool stopping);
 
