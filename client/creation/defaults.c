@@ -118,6 +118,11 @@ static pl_err check_options(const struct pl_hsm_key_spec *spec)
         return pl_hsm_explain(
             PL_FAIL(KEY_THRESHOLD),
             "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
+    if (spec->fault_check && type_of(spec) == PL_KEY_P256)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "no member can verify its part of a P-256 signature, so the client "
+                              "verifies each result; leave out --fault-check, or give "
+                              "--threshold 1");
     if (spec->replicas || spec->vault)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a threshold key has members instead of replicas or one vault; give "
