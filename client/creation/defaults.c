@@ -60,15 +60,21 @@ static size_t spares_needed(enum pl_key_type type, size_t vaults)
     return failures + (type == PL_KEY_AES256_GCM || type == PL_KEY_P256);
 }
 
-/* Each member spends an approval for itself, so it is good for one use only if any two sets of
- * signers overlap. Returns the number of members with which they do, or 0 if that key would
- * tolerate fewer failures than its vaults, or the deployment does not size keys for approvals. */
+/* Each member spends an approval for itself, so it is good for one use only if any two sets of k
+ * members overlap. Two honest members and a compromised one make a P-256 signature. */
+static size_t most_members_for_one_use(enum pl_key_type type, size_t k)
+{
+    return 2 * k - 1 + (type == PL_KEY_P256);
+}
+
+/* Returns a number of members with which an approval is one use, or 0 if that key would tolerate
+ * fewer failures than its vaults, or the deployment does not size keys for approvals. */
 static size_t members_for_approvals(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
                                     size_t k)
 {
     const size_t spares = spares_needed(type_of(spec), hsm->places);
-    const size_t signers = pl_threshold_signers(type_of(spec), (unsigned)k);
-    const size_t n = least(least(2 * signers - 1, k + most(spares, SPARE_MEMBERS)), hsm->places);
+    const size_t wanted = least(k + most(spares, SPARE_MEMBERS), hsm->places);
+    const size_t n = least(most_members_for_one_use(type_of(spec), k), wanted);
     const bool fits =
         n >= k + spares && n >= spec->vendors && pl_threshold_check(type_of(spec), k, n) == PL_OK;
     return fits && pl_hsm_prefers_threshold(hsm) && has_approved_uses(hsm, spec) ? n : 0;
@@ -184,21 +190,20 @@ static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key 
                  key->replicas, why_whole(key, spec));
 }
 
-static bool has_disjoint_sets(enum pl_key_type type, unsigned k, unsigned n)
-{
-    return n >= 2 * pl_threshold_signers(type, k);
-}
-
 static void say_reusable(char out[static PL_CAVEAT_BYTES], enum pl_key_type type, unsigned k,
                          unsigned n)
 {
-    const unsigned signers = pl_threshold_signers(type, k);
-    snprintf(out, PL_CAVEAT_BYTES,
-             "one approval is not one use of this key: a dishonest caller can spend it %u "
-             "times, each with %u other members; %s prevents that",
-             n / signers, signers,
-             type == PL_KEY_P256 ? "a key with four members"
-                                 : "a threshold above half of the members");
+    if (type == PL_KEY_P256)
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "one approval is not one use of this key: with one compromised member, a "
+                 "dishonest caller can spend it %u times; a key with four members prevents that",
+                 (n - 1) / k);
+    else
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "one approval is not one use of this key: a dishonest caller can spend it %u "
+                 "times, each with %u other members; a threshold above half of the members "
+                 "prevents that",
+                 n / k, k);
 }
 
 /* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
@@ -213,8 +218,14 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
                  "this key needs all %u of its members%s; it takes a key with %u members, on as "
                  "many vaults, to tolerate a failure",
                  n, key->type == PL_KEY_AES256_GCM ? " to encrypt" : "", n + 1);
-    else if (has_disjoint_sets(key->type, k, n) && has_approved_uses(key->hsm, spec))
+    else if (n > most_members_for_one_use(key->type, k) && has_approved_uses(key->hsm, spec))
         say_reusable(out, key->type, k, n);
+}
+
+static void add_caveat(struct pl_wr *w, const char *text)
+{
+    pl_wr_str(w, w->n && *text ? "; " : "");
+    pl_wr_str(w, text);
 }
 
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
@@ -231,22 +242,21 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     else if (key->hsm->default_threshold > 1)
         say_whole(text, key, &s);
     if (key->threshold && key->type == PL_KEY_P256)
-        pl_wr_str(&w, "threshold P-256 is experimental: its protocol has no published proof and no "
-                      "outside review");
-    pl_wr_str(&w, w.n && *text ? "; " : "");
-    pl_wr_str(&w, text);
+        add_caveat(&w,
+                   "threshold P-256 is experimental: its protocol has no published proof and no "
+                   "outside review");
+    add_caveat(&w, text);
     if (key->vacancies) {
         snprintf(text, sizeof(text),
-                 "%sthis key has only %zu of its %zu members, because too few vaults could take "
+                 "this key has only %zu of its %zu members, because too few vaults could take "
                  "part; run `pleiad repair --all` once they serve again",
-                 w.n ? "; " : "", key->replicas, key->replicas + key->vacancies);
-        pl_wr_str(&w, text);
+                 key->replicas, key->replicas + key->vacancies);
+        add_caveat(&w, text);
     }
     if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
         !pl_app_name_split(NULL, key->name)) {
-        pl_wr_str(&w, w.n ? "; " : "");
-        pl_wr_str(&w, "the team has no record of this key, so nobody repairs it; give its "
-                      "descriptor to `pleiad key track`");
+        add_caveat(&w, "the team has no record of this key, so nobody repairs it; give its "
+                       "descriptor to `pleiad key track`");
     }
     return w.n ? pl_result_of(out, &w, 0) : PL_OK;
 }
@@ -265,7 +275,7 @@ bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admi
     if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
         return false;
     const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
-    if (has_disjoint_sets(d.type, k, n) && (added & pl_type_row(d.type)->uses))
+    if (n > most_members_for_one_use(d.type, k) && (added & pl_type_row(d.type)->uses))
         say_reusable(out, d.type, k, n);
     return *out != '\0';
 }
