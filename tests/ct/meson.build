@@ -25,3 +25,11 @@ foreach name, link_args : ct_link_args
     test('ct_' + name, find_program('sh'), args: ['-c', 'exit 77'], suite: 'ct')
   endif
 endforeach
+# This one starts Valgrind itself, so it is not in the suite `ct`. The release tier and ct-compilers run it.
+if get_option('ct_check')
+  test('ct_ecdsa', find_program('trace_ecdsa.py'), suite: ['ct-traces', 'plain'], protocol: 'tap', timeout: 300,
+    args: executable('ct_ecdsa', 'trace_ecdsa.c', c_args: optimised_args, include_directories: test_inc,
+      link_with: [lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps,
+      link_args: ['-Wl,--wrap=pl_hmac,--wrap=BN_bin2bn,--wrap=BN_mask_bits,--wrap=pl_p256_point_base',
+                  '-Wl,--wrap=pl_p256_point_sum_vartime,--wrap=pl_p256_point_mul_vartime']))
+endif

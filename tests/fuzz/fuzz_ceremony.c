@@ -10,13 +10,13 @@
 #include "vault_state.h"
 
 #include "threshold/frost.h"
-#include "deployment/threshold/guards/relay.h"
+#include "deployment/threshold/ecdsa/attempt.h"
 #include "deployment/threshold/rsa_key.h"
 #include "vault/member/ceremony.h"
 
 #include <string.h>
 
-enum { RECORDINGS_MAX = 64, FIELD_MIN = 22, BODY_MAX = PL_LIMIT_BODY_BYTES };
+enum { RECORDINGS_MAX = 96, FIELD_MIN = 22, BODY_MAX = PL_LIMIT_BODY_BYTES };
 
 static struct recording {
     struct world *w;
@@ -89,13 +89,7 @@ static void record_import(void)
     FUZZ_CHECK(pl_threshold_deal(&key, share, 2, 3, entropy, entropy) == PL_OK);
     pl_threshold_key_write(&sharing, &key);
     plan_key(&r, "ed25519", 2, "012");
-    r.m.kind = PL_API_CEREMONY_IMPORT;
-    r.m.has_sharing = true;
-    r.m.sharing = pl_wr_span(&sharing);
-    for (size_t i = 0; i < 3; i++) {
-        r.participant[i].has_dealer = false;
-        r.participant[i].dealer = 0;
-    }
+    make_import(&r, pl_wr_span(&sharing));
     FUZZ_CHECK(run(&r, OPEN, OPEN) == PL_OK);
     deal_imported(&r, 0, &share[0]);
     FUZZ_CHECK(step(&r, CERTIFY, 0) == PL_OK);
@@ -157,6 +151,20 @@ static void record_rsa_key(void)
     FUZZ_CHECK(run(&r, OPEN, CERTIFY) == PL_OK);
 }
 
+static void record_p256_key(void)
+{
+    const struct pl_ecdsa_line line = {{any_scalar(), any_scalar()}};
+    struct relay r;
+    recorded = &vault[7];
+    import_line(&r, &line, "673");
+    FUZZ_CHECK(run(&r, CERTIFY, COMMIT) == PL_OK);
+    FUZZ_CHECK(sign_p256("673") == PL_OK);
+    plan_rotation(&r, 2, "673");
+    FUZZ_CHECK(run_all(&r) == PL_OK);
+    plan_reshare(&r, 2, "673", "673");
+    FUZZ_CHECK(run(&r, OPEN, CERTIFY) == PL_OK);
+}
+
 static pl_err claims_of(void *arg, struct pl_claims *out, struct pl_span certificate)
 {
     (void)arg;
@@ -174,6 +182,7 @@ static void set_up(void)
     record_import();
     record_encryption_key();
     record_rsa_key();
+    record_p256_key();
     recorded = NULL;
     for (size_t i = 0; i < recordings; i++)
         recording[i].entries = recording[i].w->entries;
@@ -254,6 +263,14 @@ static pl_err send_body(const struct recording *r, const char *body)
     return e;
 }
 
+/* A later round of a signature needs the ticket from the recordings before it. */
+static const struct recording *first_round(const struct recording *r)
+{
+    if (strstr(r->body, "\"round\":3"))
+        return r - 2;
+    return strstr(r->body, "\"round\":2") ? r - 1 : r;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(BODY_MAX);
@@ -261,7 +278,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!recordings)
         set_up();
     const struct recording *r = &recording[pl_rd_u8(&input) % recordings];
-    const struct recording *first = strstr(r->body, "\"round\":2") ? r - 1 : r;
+    const struct recording *first = first_round(r);
     pl_wr_str(&body, r->body);
     while (pl_rd_left(&input) && !input.bad)
         edit(&body, &input);
@@ -273,8 +290,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(pl_open_rounds_reserve_ceremony(r->w->vault, r->handle) == PL_OK);
         pl_open_rounds_set_ceremony(r->w->vault, r->handle, &r->round);
     }
-    if (first != r)
-        FUZZ_CHECK(send_body(first, first->body) == PL_OK);
+    for (const struct recording *earlier = first; earlier < r; earlier++)
+        FUZZ_CHECK(send_body(earlier, earlier->body) == PL_OK);
     if (send_body(r, (const char *)body.p) == PL_OK)
         check_restart(r->w, pl_wr_span(&first->snapshot), r->entries);
     rewind_vault(r->w, r->entries);

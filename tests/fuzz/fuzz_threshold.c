@@ -1,7 +1,8 @@
 /* What the members and the client of a threshold Ed25519 or X25519 key receive. The first byte
  * selects an encoded key, a signing request, a dealing, a peer's key, or a part of a shared secret.
- * The seeds are valid for the fixed sharing and ceremony below. */
-#include "fuzz.h"
+ * The seeds are valid for the fixed sharing and ceremony below. A letter selects a message of a
+ * P-256 key instead. */
+#include "ecdsa_messages.h"
 
 #include "threshold/agree.h"
 #include "threshold/dealing.h"
@@ -117,5 +118,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         set_up();
     if (size > 0 && data[0] < sizeof(readers) / sizeof(*readers))
         readers[data[0]](pl_span(data + 1, size - 1));
-    return 0;
+    return fuzz_ecdsa_message(data, size);
 }

@@ -10,11 +10,14 @@ agent_doubles = [
   'pl_sealed_discard', 'pl_unseal']
 lib_relay = static_library('pl_relay', '../deployment/threshold/guards/relay.c',
   '../deployment/threshold/guards/vaults.c', c_args: test_args, include_directories: test_inc)
+lib_ecdsa_attempt = static_library('pl_ecdsa_attempt', '../deployment/threshold/ecdsa/attempt.c',
+  '../deployment/threshold/ecdsa/model.c', c_args: test_args, include_directories: test_inc)
 # Each is fuzz_<name>.c with seeds in corpus/<name>/; see fuzz.h. What some need beside the core:
 fuzz_more = {
   'request': {'libs': [lib_relay], 'wraps': ['pl_hpke_open', 'pl_rsa_generate'], 'any_signature': true},
+  'threshold': {'sources': 'ecdsa_messages.c'},
   'rebuild': {'wraps': ['pl_import_unseal', 'pl_policy_text', 'pl_voucher_verify']},
-  'ceremony': {'libs': [lib_relay], 'wraps': ['world_call'], 'any_signature': true},
+  'ceremony': {'libs': [lib_ecdsa_attempt, lib_relay], 'wraps': ['pl_random_public', 'world_call'], 'any_signature': true},
   'agent_server': {'deps': [agent_dep], 'sources': 'agent_doubles.c', 'wraps': agent_doubles + ['poll', 'pthread_create']},
   'desk': {'deps': [client_sim_dep, locksmith_dep], 'any_signature': true,
            'wraps': ['pl_file_read', 'pl_gcm_open', 'pl_offline_vault_verify']},

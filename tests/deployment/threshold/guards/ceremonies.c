@@ -136,13 +136,7 @@ static void open_import(struct relay *r, const struct group *g, unsigned k)
     struct pl_wr sharing PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_THRESHOLD_KEY_MAX);
     pl_threshold_key_write(&sharing, &g->key);
     plan_key(r, "ed25519", k, "0123");
-    r->m.kind = PL_API_CEREMONY_IMPORT;
-    r->m.has_sharing = true;
-    r->m.sharing = kept(pl_wr_span(&sharing));
-    for (size_t i = 0; i < 4; i++) {
-        r->participant[i].has_dealer = false;
-        r->participant[i].dealer = 0;
-    }
+    make_import(r, pl_wr_span(&sharing));
     CHECK_OK(run(r, OPEN, OPEN));
     EACH_VAULT(v, "0123")
     deal_imported(r, v, &g->share[v]);

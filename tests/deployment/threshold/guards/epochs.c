@@ -200,14 +200,6 @@ TEST(under_a_quota_only_the_owners_skip_versions)
 
 /* ---- Vacancies ------------------------------------------------------------------------------ */
 
-static void leave_vacant(struct relay *r, const char *vaults)
-{
-    r->m.has_vacancies = true;
-    r->m.vacancies = (struct pl_spans){r->absent, 0};
-    EACH_VAULT(v, vaults)
-    r->absent[r->m.vacancies.n++] = PL_ARR(vault[v].self.vault_id);
-}
-
 void plan_vacant_key(struct relay *r, const char *type)
 {
     plan_key(r, type, 2, "012");

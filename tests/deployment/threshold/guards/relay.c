@@ -80,6 +80,25 @@ void plan_key(struct relay *r, const char *type, unsigned k, const char *members
     r->m.kind = PL_API_CEREMONY_GENERATE;
 }
 
+void make_import(struct relay *r, struct pl_span sharing)
+{
+    r->m.kind = PL_API_CEREMONY_IMPORT;
+    r->m.has_sharing = true;
+    r->m.sharing = kept(sharing);
+    for (size_t i = 0; i < r->m.participants.n; i++) {
+        r->participant[i].has_dealer = false;
+        r->participant[i].dealer = 0;
+    }
+}
+
+void leave_vacant(struct relay *r, const char *vaults)
+{
+    r->m.has_vacancies = true;
+    r->m.vacancies = (struct pl_spans){r->absent, 0};
+    EACH_VAULT(v, vaults)
+    r->absent[r->m.vacancies.n++] = PL_ARR(vault[v].self.vault_id);
+}
+
 struct pl_span membership_at(unsigned v)
 {
     struct pl_api_ceremony_state state = {0};
@@ -173,6 +192,8 @@ static pl_err send_step(const struct relay *r, const struct pl_api_ceremony *m, 
     const struct pl_api_create create = {.has_ceremony = true,
                                          .ceremony = pl_span_str(text),
                                          .has_commitment = true,
+                                         .has_fault_check = r->fault_check,
+                                         .fault_check = r->fault_check,
                                          .policy = pl_span_str(policy_at(v)),
                                          .type = r->m.type};
     struct pl_peer *const relay = caller;
@@ -283,7 +304,18 @@ struct pl_wr unsigned_copy(const struct relay *r, enum pl_api_step which)
 static struct pl_span offered_key(const struct relay *r, unsigned v)
 {
     struct pl_rd offer = pl_rd(r->data[OPEN][v]);
-    return pl_rd_vec(&offer, PL_LIMIT_BODY_BYTES);
+    struct pl_rd keys = pl_rd(pl_rd_vec(&offer, PL_LIMIT_BODY_BYTES));
+    if (strcmp(r->m.type, "p256") == 0)
+        pl_rd_bytes(&keys, PL_X25519_BYTES + PL_ECDSA_PROMISE_BYTES);
+    return pl_rd_bytes(&keys, pl_rd_left(&keys));
+}
+
+void opening_secret(uint8_t *out, size_t n, unsigned v, struct pl_span label)
+{
+    const struct pl_env env = env_of(v);
+    struct round round;
+    pl_open_rounds_get_ceremony(&round, vault[v].vault, handle);
+    CHECK_OK(pl_round_secret(out, n, &env, &round, label));
 }
 
 static void start_dkg(struct pl_dkg *out, const struct relay *r)
@@ -315,15 +347,12 @@ static void start_dkg(struct pl_dkg *out, const struct relay *r)
 void forge_dealing(struct relay *r, unsigned k, uint8_t seed, uint8_t offset)
 {
     struct pl_wr dealing PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-    const struct pl_env env = env_of(BROKEN);
     const struct pl_scalar added = pl_scalar_of(offset);
     uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
     struct pl_scalar secret, share, constant;
     struct pl_point public_key;
     struct pl_dkg dkg;
-    struct round round;
-    pl_open_rounds_get_ceremony(&round, vault[BROKEN].vault, handle);
-    CHECK_OK(pl_round_secret(entropy, sizeof(entropy), &env, &round, PL_LIT("ceremony key")));
+    opening_secret(entropy, sizeof(entropy), BROKEN, PL_LIT("ceremony key"));
     pl_dkg_ceremony_key(&secret, &public_key, entropy);
     start_dkg(&dkg, r);
     dkg.k = k;
@@ -338,21 +367,27 @@ void forge_dealing(struct relay *r, unsigned k, uint8_t seed, uint8_t offset)
     forge(r, DEAL, BROKEN, pl_wr_span(&dealing));
 }
 
-static void deal_secret(struct relay *r, unsigned v, struct pl_span prefix, struct pl_span secret)
+void seal_box(struct pl_wr *out, struct relay *r, unsigned dealer, unsigned v,
+              struct pl_span secret)
 {
-    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     uint8_t info[PL_DEALING_INFO_BYTES], entropy[PL_HPKE_ENTROPY_BYTES];
     const struct names names = names_of(r);
     const struct pl_hpke_binding binding = {
-        .info = pl_dealing_info(info, &names.terms, names.session, 0,
+        .info = pl_dealing_info(info, &names.terms, names.session, dealer,
                                 (unsigned)participant_of(r, v)->member)};
     struct pl_hpke_public to;
     test_fill(entropy, sizeof(entropy), v);
     pl_hpke_choose(vault->c, &to, offered_key(r, v).p, PL_LIT(""));
-    pl_wr_bytes(&out, prefix);
-    pl_wr_u8(&out, (uint8_t)to.kem);
-    CHECK_OK(pl_hpke_seal(vault->c, pl_wr_take(&out, secret.n + pl_hpke_overhead(to.kem)), &to,
+    pl_wr_u8(out, (uint8_t)to.kem);
+    CHECK_OK(pl_hpke_seal(vault->c, pl_wr_take(out, secret.n + pl_hpke_overhead(to.kem)), &to,
                           entropy, &binding, secret));
+}
+
+static void deal_secret(struct relay *r, unsigned v, struct pl_span prefix, struct pl_span secret)
+{
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    pl_wr_bytes(&out, prefix);
+    seal_box(&out, r, 0, v, secret);
     r->data[DEAL][v] = kept(pl_wr_span(&out));
 }
 

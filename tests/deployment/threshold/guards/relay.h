@@ -11,7 +11,7 @@
 #include "threshold/terms.h"
 #include "unit/vault_world.h"
 
-enum { BROKEN = 0, VAULTS = 7 };
+enum { BROKEN = 0, VAULTS = 8 };
 /* NOLINTBEGIN(bugprone-macro-parentheses): the loop declares `v`. */
 #define EACH_VAULT(v, list)                                                                        \
     for (unsigned at_##v = 0, v; (v = (unsigned)((list)[at_##v] - '0')) < VAULTS; at_##v++)
@@ -32,8 +32,8 @@ bool was_revealed(struct pl_span secret);
 /* The copy lasts until stop(). */
 struct pl_span kept(struct pl_span bytes);
 /* The policy of keys that are created or updated from now on denies signing, accepts no vault,
- * or lets the manager rotate under a quota. */
-enum policy { USUAL, NO_SIGNING, OTHER_BUILD, COUNTED_ROTATION };
+ * lets the manager rotate under a quota, or allows two signatures a day. */
+enum policy { USUAL, NO_SIGNING, OTHER_BUILD, COUNTED_ROTATION, TWO_SIGNATURES };
 void choose_policy(enum policy policy);
 pl_err update_policy(unsigned v, enum policy policy);
 /* Unless it is NULL, this replaces those policies until stop(). */
@@ -56,6 +56,10 @@ void restart(unsigned v, size_t entries);
 void pass_time(int64_t seconds);
 /* What the vault has stored for version 1 of the key; empty if it has no share. */
 struct pl_span stored_secret(unsigned v);
+struct pl_span stored_secret_of(unsigned v, uint32_t number);
+/* Overwrites a version in the vault's memory, with bytes of the same sizes. An empty `pub` keeps
+ * its public bytes. */
+void overwrite_version(unsigned v, uint32_t number, struct pl_span pub, struct pl_span secret);
 /* Flips a bit in the broken vault's share, or in each of its subkeys. A second call undoes that. */
 void corrupt_broken_vault(void);
 
@@ -70,6 +74,7 @@ struct relay {
     struct pl_span data[PL_API_step_end][VAULTS]; /* the contributions of each vault */
     const char *statement;                        /* goes with the step `open`; may be NULL */
     bool shows_votes;                             /* the step `vote` has those so far */
+    bool fault_check;                             /* a creation asks for that */
     uint8_t outcome[32];                          /* as the last certificate has it */
 };
 
@@ -78,6 +83,10 @@ void plan_key(struct relay *r, const char *type, unsigned k, const char *members
 void plan_reshare(struct relay *r, unsigned k, const char *dealers, const char *members);
 void plan_forced(struct relay *r, unsigned k, const char *dealers, const char *members);
 void plan_rotation(struct relay *r, unsigned k, const char *members);
+/* Makes the planned creation an import of the key with this sharing. */
+void make_import(struct relay *r, struct pl_span sharing);
+/* Keeps the last places of the planned key for these vaults. */
+void leave_vacant(struct relay *r, const char *vaults);
 struct pl_api_participant *participant_of(struct relay *r, unsigned v);
 /* Says in the terms that these vaults have the policy that the terms name at this moment. */
 void name_own_policy(struct relay *r, const char *vaults);
@@ -100,6 +109,11 @@ struct pl_wr unsigned_copy(const struct relay *r, enum pl_api_step which);
 /* Replaces the broken vault's dealing with a well-formed one for a threshold of k. Each seed gives
  * another polynomial. In a reshare it deals its weighted share, plus `offset`. */
 void forge_dealing(struct relay *r, unsigned k, uint8_t seed, uint8_t offset);
+/* What vault v derives for this label in the key's open ceremony. */
+void opening_secret(uint8_t *out, size_t n, unsigned v, struct pl_span label);
+/* Appends a box for vault v from the dealer with this number, which is 0 in an import. */
+void seal_box(struct pl_wr *out, struct relay *r, unsigned dealer, unsigned v,
+              struct pl_span secret);
 /* Deals the share of an imported key to vault v. */
 void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share *share);
 /* Plans and opens the import of this key, and deals it to all members. */

@@ -31,6 +31,7 @@ struct pl_span kept(struct pl_span bytes)
 
 #define BY_OWNER       "{\"by\":[\"owner/*\"]}"
 #define ROTATION_QUOTA "{\"id\":\"q\",\"ops\":[\"rotate\"],\"max\":9,\"per\":\"1d\",\"by\":\"key\"}"
+#define SIGNING_QUOTA  "{\"id\":\"q\",\"ops\":[\"sign\"],\"max\":2,\"per\":\"1d\",\"by\":\"key\"}"
 
 void choose_policy(enum policy policy)
 {
@@ -38,6 +39,7 @@ void choose_policy(enum policy policy)
     char hex[65], zeros[65];
     uint8_t build[32];
     const bool counts = policy == COUNTED_ROTATION;
+    const char *quota = policy == TWO_SIGNATURES ? SIGNING_QUOTA : "";
     pl_hex(hex, PL_ARR(vault->other_spki));
     CHECK(snprintf(managers, sizeof(managers),
                    ",\"managers\":{\"m\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}", hex) > 0);
@@ -58,7 +60,7 @@ void choose_policy(enum policy policy)
                    "\"measurements\":{\"mrenclave\":[\"%s\"]},\"config_root\":[\"%s\"]}},"
                    "\"quotas\":[%s",
                    policy == NO_SIGNING ? "" : "\"sign\",", counts ? "\"rotate\"," : "", hex, zeros,
-                   counts ? ROTATION_QUOTA : "") < (int)sizeof(rules));
+                   counts ? ROTATION_QUOTA : quota) < (int)sizeof(rules));
     for (unsigned v = 0; v < VAULTS; v++) {
         vault[v].rules = rules;
         vault[v].principals = managers;
@@ -132,39 +134,51 @@ static void note_secrets(unsigned v)
     static const struct pl_subkey_layout one = {.count = 1, .holders = {1}};
     struct pl_wr *list = v == BROKEN ? &broken_secrets : &honest_secrets;
     const struct record *r = pl_vault_find(vault[v].vault, handle);
+    const bool has_seeds = r && !pl_type_has_shares(r->birth.type);
     struct key_version version;
     struct pl_subkeys keys;
     for (struct pl_rd in = pl_rd(versions_at(v)); pl_version_next(&in, &version);) {
         const struct pl_span secret = open_version(v, &version);
         note_secret(list, secret);
-        for (size_t at = 0; r->birth.type != PL_KEY_ED25519 && at < secret.n; at += SECRET_BYTES) {
+        for (size_t at = 0; has_seeds && at < secret.n; at += SECRET_BYTES) {
             CHECK_OK(pl_subkeys_load(&keys, &one, 1, pl_span_sub(secret, at, SECRET_BYTES)));
             note_secret(list, PL_ARR(keys.subkey[0]));
         }
     }
 }
 
-struct pl_span stored_secret(unsigned v)
+struct pl_span stored_secret_of(unsigned v, uint32_t number)
 {
     struct key_version version;
-    if (!CHECK_OK(pl_version_find(&version, versions_at(v), 1)))
+    if (!CHECK_OK(pl_version_find(&version, versions_at(v), number)))
         return (struct pl_span){0};
     return open_version(v, &version);
+}
+
+struct pl_span stored_secret(unsigned v) { return stored_secret_of(v, 1); }
+
+void overwrite_version(unsigned v, uint32_t number, struct pl_span pub, struct pl_span secret)
+{
+    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_MAX);
+    const struct version_seal at = {vault[v].c, &vault[v].keys, handle};
+    struct record *r = pl_vault_find(vault[v].vault, handle);
+    struct key_version version;
+    NEED(CHECK_OK(pl_version_find(&version, versions_at(v), number)));
+    NEED(
+        CHECK((!pub.n || pub.n == version.pub.n) && secret.n == pl_version_secret_bytes(&version)));
+    if (pub.n)
+        version.pub = pub;
+    NEED(CHECK_OK(pl_version_seal(&sealed, &at, &version, secret)));
+    memcpy(r->sealed + (version.header.p - r->sealed), sealed.p, sealed.n);
 }
 
 void corrupt_broken_vault(void)
 {
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_MAX);
-    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_MAX);
-    const struct version_seal at = {vault[BROKEN].c, &vault[BROKEN].keys, handle};
-    struct record *r = pl_vault_find(vault[BROKEN].vault, handle);
-    struct key_version version;
-    NEED(CHECK_OK(pl_version_find(&version, versions_at(BROKEN), 1)));
-    pl_wr_bytes(&secret, open_version(BROKEN, &version));
+    pl_wr_bytes(&secret, stored_secret(BROKEN));
     for (size_t i = 0; i < secret.n; i += SECRET_BYTES)
         secret.p[i] ^= 1;
-    NEED(CHECK_OK(pl_version_seal(&sealed, &at, &version, pl_wr_span(&secret))));
-    memcpy(r->sealed + (version.header.p - r->sealed), sealed.p, sealed.n);
+    overwrite_version(BROKEN, 1, PL_LIT(""), pl_wr_span(&secret));
 }
 
 /* ---- Starting and stopping ------------------------------------------------------------------ */
