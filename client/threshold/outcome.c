@@ -142,6 +142,24 @@ static struct pl_hsm_result *failure_of(const struct joint *j, struct pl_round_v
                : pl_result_failed(v.error, detail);
 }
 
+static bool lacks_share(const struct joint *j, const struct item *item, size_t m)
+{
+    return judge(j, item, m).standing == PL_STANDING_ABSENT;
+}
+
+/* Why a member whose answer is an error has not contributed. */
+static const char *excuse_of(const struct joint *j, const struct item *item, size_t m)
+{
+    const pl_err e = error_of(j, item, m);
+    if (pl_code_is_silence(pl_err_code(e)))
+        return " does not answer";
+    if (j->faulty & pl_bit(m))
+        return " sent a wrong part";
+    if (lacks_share(j, item, m))
+        return " has no share until `pleiad repair` has run";
+    return pl_failure_is_absence(e) ? " cannot serve now" : " refuses";
+}
+
 static struct pl_hsm_result *too_few(const struct joint *j, const struct item *item, pl_err cause)
 {
     char detail[PL_DETAIL_SIZE];
@@ -157,15 +175,21 @@ static struct pl_hsm_result *too_few(const struct joint *j, const struct item *i
             continue;
         pl_wr_str(&names, ", vault ");
         pl_wr_str(&names, pl_short_id(&j->located->replica[m].place).text);
-        pl_wr_str(&names, pl_code_is_silence(pl_err_code(e)) ? " does not answer"
-                          : j->faulty & pl_bit(m)            ? " sent a wrong part"
-                          : pl_failure_is_absence(e)         ? " cannot serve now"
-                                                             : " refuses");
+        pl_wr_str(&names, excuse_of(j, item, m));
     }
     detail[names.n] = '\0';
     char lost[PL_OUTAGE_SIZE];
     return pl_outage_detail(lost, &outage) ? pl_result_failed(cause, lost)
                                            : pl_result_failed(PL_FAIL(THRESHOLD_FEW), detail);
+}
+
+/* Two members of a P-256 key cannot sign, but can give the successors of the others a share. */
+static bool awaits_repair(const struct joint *j, const struct item *item)
+{
+    unsigned possible = 0;
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        possible += !lacks_share(j, item, m);
+    return j->kind == &pl_joint_sign_ecdsa && possible >= j->located->threshold;
 }
 
 /* Whether the verdict's answer explains the failure alone. In an outage, a summary names every
@@ -176,6 +200,8 @@ static bool explains_failure(const struct joint *j, const struct item *item,
     const enum pl_code code = pl_err_code(v.error);
     size_t others = 0;
     if (v.at == pl_joint_members(j) || code == PL_E_THRESHOLD_NONCE)
+        return false;
+    if (lacks_share(j, item, v.at) && awaits_repair(j, item))
         return false;
     const struct pl_judged a = judge(j, item, v.at);
     for (size_t m = 0; m < pl_joint_members(j); m++)
