@@ -15,7 +15,9 @@
 #include <string.h>
 #include <time.h>
 
-#define MAGIC "pleiad-listing-1\n"
+/* The file has its writer's judgement of each pin, and a program doubts the pins of a key whose
+ * descriptor it cannot read. Raise this number with each new kind of descriptor. */
+#define MAGIC "pleiad-listing-2\n"
 
 enum {
     FILE_BYTES = 1 << 30,
