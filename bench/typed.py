@@ -100,6 +100,19 @@ def threshold_signing(bench: Any) -> Row:
     return row
 
 
+def threshold_ecdsa(bench: Any) -> Row:
+    """Three of the four members sign, in three rounds. The rate counts finished signatures, for 64 clients, and only
+    the vaults' time. HashiCorp Vault signs with a whole ecdsa-p256 key."""
+    row = Row('typed-threshold-p256', 'Threshold P-256 signatures, 2 of 4, on the reference deployment',
+              [f'bench_typed sdk FOLDER p256 1 {CONNECTIONS}|1 MS PID'], "0.4 of Vault's rate")
+    with Servers(bench) as s:
+        ours = s.sdk('p256', CONNECTIONS, THRESHOLD)
+        s.compare(row, 'signatures', {'pleiad': ours, **s.vault('p256', CONNECTIONS)})
+        s.compare(row, 'one signature at a time, median latency', beside_whole(s, 'p256', 1), 'us', median_latency)
+        s.profile(row, 'signatures', ours)
+    return row
+
+
 def threshold_client(bench: Any) -> Row:
     """The client adds the signature shares and verifies the result. The full aggregation, `pl_frost_aggregate`, also
     checks the signers' commitments and computes the group commitment."""
@@ -143,7 +156,8 @@ def threshold_wrapping(bench: Any) -> Row:
     return row
 
 
-ROWS = {'typed-threshold-sign': threshold_signing, 'typed-threshold-wrap': threshold_wrapping,
+ROWS = {'typed-threshold-sign': threshold_signing, 'typed-threshold-p256': threshold_ecdsa,
+        'typed-threshold-wrap': threshold_wrapping,
         'typed-threshold-client': threshold_client, 'typed-threshold-agree': threshold_agreement,
         'typed-threshold-rsa': threshold_rsa, 'typed-operations': operations, 'typed-batches': batches,
         'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa}
