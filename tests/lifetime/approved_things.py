@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from user_model import Violation
 from harness.reference import Failed, write
-from things import Signer, Thing
+from things import EcdsaSigner, Signer, Thing
 
 
 @dataclass
@@ -45,6 +45,10 @@ class ApprovedSigner(Thing):
         self.team.does(who, 'sign', '--key', key or self.key, input='text')
 
 
+class ApprovedEcdsaSigner(ApprovedSigner):
+    scheme, check_signature = EcdsaSigner.scheme, EcdsaSigner.check_signature
+
+
 def approve_use(life, thing, admin):
     thing.approval = Approval(thing.approve_use())
 
@@ -70,4 +74,5 @@ def present(life, thing, admin):
 APPROVED_THINGS = {  # Without options, a key gets so few members that any two sets of signers overlap.
     'approved-replicas': (ApprovedSigner, '--type ed25519 --replicas 3'),
     'approved-signer': (ApprovedSigner, '--type ed25519'),
+    'approved-ecdsa': (ApprovedEcdsaSigner, '--type p256 --threshold 2'),
 }

@@ -32,7 +32,7 @@ def frozen(model, thing):
 
 
 def usable(model, thing):
-    """A threshold key needs one more member to wrap than to survive."""
+    """A threshold key needs one more member to wrap, or to sign with P-256, than to survive."""
     return active(model, thing) and thing.missing < TOLERATED
 
 

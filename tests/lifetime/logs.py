@@ -69,6 +69,6 @@ def logs_are_whole(life):
     for thing in things:
         if lacks_vaults and thing.threshold() == 1:  # Only one vault has logged each use.
             continue
-        entries_each = 1 if life.troubles.changed or not thing.holders() else thing.threshold()
+        entries_each = 1 if life.troubles.changed or not thing.holders() else thing.signers()
         if (found := logged[thing.label, thing.logged_as]) < thing.uses * entries_each:
             raise Violation('log', thing, f'{thing.uses} uses were acknowledged, and the logs have {found} entries')

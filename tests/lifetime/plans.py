@@ -15,7 +15,7 @@ VAULTS = [f'vault-{number}' for number in range(1, 5)]
 # The others take too long to create, or have events that assume that nothing else happens.
 THING_WEIGHTS = {'replicated-key': 3, 'threshold-signer': 3, 'threshold-cipher': 3, 'transit-key': 2, 'split-secret': 2,
                  'kv-secret': 1, 'threshold-agreer': 1, 'imported-key': 1, 'disk': 1, 'application-key': 1,
-                 'application-replicas': 1, 'data-owners-key': 1}
+                 'application-replicas': 1, 'data-owners-key': 1, 'threshold-ecdsa': 2}
 # For each state of a thing: the changes that it allows, with their weights and the state that follows.
 CHANGES = {
     'active': {'rotate': (4, 'active'), 'freeze': (5, 'frozen'), 'reshare': (2, 'active'),
@@ -31,7 +31,7 @@ CHANGES_ROSTER = 'create', 'promote'  # for a data owner's key, so only the oper
 OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 2, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
 APPROVED = 'unfreeze', 'allow', 'promote', 'delete', 'replace', 'lose', 'join', 'regroup'
 PLANNED_CHANGES = 'replace', 'update', 'join'
-EVERYDAY_KEYS = 'threshold-signer', 'threshold-cipher', 'replicated-key'
+EVERYDAY_KEYS = 'threshold-signer', 'threshold-cipher', 'replicated-key', 'threshold-ecdsa'
 REQUESTS = {'put': 4, 'get': 4, 'encrypt': 2, 'rotate-shared': 1.5}
 EPILOGUES = [['lose-all', 'restore'], ['lose-two'], ['leave'], ['lose-laptop'], ['wait'], ['lose-unattended']]
 # Points of a step's caller, with about as many of each as a command passes.

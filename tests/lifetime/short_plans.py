@@ -14,13 +14,16 @@ from troubles import KINDS
 SLOW_DISK_MS = 600, 1800
 DEATHS = 'kill', 'power-cut'
 CHANGING_POINTS = '@(send:*:[PD]*:/v1/keys*|send:*:P*:/v1/team/records/[!rl]*|file:rename:*)'
-LOGGED = 'replicated-key', 'threshold-signer', 'imported-key', 'transit-key', 'threshold-agreer', 'threshold-cipher'
+LOGGED = ('replicated-key', 'threshold-signer', 'imported-key', 'transit-key', 'threshold-agreer', 'threshold-cipher',
+          'threshold-ecdsa')
 # For each kind of thing, the events after which its users rely on something new.
 WRITES = {'replicated-key': ('create', 'rotate'), 'kv-secret': ('create', 'use'), 'split-secret': ('create', 'reshare'),
           'threshold-cipher': ('create', 'rotate', 'rotate-fresh'), 'transit-key': ('create', 'rotate'),
-          'threshold-signer': ('create', 'reshare'), 'imported-key': ('create',), 'application-key': ('create',)}
+          'threshold-signer': ('create', 'reshare'), 'imported-key': ('create',), 'application-key': ('create',),
+          'threshold-ecdsa': ('create', 'rotate', 'reshare')}
 # Only a replica can serve alone, so most restrictions concern one.
-RESTRICTED = {**dict.fromkeys(REPLICATED, 6), 'threshold-signer': 1, 'threshold-cipher': 1, 'split-secret': 1}
+RESTRICTED = {**dict.fromkeys(REPLICATED, 6), 'threshold-signer': 1, 'threshold-cipher': 1, 'split-secret': 1,
+              'threshold-ecdsa': 1}
 REPAIRED = 'freeze', 'freeze', 'disallow', 'delete', 'freeze', 'retire-versions', 'freeze'
 LONE_ATTEMPTS = 'widen-alone', 'replace-alone', 'destroy-alone'
 # The events that lead to a change which the quorum approves, that change, and the restriction that undoes it.
@@ -192,7 +195,7 @@ class ShortDrawing(Drawing):
 
     def one_faulty_vault(self):
         """It aims at `refusal` and `available`, which every history checks."""
-        self.create(kind := self.dice.choice(['threshold-signer', 'threshold-cipher']))
+        self.create(kind := self.dice.choice(['threshold-signer', 'threshold-cipher', 'threshold-ecdsa']))
         self.at_once('ann', 'use', kind, 'ann')
         self.main_kind = self.in_turn(KINDS)
         self.arm(self.fault(self.main_kind, self.steps[-1], True))

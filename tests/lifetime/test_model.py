@@ -159,11 +159,11 @@ def test_drawing():
     aims = [short_plans.drawn(seed).name.partition('(')[2] for seed in range(100)]
     ok('any twelve consecutive seeds have every aim',
        all(len(set(aims[first:first + 12])) == len(short_plans.AIMS) for first in range(88)))
-    outages = [restriction_plans.main_kind(seed) for seed in range(1, 97)]
+    pairs = len(THINGS) * len(restriction_plans.OUTAGES)
+    outages = [restriction_plans.main_kind(seed) for seed in range(1, pairs + 1)]
     ok('the first six seeds of --restrictions have every outage', set(outages[:6]) == set(restriction_plans.OUTAGES))
-    ok('and 96 seeds give each kind of thing each outage',
-       len({(seed % len(THINGS), outage) for seed, outage in enumerate(outages, 1)}) ==
-       len(THINGS) * len(restriction_plans.OUTAGES))
+    ok('and the first seeds give each kind of thing each outage once',
+       len({(seed % len(THINGS), outage) for seed, outage in enumerate(outages, 1)}) == pairs)
     ok('the setting `checks all` has every check', set(CHECKING['all'].invariants) == set(CHECKS))
 
 
