@@ -153,6 +153,9 @@ func TestEveryType(t *testing.T) {
 		der := must(x509.CreateCertificateRequest(nil, &x509.CertificateRequest{SignatureAlgorithm: algorithm}, signer))
 		expect(t, nil, must(x509.ParseCertificateRequest(der)).CheckSignature())
 	}
+	joint := must(ann.CreateKey(ctx, pleiad.KeySpec{Name: "joint-p256", Type: "p256", Threshold: 2}))
+	der := must(x509.CreateCertificateRequest(nil, &x509.CertificateRequest{}, must(joint.PrivateKey(ctx, 0))))
+	expect(t, nil, must(x509.ParseCertificateRequest(der)).CheckSignature())
 	for _, name := range []string{"x25519", "p256_ecdh", "p384_ecdh"} {
 		a, b := create(ann, name, name), create(ann, name+"-peer", name)
 		equal(t, must(a.Agree(ctx, must(b.PublicKey(ctx, pleiad.FormatRaw, 0)).Data)),

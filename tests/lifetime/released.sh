@@ -23,6 +23,9 @@ build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.3.0 \
 ci/meson.py build gcc examples/shop-v2 > /dev/null
 tests/deployment/builds/released_library.py "$(tests/lifetime/build_release.sh 56b98f55)" build/gcc
 
+PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
+    tests/deployment/threshold/p256.py released "$(tests/lifetime/build_release.sh 05ffe1e8)/tools/pleiad"
+
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.

@@ -16,6 +16,7 @@
 #include "platform/tls/tls.h"
 #include "shamir/shamir.h"
 #include "threshold/agree.h"
+#include "threshold/ecdsa.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
 
@@ -73,6 +74,19 @@ pl_err __wrap_pl_frost_sign(struct pl_frost_answer *out, struct pl_frost_nonce *
     PL_TRY(__real_pl_frost_sign(out, nonce, key, share, request, check));
     if (corrupts_results())
         out->share[0] ^= 1;
+    return PL_OK;
+}
+
+__typeof__(pl_ecdsa_sign_part) __real_pl_ecdsa_sign_part, __wrap_pl_ecdsa_sign_part;
+
+pl_err __wrap_pl_ecdsa_sign_part(struct pl_crypto *c, struct pl_ecdsa_part *out,
+                                 const struct pl_ecdsa_member *member,
+                                 const struct pl_ecdsa_request *request,
+                                 const struct pl_ecdsa_relayed *relayed)
+{
+    PL_TRY(__real_pl_ecdsa_sign_part(c, out, member, request, relayed));
+    if (corrupts_results())
+        out->w.bytes[sizeof(out->w.bytes) - 1] ^= 1;
     return PL_OK;
 }
 

@@ -77,6 +77,8 @@ fn every_type() -> Result<()> {
         assert!(key.verify(b"message", &signature[1..]).unwrap_err().is_mismatch());
         assert_eq!(key.key_type(), key_type);
     }
+    let joint = ann.create_key(KeySpec::new("joint-p256", "p256").threshold(2))?;
+    joint.verify(b"message", &joint.sign(b"message")?)?;
     for key_type in ["x25519", "p256_ecdh", "p384_ecdh"] {
         let (a, b) = (create(key_type)?, ann.create_key(KeySpec::new(&format!("{key_type}-peer"), key_type))?);
         assert_eq!(*a.agree(&b.public_key(Format::Raw, None)?)?, *b.agree(&a.public_key(Format::Raw, Some(1))?)?);

@@ -53,7 +53,8 @@ def commands():
     vendors = 'amd has 1 member, intel has 3; intel alone can use this key\n'
     created = creates('a signing key is 2 of 4', team, 'signer ed25519', (2, 4))
     creates("so is an application's key", team, 'own aes256_gcm --grant ' + policy('encryption'), (2, 4), who=APP)
-    creates('an ECDSA key is whole', team, 'ecdsa p256', (1, 3), WHOLE + 'its type has no threshold form')
+    creates('an ECDSA key is whole', team, 'ecdsa p256', (1, 3),
+            WHOLE + 'its type makes threshold keys only with --threshold')
     creates('so is an exportable one', team, 'loose ed25519 --exportable', (1, 3), WHOLE + 'it is exportable')
     creates('with approvals, any two sets of signers overlap', team, 'once ed25519 ' + approved(team, 'signing'),
             (2, 3))

@@ -10,7 +10,7 @@ from joint_keys import (MESSAGE, PLEIAD, Agent, Application, Key, both, end, for
 
 
 def creation():
-    for options, code in (('p256', 'THRESHOLD_TYPE'), ('ed25519 --exportable', 'KEY_THRESHOLD'),
+    for options, code in (('p384', 'THRESHOLD_TYPE'), ('ed25519 --exportable', 'KEY_THRESHOLD'),
                           ('ed25519 -n 7', 'SPLIT_FEW'), ('ed25519 --diversity vendor:3', 'SPLIT_FEW'),
                           ('ed25519 --replicas 2', 'CALL_ARGUMENT'), ('aes256_gcm -n 2', 'SUBKEY_PARAMS')):
         done = run(PLEIAD, 'key', 'create', '--name', 'no', '--threshold', '2', '--type', *options.split())

@@ -3,11 +3,12 @@ import base64
 import json
 import os
 
-from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 from harness.constellation import (PLEIAD, Agent, Application, end, holders, ok, play, pleiad, read,  # noqa: F401
                                    replace, run, said, stop, stray_files, until, vaults, write)
+from harness.ecdsa_keys import is_ecdsa_signature
+from harness.transit_api import verifies
 
 MESSAGE = 'a message'
 
@@ -20,7 +21,7 @@ class Key:
     """A threshold key, and what must keep working: its first public key, or its first blob."""
 
     def __init__(self, name, kind, *options, create=True):
-        self.name, self.signs = name, kind == 'ed25519'
+        self.name, self.kind, self.signs = name, kind, kind != 'aes256_gcm'
         if create:
             pleiad('key', 'create', '--type', kind, '--name', name, '--threshold', '2', *options)
         if self.signs:
@@ -39,11 +40,12 @@ class Key:
         return blob and self.call('unwrap', write('blob', blob)).stdout == MESSAGE
 
     def has_signed(self, done):
-        try:
-            return done.returncode == 0 and not self.public.verify(
-                decoded(json.loads(done.stdout)['signature']), MESSAGE.encode())
-        except InvalidSignature:
+        if done.returncode:
             return False
+        signature = decoded(json.loads(done.stdout)['signature'])
+        if self.kind == 'p256':
+            return is_ecdsa_signature(self.public, signature, MESSAGE.encode())
+        return verifies(self.public, signature, MESSAGE.encode())
 
     def works(self):
         if self.signs:

@@ -70,7 +70,7 @@ def rotation(key):
         done = key.call('key', 'rotate') if n % 4 == 1 else key.call('repair')
         yield not (done.returncode == 0 and key.is_whole()) and f'{at}: {said(done)}'
         if n % 30 == 29:  # the number of versions is limited
-            key.__init__(key.name + '-', 'ed25519' if key.signs else 'aes256_gcm')
+            key.__init__(key.name + '-', key.kind)
 
 
 def test():
@@ -78,7 +78,7 @@ def test():
         return
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,snp')
     for kind in sys.argv[2:]:
-        judge(f'the generation of an {kind} key', generation(kind))
+        judge(f'the generation of a key of type {kind}', generation(kind))
         key = Key(kind, kind)
         judge('its reshare', reshare(key))
         judge('its rotation', rotation(key))

@@ -23,7 +23,7 @@ foreach name, run : {
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain']],
   'policies': ['policies.py', [], []],
   'losses': ['loss_sequences.py', [], ['plain']],
-  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'aes256_gcm'] : ['29', 'ed25519'], ['plain']],
+  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'p256', 'aes256_gcm'] : ['29', 'ed25519', 'p256'], ['plain']],
 }
   test('threshold_' + name, name == 'custody_long' ? unsimulated : simulated, args: [files(run[0]), run[1]],
     env: custody_env, suite: ['e2e'] + run[2],
@@ -42,6 +42,15 @@ test('threshold_lying', simulated, args: files('lying.sh'), depends: typed_progr
   protocol: 'tap', timeout: 180)
 test('threshold_x25519', find_program('x25519.py'), env: custody_env + reference_env + keytypes_with_programs['env'],
   depends: reference_programs + [pkcs11_module, age_plugin], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+foreach part : ['uses', 'losses']
+  test('threshold_p256_' + part, simulated, args: [files('p256.py'), part], env: custody_env + reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
+foreach part, runner : {'each': simulated, 'programs': unsimulated}
+  test('threshold_cheaters_' + part, runner, args: [files('cheaters.py'), part],
+    env: reference_env + {'LYING': vaultd_lying.full_path(), 'MODULE': pkcs11_module.full_path()},
+    depends: reference_programs + [vaultd_lying, pkcs11_module], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
+endforeach
 test('threshold_attestation', simulated, args: ['bash', files('attestation.sh')], env: e2e_env,
   depends: typed_programs, suite: 'e2e', protocol: 'tap', timeout: 240)
 if get_option('console')
@@ -54,10 +63,12 @@ test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'g
   'guards/epochs.c', 'guards/frozen.c', 'guards/generations.c', 'guards/policies.c', 'guards/rsa.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: ['threshold', 'sweep'], protocol: 'tap', timeout: 120)
 if is_variable('siege_search')
-  test('threshold_no_key_anywhere', find_program('no_key_anywhere.py'), suite: ['e2e', 'plain'], protocol: 'tap',
-    env: {'PLEIAD': pleiad.full_path(), 'LYING': vaultd_lying.full_path(), 'SEARCH': siege_search.full_path(),
-          'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, vaultd_lying, siege_search], timeout: 300)
+  foreach name, type : {'threshold_no_key_anywhere': 'ed25519', 'threshold_no_nonce_anywhere': 'p256'}
+    test(name, find_program('no_key_anywhere.py'), args: type, suite: ['e2e', 'plain'], protocol: 'tap',
+      env: {'PLEIAD': pleiad.full_path(), 'LYING': vaultd_lying.full_path(), 'SEARCH': siege_search.full_path(),
+            'PYTHONDONTWRITEBYTECODE': '1'},
+      depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, vaultd_lying, siege_search], timeout: 300)
+  endforeach
 endif
 test('threshold_faulty', simulated, args: files('faulty.py'), env: custody_env + {'LYING': vaultd_lying.full_path()},
   depends: typed_programs + [vaultd_lying], suite: 'e2e', protocol: 'tap', timeout: 240)

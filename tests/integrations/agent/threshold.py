@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives import serialization  # noqa: E402
 
 import kms  # noqa: E402
 from harness import vault_keys  # noqa: E402
+from harness.ecdsa_keys import ECDSA, SHA256, THRESHOLD  # noqa: E402
 import openssh  # noqa: E402
 from harness.transit_api import HELLO, payload, refused, verifies  # noqa: E402
 from harness.agents import (PLEIAD, Agent, b64, end, free_port, must, ok, path, play, pleiad, read, run,  # noqa: E402
@@ -147,6 +148,13 @@ def transit_uses(agent, transit, first):
        transit.decrypt_data('orders', made['ciphertext'])['data']['plaintext'] == made['plaintext'])
 
 
+def ecdsa_uses(agent, transit):
+    signed = transit.sign_data('ca', HELLO)['data']['signature']
+    ok('hvac signs with P-256', verifies(public_key('ca'), payload(signed), b'hello', ECDSA(SHA256())))
+    write('ca.pub', pleiad('key', 'public', '--key', 'ca', '--format', 'ssh'))
+    openssh.commits(agent, ['ca'])
+
+
 def ssh_uses(agent):
     write('authorized', read(write('release.pub', pleiad('key', 'public', '--key', 'release', '--format', 'ssh'))))
     if openssh.can_log_in():
@@ -185,6 +193,7 @@ def kubernetes(agent):
 
 def uses(agent, transit, first):
     transit_uses(agent, transit, first)
+    ecdsa_uses(agent, transit)
     ssh_uses(agent)
     formats()
     kubernetes(agent)
@@ -203,6 +212,7 @@ def test():
     os.environ['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
     transit = hvac.Client(agent.env['VAULT_ADDR'], read('run/token').strip()).secrets.transit
     first = creation(agent, transit)
+    pleiad('key', 'create', *THRESHOLD, '--name', 'ca')
     rotation(agent, transit, first)
     sizes(agent)
     refusals(agent)

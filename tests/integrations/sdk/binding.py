@@ -235,6 +235,9 @@ class Long(Case):
         for name in 'x25519', 'p256_ecdh', 'p384_ecdh':
             a, b = ann.create_key(name, name), ann.create_key(name + '-peer', name)
             self.assertEqual(a.agree(b.public_key(Format.RAW)), b.agree(a.public_key(Format.RAW)))
+        key = ann.create_key('joint-p256', 'p256', threshold=2)
+        key.verify(b'message', key.sign(b'message'))
+        self.assertEqual(key.describe()['custody'], 'threshold')
         a, b = ann.create_key('joint-x25519', 'x25519', threshold=2), ann.open_key('x25519')
         self.assertEqual(a.agree(b.public_key(Format.RAW)), b.agree(a.public_key(Format.RAW)))
         key = ann.create_key('iv', 'aes256_gcm_caller_iv')

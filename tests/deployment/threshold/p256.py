@@ -1,0 +1,322 @@
+#!/usr/bin/python3
+"""The life of threshold P-256 keys on the reference deployment. cheaters.py has the members that cheat.
+
+usage: p256.py uses|losses|released PLEIAD     PLEIAD is the command of release 0.4.0, from tests/lifetime/released.sh
+"""
+import hashlib
+import json
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from cryptography.hazmat.primitives import hashes
+
+from harness.agents import Agent, b64, must, read, run
+from harness.disaster import (BEN, Reference, ann, backup, deploy, desks, end, lose, ok, play, pleiad, recover, refused,
+                              said, stop, vaults, write)
+from harness.ecdsa_keys import ECDSA, MESSAGE, THRESHOLD, Key, policy_with_quota
+from harness.threshold_pair import reshare_by_quorum
+from harness.transit_api import payload, verifies
+
+DIGEST = hashlib.sha256(MESSAGE.encode()).digest()
+team = None
+
+
+def new_team():
+    global team
+    team = Reference()
+    return team
+
+
+def attest(key, *options):
+    return ann('key', 'verify-attestation', '--require-threshold', '2', '--public-key', write('key.pem', key.pem),
+               *options, write('attestation', pleiad('key', 'attest', '--key', key.name)))
+
+
+def is_healthy(what, *keys):
+    """Each has its public key and four listed members, all of which sign in a drill."""
+    drills = [key.call('drill', '--json') for key in keys]
+    ok(what, all(key.signs() and set(desks.holders(key.name)) == set(vaults()) for key in keys) and
+       all(not done.returncode and [v['exercised'] for v in json.loads(done.stdout)['vaults']] == [True] * 4
+           for done in drills), *map(said, drills))
+
+
+def new_key_file():
+    must('openssl', 'ecparam', '-genkey', '-name', 'prime256v1', '-noout', '-out', 'old.pem')
+    return 'old.pem'
+
+
+def creation():
+    for options, cause in (('--threshold 3', 'k = 2'), ('--threshold 2 -n 2', '3 <= n'),
+                           ('--threshold 2 --exportable', '--exportable'),
+                           ('--threshold 2 --fault-check', '--fault-check')):
+        refused(f'{options} is refused', ann('key', 'create', '--type', 'p256', '--name', 'ca', *options.split()),
+                cause)
+    for kind in 'p384', 'secp256k1', 'p256_ecdh':
+        refused(f'and so is {kind}', ann('key', 'create', '--type', kind, '--name', 'ca', '--threshold', '2'),
+                'THRESHOLD_TYPE')
+    ok('the refusals have created nothing', not team.status()['items'], team.status())
+    key = Key(team, 'ca')
+    ok('a new key is called experimental, once', key.created.stderr.count('experimental') == 1, said(key.created))
+    is_healthy('it has four members', key)
+    ok('it signs a digest', key.has_signed(key.call('sign', '--digest', write('digest', DIGEST))))
+    refused('but none of another size', key.call('sign', '--digest', write('long', bytes(48))), '32 bytes')
+    signature = write('signature', os.fsencode(key.sign().stdout))
+    verdicts = [key.call('verify', '--signature', signature, input=text).returncode for text in (MESSAGE, 'another')]
+    ok('its members verify signatures', verdicts == [0, 1], verdicts)
+    done = attest(key, '--require-generated')
+    ok('an attestation shows that it was generated jointly', done.returncode == 0, said(done))
+    return key
+
+
+def changes(key):
+    first = key.public
+    pleiad('key', 'rotate', '--key', key.name)
+    ok('the first version signs after a rotation', key.signs('--key-version', '1'))
+    key.remember()
+    ok('and the new one has another public key', key.signs() and key.public.public_numbers() != first.public_numbers())
+    done = key.call('key', 'reshare')
+    ok('a reshare keeps the public key', 'generation 3' in done.stdout and key.signs(), said(done))
+    refused('but cannot raise the threshold', key.call('key', 'reshare', '--threshold', '3'), 'k = 2')
+    small = Key(team, 'small', '-n', '3')
+    reshare_by_quorum(small.name, '-n', '4')
+    is_healthy('the quorum adds a member', small)
+    done = reshare_by_quorum(small.name, '-n', '3', '--replace', desks.holders(small.name)[0])
+    ok('and removes one', len(desks.holders(small.name)) == 3 and small.signs(), said(done))
+    pleiad('key', 'rotate', '--key', key.name, '--min-version', '2')
+    refused('a retired version does not sign', key.sign('--key-version', '1'), 'KEY_VERSION_RETIRED')
+    pleiad('key', 'freeze', '--key', key.name)
+    refused('nor does a frozen key', key.sign(), 'frozen')
+    pleiad('key', 'unfreeze', '--key', key.name,
+           *team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', key.name))
+    ok('until the quorum unfreezes it', key.signs())
+
+
+def approvals():
+    policy = write('guarded.json', pleiad('policy', 'new', 'signing', '--client=ann', '--approver=ben'))
+    key = Key(team, 'guarded', '--policy', policy)
+    refused('a guarded key does not sign without an approval', key.sign(), 'approval')
+    approval = key.approval()
+    refused('or for another message', key.call('sign', *approval, input='another'), 'STATEMENT_PARAMS')
+    ok('it signs the approved one', key.signs(*approval))
+    for vault in vaults():
+        stop(vault)
+        refused('but only once, whichever vault is down', key.sign(*approval), 'STATEMENT_')
+        pleiad('dev', 'up')
+    approval = key.approval('--digest', input=os.fsdecode(DIGEST))
+    shown = pleiad('approval', 'show', approval[1])
+    ok('an approver is shown a digest as such', f'the digest {DIGEST.hex()}' in shown and 'blob' not in shown, shown)
+    command = 'sign', *approval, '--digest', write('digest', DIGEST)
+    ok('its approval gives a signature', key.has_signed(key.call(*command)))
+    refused('and no second one', key.call(*command), 'STATEMENT_')
+
+
+def quotas():
+    key = Key(team, 'counted', '--policy', policy_with_quota(3))
+    key.call('sign', '--digest', write('long', bytes(48)))
+    key.call('drill')
+    ok('a quota allows its signatures, also after a drill and a wrong digest', all(key.signs() for _ in range(3)))
+    refused('and no further one', key.sign(), 'is used up')
+
+
+def transit(agent, key):
+    def signed(algorithm, **request):
+        status, answer = agent.put('sign/' + key.name, **request)
+        return status == 200 and verifies(key.public, payload(answer['signature']), text, ECDSA(algorithm))
+
+    text = MESSAGE.encode()
+    for name, algorithm in (('sha2-256', hashes.SHA256()), ('sha2-224', hashes.SHA224()), ('sha2-384', hashes.SHA384()),
+                            ('sha2-512', hashes.SHA512()), ('sha3-256', hashes.SHA3_256())):
+        digest = hashlib.new(algorithm.name, text).digest()
+        ok(f'Transit signs with {name}, also a prehashed input', signed(algorithm, input=b64(text), hash_algorithm=name)
+           and signed(algorithm, input=b64(digest), hash_algorithm=name, prehashed=True))
+    status, answer = agent.put('sign/' + key.name, input=b64(text), prehashed=True)
+    ok('it refuses a prehashed input that is no digest', status == 400 and '32 bytes' in str(answer), answer)
+    messages = [b'', bytes(128 * 1024), bytes(200 * 1024), *(b'%d' % i for i in range(300))]
+    items = agent.put('sign/' + key.name, batch_input=[{'input': b64(m)} for m in messages])[1]['batch_results']
+    ok('it signs a batch beyond one request to a vault, in order', len(items) == len(messages) and
+       all('signature' in item and verifies(key.public, payload(item['signature']), m, ECDSA(hashes.SHA256()))
+           for item, m in zip(items, messages)), items[:4])
+    verdicts = [agent.put('verify/' + key.name, input=b64(m), signature=items[3]['signature'])[1] for m in (b'0', b'1')]
+    ok('and verifies', verdicts == [{'valid': True}, {'valid': False}], verdicts)
+    with ThreadPoolExecutor(16) as pool:
+        ok('calls that share batches get their own signatures', all(pool.map(
+            lambda m: verifies(key.public, payload(agent.put('sign/' + key.name, input=b64(m))[1]['signature']), m,
+                               ECDSA(hashes.SHA256())), messages[3:67])))
+    ok('it rotates the key', agent.put(f'keys/{key.name}/rotate')[1].get('latest_version') == 2)
+    key.remember()
+    ok('and signs with the new version', signed(hashes.SHA256(), input=b64(text)))
+
+
+def agents():
+    key, agent = Key(team, 'served'), Agent('run', '--ssh-keys', 'served')
+    transit(agent, key)
+    public = pleiad('key', 'public', '--key', key.name, '--format', 'ssh')
+    must('ssh-keygen', '-Y', 'sign', '-n', 'file', '-f', write('served.pub', public), write('message', MESSAGE),
+         env=agent.env)
+    done = run('ssh-keygen', '-Y', 'verify', '-n', 'file', '-f', write('signers', 'ann ' + public), '-I', 'ann',
+               '-s', 'message.sig', input=MESSAGE)
+    ok('ssh-keygen signs through the agent', done.returncode == 0, said(done))
+    ok('the agent ends cleanly, and suspects nobody', agent.stop() and not agent.events('suspected-members'),
+       read(agent.log))
+
+
+def imports():
+    def key_file(name, *algorithm):
+        must('openssl', 'genpkey', '-algorithm', *algorithm, '-out', name)
+        return name, must('openssl', 'pkey', '-in', name, '-pubout')
+
+    def imported(name, file, public):
+        key = Key(team, name, file, verb='import')
+        ok(f'{name}: the imported key signs', key.pem == public and key.signs(), said(key.created))
+        return key
+
+    ours = key_file('p256.pem', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256')
+    key = imported('moved', *ours)
+    ok('its attestation verifies', attest(key).returncode == 0)
+    refused('but not as that of a generated key', attest(key, '--require-generated'), 'import')
+    stop(list(vaults())[1])
+    key = imported('hasty', *ours)
+    ok('it has a vacancy, since a vault is down', 'only 3 of its 4 members' in key.created.stderr, said(key.created))
+    for kind in 'ed25519', 'x25519':
+        file, public = key_file(kind + '.pem', kind)
+        done = ann('key', 'import', '--type', kind, '--threshold', '2', '--name', kind, file)
+        ok(f'so has an imported {kind} key', 'only 3 of its 4 members' in done.stderr and
+           pleiad('key', 'public', '--key', kind) == public, said(done))
+    created = Key(team, 'meanwhile')
+    ok('a key that is generated meanwhile signs too', created.signs(), said(created.created))
+    refused('a rotation needs every member', ann('key', 'rotate', '--key', 'moved'), 'needs every member')
+    pleiad('dev', 'up')
+    pleiad('repair', '--all')
+    is_healthy('a repair fills the vacancies', key, created)
+    drills = [ann('drill', '--key', kind) for kind in ('ed25519', 'x25519')]
+    ok('also those of the other types', all(d.stdout.count('trial use was correct') == 4 for d in drills),
+       *map(said, drills))
+
+
+def uses():
+    deploy(team=new_team)
+    changes(creation())
+    approvals()
+    quotas()
+    agents()
+    imports()
+
+
+def two_members_left(key):
+    """The team's records keep their majority, since the key has only three of the four vaults."""
+    member = desks.holders(key.name)[0]
+    stop(member)
+    refused('two members do not sign', key.sign(), 'THRESHOLD_FEW', member[:8] + ' does not answer')
+    done = key.call('drill')
+    ok('a drill says that they keep the key', done.returncode == 3 and '2 of 3 vaults ready, 3 needed;' in done.stdout
+       and 'keep the key' in done.stdout and 'wrap' not in done.stdout, said(done))
+    done = ann('status')
+    ok('the status has the vault started', f'{key.name}: unavailable until more vaults serve' in done.stdout
+       and 'lost' not in done.stdout.lower(), said(done))
+    lose([member])
+    done = key.sign()
+    ok('once it is replaced, a signature fails for now and names the remedy',
+       done.returncode == 3 and 'pleiad repair' in done.stderr, said(done))
+    for done in ann('status'), key.call('drill'):
+        ok('so do the status and a drill', 'keep the key' in done.stdout and 'pleiad repair' in done.stdout, said(done))
+    pleiad('repair', '--all')
+    ok('after that repair the key signs', key.signs())
+
+
+def replaced_hosts(keys):
+    first = set(vaults())
+    for vault in first:
+        lose([vault])
+        ok('the keys sign without a lost host', all(key.signs() for key in keys))
+        done = team.at('maintainer', 'maintain', '--once')
+        ok('and the maintainer gives its successor a share', not team.at('ann', 'status').returncode, said(done))
+    ok('none of the first hosts is left', not first & set(vaults()))
+
+
+def restore(lost, custodians, folder):
+    lose(lost, *custodians)
+    done = [recover(custodian, folder) for custodian in custodians] + [ann('constellation', 'confirm', *BEN)]
+    ok(f'{len(lost)} vaults are restored', not any(d.returncode for d in done), *map(said, done))
+
+
+def losses():
+    custodians = deploy(team=new_team)[1:]
+    two_members_left(Key(team, 'small', '-n', '3'))
+    keys = Key(team, 'ca'), Key(team, 'moved', new_key_file(), verb='import')
+    frozen = Key(team, 'frozen')
+    pleiad('key', 'freeze', '--key', frozen.name)
+    replaced_hosts(keys)
+    pleiad('key', 'unfreeze', '--key', frozen.name,
+           *team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', frozen.name))
+    is_healthy('the keys are the same, also one that was frozen meanwhile', *keys, frozen)
+
+    backup('all')
+    restore(list(vaults()), custodians, 'all')
+    ok('restored members sign at once', all(key.signs() for key in keys))
+    pleiad('repair', '--all')
+    is_healthy('and a repair keeps the public keys', *keys)
+
+    backup('outdated')
+    pleiad('key', 'reshare', '--key', keys[0].name)
+    restore(list(vaults())[:2], custodians, 'outdated')
+    done = keys[0].sign()
+    ok('shares from before and after a reshare do not sign together, and nobody is suspected',
+       done.returncode == 3 and 'wrong part' not in done.stderr, said(done))
+    done = keys[0].call('drill')
+    ok('a drill names the remedy', 'keep the key' in done.stdout and 'pleiad repair' in done.stdout, said(done))
+    pleiad('repair', '--all')
+    is_healthy('the two newer shares suffice for the repair', *keys)
+
+
+def released_vaults(old):
+    must(old, 'dev', 'up', '--team', '--no-maintainer')
+    refused('the released command creates no such key', run(old, 'key', 'create', *THRESHOLD, '--name', 'ca'),
+            'THRESHOLD_TYPE')
+    for command in ['create'], ['import', new_key_file()]:
+        refused(f'released vaults refuse to {command[0]} one', ann('key', *command, *THRESHOLD, '--name', 'ca'),
+                'update the vaults')
+    done = ann('status')
+    ok('which leaves nothing behind', done.returncode == 0 and 'no unaccounted copies' in done.stdout
+       and not json.loads(pleiad('key', 'list', '--json')), said(done))
+    ok('and the name free', ann('key', 'create', '--type', 'p256', '--name', 'ca').returncode == 0)
+    must(old, 'dev', 'down')
+    os.rename('.pleiad', 'released')
+
+
+def released_upkeep(old, folder):
+    """Whatever these say about the key, they must leave it alone."""
+    for command in (['status'], ['key', 'list'], ['repair', '--all'], ['constellation', 'backup', folder],
+                    ['maintain', '--once', '--backup', 'maintained', '--dir', team.folder('maintainer')]):
+        done = run(old, *command)
+        assert done.returncode in (0, 1), said(done)
+
+
+def released():
+    old = sys.argv[2]
+    released_vaults(old)
+    custodians = deploy(team=new_team)[1:]
+    key = Key(team, 'ca')
+    for command in 'sign --json', 'key public', 'key rotate', 'key reshare', 'key attest', 'key freeze', 'drill':
+        refused(f'the released `{command}` refuses the key', run(old, *command.split(), '--key', 'ca'),
+                'a current version of Pleiad')
+    for who in 'ann', 'cy':
+        refused(f'{who} cannot give it up, as the released status suggests',
+                run(old, 'repair', '--give-up', '--key', 'ca', '--dir', team.folder(who)), 'may still have the key')
+    released_upkeep(old, 'whole')
+    is_healthy('the released status, repair, backup and maintainer leave it as it was', key)
+    ok('and the status finds no problem', ann('status').returncode == 0, said(ann('status')))
+    lose(list(vaults())[:1])
+    released_upkeep(old, 'degraded')
+    problems = [piece['text'] for piece in team.status()['advice'] if 'backup' not in piece['text']]
+    ok('after the loss of a host, its only problem is the lost share', problems == ['ca: 3 of 4 shares left'], problems)
+    pleiad('repair', '--all')
+    is_healthy('which the present repair replaces', key)
+    key = Key(team, 'saved')
+    released_upkeep(old, 'last')
+    restore(list(vaults()), custodians, 'last')
+    pleiad('repair', '--all')
+    is_healthy('a backup that the released command has taken restores such a key', key)
+
+
+play({'uses': uses, 'losses': losses, 'released': released}[sys.argv[1]], end)
