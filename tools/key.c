@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/splits.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
@@ -97,7 +98,8 @@ static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *ho
     o.secret = &secret;
     struct pl_split_turn turn PL_CLEANUP(pl_split_turn_end) = {0};
     PL_TRY(pl_split_turn_take(&turn, o.descriptor, o.deadline_ms));
-    const pl_err e = pl_split_in_turn(j->j.app, &o, &turn, how, &j->j.report);
+    const bool unlinkable = tool_flag(t, "unlinkable");
+    const pl_err e = pl_split_in_turn(j->j.app, &o, unlinkable, &turn, how, &j->j.report);
     if (*how == PL_RESUMED_DONE)
         tool_note(t, "an interrupted split was completed");
     if (*how == PL_RESUMED_UNDONE)
@@ -137,6 +139,31 @@ static pl_err tell_split(struct tool *t, const struct pl_report *r, enum pl_resu
     return tool_json(t, pl_wr_span(&w));
 }
 
+/* Scripts expect a split to print nothing. The secret exists by now, so this cannot fail. */
+static void show_split(const struct tool *t)
+{
+    static struct pl_descriptor_info info;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    if (tool_columns() && tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX) == PL_OK &&
+        pl_descriptor_info(&info, NULL, text.p, text.n) == PL_OK)
+        tool_line_end(tool_line(0),
+                      "split the secret %s into %zu shares, of which any %u recover it",
+                      tool_text(t, "name"), info.vaults, (unsigned)info.k);
+}
+
+static pl_err report_split(struct tool *t, const struct tool_job *j, enum pl_resumed how)
+{
+    tool_advise_tracking_split(t, j, tool_text(t, "descriptor"));
+    if (tool_flag(t, "unlinkable"))
+        tool_note(t, "the secret is unlinkable: after a vault is lost, somebody who may read it "
+                     "must reshare it; a freeze or deletion misses a vault that is down; and "
+                     "Pleiad 0.4.0 cannot use it");
+    if (t->json)
+        return tell_split(t, &j->report, how);
+    show_split(t);
+    return PL_OK;
+}
+
 /* Without --descriptor, the key is kept in the folder under its name. */
 static int default_descriptor(struct tool *t)
 {
@@ -159,6 +186,8 @@ static int split(struct tool *t)
         return tool_usage(t, "-k must not exceed -n");
     if (tool_text(t, "grant") && tool_text(t, "policy"))
         return tool_usage(t, "give either --grant, as an app, or --policy, as the owner");
+    if (tool_flag(t, "unlinkable") && (tool_text(t, "grant") || tool_text(t, "application")))
+        return tool_usage(t, "an application's secret cannot be --unlinkable");
     if (!tool_diversity(t, &(unsigned){0}))
         return TOOL_USAGE;
     if (tool_text(t, "application"))
@@ -168,12 +197,8 @@ static int split(struct tool *t)
         code = default_descriptor(t);
     if (code >= 0)
         return code;
-    pl_err e = do_split(t, &j, &how);
-    if (e == PL_OK)
-        tool_advise_tracking_split(t, &j.j, tool_text(t, "descriptor"));
-    if (e == PL_OK && t->json)
-        e = tell_split(t, &j.j.report, how);
-    return ended(t, &j, e);
+    const pl_err e = do_split(t, &j, &how);
+    return ended(t, &j, e == PL_OK ? report_split(t, &j.j, how) : e);
 }
 
 /* ---- recover ---- */
@@ -274,6 +299,9 @@ static const struct tool_opt split_opts[] = {
     TOOL_K_OPT,
     TOOL_N_OPT,
     TOOL_MIN_VAULTS_OPT,
+    {.name = "unlinkable",
+     .arg = TOOL_FLAG,
+     .help = "tell no vault the other shares, k or n; the vaults then cannot rebuild a lost share"},
     TOOL_ANEW_OPT,
     TOOL_DIVERSITY_OPT,
     {.name = "deadline",

@@ -392,9 +392,14 @@ static pl_err check_present(struct pl_reshare *r)
 
 static pl_err check_entitled(struct pl_reshare *r)
 {
-    if (!pl_is_application(r->app, r->o.anchor) || *r->as.application)
+    const bool unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d);
+    if (!pl_is_application(r->app, r->o.anchor) || (*r->as.application && !unlinkable))
         return PL_OK;
     r->report.vaults = 0;
+    if (unlinkable) /* it would show each vault the vouchers of the other holders */
+        return refuse(r, PL_FAIL(DESCRIPTOR_KIND),
+                      "an application cannot reshare an unlinkable secret",
+                      "have a member of the team who may read it reshare it");
     return refuse(
         r, PL_FAIL(TEAM_CONSENT), "the key's policy is not the one that the team approved",
         pl_roster_has_annex(pl_anchor_roster(r->o.anchor))
@@ -450,6 +455,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
+                                       .unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d),
                                        .vouchers = r->as.vouchers,
                                        .required = c->added,
                                        .preferred = c->preferred,
@@ -528,18 +534,28 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
     return lost && !satisfies_order(r) ? replace_shares(r) : PL_OK;
 }
 
+/* Returns a refusal with the vault's own words, which say who may export the secret, or NULL. A
+ * successor that has no share refuses without any. */
+static const struct pl_report_vault *find_explained_refusal(const struct pl_report *report)
+{
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
+        if (v->why && pl_has_declined(pl_standing_of(v->why)) && *v->detail)
+            return v;
+    return NULL;
+}
+
 pl_err pl_custody_reshare(struct pl_custody *c)
 {
     struct replacement *m = calloc(1, sizeof(*m));
     PL_REQUIRE(m, NO_MEMORY);
     m->r.app = pl_hsm_lock(c->run->hsm);
     pl_err e = pl_hsm_unlock(c->run->hsm, replace_lost(m, c));
-    /* The vault's own words say who may export the secret. */
     const struct pl_report *report = &m->r.report;
     const struct pl_round_verdict v = pl_report_verdict(report, report->vaults, c->plan.of_team);
+    const struct pl_report_vault *refusal = find_explained_refusal(report);
     if (e != PL_OK && !pl_has_declined(pl_standing_of(e)) &&
-        pl_has_declined(pl_standing_of(v.error)) && *report->vault[v.at].detail)
-        e = pl_hsm_explain(v.error, "%s", report->vault[v.at].detail);
+        pl_has_declined(pl_standing_of(v.error)) && refusal)
+        e = pl_hsm_explain(refusal->why, "%s", refusal->detail);
     free(m);
     return e;
 }

@@ -6,6 +6,7 @@
 #include "client/records/kinds/kv_entry.h"
 #include "platform/retry.h"
 #include "pleiad/access.h"
+#include "private/rotation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -526,6 +527,7 @@ static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t
     PL_TRY(settle(&lag, c, newest, unfinished));
     if (!lag.away || lag.all || !excuses_lagging(c))
         PL_TRY(lag.error);
+    pl_failure_clear(); /* a hold excuses the lag, and brings a warning of its own */
     PL_TRY(confirm(c));
     PL_TRY(pl_custody_search(c, PL_DO_SET_MIN_VERSION));
     out->newest = c->plan.version;
@@ -609,10 +611,14 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     PL_TRY(explain_doubt(add_version(&added, key, options)));
     struct pl_hsm_result *result =
         pl_result_new(pl_span_str(added.resumed ? PL_HSM_CAUGHT_UP : ""), added.version);
-    if (result->error == PL_OK)
+    if (result->error == PL_OK) {
         result->fresh = added.fresh;
-    if (*added.lagging.text)
-        pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the replica in vault %s lacks the new version",
-                       added.lagging.text);
+        memcpy(result->lagging, added.lagging.text, sizeof(result->lagging));
+    }
     return pl_result_deliver(out, result);
+}
+
+const char *pl_rotation_lagging(const struct pl_hsm_result *r)
+{
+    return *r->lagging ? r->lagging : NULL;
 }

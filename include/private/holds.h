@@ -21,9 +21,18 @@ enum { PL_HOLD_TEXT_SIZE = 256 };
  * did that and when, and otherwise NULL. */
 const char *pl_hsm_suspension(char out[static PL_HOLD_TEXT_SIZE], struct pl_hsm *hsm,
                               const char *member);
+/* Calls `tell` with such a text for each suspension that the vaults show. */
+void pl_hsm_each_suspension(struct pl_hsm *hsm, void (*tell)(void *arg, const char *text),
+                            void *arg);
 /* Reads the team's holds, once for each roster of the handle. ROSTER_UNCONFIRMED if too few vaults
  * have answered to show every suspension. */
 pl_err pl_team_read_holds(const struct pl_team *team);
+
+/* After that: pl_hsm_suspension() for a member, or with NULL for all keys. */
+const char *pl_team_suspension(char out[static PL_HOLD_TEXT_SIZE], const struct pl_team *team,
+                               const char *member);
+/* Likewise whether build i of pl_team_listed_build() is retired. */
+bool pl_team_has_retired(const struct pl_team *team, size_t i);
 
 enum pl_resume_scope { PL_RESUME_MEMBER = 1, PL_RESUME_ALL, PL_RESUME_KEYS };
 /* Has the next roster end the suspension of a member, that of everything, or the holds on keys.

@@ -1,10 +1,10 @@
 /* pleiad key rotate. */
-#include "platform/failure.h"
 #include "pleiad/policy.h"
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/rights.h"
+#include "private/rotation.h"
 #include "tools/key/custody.h"
 
 #include <string.h>
@@ -38,8 +38,12 @@ static pl_err rotate(const struct tool_changing *k)
     if (k->text)
         return pl_hsm_approval_request(u->key, &call, 1, NULL, k->life_s, k->text);
     PL_TRY(tool_note_unsearched(t, pl_hsm_run(u->key, &call, &u->result)));
-    if (pl_err_code(pl_failure_last()->error) == PL_E_REPLICA_LAGS)
-        tool_note(t, "%s; a repair gives it the version once its vault serves", pl_hsm_detail());
+    const char *lagging = pl_rotation_lagging(u->result);
+    if (lagging)
+        tool_note(t,
+                  "the replica in vault %s lacks the new version; a repair gives it the version "
+                  "once its vault serves",
+                  lagging);
     if (pl_hsm_result_is_fresh(u->result) && pl_team_is_folder(tool_home_name(t)))
         tool_advise_once(
             t, "no backup has this version yet, and none can derive it; unless the vaults are "
@@ -64,8 +68,11 @@ static int print(const struct tool_changing *k)
         return tool_use_print(t, u, NULL, TOOL_OUT_NOTHING);
     tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u->key)));
     printf(" is at version %u", (unsigned)pl_hsm_result_version(u->result));
-    if (tool_text(t, "min-version"))
-        printf("; the versions below %u are retired", (unsigned)tool_number(t, "min-version", 0));
+    const unsigned oldest = (unsigned)tool_number(t, "min-version", 0);
+    if (oldest == 1)
+        printf("; no version is retired");
+    else if (oldest)
+        printf("; the versions below %u are retired", oldest);
     if (k->key->warning)
         printf("; %s", k->key->warning);
     k->key->warning = NULL;
@@ -79,6 +86,8 @@ static pl_err sort(const struct tool_changing *k)
     char text[128] = "Add a version.";
     if (pl_admin_key(k->admin)->k > 1 && !tool_key_is_threshold(k))
         return tool_key_leave_out(k, "a split secret has no versions");
+    if (tool_number(k->each->t, "min-version", 0) == 1)
+        return tool_change_set(k, TOOL_KEY_PLANNED, "Make all versions usable.");
     if (oldest)
         (void)snprintf(text, sizeof(text),
                        "Retire the versions below %s, and make all others usable.", oldest);

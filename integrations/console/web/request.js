@@ -2,6 +2,7 @@
 import { api } from './api.js';
 import { planView } from './change.js';
 import { back, badge, button, card, dialog, download, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
+import { summaryCard } from './summary.js';
 import { approve, hex, usable } from './webauthn.js';
 import { beneficiary, count, isReshare, keyName, progress, requestTitle, short, STATES } from './words.js';
 
@@ -39,12 +40,6 @@ function input(summary) {
 const batch = ({ document }) => document && document.items &&
   card('Items', el('ol', 'items', document.items.map((line) => el('li', '', el('code', '', line)))));
 
-/**
- * What a signer reads first. The console has computed it from the signed content.
- * @param {string | undefined} text
- */
-export const summaryCard = (text) => text && card('Summary', el('p', 'summary', text));
-
 /** @param {Summary} summary */
 const isRoster = (summary) => summary.op === 'roster';
 
@@ -81,6 +76,12 @@ function signAtTerminal({ id, summary }) {
       summary.missing > 1 && `\npleiad team apply ${name} --to ${location.origin} --to-token TOKEN`), errors,
     el('div', 'actions', button('Download', '', save, errors), button('Close', 'primary', close)));
 }
+
+/**
+ * The labels of a signer's summary that the card below repeats.
+ * @param {Summary} summary
+ */
+const detailed = ({ document }) => ['key', 'reason', 'file', 'signs', 'expires', ...(document && document.summary ? ['with'] : [])];
 
 /** @param {InboxRecord} record */
 function details(record) {
@@ -125,7 +126,8 @@ function change({ own, check, summary }) {
 /** @param {Pick<Summary, 'approvals'>} summary */
 export const signers = (summary) => summary.approvals.length > 0 && el('ul', 'signers', summary.approvals.map((approval) =>
   el('li', '', approval.error ? badge('bad', 'Invalid signature') : approval.principal && icon('check'),
-    approval.principal || (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
+    approval.principal?.replace(/^team\//, '') ||
+      (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
 
 /** @param {InboxRecord} record @param {() => unknown} refresh */
 function decline(record, refresh) {
@@ -153,6 +155,8 @@ function buttons(view, record, errors, refresh) {
   };
   return el('div', 'stack',
     record.note && notice('warn', record.note),
+    record.own && view.session && view.session.team && el('p', 'faint', 'This request waits only in this console, so ',
+      el('code', 'nowrap', 'pleiad approve'), ' does not list it.'),
     record.key_known === false && notice('bad', `This is not the key that the console knows as \u201c${summary.name}\u201d. `,
       'Unless that key has just moved to other vaults, decline.'),
     typeof record.key_known === 'string' && notice('bad', `This request acts on the key \u201c${record.key_known}\u201d, `,
@@ -173,6 +177,7 @@ export async function requestPage(view, id) {
   const load = async () => {
     /** @type {InboxRecord} */
     const record = await api(`requests/${id}`);
+    if (record.shared) location.replace(`#/waiting/${id}`);
     if (hex(record.summary.challenge) !== id) throw new Error('This request was altered: it is not the one that the link names.');
     return record;
   };
@@ -182,7 +187,7 @@ export async function requestPage(view, id) {
     const waiting = record.state === 'waiting';
     fill(view.root, view.session && back('#/inbox', 'Inbox'), heading([requestTitle(record), ' ', badge(tone, word)]),
       !waiting && notice(tone, ENDINGS[record.state], ' ', record.note), verdict(record),
-      el('div', 'columns', el('div', 'stack', summaryCard(record.text), details(record), batch(summary), change(record)),
+      el('div', 'columns', el('div', 'stack', summaryCard(record.text, detailed(summary)), details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && (!record.own || isRoster(summary)) && el('p', 'faint', 'Approve only if the requester sees the same code.')),
