@@ -528,9 +528,9 @@ static void tell_annex(const struct page *p)
     /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths() and
      * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
      * it is. */
-    static const char *const told[] = {
-        "/holds",        "/strict",        "/applications",    "/logins",
-        "/logins_bytes", "/logins_sha256", "/policies_sha256", NULL};
+    static const char *const told[] = {"/holds",           "/strict",         "/applications",
+                                       "/logins",          "/logins_bytes",   "/logins_sha256",
+                                       "/policies_sha256", "/" PL_ANNEX_P256, NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;
@@ -555,6 +555,16 @@ static void tell_annex(const struct page *p)
 
 /* ---- The page -------------------------------------------------------------------------------- */
 
+static void tell_p256(const struct page *p)
+{
+    if (p->is->threshold_p256 && !p->was->threshold_p256)
+        pl_display_line(p->w, "Make new p256 keys threshold keys that 3 vaults use together. Their "
+                              "protocol is EXPERIMENTAL, and has had no outside review.");
+    if (p->was->threshold_p256 &&
+        (!p->is->threshold_p256 || (p->was->m.has_threshold && !p->is->m.has_threshold)))
+        pl_display_line(p->w, "Keep new p256 keys WHOLE in each of their vaults.");
+}
+
 static void tell_settings(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
@@ -573,6 +583,7 @@ static void tell_settings(const struct page *p)
     if (was->has_threshold && !is->has_threshold)
         pl_display_line(p->w,
                         "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
+    tell_p256(p);
     if (was->has_adopted && !pl_span_eq(was->adopted, is->adopted))
         pl_display_line(p->w, "Stop accepting the descriptors of the owner %s.",
                         digest_of(p, was->adopted).text);

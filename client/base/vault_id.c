@@ -1,5 +1,6 @@
 /* Vault ids as people read and type them. */
 #include "client/base/common.h"
+#include "private/places.h"
 
 #include <string.h>
 #include <strings.h>
@@ -45,4 +46,16 @@ struct pl_place pl_newest_place(struct pl_place known, const struct pl_place *pl
         if (memcmp(place[i].vault_id, known.vault_id, PL_ID_BYTES) == 0)
             known = place[i];
     return known;
+}
+
+const char *pl_place_ids(char out[static PL_PLACE_IDS_SIZE], const struct pl_place *places,
+                         size_t n)
+{
+    struct pl_wr w = pl_wr_fixed(out, PL_PLACE_IDS_SIZE - 1);
+    for (size_t i = 0; i < n; i++) {
+        pl_wr_str(&w, i ? ", " : "");
+        pl_wr_str(&w, pl_short_id(&places[i]).text);
+    }
+    out[w.n] = '\0';
+    return out;
 }

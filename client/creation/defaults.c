@@ -27,6 +27,13 @@ static bool is_shared_by_default(enum pl_key_type type)
     return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
 }
 
+/* A team can add P-256 to those types. */
+static bool is_shared_by_choice(const struct pl_hsm *hsm, enum pl_key_type type)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    return type == PL_KEY_P256 && pl_hsm_prefers_threshold(hsm) && roster->threshold_p256;
+}
+
 /* A team of several gets its default before it has any vaults, and may then add only one or two. */
 static bool lacks_vaults(const struct pl_hsm *hsm)
 {
@@ -109,9 +116,12 @@ static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_
 static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
-    if (!is_shared_by_default(type_of(spec)) || spec->exportable || spec->replicas || spec->vault ||
-        lacks_vaults(hsm) || template_lacks_vaults(hsm, spec) ||
-        (is_application && !pl_hsm_prefers_threshold(hsm)))
+    if (spec->exportable || spec->replicas || spec->vault || lacks_vaults(hsm) ||
+        template_lacks_vaults(hsm, spec) || (is_application && !pl_hsm_prefers_threshold(hsm)))
+        return 0;
+    if (is_shared_by_choice(hsm, type_of(spec)))
+        return spec->fault_check ? 0 : PL_ECDSA_THRESHOLD;
+    if (!is_shared_by_default(type_of(spec)))
         return 0;
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
@@ -166,8 +176,10 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
         return "its type has no threshold form";
     if (spec->threshold || spec->replicas || spec->vault)
         return "a whole key was requested";
-    if (!is_shared_by_default(key->type))
+    if (!is_shared_by_default(key->type) && !is_shared_by_choice(key->hsm, key->type))
         return "its type makes threshold keys only with --threshold";
+    if (key->fault_check && key->type == PL_KEY_P256)
+        return "only a whole key can check its signatures for faults";
     if (lacks_vaults(key->hsm))
         return "threshold keys need three vaults";
     if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))

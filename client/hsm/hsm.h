@@ -6,7 +6,7 @@
 #include "client/base/recent.h"
 #include "client/hsm/engine.h"
 #include "client/store/store.h"
-#include "private/suspects.h"
+#include "pleiad/threshold.h"
 
 #include <pthread.h>
 #include <sys/stat.h>
@@ -46,6 +46,7 @@ struct pl_hsm {
     _Atomic unsigned default_threshold; /* likewise */
     pl_hsm_faulty *faulty;
     pl_hsm_suspected *suspected; /* may be NULL */
+    void *suspected_arg;
     void *faulty_arg;
     struct pl_busy_choice *busy_choice; /* for client/threshold/busy.c; may be NULL */
 

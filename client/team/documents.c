@@ -68,6 +68,14 @@ pl_err pl_team_supports_supplements(const struct pl_team *team, const struct pl_
                                         PL_FEATURE_SUPPLEMENTS, must_answer});
 }
 
+pl_err pl_team_supports_p256(const struct pl_team *team, const struct pl_api_roster *m,
+                             bool must_answer)
+{
+    return require(team, m,
+                   (struct requirement){PL_ANNEX_EMPTY, "threshold P-256 keys",
+                                        PL_FEATURE_THRESHOLD_P256, must_answer});
+}
+
 struct pl_document_sources pl_team_sources(const struct pl_team *team)
 {
     return (struct pl_document_sources){

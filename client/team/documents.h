@@ -10,6 +10,9 @@
 PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
                                          const char *annex, bool must_answer);
 
+/* The same for threshold P-256 keys, and an annex that makes them the default. */
+PL_CHECKED pl_err pl_team_supports_p256(const struct pl_team *team, const struct pl_api_roster *m,
+                                        bool must_answer);
 /* The same for an annex that names supplements. */
 PL_CHECKED pl_err pl_team_supports_supplements(const struct pl_team *team,
                                                const struct pl_api_roster *m, bool must_answer);

@@ -3,6 +3,7 @@
 #include "client/change.h"
 #include "client/team/draft.h"
 #include "private/holds.h"
+#include "private/team_state.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -100,6 +101,28 @@ pl_err pl_draft_protect_new_team(struct pl_team *team)
     PL_TRY(e);
     PL_TRY(pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, true));
     return add_protections(team);
+}
+
+/* ---- The default for P-256 keys -------------------------------------------------------------- */
+
+pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
+{
+    pl_hsm_enter();
+    PL_TRY(pl_team_require_annex(team));
+    PL_TRY(pl_draft_begin(team));
+    if (!threshold)
+        return pl_team_draft_annex(team).n ? set_member(team, PL_ANNEX_P256, PL_LIT("")) : PL_OK;
+    if (!pl_team_draft_annex(team).n)
+        return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
+    if (!team->draft->m.has_threshold)
+        return refuse("the team keeps all new keys whole; add --threshold 2");
+    PL_TRY(pl_team_supports_p256(team, &team->draft->m, true));
+    return set_member(team, PL_ANNEX_P256, PL_LIT("true"));
+}
+
+bool pl_team_shares_p256(const struct pl_team *team)
+{
+    return pl_anchor_roster(team->anchor)->threshold_p256;
 }
 
 /* ---- Approved policies ----------------------------------------------------------------------- */
@@ -208,6 +231,8 @@ pl_err pl_draft_check_newcomers(const struct pl_team *team)
             vault[added.vaults.n++] = d->vault[i];
     if (!team->info.upgraded || !added.vaults.n)
         return PL_OK;
+    if (now->threshold_p256)
+        return pl_team_supports_p256(team, &added, false);
     if (pl_chain_has_supplements(&team->anchor->list->chain))
         return pl_team_supports_supplements(team, &added, false);
     return pl_team_supports_annex(

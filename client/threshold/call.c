@@ -24,9 +24,10 @@ void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg)
     hsm->faulty_arg = arg;
 }
 
-void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected)
+void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected, void *arg)
 {
     hsm->suspected = suspected;
+    hsm->suspected_arg = arg;
 }
 
 static const struct joint_kind *kind_of(const struct pl_hsm_key *key, enum pl_hsm_op op)

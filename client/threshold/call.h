@@ -147,9 +147,6 @@ bool pl_joint_awaits_commit(const struct joint *j);
 /* Whether so many have refused the item that the others cannot complete it. */
 bool pl_joint_is_refused(const struct joint *j, const struct item *item);
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item);
-/* Writes the short ids of these members' vaults, separated by commas, and returns `out`. */
-const char *pl_joint_name_vaults(char out[static PL_VAULT_NAMES_SIZE], const struct joint *j,
-                                 pl_member_set members);
 /* The failure of a signature whose parts do not show which of these members is wrong. */
 struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members);
 

@@ -49,13 +49,16 @@ static void warn_of_suspects(const struct joint *j, const struct item *item)
 {
     const struct pl_hsm *hsm = j->key->hsm;
     const pl_member_set left_out = item->suspects & ~item->signers;
-    char vaults[PL_VAULT_NAMES_SIZE];
+    struct pl_place suspects[PL_ECDSA_SIGNERS];
+    size_t n = 0;
     if (pl_members_count(item->suspects) < 2)
         return;
     j->located->lagging |= pl_bit((size_t)__builtin_ctz(left_out));
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        if (item->suspects & pl_bit(m))
+            suspects[n++] = j->located->replica[m].place;
     if (hsm->suspected)
-        hsm->suspected(hsm->faulty_arg, j->key->name,
-                       pl_joint_name_vaults(vaults, j, item->suspects));
+        hsm->suspected(hsm->suspected_arg, j->key->name, suspects, n);
 }
 
 /* A member that has failed gets one more chance. Asking the others again could not help, and would

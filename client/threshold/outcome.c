@@ -20,8 +20,24 @@ static pl_err error_of(const struct joint *j, const struct item *item, size_t m)
     return a && a->error != PL_OK && !(j->busy & pl_bit(m)) ? a->error : NULL;
 }
 
+/* Each sharing of a P-256 key comes from a ceremony. A member that has missed the commit serves the
+ * earlier one without an error, and the others may be too few to sign. */
+static bool has_missed_commit(const struct joint *j, const struct item *item)
+{
+    const struct answer *first = NULL;
+    for (size_t m = 0; j->kind == &pl_joint_sign_ecdsa && m < pl_joint_members(j); m++) {
+        const struct answer *a = pl_joint_answer(j, item, m);
+        if (a && first && !pl_span_eq(a->sharing, first->sharing))
+            return true;
+        first = first ? first : a;
+    }
+    return false;
+}
+
 bool pl_joint_awaits_commit(const struct joint *j)
 {
+    if (has_missed_commit(j, j->item))
+        return true;
     for (size_t m = 0; m < pl_joint_members(j); m++) {
         const pl_err e = error_of(j, j->item, m);
         if (e && pl_err_code(e) == PL_E_RESHARE_UNFINISHED)
@@ -215,27 +231,26 @@ static bool explains_failure(const struct joint *j, const struct item *item,
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item)
 {
     const struct pl_round_verdict v = verdict_of(j, item);
-    return explains_failure(j, item, v) ? failure_of(j, v) : too_few(j, item, v.error);
-}
-
-const char *pl_joint_name_vaults(char out[static PL_VAULT_NAMES_SIZE], const struct joint *j,
-                                 pl_member_set members)
-{
-    struct pl_wr w = pl_wr_fixed(out, PL_VAULT_NAMES_SIZE - 1);
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (members & pl_bit(m)) {
-            pl_wr_str(&w, w.n ? ", " : "");
-            pl_wr_str(&w, pl_short_id(&j->located->replica[m].place).text);
-        }
-    out[w.n] = '\0';
-    return out;
+    if (explains_failure(j, item, v))
+        return failure_of(j, v);
+    if (has_missed_commit(j, item))
+        return pl_result_failed(PL_FAIL(RESHARE_UNFINISHED), "");
+    return too_few(j, item, v.error);
 }
 
 struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members)
 {
-    char detail[PL_DETAIL_SIZE], vaults[PL_VAULT_NAMES_SIZE];
-    snprintf(detail, sizeof(detail), "no valid signature follows from the parts of vault%s %s",
-             pl_members_count(members) > 1 ? "s" : "", pl_joint_name_vaults(vaults, j, members));
+    char detail[PL_DETAIL_SIZE];
+    struct pl_wr w = pl_wr_fixed(detail, sizeof(detail) - 1);
+    const char *separator = pl_members_count(members) > 1 ? "s " : " ";
+    pl_wr_str(&w, "no valid signature follows from the parts of vault");
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        if (members & pl_bit(m)) {
+            pl_wr_str(&w, separator);
+            pl_wr_str(&w, pl_short_id(&j->located->replica[m].place).text);
+            separator = ", ";
+        }
+    detail[w.n] = '\0';
     return pl_result_failed(PL_FAIL(THRESHOLD_PART), detail);
 }
 

@@ -19,12 +19,6 @@ static inline bool pl_type_has_threshold(enum pl_key_type type)
 {
     return pl_type_has_shares(type) || type == PL_KEY_AES256_GCM || pl_type_is_rsa(type);
 }
-/* How many members take part in a signature, an agreement or an unwrap, if k shares give the key.
- */
-static inline unsigned pl_threshold_signers(enum pl_key_type type, unsigned k)
-{
-    return type == PL_KEY_P256 ? PL_ECDSA_SIGNERS : k;
-}
 /* Whether it can have derived versions. Only these types fit a membership of format 1. */
 static inline bool pl_type_derives(enum pl_key_type type)
 {

@@ -609,8 +609,7 @@ struct round {
     uint8_t random[32], binding[32], ticket[16];
     int64_t ends_s; /* 0: there is none */
     uint64_t index; /* the entry that began it */
-    bool used;
-    bool gave_points; /* the salt of a P-256 signature has had its round 2 */
+    bool used, gave_points; /* the latter after round 2 of a P-256 signature */
     bool forced; /* a forced reshare, which the owners have opened here */
     uint8_t renewals;
 };

@@ -41,6 +41,11 @@ PL_API_CHECKED pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_r
 typedef void pl_hsm_faulty(void *arg, const char *key_name, const struct pl_place *member);
 /* Call it before the first operation. */
 PL_API void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg);
+/* A wrong part of a P-256 signature does not always show its sender. This callback hears that one
+ * of these n members has sent one, and that the signature has succeeded. It has the same rules. */
+typedef void pl_hsm_suspected(void *arg, const char *key_name, const struct pl_place *members,
+                              size_t n);
+PL_API void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected, void *arg);
 
 struct pl_threshold_order {
     size_t size;

@@ -56,4 +56,9 @@ pl_err pl_team_keep_rosters(const struct pl_team *team);
  * change the vaults, but can neither read the team's records nor invite anybody. */
 pl_err pl_team_require_instance(const char *folder);
 
+/* Has the next roster say whether the team's default of threshold keys covers new P-256 keys. For
+ * that, the draft needs such a default, and every vault must answer and support it: TEAM_CHANGE. */
+pl_err pl_team_choose_p256(struct pl_team *team, bool threshold);
+bool pl_team_shares_p256(const struct pl_team *team);
+
 #endif

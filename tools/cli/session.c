@@ -1,7 +1,8 @@
 #include "tools/cli/session.h"
 #include "platform/platform.h"
 #include "pleiad/restore.h"
-#include "private/suspects.h"
+#include "pleiad/threshold.h"
+#include "private/places.h"
 
 const char *tool_use_option(const struct tool *t, const char *name)
 {
@@ -18,12 +19,13 @@ static void name_faulty(void *arg, const char *key_name, const struct pl_place *
               id, key_name);
 }
 
-static void name_suspects(void *arg, const char *key_name, const char *vaults)
+static void name_suspects(void *arg, const char *key_name, const struct pl_place *members, size_t n)
 {
+    char vaults[PL_PLACE_IDS_SIZE];
     tool_note(arg,
               "WARNING: one of the vaults %s sent a wrong part of %s; the signature is correct, "
-              "and `pleiad drill` can find that vault",
-              vaults, key_name);
+              "and `pleiad drill` can find that vault unless the key has a quota or needs approval",
+              pl_place_ids(vaults, members, n), key_name);
 }
 
 int tool_connect(struct pl_hsm **out, struct tool *t, struct pl_hsm_config config,
@@ -46,7 +48,7 @@ int tool_connect(struct pl_hsm **out, struct tool *t, struct pl_hsm_config confi
     if (e != PL_OK)
         return tool_use_fail(t, NULL, e);
     pl_hsm_on_faulty(*out, name_faulty, t);
-    pl_hsm_on_suspected(*out, name_suspects);
+    pl_hsm_on_suspected(*out, name_suspects, t);
     if (pl_hsm_awaits_restore(*out))
         tool_note(t, "WARNING: the team awaits a restore, so keys are missing, and a new key or "
                      "replica may take the place of one in the backup");

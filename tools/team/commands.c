@@ -4,6 +4,7 @@
 #include "policy/team/roster.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
+#include "private/team_state.h"
 #include "private/templates.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
@@ -154,6 +155,14 @@ static size_t count_vaults(const struct tool_team *team)
     return pl_hsm_folder_vaults(place, &n, team->h.dir) == PL_OK ? n : 0;
 }
 
+static int choose_p256(struct tool *t, struct tool_team *team)
+{
+    const char *choice = tool_text(t, "p256");
+    const pl_err e =
+        choice ? pl_team_choose_p256(team->team, strcmp(choice, "threshold") == 0) : PL_OK;
+    return e == PL_OK ? -1 : tool_use_fail(t, "--p256", e);
+}
+
 static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_team *, const char *))
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
@@ -170,6 +179,8 @@ static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_tea
         code = change(t, &team, "roster",
                       PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0),
                                      .replicas = replicas, .threshold = threshold));
+    if (code < 0 && !one)
+        code = choose_p256(t, &team);
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);
@@ -418,7 +429,16 @@ static const struct tool_opt remove_opts[] = {
     {0},
 };
 static const struct tool_opt set_opts[] = {
-    REPLICAS_OPT, TOOL_DEFAULT_THRESHOLD_OPT, CHANGE_OPTS, {0}};
+    REPLICAS_OPT,
+    TOOL_DEFAULT_THRESHOLD_OPT,
+    {.name = "p256",
+     .arg = TOOL_CHOICE,
+     .meta = "FORM",
+     .choices = "threshold,whole",
+     .help = "make new p256 keys threshold keys, which is experimental, or keep them whole"},
+    CHANGE_OPTS,
+    {0},
+};
 static const struct tool_opt custodians_opts[] = {
     CUSTODIAN_QUORUM_OPT("quorum"),
     {.name = "renew",

@@ -3,6 +3,7 @@
 #include "policy/team/annex.h"
 #include "private/builds.h"
 #include "private/holds.h"
+#include "private/team_state.h"
 #include "private/templates.h"
 #include "tools/cli/screen.h"
 #include "tools/custodian/custodian.h"
@@ -161,6 +162,8 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
         id, (unsigned long long)info->serial, digest, info->quorum, count_admins(&p->m),
         (unsigned)p->m.replicas);
     tool_default_threshold_print((unsigned)p->m.threshold, p->m.vaults.n);
+    if (p->m.has_threshold && pl_team_shares_p256(p->team))
+        puts("New p256 keys are threshold keys too, which is experimental. Three members sign.");
     putchar('\n');
     PL_TRY(print_members(p));
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);

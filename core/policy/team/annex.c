@@ -151,6 +151,7 @@ static pl_err take_annex(struct pl_roster *r, struct pl_crypto *c, struct pl_spa
     const struct pl_span manifest = pl_json_member(text, "holds");
     PL_TRY(manifest.n ? read_manifest(r, manifest) : PL_OK);
     r->strict = pl_span_is(pl_json_member(text, "strict"), "true");
+    r->threshold_p256 = pl_span_is(pl_json_member(text, PL_ANNEX_P256), "true");
     free(r->annexed);
     r->annexed = malloc(size);
     PL_REQUIRE(r->annexed, NO_MEMORY);

@@ -97,7 +97,7 @@ struct pl_roster {
     /* From the annex, and zero while its text is not known. */
     struct pl_manifest manifest;
     struct pl_build_lists listed;
-    bool strict;
+    bool strict, threshold_p256;
 
     /* Private. */
     struct pl_roster_credential *credential;

@@ -1,6 +1,7 @@
 /* Members of threshold keys that sent a wrong part. The SDK names them in its I/O thread, which a
  * full log pipe must not hold up, so they are counted there and logged by the main loop. */
 #include "daemons/agent/keys/keys.h"
+#include "private/places.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -10,9 +11,9 @@ enum { REPEAT_MS = 60000 };
 
 struct faulty_vault {
     struct pl_place place;
-    char suspects[PL_VAULT_NAMES_SIZE]; /* instead of the place, if the vault is not known */
-    char key[PL_HSM_NAME_MAX + 1];      /* of the last call */
-    uint64_t calls;                     /* since the last event */
+    char suspects[PL_PLACE_IDS_SIZE]; /* instead of the place, if the vault is not known */
+    char key[PL_HSM_NAME_MAX + 1];    /* of the last call */
+    uint64_t calls;                   /* since the last event */
     int64_t quiet_until_ms;
 };
 
@@ -45,11 +46,12 @@ void agent_faulty_count(void *unused, const char *key_name, const struct pl_plac
     pthread_mutex_unlock(&lock);
 }
 
-void agent_suspects_count(void *unused, const char *key_name, const char *suspects)
+void agent_suspects_count(void *unused, const char *key_name, const struct pl_place *members,
+                          size_t n)
 {
     (void)unused;
     pthread_mutex_lock(&lock);
-    snprintf(unknown.suspects, sizeof(unknown.suspects), "%s", suspects);
+    pl_place_ids(unknown.suspects, members, n);
     snprintf(unknown.key, sizeof(unknown.key), "%s", key_name);
     unknown.calls++;
     pthread_mutex_unlock(&lock);
@@ -76,8 +78,8 @@ void agent_faulty_log(bool stopping)
     if (take_due(&v, &unknown, now_ms, stopping))
         pl_event(PL_LOG_ERROR, "suspected-members", "vaults", v.suspects, "key", v.key, "calls",
                  pl_num(v.calls), "text",
-                 "one of these vaults sent a wrong part of a threshold key's signature; find it "
-                 "with `pleiad drill`",
+                 "one of these vaults sent a wrong part of a threshold key's signature; `pleiad "
+                 "drill` can find it unless the key has a quota or needs approval",
                  NULL);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
         char id[2 * PL_ID_BYTES + 1];

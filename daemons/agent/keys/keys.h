@@ -6,7 +6,7 @@
 #include "key/key.h"
 #include "pleiad/import.h"
 #include "private/origin.h"
-#include "private/suspects.h"
+#include "pleiad/threshold.h"
 
 /* FNV-1a, for spreading values that no attacker chooses. */
 static inline uint32_t agent_hash(struct pl_span value)

@@ -80,7 +80,7 @@ static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config,
     PL_TRY(agent_sdk(pl_hsm_open(out, &config)));
     pl_hsm_wait_for_restore(*out);
     pl_hsm_on_faulty(*out, agent_faulty_count, NULL);
-    pl_hsm_on_suspected(*out, agent_suspects_count);
+    pl_hsm_on_suspected(*out, agent_suspects_count, NULL);
     pl_hsm_watch_vaults(*out);
     return PL_OK;
 }

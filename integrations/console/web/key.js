@@ -21,8 +21,9 @@ function health(view, key, vaults) {
       [custody(key), key.margin >= 0 && ` \u00b7 can still lose ${margin(key).toLowerCase()}`],
       [el('a', { class: 'button', href: `#/audit/${key.name}` }, 'History'),
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
-    key.threshold > 0 && el('p', 'faint', `No vault has the whole key. Any ${key.threshold} of its members can `,
-      key.needed > key.threshold ? `decrypt, and any ${key.needed} can encrypt.` : 'sign.'),
+    key.threshold > 0 && el('p', 'faint', `No vault has the whole key. `,
+      key.type === 'aes256_gcm' ? `Any ${key.threshold} of its members can decrypt, and any ${key.needed} can encrypt.`
+        : `Any ${key.needed} of its members can use it.`),
     key.vendors && el('details', '', el('summary', '', 'What a flaw in one vendor\u2019s hardware could expose'),
       el('p', 'faint', sentence(key.vendors))),
     key.whole && el('p', 'faint', 'This key is whole in each vault that holds it.'),

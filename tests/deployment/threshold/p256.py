@@ -194,6 +194,39 @@ def imports():
        *map(said, drills))
 
 
+def setting():
+    def threshold_of(name):
+        return json.loads(read(f'{team.folder("ann")}/keys/{name}.key')).get('threshold')
+
+    def create(name, *options):
+        return team.at('ann', 'key', 'create', '--type', 'p256', '--name', name, *options)
+
+    def agents_threshold(name):
+        agent.put('keys/' + name, type='ecdsa-p256')
+        signed = agent.put('sign/' + name, input=b64(b'text'))[0] == 200
+        return signed and next(item for item in team.status()['items'] if item['name'] == name)['threshold']
+
+    agent = Agent('run')
+    create('before')
+    ok('without the setting, new keys are whole', not threshold_of('before') and agents_threshold('early') == 0)
+    refused('the setting needs a default of threshold keys', ann('team', 'set', '--p256', 'threshold', '--threshold', '1'),
+            'add --threshold 2')
+    done = team.by_quorum('team', 'set', '--p256', 'threshold')
+    ok('its signers are told that the protocol is experimental', 'EXPERIMENTAL' in said(done), said(done))
+    done = create('chosen')
+    ok('a new key is then a threshold key', threshold_of('chosen') == 2 and 'experimental' in done.stderr, said(done))
+    agent.stop()
+    agent = Agent('run')
+    ok("and so is an agent's", agents_threshold('later') == 2)
+    done = create('checked', '--fault-check')
+    ok('--fault-check still makes a whole key', not threshold_of('checked') and 'faults' in done.stderr, said(done))
+    ok('the team shows the setting', 'New p256 keys' in pleiad('team', 'show'))
+    done = team.by_quorum('team', 'set', '--p256', 'whole')
+    create('after')
+    ok('the quorum can end it', 'WHOLE' in said(done) and not threshold_of('after'), said(done))
+    agent.stop()
+
+
 def uses():
     deploy(team=new_team)
     changes(creation())
@@ -201,6 +234,7 @@ def uses():
     quotas()
     agents()
     imports()
+    setting()
 
 
 def two_members_left(key):
