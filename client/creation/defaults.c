@@ -1,6 +1,7 @@
 /* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
 #include "client/admin/admin.h"
 #include "client/creation/create.h"
+#include "client/holds/holds.h"
 #include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
@@ -25,13 +26,6 @@ static enum pl_key_type type_of(const struct pl_hsm_key_spec *spec)
 static bool is_shared_by_default(enum pl_key_type type)
 {
     return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
-}
-
-/* A team can add P-256 to those types. */
-static bool is_shared_by_choice(const struct pl_hsm *hsm, enum pl_key_type type)
-{
-    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    return type == PL_KEY_P256 && pl_hsm_prefers_threshold(hsm) && roster->threshold_p256;
 }
 
 /* A team of several gets its default before it has any vaults, and may then add only one or two. */
@@ -113,15 +107,28 @@ static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_
            !(profiles.n && memchr(profiles.p, '"', profiles.n));
 }
 
-static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+static bool default_applies(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
-    if (spec->exportable || spec->replicas || spec->vault || lacks_vaults(hsm) ||
-        template_lacks_vaults(hsm, spec) || (is_application && !pl_hsm_prefers_threshold(hsm)))
-        return 0;
-    if (is_shared_by_choice(hsm, type_of(spec)))
-        return spec->fault_check ? 0 : PL_ECDSA_THRESHOLD;
-    if (!is_shared_by_default(type_of(spec)))
+    return !spec->exportable && !spec->replicas && !spec->vault && !lacks_vaults(hsm) &&
+           !template_lacks_vaults(hsm, spec) && (!is_application || pl_hsm_prefers_threshold(hsm));
+}
+
+/* A team can extend its default to P-256. While that setting is unknown, no key is created. */
+static pl_err follow_p256_setting(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+{
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    if (!pl_hsm_prefers_threshold(hsm) || !default_applies(hsm, spec) || spec->fault_check)
+        return PL_OK;
+    PL_TRY(pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm}));
+    if (pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_P256), "true"))
+        spec->threshold = PL_ECDSA_THRESHOLD;
+    return PL_OK;
+}
+
+static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    if (!is_shared_by_default(type_of(spec)) || !default_applies(hsm, spec))
         return 0;
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
@@ -152,6 +159,8 @@ pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, b
     const bool possible = pl_type_has_threshold(type) && !(imports && type == PL_KEY_AES256_GCM);
     if (possible && !spec->threshold)
         spec->threshold = default_threshold(hsm, spec);
+    if (type == PL_KEY_P256 && !spec->threshold)
+        PL_TRY(follow_p256_setting(spec, hsm));
     if (spec->threshold <= 1) {
         spec->threshold = 0;
         return spec->members || spec->vendors
@@ -176,10 +185,10 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
         return "its type has no threshold form";
     if (spec->threshold || spec->replicas || spec->vault)
         return "a whole key was requested";
-    if (!is_shared_by_default(key->type) && !is_shared_by_choice(key->hsm, key->type))
-        return "its type makes threshold keys only with --threshold";
     if (key->fault_check && key->type == PL_KEY_P256)
-        return "only a whole key can check its signatures for faults";
+        return "only a whole P-256 key can check its signatures for faults";
+    if (!is_shared_by_default(key->type))
+        return "its type makes threshold keys only with --threshold";
     if (lacks_vaults(key->hsm))
         return "threshold keys need three vaults";
     if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))

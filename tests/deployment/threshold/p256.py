@@ -7,6 +7,7 @@ import hashlib
 import json
 import os
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cryptography.hazmat.primitives import hashes
@@ -15,10 +16,14 @@ from harness.agents import Agent, b64, must, read, run
 from harness.disaster import (BEN, Reference, ann, backup, deploy, desks, end, lose, ok, play, pleiad, recover, refused,
                               said, stop, vaults, write)
 from harness.ecdsa_keys import ECDSA, MESSAGE, THRESHOLD, Key, policy_with_quota
+from harness.killing import CEREMONY, can_kill
+from harness.reference import Host
+from harness.simulator_control import arm, end_faults, on_node
 from harness.threshold_pair import reshare_by_quorum
 from harness.transit_api import payload, verifies
 
 DIGEST = hashlib.sha256(MESSAGE.encode()).digest()
+REST_S = 12  # of simulated time, in which vaults start and find their witnesses
 team = None
 
 
@@ -194,6 +199,27 @@ def imports():
        *map(said, drills))
 
 
+def missed_commit():
+    """The member that misses the commit serves the old version, and the other two cannot sign alone."""
+    if not can_kill('an interrupted rotation', ok):
+        return
+    key = Key(team, 'interrupted', '-n', '3')
+    team.stop_for_hosts()
+    Host.restarts_after_failure = True
+    team.start_hosts()
+    time.sleep(REST_S)
+    last_vote = 4 * 3  # the fourth step at the third member
+    arm(f'kill on=peer when=ann for=600000 nth={last_vote} at={CEREMONY}')
+    rotated = key.call('key', 'rotate', env=on_node('ann'))
+    end_faults()
+    time.sleep(REST_S)
+    drill = key.call('drill')
+    signed = key.sign()
+    key.remember()
+    ok('a signature finishes a rotation whose commit has missed a member',
+       '2 of 3 vaults ready' in drill.stdout and key.has_signed(signed), said(rotated), said(drill), signed.stderr)
+
+
 def setting():
     def threshold_of(name):
         return json.loads(read(f'{team.folder("ann")}/keys/{name}.key')).get('threshold')
@@ -203,15 +229,21 @@ def setting():
 
     def agents_threshold(name):
         agent.put('keys/' + name, type='ecdsa-p256')
-        signed = agent.put('sign/' + name, input=b64(b'text'))[0] == 200
-        return signed and next(item for item in team.status()['items'] if item['name'] == name)['threshold']
+        assert agent.put('sign/' + name, input=b64(b'text'))[0] == 200
+        return threshold_of(name)
+
+    def set_p256(form):
+        pleiad('team', 'set', '--p256', form, '--out', form + '.request')
+        signed = team.at('ben', 'approval', 'sign', form + '.request', '--yes', '--out', form + '.signed')
+        pleiad('team', 'apply', form + '.signed')
+        return signed
 
     agent = Agent('run')
     create('before')
-    ok('without the setting, new keys are whole', not threshold_of('before') and agents_threshold('early') == 0)
-    refused('the setting needs a default of threshold keys', ann('team', 'set', '--p256', 'threshold', '--threshold', '1'),
-            'add --threshold 2')
-    done = team.by_quorum('team', 'set', '--p256', 'threshold')
+    ok('without the setting, new keys are whole', not threshold_of('before') and not agents_threshold('early'))
+    refused('the setting needs a default of threshold keys',
+            ann('team', 'set', '--p256', 'threshold', '--threshold', '1'), 'add --threshold 2')
+    done = set_p256('threshold')
     ok('its signers are told that the protocol is experimental', 'EXPERIMENTAL' in said(done), said(done))
     done = create('chosen')
     ok('a new key is then a threshold key', threshold_of('chosen') == 2 and 'experimental' in done.stderr, said(done))
@@ -221,7 +253,7 @@ def setting():
     done = create('checked', '--fault-check')
     ok('--fault-check still makes a whole key', not threshold_of('checked') and 'faults' in done.stderr, said(done))
     ok('the team shows the setting', 'New p256 keys' in pleiad('team', 'show'))
-    done = team.by_quorum('team', 'set', '--p256', 'whole')
+    done = set_p256('whole')
     create('after')
     ok('the quorum can end it', 'WHOLE' in said(done) and not threshold_of('after'), said(done))
     agent.stop()
@@ -235,6 +267,7 @@ def uses():
     agents()
     imports()
     setting()
+    missed_commit()
 
 
 def two_members_left(key):
