@@ -19,6 +19,7 @@ enum weight { WEIGHT_LOOK, WEIGHT_CHANGE, WEIGHT_RELEASE };
 struct name { /* of an act: what, and by whom */
     char what[AUDIT_WORDS], by[513];
     enum weight weight;
+    bool stops;                        /* it is a freeze or a deletion */
     uint32_t rotations[PL_VAULTS_MAX]; /* its events at each vault, if it is a rotation */
     size_t last[PL_VAULTS_MAX]; /* where its last event of each vault stands, counted from 1 */
 };
@@ -69,7 +70,8 @@ static enum weight weight_of(const struct pl_audit_entry *m)
 /* How often strangers were refused, and from where, would be a name each time. */
 static pl_err name_of(struct history *h, const struct pl_audit_entry *m, struct event *e)
 {
-    struct name n = {.weight = weight_of(m)};
+    struct name n = {.weight = weight_of(m),
+                     .stops = strcmp(m->kind, "FREEZE") == 0 || strcmp(m->kind, "DELETE") == 0};
     snprintf(n.what, sizeof(n.what), "%s", m->summary);
     snprintf(n.by, sizeof(n.by), "%s", m->principals ? m->principals : "");
     for (e->name = 0; e->name < h->names; e->name++)
@@ -124,6 +126,17 @@ static bool later(const struct history *h, const struct act *a, size_t vault)
     return h->event + h->name[a->first->name].last[vault] > a->first + a->n;
 }
 
+/* Any administrator's repair can give a vault the freeze or deletion that it has missed. */
+static bool has_stopped_since(const struct history *h, const struct act *a, size_t vault)
+{
+    const struct name *missed = &h->name[a->first->name];
+    for (const struct name *n = h->name; missed->stops && n < h->name + h->names; n++)
+        if (n->last[vault] && strcmp(n->what, missed->what) == 0 &&
+            h->event[n->last[vault] - 1].when >= a->first->when)
+            return true;
+    return false;
+}
+
 /* A vault that has missed a rotation gets that version from whoever notices it first. */
 static bool has_caught_up(const struct history *h, const struct act *a, size_t vault)
 {
@@ -134,6 +147,20 @@ static bool has_caught_up(const struct history *h, const struct act *a, size_t v
             there += n->rotations[a->first->vault];
         }
     return there && here >= there;
+}
+
+/* Whether the act only gave some vaults the freeze or deletion that another vault already had. */
+static bool is_catching_up(const struct history *h, const struct act *a, size_t vault)
+{
+    const struct name *own = &h->name[a->first->name];
+    const struct event *newest = NULL; /* the vault's last change before the act */
+    for (const struct event *e = h->event; own->stops && e < h->event + h->events; e++)
+        if (e->vault == vault && h->name[e->name].weight == WEIGHT_CHANGE &&
+            e->when <= a->first->when &&
+            (!newest || e->when > newest->when ||
+             (e->when == newest->when && strcmp(h->name[e->name].what, own->what) == 0)))
+            newest = e;
+    return newest && strcmp(h->name[newest->name].what, own->what) == 0;
 }
 
 static bool answered(const struct history *h, size_t vault)
@@ -167,7 +194,8 @@ static bool is_odd(const struct history *h, const struct act *a, size_t vault)
     switch (h->name[a->first->name].weight) {
     case WEIGHT_CHANGE:
         return !a->at[vault] && knows(h, a, vault) && !later(h, a, vault) &&
-               !has_caught_up(h, a, vault);
+               !has_caught_up(h, a, vault) && !has_stopped_since(h, a, vault) &&
+               !is_catching_up(h, a, vault);
     case WEIGHT_RELEASE:
         return a->at[vault] && !releases_pair(h, a);
     case WEIGHT_LOOK:
@@ -316,6 +344,10 @@ static pl_err compare(struct history *h, struct audit_key *k)
 {
     pl_err all = audit_key_read_all(k, take, h);
     PL_TRY(judge(h));
+    if (h->odd)
+        tool_note(h->t,
+                  "if a vault was down during a change, run `pleiad repair --all` and compare "
+                  "again; otherwise that vault may be faulty");
     PL_REQUIRE(h->odd == 0, AUDIT_DIFFER);
     return all;
 }

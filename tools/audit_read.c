@@ -25,7 +25,7 @@ struct reading {
     pl_err unsaved;  /* NULL: every file was written */
     struct tool_table table;
     struct pl_wr json;
-    bool any; /* an entry of this vault is in json */
+    bool any;                      /* an entry of this vault is in json */
     struct pl_audit_events events; /* for a terminal */
     struct pl_history_paths paths;
 };
@@ -165,15 +165,26 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     return tool_json_flow(&r->json);
 }
 
+static bool has_left(const struct pl_audit_events *all, const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < all->departures; i++)
+        if (memcmp(all->departure[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
 static pl_err read_all(struct reading *r, struct audit_key *k)
 {
     pl_err all = PL_OK;
+    pl_audit_events_find_departures(&r->events, k->s.admin);
     pl_wr_str(&r->json, "[");
     for (size_t i = 0; i < k->info->vaults; i++) {
         r->any = false;
         pl_wr_str(&r->json, i ? ",{\"entries\":[" : "{\"entries\":[");
-        if (audit_key_read(k, i, take, r) != PL_OK)
+        if (audit_key_read(k, i, take, r) != PL_OK) {
             all = PL_FAIL(KEYS_SOME);
+            r->events.silent_vaults += !has_left(&r->events, k->info->vault[i].place.vault_id);
+        }
         if (r->unsaved)
             return r->unsaved;
         pl_wr_str(&r->json, "]");

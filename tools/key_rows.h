@@ -10,6 +10,7 @@ struct tool_key_row {
     const struct pl_key_info *first; /* NULL: no vault has listed it */
     size_t listed;                   /* the vaults that have listed it */
     bool mixed, pending;             /* their states differ; one of them is pending */
+    bool frozen_by_hold; /* only on a terminal: a hold stops the copies that missed a freeze */
 };
 
 struct tool_key_rows {

@@ -52,7 +52,7 @@ static const struct verb {
     {"KEEP", NULL, "stored a derived key as", PLAIN},
     {"DESCRIBE", NULL, "read the metadata of", LOOK},
     {"READ_POLICY", NULL, "read the policy of", LOOK},
-    {"AUDIT", NULL, "read the log of", PLAIN},
+    {"AUDIT", NULL, "read the log of", LOOK},
     {"ROTATE", NULL, "rotated or retired versions of", CHANGE},
     {"FREEZE", NULL, "froze", CHANGE},
     {"UNFREEZE", NULL, "unfroze", CHANGE},
@@ -66,6 +66,9 @@ static const struct verb {
     {"DESTROY", NULL, "destroyed", CHANGE},
     {"SECRET", "remove", "removed", PLAIN},
     {"SECRET", NULL, "wrote", PLAIN},
+    {"CONFIG", NULL, "began to use new settings", PLAIN},
+    {"CONFIG_CHANGE", NULL, "accepted a change of their settings", PLAIN},
+    {"RESEALED", NULL, "renewed the keys that encrypt their storage", PLAIN},
     {"REFUSED", NULL, "was refused", PLAIN},
     {"REFUSALS", NULL, "was refused", PLAIN},
     {"FAILED", NULL, "could not finish", PLAIN},
@@ -86,6 +89,7 @@ struct act {
 struct acts {
     struct act *act, **sorted;
     size_t n;
+    int64_t known_until_s[PL_VAULTS_MAX]; /* for each vault that has left */
 };
 
 static void acts_free(struct acts *all)
@@ -127,6 +131,15 @@ static const struct pl_audit_event *entry_at(const struct act *a, const uint8_t 
         if (memcmp(e->vault_id, vault_id, sizeof(e->vault_id)) == 0)
             return e;
     return NULL;
+}
+
+/* Whether some vault has logged both acts. */
+static bool overlap(const struct act *a, const struct act *b)
+{
+    for (size_t i = 0; i < a->n; i++)
+        if (entry_at(b, a->entry[i].vault_id))
+            return true;
+    return false;
 }
 
 /* ---- Names ----------------------------------------------------------------------------------- */
@@ -315,15 +328,50 @@ static size_t expected_vaults(const struct act *a, const struct newcomers *later
     return n;
 }
 
-/* For the acts about one subject, oldest first. A silent vault may have logged each of them. */
-static void count_vaults(struct act **act, size_t n, size_t silent_vaults)
+/* Finds the time of the last entry that the history has of each vault that has left. */
+static void find_last_entries(struct acts *acts, const struct pl_audit_events *all)
 {
+    for (const struct pl_audit_event *e = all->event; e < all->event + all->n; e++)
+        for (size_t i = 0; i < all->departures; i++)
+            if (memcmp(e->vault_id, all->departure[i].vault_id, sizeof(e->vault_id)) == 0)
+                acts->known_until_s[i] = e->act_s;
+}
+
+/* The vaults that may have logged the act, and have left with that part of their logs. */
+static size_t count_lost_logs(const struct act *a, const struct acts *acts,
+                              const struct pl_audit_events *all)
+{
+    const int64_t act_s = a->entry->act_s;
+    size_t n = 0;
+    for (size_t i = 0; i < all->departures; i++)
+        n += acts->known_until_s[i] < act_s && act_s <= all->departure[i].left_s + PL_AUDIT_NEAR_S;
+    return n;
+}
+
+/* Whether `repair` gave further vaults the freeze or deletion that they had missed. */
+static bool is_repair_of(const struct act *repair, const struct act *a)
+{
+    const bool stops = is(a, "kind", "FREEZE") || is(a, "kind", "DELETE");
+    return stops && repair && repair->verb == a->verb && !overlap(a, repair);
+}
+
+/* For the acts about one subject, oldest first. */
+static void count_vaults(struct act **act, size_t n, const struct acts *acts,
+                         const struct pl_audit_events *all)
+{
+    struct act *next_change = NULL;
     struct newcomers later = {0};
     for (size_t i = n; i-- > 0;) {
         struct act *a = act[i];
         a->expected = expected_vaults(a, &later);
-        if (a->n + silent_vaults >= a->expected)
+        const size_t needed = a->role == RELEASE ? a->expected : a->entry->holders;
+        const size_t possible = a->n + all->silent_vaults + count_lost_logs(a, acts, all);
+        if (a->n + all->silent_vaults >= a->expected || possible >= needed)
             a->expected = 0;
+        if (is_repair_of(next_change, a) && possible + next_change->n >= needed)
+            a->expected = next_change->expected = 0;
+        if (a->role == CHANGE)
+            next_change = a;
         if (a->role == CREATION || a->role == ARRIVAL)
             add_newcomers(&later, a);
     }
@@ -332,11 +380,8 @@ static void count_vaults(struct act **act, size_t n, size_t silent_vaults)
 /* Whether different vaults have logged different outcomes of what seems to be one request. */
 static bool contradict(const struct act *a, const struct act *b)
 {
-    if (!within(a, b, PL_AUDIT_NEAR_S))
+    if (!within(a, b, PL_AUDIT_NEAR_S) || overlap(a, b))
         return false;
-    for (size_t i = 0; i < a->n; i++)
-        if (entry_at(b, a->entry[i].vault_id))
-            return false;
     if (has(a, "operation") && share(a, b, "operation"))
         return strcmp(a->entry->json, b->entry->json) != 0;
     return share(a, b, "op") && has(a, "error") != has(b, "error");
@@ -462,6 +507,17 @@ static void put_transfer(struct pl_wr *w, const struct pl_audit_event *entry)
     }
 }
 
+/* The last approver of a waiting request presents it, and the vaults log them as its caller. */
+static bool is_presented_by_approver(const struct act *a)
+{
+    char member[FIELD], list[FIELD];
+    const char *approvers = pl_audit_field(list, a->entry, "approved_by");
+    for (struct pl_span name; pl_text_item(&name, &approvers, ",");)
+        if (name.n && pl_span_is(name, pl_audit_field(member, a->entry, "member")))
+            return true;
+    return false;
+}
+
 static void put_what(struct pl_wr *w, const struct act *a)
 {
     char buffer[FIELD];
@@ -475,6 +531,8 @@ static void put_what(struct pl_wr *w, const struct act *a)
     }
     put_transfer(w, a->entry);
     put_field(w, ", approved by ", a, has(a, "approved_by") ? "approved_by" : "approvers");
+    if (is_presented_by_approver(a))
+        pl_wr_str(w, "; the log does not say who requested this");
     put_field(w, ": ", a, "reason");
     put_field(w, "; THE COUNTER WENT BACK in the passkey of ", a, "counter_back");
 }
@@ -543,10 +601,11 @@ pl_err pl_audit_sentences(struct pl_audit_events *all, const struct pl_audit_wor
         PL_TRY(read_act(a, order));
     }
     follow_logs(&acts);
+    find_last_entries(&acts, all);
     qsort((void *)acts.sorted, acts.n, sizeof(struct act *), by_subject);
     for (size_t i = 0, n; i < acts.n; i += n) {
         n = run_length(&acts, i, false);
-        count_vaults(acts.sorted + i, n, all->silent_vaults);
+        count_vaults(acts.sorted + i, n, &acts, all);
     }
     qsort((void *)acts.sorted, acts.n, sizeof(struct act *), by_caller);
     for (size_t i = 0, n; i < acts.n; i += n) {

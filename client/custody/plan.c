@@ -170,7 +170,8 @@ static struct pl_action plan_narrowing(const struct pl_plan *p)
     PL_EACH_COPY(c, p) {
         /* A copy that nothing records may be in use under another descriptor. */
         const struct pl_action here = c->role == PL_ROLE_UNRECORDED ? nothing : narrow_copy(p, c);
-        if (here.kind)
+        const bool is_forbidden = p->maintains && here.kind == PL_DO_FREEZE && is_holder(c);
+        if (here.kind && !is_forbidden)
             return here;
         if (c->role == PL_ROLE_FORMER && !a.obstacle)
             a = unreached(p, c);

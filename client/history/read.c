@@ -285,6 +285,7 @@ static pl_err read_source(struct pl_history *h, struct pl_history_source *source
     source->finished = !source->listed;
     if (why != PL_OK)
         return source->listed ? pl_history_report(h, source->name, NULL, why) : PL_OK;
+    pl_audit_events_find_departures(&h->ready, r.admin);
     for (size_t i = 0; i < pl_admin_key(r.admin)->vaults; i++)
         PL_TRY(read_copy(&r, i));
     PL_TRY(report_refusals(&r));

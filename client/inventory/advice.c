@@ -10,6 +10,7 @@
 #include "client/vault_list/team.h"
 #include "platform/name.h"
 #include "policy/backup/backup.h"
+#include "private/holds.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -408,14 +409,8 @@ static pl_err publish(const struct pl_advice **out, struct pl_health *h, const s
     return PL_OK;
 }
 
-pl_err pl_health_advise(struct pl_health *h)
+static void advise_on_all(struct advisor *a, struct pl_health *h)
 {
-    struct advisor *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
-    const struct pl_advice **advice =
-        (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
-    PL_REQUIRE(a && advice, NO_MEMORY);
-    a->report = h;
-    pl_health_suspensions(h, add_problem, a);
     pl_health_overtaken(h, add_warning, a);
     advise_on_vaults(a);
     advise_on_hosts(a);
@@ -439,6 +434,21 @@ pl_err pl_health_advise(struct pl_health *h)
     pl_health_issuers(h, add_warning, a);
     pl_health_last_versions(h, add_warning, a);
     pl_health_deletions(h, add_warning, a);
+}
+
+pl_err pl_health_advise(struct pl_health *h)
+{
+    struct advisor *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
+    const struct pl_advice **advice =
+        (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
+    PL_REQUIRE(a && advice, NO_MEMORY);
+    a->report = h;
+    pl_health_suspensions(h, add_problem, a);
+    if (pl_inventory_caller_is_suspended(h))
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+               "you are suspended, so the vaults do not show you what the team has", "");
+    else
+        advise_on_all(a, h);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

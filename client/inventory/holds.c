@@ -53,6 +53,26 @@ bool pl_entry_missed_deletion(const struct pl_health_entry *e)
     return find_held(e) && t.deleted >= t.possible;
 }
 
+bool pl_inventory_is_frozen_by_hold(const struct pl_key_health *key)
+{
+    const struct pl_health_entry *e = (const void *)key;
+    const struct pl_tally t = pl_tally(e);
+    PL_EACH_HOLDER(c, e)
+        if (!c->held && strcmp(c->holder.state, "active") == 0)
+            return false;
+    return t.suspended && t.active;
+}
+
+bool pl_inventory_is_held(const struct pl_health *h, const uint8_t handle[static 16])
+{
+    for (size_t i = 0; i < h->entries; i++)
+        PL_EACH_PART(e, h->entry[i])
+            PL_EACH_HOLDER(c, e)
+                if (c->held && memcmp(c->holder.handle, handle, sizeof(c->holder.handle)) == 0)
+                    return true;
+    return false;
+}
+
 static const char *find_held_back(const struct pl_health_entry *item)
 {
     PL_EACH_PART(e, item)
@@ -81,6 +101,12 @@ const char *pl_inventory_held_back(const struct pl_health *h)
 }
 
 /* ---- Suspensions ----------------------------------------------------------------------------- */
+
+bool pl_inventory_caller_is_suspended(const struct pl_health *h)
+{
+    return h->records.too_few && h->holds.roster &&
+           pl_hold_set_suspension(&h->holds, h->summary.member);
+}
 
 static void say_suspended(struct pl_problem *p, const struct pl_hold *hold,
                           const struct pl_roster *roster)

@@ -2,6 +2,7 @@
 #include "client/inventory/holds.h"
 #include "client/inventory/owners.h"
 #include "client/place.h"
+#include "private/holds.h"
 #include "private/inventory.h"
 
 #include <string.h>
@@ -54,6 +55,8 @@ static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct p
     if (t->suspended && !t->active)
         return t->possible < e->total || needs_change(e) ? PL_VERDICT_DEGRADED
                                                          : PL_VERDICT_SUSPENDED;
+    if (pl_inventory_is_frozen_by_hold(&e->key))
+        return PL_VERDICT_DEGRADED;
     if (t->ready + t->hidden < e->need.to_use || h->witness_margin < 0)
         return PL_VERDICT_UNAVAILABLE;
     if (t->ready + t->hidden < e->total || *e->key.warning)

@@ -4,6 +4,7 @@
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "platform/name.h"
+#include "private/holds.h"
 
 #include <string.h>
 
@@ -315,6 +316,10 @@ static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
         say_deleted_in_part(p, e);
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");
+    else if (pl_inventory_is_frozen_by_hold(&e->key) && e->unfinished)
+        say(p, REPAIR,
+            "frozen; a vault has missed the freeze, but refuses every use, and an administrator's "
+            "repair freezes its copy too");
     else if (pl_entry_missed_restriction(e) && !e->unfinished)
         say(p, REPAIR,
             "a restriction has missed a vault, whose copy does not serve until an administrator's "

@@ -29,10 +29,19 @@ bool pl_requests_take(struct pl_health *h, const struct pl_value *v)
     return contents.n > 0;
 }
 
+static size_t count_older(const struct pl_waiting_info *all, const struct pl_waiting_info *r)
+{
+    size_t n = 0;
+    for (const struct pl_waiting_info *other = all; other < all + PL_WAITING_SLOTS; other++)
+        n += other->error == PL_OK &&
+             (other->date_s < r->date_s || (other->date_s == r->date_s && other < r));
+    return n;
+}
+
 const struct pl_waiting_info *pl_inventory_request(const struct pl_health *h, size_t i)
 {
     for (size_t slot = 0; h->requests && slot < PL_WAITING_SLOTS; slot++)
-        if (h->requests[slot].error == PL_OK && i-- == 0)
+        if (h->requests[slot].error == PL_OK && count_older(h->requests, &h->requests[slot]) == i)
             return &h->requests[slot];
     return NULL;
 }

@@ -3,6 +3,7 @@
 #include "client/records/kinds/losses.h"
 #include "client/vault_list/team.h"
 #include "policy/backup/unlock.h"
+#include "private/holds.h"
 #include "private/inventory.h"
 
 #include <limits.h>
@@ -110,6 +111,8 @@ pl_err pl_health_summarise(struct pl_health *h)
                     : h->records.too_few ? "too few vaults show the team's records"
                     : h->records.altered ? "a vault has a damaged record"
                                          : "";
+    if (pl_inventory_caller_is_suspended(h))
+        s->unreadable = "you are suspended";
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_key_health *item = &h->entry[i]->key;
         s->count[item->item_class][item->verdict]++;

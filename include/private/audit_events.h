@@ -37,7 +37,15 @@ struct pl_audit_events {
     struct pl_audit_event *event;
     size_t n;
     size_t silent_vaults; /* of the vault list; what they have logged is unknown */
+    struct pl_audit_departure {
+        uint8_t vault_id[32];
+        int64_t left_s;
+    } departure[PL_VAULTS_MAX]; /* the last vaults that have left the team, with their logs */
+    size_t departures;
 };
+
+/* Notes the vaults that have left, from the rosters of a key's anchor. */
+void pl_audit_events_find_departures(struct pl_audit_events *all, const struct pl_admin *admin);
 
 /* Copies an entry. `key` is the name to show. Of `info` it reads k, vaults and the id of the
  * entry's vault. NO_MEMORY, NO_SPACE. */
@@ -75,7 +83,7 @@ struct pl_audit_sentence {
     const char *vaults; /* "4 vaults agree" */
     const char *key;    /* its name; "" for a KV secret or a whole vault */
     size_t steps;
-    bool refused, approved, only_reads; /* the last: of metadata or a policy */
+    bool refused, approved, only_reads; /* the last: of metadata, a policy or a log */
     bool proved;                        /* so is every entry of the act and of its steps */
     bool doubtful; /* the vaults disagree, or a passkey may be cloned; the texts say how */
 };

@@ -45,6 +45,13 @@ pl_err pl_team_end_holds_on(bool *out_any, struct pl_team *team, struct pl_appro
 /* The name of a key that would serve with an outdated copy if the holds on keys ended, or NULL. It
  * is "" if that copy is unaccounted, or if a vault has not shown its copies. */
 const char *pl_inventory_held_back(const struct pl_health *inventory);
+/* Whether a hold keeps this copy from serving. */
+bool pl_inventory_is_held(const struct pl_health *inventory, const uint8_t handle[static 16]);
+/* Whether the key is frozen, and a hold stops every copy that has missed the freeze. */
+struct pl_key_health;
+bool pl_inventory_is_frozen_by_hold(const struct pl_key_health *key);
+/* Whether the inventory lacks the team's records because its caller is suspended. */
+bool pl_inventory_caller_is_suspended(const struct pl_health *inventory);
 
 /* Whether the team takes holds, and has the strict rules. */
 bool pl_team_takes_holds(const struct pl_team *team);

@@ -37,11 +37,11 @@ static pl_err append(void *arg, const struct pl_audit_sentence *s)
     return PL_OK;
 }
 
-static size_t silent_vaults;
+static struct pl_audit_events lacking; /* the logs that are unknown */
 
 static bool tells(const char *key, const struct logged *log, bool shows_steps, const char *wanted)
 {
-    struct pl_audit_events all PL_CLEANUP(pl_audit_events_free) = {.silent_vaults = silent_vaults};
+    struct pl_audit_events all PL_CLEANUP(pl_audit_events_free) = lacking;
     struct pl_descriptor_info info = {.k = 2, .vaults = 4};
     char told[4096] = "";
     const struct pl_audit_wording order = {
@@ -115,11 +115,43 @@ TEST(an_unproved_step_marks_its_event)
 
 TEST(a_silent_vault_does_not_disagree)
 {
-    silent_vaults = 1;
+    lacking.silent_vaults = 1;
     TELLS(LOG(AT("012", ANN("FREEZE", "freeze", ))), "ann froze the key k (3 vaults agree)+0\n");
     TELLS(LOG(AT("01", ANN("FREEZE", "freeze", ))),
           "!ann froze the key k (ONLY vaults 00000000, 01000000 logged it, of 4)+0\n");
-    silent_vaults = 0;
+    lacking.silent_vaults = 0;
+}
+
+TEST(a_vault_that_has_left_may_have_logged_only_what_came_before)
+{
+    lacking.departure[0] = (struct pl_audit_departure){.vault_id = {3}, .left_s = 1300};
+    lacking.departures = 1;
+    TELLS(LOG(AT("0", ANN("USE", "sign", )), AT("1", ANN("USE", "sign", .when_s = 600))),
+          "ann signed with the key k (vault 00000000)+0\n"
+          "!ann signed with the key k (ONLY vault 01000000 logged it, and the key needs 2)+0\n");
+    TELLS(LOG(AT("0", ANN("USE", "sign", )), AT("23", ANN("USE", "sign", .when_s = 200))),
+          "!ann signed with the key k (ONLY vault 00000000 logged it, and the key needs 2)+0\n"
+          "ann signed with the key k (2 vaults agree)+0\n");
+    lacking.departures = 0;
+}
+
+TEST(a_repair_completes_a_freeze)
+{
+    TELLS(LOG(AT("012", ANN("FREEZE", "freeze", )),
+              AT("3", BY("ben", "FREEZE", "freeze", .when_s = 600))),
+          "ann froze the key k (3 vaults agree)+0\n"
+          "ben froze the key k (vault 03000000)+0\n");
+    TELLS(LOG(AT("01", ANN("FREEZE", "freeze", )),
+              AT("3", BY("ben", "FREEZE", "freeze", .when_s = 600))),
+          "!ann froze the key k (ONLY vaults 00000000, 01000000 logged it, of 4)+0\n"
+          "!ben froze the key k (ONLY vault 03000000 logged it, of 4)+0\n");
+}
+
+TEST(an_approver_is_not_taken_for_the_requester)
+{
+    TELLS(LOG(AT("0123", BY("ben", "DELETE", "delete", .approved_by = "cy,ben"))),
+          "ben deleted the key k, approved by cy,ben; the log does not say who requested this (4 "
+          "vaults agree)+0\n");
 }
 
 TEST(disagreement_stands_out)

@@ -551,9 +551,10 @@ static int approve_named(struct tool_requests *r, const struct pl_waiting_list *
         const struct review v = review_of(r, found, NULL);
         return tool_flag(r->t, "decline") ? decline(&v) : review(&v);
     }
-    tool_fail_as(r->t, given, PL_FAIL(NAME_UNKNOWN),
-                 "this is neither a file nor the code of a waiting request; it may have been "
-                 "completed, renewed or removed, and `pleiad approve` shows what waits now");
+    tool_fail_as(
+        r->t, given, PL_FAIL(NAME_UNKNOWN),
+        "this is neither a file nor the code of a waiting request; it may have been "
+        "completed, removed or replaced by a newer one, and `pleiad approve` shows what waits now");
     return TOOL_REFUSED;
 }
 

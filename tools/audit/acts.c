@@ -112,6 +112,11 @@ static pl_err print_sentence(void *arg, const struct pl_audit_sentence *s)
     char when[PL_TIME_LEN + 1] = "", text[PL_AUDIT_SENTENCE_SIZE];
     const char *mark = "  ";
     enum tool_tint tint = TOOL_PLAIN;
+    screen->steps += s->steps;
+    if (s->only_reads && !s->doubtful && !screen->t->verbose) {
+        screen->steps++;
+        return PL_OK;
+    }
     if (s->doubtful || !s->proved) {
         mark = s->doubtful ? "! " : "? ";
         tint = s->doubtful ? TOOL_BAD : TOOL_WARN;
@@ -130,7 +135,6 @@ static pl_err print_sentence(void *arg, const struct pl_audit_sentence *s)
     else
         tool_line_text(&line, text);
     printf("%s\n", tool_tint(screen->t, TOOL_PLAIN));
-    screen->steps += s->steps;
     return ferror(stdout) ? PL_FAIL(OUTPUT) : PL_OK;
 }
 
@@ -148,8 +152,9 @@ static pl_err print_sentences(struct pl_audit_events *all, const struct pl_histo
     PL_TRY(e);
     PL_TRY(tool_out_end());
     if (screen.steps)
-        tool_note(t, "--verbose also lists the steps and reads of metadata in these events (%zu)",
-                  screen.steps);
+        tool_note(
+            t, "--verbose also lists the steps, and the reads of metadata, policies and logs (%zu)",
+            screen.steps);
     return PL_OK;
 }
 

@@ -1,4 +1,5 @@
 #include "tools/key_rows.h"
+#include "private/holds.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracked.h"
 
@@ -98,10 +99,12 @@ pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t, const struct
 pl_err tool_key_rows_add_tracked(struct tool_key_rows *r, const struct tool *t)
 {
     const struct pl_key_health *key;
-    bool unnamed = false;
+    bool unnamed = false, mixed = false;
+    for (size_t i = 0; tool_columns() && i < r->rows; i++)
+        mixed |= r->row[i].mixed;
     for (size_t i = 0; i < r->items; i++)
         unnamed |= !r->row_of[i];
-    if (!unnamed || !tool_takes_tracked(t))
+    if ((!unnamed && !mixed) || !tool_takes_tracked(t))
         return PL_OK;
     const pl_err e =
         tool_tracked_inventory(&r->tracked, t, (unsigned)tool_number(t, "deadline", 0));
@@ -116,6 +119,9 @@ pl_err tool_key_rows_add_tracked(struct tool_key_rows *r, const struct tool *t)
     for (size_t i = 0; (key = pl_health_key(r->tracked, i)); i++)
         if (key->outside && key->holders)
             add_row(r, key);
+    for (size_t i = 0; mixed && (key = pl_health_key(r->tracked, i)); i++)
+        for (size_t k = 0; pl_inventory_is_frozen_by_hold(key) && k < r->rows; k++)
+            r->row[k].frozen_by_hold |= strcmp(r->row[k].key->name, key->name) == 0;
     return PL_OK;
 }
 
@@ -132,7 +138,10 @@ static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
         return;
     }
     pl_hex(vault, PL_ARR(k->vault_id));
-    tool_cellf(tab, "%s%s", row->mixed ? "mixed" : k->state, tool_pending(row->pending));
+    const char *state = row->mixed ? "mixed" : k->state;
+    if (row->frozen_by_hold)
+        state = "frozen";
+    tool_cellf(tab, "%s%s", state, tool_pending(row->pending));
     tool_cellf(tab, "%llu", (unsigned long long)k->policy_version);
     if (row->key->holders == 1)
         tool_cellf(tab, "%.8s", vault);
@@ -156,7 +165,7 @@ static void custody_cells(struct tool_table *tab, const struct tool_key_row *row
         tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else
         tool_cell(tab, k->custody);
-    if (is_stopped(row) && is_brief)
+    if (is_brief && (is_stopped(row) || row->frozen_by_hold))
         tool_cell(tab, "-");
     else if (k->status == PL_HEALTH_UNAVAILABLE)
         tool_cell(tab, "unavailable");

@@ -4,9 +4,11 @@
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/deletions.h"
+#include "private/holds.h"
 #include "tools/cli/failures.h"
 #include "tools/cli/later.h"
 #include "tools/cli/screen.h"
+#include "tools/cli/tracked.h"
 #include "tools/key/expiry.h"
 
 #include <stdlib.h>
@@ -104,6 +106,32 @@ static int owned_status(struct tool *t, struct tool_seats *s)
     return conclude(&e, t, &s->j) ? TOOL_REFUSED : tool_seats_done(t, &s->j, e);
 }
 
+/* A vault describes a copy as active although a hold stops it. Only its inventory shows that. */
+static void mark_held_copies(struct tool *t, struct tool_seats *s)
+{
+    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_report *r = &s->j.report;
+    bool is_stopped = false;
+    for (size_t i = 0; i < r->vaults; i++)
+        is_stopped |= *r->vault[i].state && strcmp(r->vault[i].state, "active") != 0;
+    if (!is_stopped || !tool_columns() || t->json || !pl_team_is_folder(tool_home_name(t)) ||
+        tool_job_who(t, TOOL_APP) != TOOL_OWNER)
+        return;
+    for (size_t i = 0; i < r->vaults; i++) {
+        if (strcmp(r->vault[i].state, "active") != 0)
+            continue;
+        if (!inventory && tool_tracked_inventory(&inventory, t, 0) != PL_OK)
+            return;
+        if (!pl_inventory_is_held(inventory, pl_admin_key(s->admin)->vault[i].handle))
+            continue;
+        memcpy(r->vault[i].state, PL_ADMIN_HELD, sizeof(PL_ADMIN_HELD));
+        tool_note(t,
+                  "the vault at %s has missed a change of this key, and refuses every use; "
+                  "`pleiad status` gives the remedy",
+                  r->vault[i].endpoint);
+    }
+}
+
 int tool_key_status(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.name = tool_text(t, "name"),
@@ -123,6 +151,8 @@ int tool_key_status(struct tool *t)
         tool_note(t, "cannot tell whether a policy change is unfinished: %s", pl_error_text(e));
     const struct pl_recover_order o = tool_seats_order(t, &s);
     e = pl_keys_status(s.j.app, &o, &s.j.report);
+    if (e == PL_OK)
+        mark_held_copies(t, &s);
     if (conclude(&e, t, &s.j))
         return TOOL_REFUSED;
     if (s.j.report.vaults)

@@ -1,7 +1,9 @@
 /* pleiad status: the inventory on one screen. */
 #include "pleiad/restore.h"
+#include "private/holds.h"
 #include "private/cleanup.h"
 #include "private/inventory.h"
+#include "private/summary.h"
 #include "tools/cli/requests.h"
 #include "tools/cli/screen.h"
 #include "tools/status/status.h"
@@ -223,20 +225,51 @@ static void print_custodies(const struct tool *t, const struct pl_health *h)
         printf("%-10s--verbose shows the other keys.\n", "");
 }
 
-static void print_requests(const struct pl_health *h)
+/* The first change that a request makes to the team, as its summary says it below the heading.
+ * Returns false if the request cannot be read. */
+static bool name_team_change(char out[static 96], const struct tool_requests *r,
+                             const struct pl_waiting_list *all, const struct pl_waiting_info *info)
+{
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_waiting *w = NULL;
+    size_t n;
+    for (size_t i = 0; i < all->n; i++)
+        if (memcmp(pl_waiting_about(all->at[i])->id, info->id, sizeof(info->id)) == 0)
+            w = all->at[i];
+    if (!w || pl_waiting_load(w, r->keys.hsm, r->team) != PL_OK || !pl_waiting_roster(w) ||
+        pl_roster_change_summary(&text, pl_waiting_roster(w)) != PL_OK)
+        return false;
+    const char *summary = pl_hsm_result_bytes(text, &n), *end = summary + n;
+    const char *heading_end = memchr(summary, '\n', n);
+    if (!heading_end || heading_end + 1 == end)
+        return false;
+    (void)snprintf(out, 96, "%.*s", (int)(end - heading_end - 1), heading_end + 1);
+    out[strcspn(out, "\n")] = '\0';
+    return true;
+}
+
+static void print_requests(struct tool *t, const struct pl_health *h)
 {
     const struct pl_waiting_info *request;
+    struct tool_requests r PL_CLEANUP(tool_requests_end) = {0};
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     char subject[96];
     size_t n = 0;
-    for (; (request = pl_inventory_request(h, n)); n++)
-        printf("%-10s%s from %s: %s%s\n", n ? "" : "Requests", request->code, request->requester,
-               tool_request_subject(subject, request),
-               request->in_force ? ", which is approved but unfinished" : "");
+    if (tool_columns() && pl_inventory_request(h, 0) && tool_requests_begin(&r, t) == PL_OK)
+        (void)!pl_waiting_list(&all, r.keys.hsm); /* without it, the changes have no names */
+    for (; (request = pl_inventory_request(h, n)); n++) {
+        const bool is_named =
+            !request->keys && !request->in_force && name_team_change(subject, &r, &all, request);
+        tool_line_end(begin_row(n ? "" : "Requests"), "%s from %s: %s%s", request->code,
+                      request->requester,
+                      is_named ? subject : tool_request_subject(subject, request),
+                      request->in_force ? ", which is approved but unfinished" : "");
+    }
     if (n)
         printf("%-10s%s for `pleiad approve`.\n", "", n == 1 ? "It waits" : "They wait");
 }
 
-static void print_rows(const struct tool *t, const struct pl_health *h)
+static void print_rows(struct tool *t, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
@@ -247,7 +280,7 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
     print_owners(h);
     if (*s->team)
         print_team(s);
-    print_requests(h);
+    print_requests(t, h);
     print_custodies(t, h);
 }
 
@@ -294,7 +327,8 @@ static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *
         return tool_json(t, text);
     }
     print_headline(t, s);
-    if (*s->member || !*s->team) /* the vaults show anybody else too little to count */
+    /* The vaults show an outsider or a suspended member too little to count. */
+    if ((*s->member || !*s->team) && !pl_inventory_caller_is_suspended(h))
         print_rows(t, h);
     PL_TRY(*s->losses ? print_losses(t, u, s->losses) : PL_OK);
     print_advice(t, s);

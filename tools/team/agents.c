@@ -182,7 +182,7 @@ static int add_argument(struct tool_agents *a, const char *argument)
     if (tool_team_kind(a->team, name) && !is_agent(a->team, name) &&
         !pl_team_has_own_policies(a->team->team, name))
         return tool_usage(t, "%s is already a member or a group; give the agent a new name", name);
-    const pl_err e = pl_public_key_read(spki, &n, key + 1);
+    const pl_err e = tool_colleague_key(t, spki, &n, key + 1);
     if (e != PL_OK)
         return tool_use_fail(t, key + 1, e);
     return tool_agents_add(a, name, (struct pl_bytes){spki, n});

@@ -53,7 +53,7 @@ static int add_member(struct tool *t, struct tool_team *team, const char *argume
     const char *key = strchr(argument, '='), *group;
     size_t n = 0;
     snprintf(name, sizeof(name), "%.*s", (int)strcspn(argument, "="), argument);
-    const pl_err e = key ? pl_public_key_read(spki, &n, key + 1) : PL_OK;
+    const pl_err e = key ? tool_colleague_key(t, spki, &n, key + 1) : PL_OK;
     int code = e == PL_OK ? read_document(t, &passkey, tool_text(t, "passkey"))
                           : tool_use_fail(t, key + 1, e);
     if (code < 0 && key)

@@ -46,6 +46,10 @@ int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct to
 /* The public half of a maintainer's second key, which is generated unless its file exists. */
 PL_CHECKED pl_err tool_auditor_key(struct pl_bytes *out,
                                    uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX], const char *path);
+/* pl_public_key_read() for another person's key. It warns of a private key in PEM. */
+PL_CHECKED pl_err tool_colleague_key(const struct tool *t,
+                                     uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n,
+                                     const char *name);
 /* Says so if the member has this key already, as when an old file is mistaken for a new one. */
 void tool_note_unchanged_key(const struct tool *t, const struct tool_team *team, const char *name,
                              struct pl_span spki);

@@ -41,7 +41,7 @@ static int add_admin(struct founders *f, struct tool *t, const char *argument)
         repeated |= strcmp(name, f->name[i]) == 0;
     if (repeated)
         return tool_usage(t, "%s is named twice; --admin names each of the others once", name);
-    const pl_err e = pl_public_key_read(f->key[f->n], &n, equals + 1);
+    const pl_err e = tool_colleague_key(t, f->key[f->n], &n, equals + 1);
     if (e != PL_OK)
         return tool_use_fail(t, equals + 1, e);
     add_change(f, PL_TEAM_CHANGE(.member = name, .role = "admin", .key = {f->key[f->n], n}));

@@ -1,10 +1,13 @@
 /* The replies that an administrator has collected, and what they add to the next roster. */
 #include "private/archive.h"
+#include "platform/input/input.h"
 #include "platform/name.h"
+#include "tools/cli/input.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 enum { DEFAULT_CUSTODIAN_QUORUM = 2 };
 
@@ -39,6 +42,22 @@ pl_err tool_auditor_key(struct pl_bytes *out, uint8_t spki[static PL_PUBLIC_KEY_
     out->p = spki;
     PL_TRY(tool_exists(path) ? PL_OK : tool_key_new(path));
     return pl_public_key_read(spki, &out->n, path);
+}
+
+pl_err tool_colleague_key(const struct tool *t, uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX],
+                          size_t *out_n, const char *name)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct stat st;
+    PL_TRY(pl_public_key_read(spki, out_n, name));
+    if (stat(name, &st) == 0 && S_ISREG(st.st_mode) &&
+        tool_document_read(&file, name, (size_t)st.st_size) == PL_OK &&
+        pl_text_from(pl_wr_span(&file), "PRIVATE KEY-----").n)
+        tool_note(t,
+                  "warning: %s is a private key, and only the public key is needed; if it has left "
+                  "its owner's computer, they should replace it",
+                  name);
+    return PL_OK;
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */

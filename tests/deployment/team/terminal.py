@@ -2,8 +2,9 @@
 """What a person sees on a terminal: the audit's sentences, brief results, true states, and help and tables that fit."""
 import glob
 import re
+import time
 
-from harness.reference import Reference, constellation, end, ok, play
+from harness.reference import Reference, constellation, end, ok, play, said
 from harness.waiting import Typed, approve, ask
 
 LONG_PATH = 'secret/' + 'folder/' * 27 + 'name'
@@ -39,7 +40,7 @@ def audit(team):
         team.does('agent1', 'kv', 'put', path, input='{"a": "b"}')
     for selection in ('--all',), ('--key', 'release'):
         lines = screen(team, 200, 'audit', 'read', *selection)
-        told = [re.sub(r' \(.*', '', line[24:]) for line in lines if 'key release' in line and ' read the ' not in line]
+        told = [re.sub(r' \(.*', '', line[24:]) for line in lines if 'key release' in line]
         ok(f'{selection[0]} has one row for each event', told == [
             'ann created the key release', 'ann signed with the key release', 'ann froze the key release'], lines)
         ok('within 100 columns, and without doubts', fits(lines, 100) and '!' not in {line[0] for line in lines}, lines)
@@ -120,6 +121,62 @@ def missed_vault(team):
        len(lines) == 2 and re.match(r'pleiad: vault \w+ has not confirmed this', lines[0]), lines)
 
 
+def alarms(team, *selection):
+    return [line for line in screen(team, 100, 'audit', 'read', *selection) if line.startswith('!')]
+
+
+def missed_freeze(team):
+    team.does('ann', 'dev', 'up')
+    team.does('ann', 'repair', '--all')
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'cold')
+    constellation.stop(min(constellation.holders('cold')))
+    team.does('cy', 'key', 'freeze', '--key', 'cold')
+    ok('a stopped vault raises no alarm in the audit', not (rows := alarms(team, '--key', 'cold')), rows)
+    team.does('ann', 'dev', 'up')
+    table = '\n'.join(shown(team, 'key', 'status', '--key', 'cold'))
+    ok('the copy that has missed a freeze is shown as held', ' held ' in table and ' active ' not in table, table)
+    row, = (line for line in shown(team, 'key', 'list') if line.startswith('cold'))
+    ok('the list shows the key as frozen', ' frozen ' in row and 'unavailable' not in row, row)
+    ok('the status says that the key is frozen', team.status()['status'] == 'degraded' and
+       'cold: frozen; a vault has missed the freeze' in team.at('ann', 'status').stdout, team.status()['advice'])
+    text = said(team.at('maintainer', 'maintain', '--once', '--backup', 'backups'))
+    ok('the maintainer reports that, and tries no freeze', 'has missed' in text and 'DENIED' not in text, text)
+    text = said(team.at('ann', 'audit', 'compare', '--key', 'cold'))
+    ok('a comparison fails, and gives the remedy', 'AUDIT_DIFFER' in text and 'pleiad repair' in text, text)
+    team.does('ann', 'repair', '--all')
+    done = team.at('ann', 'audit', 'compare', '--key', 'cold')
+    ok("another administrator's repair makes the logs agree", done.returncode == 0, said(done))
+
+
+def lost_vault(team):
+    team.does('ann', 'dev', 'up', '--replace', '2')
+    ok('a vault that has left raises no alarm in the audit',
+       not (rows := alarms(team, '--all') + alarms(team, '--key', 'cold')), rows)
+
+
+def suspended_caller(team):
+    text = team.at('agent2', 'status').stdout
+    ok('the status tells a suspended member so, and gives no other advice',
+       'you are suspended' in text and not re.search('Run|too few|unaccounted', text), text)
+
+
+def private_key(team):
+    team.does('ann', 'identity', 'new', '--out', 'hal.pem')
+    for file, warns in ('hal.pem', True), ('hal.pem.pub', False):
+        done = team.at('ann', 'team', 'add', f'hal={file}', '--out', team.new_name('request'))
+        ok(f'{file} is accepted, with a warning only if it is private',
+           done.returncode == 0 and ('is a private key' in done.stderr) == warns, said(done))
+
+
+def waiting_changes(team):
+    team.at('ann', 'team', 'add', 'hal=hal.pem.pub')
+    time.sleep(1)  # a request's date has whole seconds
+    team.at('ann', 'team', 'remove', 'agent1')
+    lines = shown(team, 'status')
+    ok('the status names each waiting change, the oldest first',
+       re.findall(r' from ann: (\w+ \w+)', '\n'.join(lines)) == ['Add hal', 'Remove agent1'], lines)
+
+
 def help_pages(team):
     nouns = re.findall(r'^  pleiad (\S+)', team.does('ann', '--help', '--all'), re.M)
     commands = [[], ['--all']] + [[noun] for noun in nouns]
@@ -145,6 +202,11 @@ def test():
     results(team)
     states(team)
     missed_vault(team)
+    missed_freeze(team)
+    lost_vault(team)
+    private_key(team)
+    suspended_caller(team)
+    waiting_changes(team)
 
 
 play(test, end)
