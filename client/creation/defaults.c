@@ -1,6 +1,7 @@
 /* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
 #include "client/admin/admin.h"
 #include "client/creation/create.h"
+#include "client/holds/holds.h"
 #include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
@@ -53,21 +54,28 @@ static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *
 /* ---- Size ------------------------------------------------------------------------------------ */
 
 /* How many members beyond its threshold a key needs to tolerate as many failures as vaults that
- * witness each other do. Wrapping takes one member more than the threshold. */
+ * witness each other do. Wrapping and ECDSA take one member more than the threshold. */
 static size_t spares_needed(enum pl_key_type type, size_t vaults)
 {
     const size_t failures = vaults ? least((vaults - 1) / 3, FAILURES_MAX) : 0;
-    return failures + (type == PL_KEY_AES256_GCM);
+    return failures + (type == PL_KEY_AES256_GCM || type == PL_KEY_P256);
 }
 
 /* Each member spends an approval for itself, so it is good for one use only if any two sets of k
- * members overlap. Returns the number of members with which they do, or 0 if that key would
- * tolerate fewer failures than its vaults, or the deployment does not size keys for approvals. */
+ * members overlap. Two honest members and a compromised one make a P-256 signature. */
+static size_t most_members_for_one_use(enum pl_key_type type, size_t k)
+{
+    return 2 * k - 1 + (type == PL_KEY_P256);
+}
+
+/* Returns a number of members with which an approval is one use, or 0 if that key would tolerate
+ * fewer failures than its vaults, or the deployment does not size keys for approvals. */
 static size_t members_for_approvals(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
                                     size_t k)
 {
     const size_t spares = spares_needed(type_of(spec), hsm->places);
-    const size_t n = least(least(2 * k - 1, k + most(spares, SPARE_MEMBERS)), hsm->places);
+    const size_t wanted = least(k + most(spares, SPARE_MEMBERS), hsm->places);
+    const size_t n = least(most_members_for_one_use(type_of(spec), k), wanted);
     const bool fits =
         n >= k + spares && n >= spec->vendors && pl_threshold_check(type_of(spec), k, n) == PL_OK;
     return fits && pl_hsm_prefers_threshold(hsm) && has_approved_uses(hsm, spec) ? n : 0;
@@ -81,7 +89,8 @@ size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *sp
     if (n)
         return n;
     n = least(k + SPARE_MEMBERS, vaults);
-    while (type == PL_KEY_AES256_GCM && n < least(k + spares_needed(type, vaults), vaults) &&
+    while ((type == PL_KEY_AES256_GCM || type == PL_KEY_P256) &&
+           n < least(k + spares_needed(type, vaults), vaults) &&
            pl_threshold_check(type, k, n + 1) == PL_OK)
         n++;
     return n;
@@ -98,12 +107,28 @@ static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_
            !(profiles.n && memchr(profiles.p, '"', profiles.n));
 }
 
-static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+static bool default_applies(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
-    if (!is_shared_by_default(type_of(spec)) || spec->exportable || spec->replicas || spec->vault ||
-        lacks_vaults(hsm) || template_lacks_vaults(hsm, spec) ||
-        (is_application && !pl_hsm_prefers_threshold(hsm)))
+    return !spec->exportable && !spec->replicas && !spec->vault && !lacks_vaults(hsm) &&
+           !template_lacks_vaults(hsm, spec) && (!is_application || pl_hsm_prefers_threshold(hsm));
+}
+
+/* A team can extend its default to P-256. While that setting is unknown, no key is created. */
+static pl_err follow_p256_setting(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+{
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    if (!pl_hsm_prefers_threshold(hsm) || !default_applies(hsm, spec) || spec->fault_check)
+        return PL_OK;
+    PL_TRY(pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm}));
+    if (pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_P256), "true"))
+        spec->threshold = PL_ECDSA_THRESHOLD;
+    return PL_OK;
+}
+
+static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    if (!is_shared_by_default(type_of(spec)) || !default_applies(hsm, spec))
         return 0;
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
@@ -116,6 +141,11 @@ static pl_err check_options(const struct pl_hsm_key_spec *spec)
         return pl_hsm_explain(
             PL_FAIL(KEY_THRESHOLD),
             "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
+    if (spec->fault_check && type_of(spec) == PL_KEY_P256)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "no member can verify its part of a P-256 signature, so the client "
+                              "verifies each result; leave out --fault-check, or give "
+                              "--threshold 1");
     if (spec->replicas || spec->vault)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a threshold key has members instead of replicas or one vault; give "
@@ -129,6 +159,8 @@ pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, b
     const bool possible = pl_type_has_threshold(type) && !(imports && type == PL_KEY_AES256_GCM);
     if (possible && !spec->threshold)
         spec->threshold = default_threshold(hsm, spec);
+    if (type == PL_KEY_P256 && !spec->threshold)
+        PL_TRY(follow_p256_setting(spec, hsm));
     if (spec->threshold <= 1) {
         spec->threshold = 0;
         return spec->members || spec->vendors
@@ -153,6 +185,8 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
         return "its type has no threshold form";
     if (spec->threshold || spec->replicas || spec->vault)
         return "a whole key was requested";
+    if (key->fault_check && key->type == PL_KEY_P256)
+        return "only a whole P-256 key can check its signatures for faults";
     if (!is_shared_by_default(key->type))
         return "its type makes threshold keys only with --threshold";
     if (lacks_vaults(key->hsm))
@@ -177,15 +211,20 @@ static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key 
                  key->replicas, why_whole(key, spec));
 }
 
-static bool has_disjoint_sets(unsigned k, unsigned n) { return n >= 2 * k; }
-
-static void say_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
+static void say_reusable(char out[static PL_CAVEAT_BYTES], enum pl_key_type type, unsigned k,
+                         unsigned n)
 {
-    snprintf(out, PL_CAVEAT_BYTES,
-             "one approval is not one use of this key: a dishonest caller can spend it %u "
-             "times, each with %u other members; a threshold above half of the members "
-             "prevents that",
-             n / k, k);
+    if (type == PL_KEY_P256)
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "one approval is not one use of this key: with one compromised member, a "
+                 "dishonest caller can spend it %u times; a key with four members prevents that",
+                 (n - 1) / k);
+    else
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "one approval is not one use of this key: a dishonest caller can spend it %u "
+                 "times, each with %u other members; a threshold above half of the members "
+                 "prevents that",
+                 n / k, k);
 }
 
 /* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
@@ -199,16 +238,22 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
         snprintf(out, PL_CAVEAT_BYTES,
                  "this key needs all %u of its members%s; it takes a key with %u members, on as "
                  "many vaults, to tolerate a failure",
-                 n, needed > k ? " to encrypt" : "", n + 1);
-    else if (has_disjoint_sets(k, n) && has_approved_uses(key->hsm, spec))
-        say_reusable(out, k, n);
+                 n, key->type == PL_KEY_AES256_GCM ? " to encrypt" : "", n + 1);
+    else if (n > most_members_for_one_use(key->type, k) && has_approved_uses(key->hsm, spec))
+        say_reusable(out, key->type, k, n);
+}
+
+static void add_caveat(struct pl_wr *w, const char *text)
+{
+    pl_wr_str(w, w->n && *text ? "; " : "");
+    pl_wr_str(w, text);
 }
 
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
                          struct pl_hsm_result **out)
 {
     struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_CAVEAT_BYTES);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)3 * PL_CAVEAT_BYTES);
     char text[PL_CAVEAT_BYTES] = "";
     *out = NULL;
     pl_hsm_enter();
@@ -217,19 +262,22 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
         say_shared(text, key, &s);
     else if (key->hsm->default_threshold > 1)
         say_whole(text, key, &s);
-    pl_wr_str(&w, text);
+    if (key->threshold && key->type == PL_KEY_P256)
+        add_caveat(&w,
+                   "threshold P-256 is experimental: its protocol has no published proof and no "
+                   "outside review");
+    add_caveat(&w, text);
     if (key->vacancies) {
         snprintf(text, sizeof(text),
-                 "%sthis key has only %zu of its %zu members, because too few vaults could take "
+                 "this key has only %zu of its %zu members, because too few vaults could take "
                  "part; run `pleiad repair --all` once they serve again",
-                 w.n ? "; " : "", key->replicas, key->replicas + key->vacancies);
-        pl_wr_str(&w, text);
+                 key->replicas, key->replicas + key->vacancies);
+        add_caveat(&w, text);
     }
     if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
         !pl_app_name_split(NULL, key->name)) {
-        pl_wr_str(&w, w.n ? "; " : "");
-        pl_wr_str(&w, "the team has no record of this key, so nobody repairs it; give its "
-                      "descriptor to `pleiad key track`");
+        add_caveat(&w, "the team has no record of this key, so nobody repairs it; give its "
+                       "descriptor to `pleiad key track`");
     }
     return w.n ? pl_result_of(out, &w, 0) : PL_OK;
 }
@@ -248,7 +296,7 @@ bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admi
     if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
         return false;
     const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
-    if (has_disjoint_sets(k, n) && (added & pl_type_row(d.type)->uses))
-        say_reusable(out, k, n);
+    if (n > most_members_for_one_use(d.type, k) && (added & pl_type_row(d.type)->uses))
+        say_reusable(out, d.type, k, n);
     return *out != '\0';
 }

@@ -45,6 +45,8 @@ struct pl_hsm {
     _Atomic unsigned default_replicas;  /* of new typed keys, from the folder; 0: none */
     _Atomic unsigned default_threshold; /* likewise */
     pl_hsm_faulty *faulty;
+    pl_hsm_suspected *suspected; /* may be NULL */
+    void *suspected_arg;
     void *faulty_arg;
     struct pl_busy_choice *busy_choice; /* for client/threshold/busy.c; may be NULL */
 

@@ -162,7 +162,7 @@ def test_drawing():
     pairs = len(THINGS) * len(restriction_plans.OUTAGES)
     outages = [restriction_plans.main_kind(seed) for seed in range(1, pairs + 1)]
     ok('the first six seeds of --restrictions have every outage', set(outages[:6]) == set(restriction_plans.OUTAGES))
-    ok(f'and {pairs} seeds give each kind of thing each outage',
+    ok('and the first seeds give each kind of thing each outage once',
        len({(seed % len(THINGS), outage) for seed, outage in enumerate(outages, 1)}) == pairs)
     ok('the setting `checks all` has every check', set(CHECKING['all'].invariants) == set(CHECKS))
 

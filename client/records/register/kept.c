@@ -15,7 +15,8 @@
 #include <string.h>
 #include <time.h>
 
-/* The file keeps judgements of pins, so each new kind of descriptor needs a new version. */
+/* The file has its writer's judgement of each pin, and a program doubts the pins of a key whose
+ * descriptor it cannot read. Raise this number with each new kind of descriptor. */
 #define MAGIC "pleiad-listing-2\n"
 
 enum {
