@@ -7,6 +7,7 @@
 #include "client/place.h"
 #include "client/records/kinds/application.h"
 #include "client/records/sync/sync.h"
+#include "client/shares/resharer.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -567,6 +568,19 @@ static pl_err own_grant(struct split *s)
 
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
 
+static pl_err require_resharer(const struct split *s, const struct pl_policy *p)
+{
+    const struct pl_roster_member *maker = pl_anchor_member(s->o.anchor, s->w.app);
+    if (!maker || pl_find_resharer(p, pl_anchor_roster(s->o.anchor), maker->name))
+        return PL_OK;
+    pl_app_say(s->w.app,
+               "nobody could repair this unlinkable secret, because its policy lets neither you "
+               "nor an administrator read it; add one of you as a reader, or leave out "
+               "--unlinkable",
+               "");
+    return PL_FAIL(CALL_ARGUMENT);
+}
+
 /* A team has no grants: its vaults decide who may create a key, and an approved policy takes the
  * place of the grant's file. */
 static pl_err team_policy(struct split *s)
@@ -588,6 +602,8 @@ static pl_err team_policy(struct split *s)
     PL_TRY(e);
     PL_REQUIRE(s->o.auto_migrate || s->o.grant || !pl_policy_lifecycle(p)->release.by,
                POLICY_MIGRATES);
+    if (s->resplit.unlinkable && s->resplit.generation == 0)
+        PL_TRY(require_resharer(s, p));
     s->own_grant = pl_text_copy(pl_wr_span(&text));
     PL_REQUIRE(s->own_grant, NO_MEMORY);
     return PL_OK;

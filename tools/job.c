@@ -94,6 +94,7 @@ struct tally {
     size_t silent;  /* of those: the vault did not answer */
     size_t refused; /* of those: the vault answered, and would answer the same again */
     size_t denied;  /* of those: for lack of permission */
+    size_t bare;    /* of those: without a reason, as when a vault lacks the key */
 };
 
 static struct tally count_failures(const struct pl_report *r)
@@ -109,6 +110,7 @@ static struct tally count_failures(const struct pl_report *r)
         n.silent += pl_code_is_silence(code);
         n.refused += refused;
         n.denied += refused && pl_code_class(code) == PL_C_DENIED;
+        n.bare += code == PL_E_DENIED && !*v->detail;
     }
     return n;
 }
@@ -148,13 +150,19 @@ static size_t vaults_needed(const struct tool *t, const struct tool_job *j, enum
 static int fail_at_some(const struct tool *t, const struct pl_report *r, const char *what, pl_err e,
                         const char *detail)
 {
+    const struct tally n = count_failures(r);
     char outage[PL_OUTAGE_SIZE];
     if (!*detail && is_outage(outage, r))
         tool_fail_as(t, what, e, "%s, and run the command again", outage);
+    else if (!*detail && n.bare == n.failed && n.failed < r->vaults)
+        tool_fail_as(t, what, e,
+                     "failed at %zu of %zu vaults, which may lack the key, as a new vault does "
+                     "until a repair; run `pleiad repair --all`",
+                     n.failed, r->vaults);
     else
         tool_fail_as(t, what, e,
                      "failed at %zu of %zu vaults (see above); run the command again to retry%s%s",
-                     count_failures(r).failed, r->vaults, *detail ? ": " : "", detail);
+                     n.failed, r->vaults, *detail ? ": " : "", detail);
     return TOOL_UNREACHABLE;
 }
 

@@ -399,7 +399,7 @@ static pl_err check_entitled(struct pl_reshare *r)
     if (unlinkable) /* it would show each vault the vouchers of the other holders */
         return refuse(r, PL_FAIL(DESCRIPTOR_KIND),
                       "an application cannot reshare an unlinkable secret",
-                      "have a member of the team who may read it reshare it");
+                      "have an administrator who may read it reshare it");
     return refuse(
         r, PL_FAIL(TEAM_CONSENT), "the key's policy is not the one that the team approved",
         pl_roster_has_annex(pl_anchor_roster(r->o.anchor))

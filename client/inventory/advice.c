@@ -316,6 +316,7 @@ static void advise_on_items(struct advisor *a)
         PL_EACH_PART(e, h->entry[i]) {
             if (!pl_problem_of(&p, e))
                 continue;
+            pl_problem_name_resharer(&p, a->report, e);
             const size_t n = strlen(p.text);
             (void)snprintf(p.text + n, sizeof(p.text) - n, "%s", pl_lost_remedy(h->hsm, e));
             add(a, h->entry[i]->key.name, p);

@@ -147,7 +147,8 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
     const size_t n = strlen(what);
     if (left < e->total && e->unlinkable && !t.deleted)
         (void)snprintf(what + n, sizeof(what) - n,
-                       "; it is unlinkable, so somebody who may read it must reshare it");
+                       "; it is unlinkable, so its maker or an administrator must read and reshare "
+                       "it");
     if (pl_entry_rebuilds_any(e) && !e->unfinished)
         say_rebuildable(p, e, what);
     else

@@ -19,4 +19,9 @@ say(struct pl_problem *p, const char *command, const char *format, ...)
     (void)snprintf(p->command, sizeof(p->command), "%s", command);
 }
 
+/* If the problem leaves an unlinkable secret to its maker, names somebody whom its policy lets
+ * reshare it instead, or else the remedy. It asks a holder for that policy. */
+void pl_problem_name_resharer(struct pl_problem *p, struct pl_health *h,
+                              const struct pl_health_entry *e);
+
 #endif

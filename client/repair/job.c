@@ -1,5 +1,8 @@
 #include "client/repair/job.h"
 #include "client/inventory/lost.h"
+#include "client/shares/resharer.h"
+#include "client/split.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -87,6 +90,38 @@ static void name_loss(struct pl_left *left, const struct job *j, const struct pl
                          : ", and otherwise `pleiad repair --key KEY --give-up` gives it up");
 }
 
+/* Whether the secret is unlinkable, and this member may not read it or may not write its record. */
+static bool needs_other_resharer(struct pl_custody *c, const struct pl_left *left)
+{
+    bool reads = false;
+    if (!c->record || !pl_descriptor_is_unlinkable(&c->stored.d))
+        return false;
+    PL_EACH_COPY(copy, &c->plan)
+        reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
+    return left->obstacle == PL_LEFT_NOT_OWNER ||
+           (left->failed == PL_DO_RESHARE && pl_err_code(left->error) == PL_E_DENIED && !reads);
+}
+
+/* A repair of one key has no inventory, and so does not know the maker. */
+static void report_resharer(struct job *j, struct pl_custody *c, const struct pl_left *left)
+{
+    const struct pl_policy *policy = NULL;
+    const char *maker = j->item ? j->item->key.maker : NULL;
+    PL_EACH_COPY(copy, &c->plan)
+        if (maker && !policy && copy->role == PL_ROLE_HOLDER)
+            policy = pl_location_of(c, copy)->seen.policy;
+    const char *resharer =
+        policy ? pl_find_resharer(policy, pl_anchor_roster(c->run->anchor), maker) : NULL;
+    char text[PL_DETAIL_SIZE];
+    snprintf(text, sizeof(text),
+             "it lacks a share, so its maker or an administrator must read and reshare it; %s%s",
+             resharer ? "run `pleiad repair --all` as "
+             : policy ? "none of them may read it, so " PL_NO_RESHARER_REMEDY
+                      : "an administrator's `pleiad status` says who can",
+             resharer ? resharer : "");
+    pl_job_report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
+}
+
 /* A vault that is silent is an obstacle in several parts of the plan. */
 void pl_job_report_left(struct job *j, struct pl_custody *c)
 {
@@ -98,9 +133,13 @@ void pl_job_report_left(struct job *j, struct pl_custody *c)
         for (unsigned earlier = 0; earlier < part; earlier++)
             fresh &= !left[earlier].error || strcmp(left[earlier].text, left[part].text) != 0;
         snprintf(what, sizeof(what), "cannot %s: ", pl_action_verb(left[part].failed));
-        if (fresh && left[part].failed)
+        if (!fresh)
+            continue;
+        if (needs_other_resharer(c, &left[part]))
+            report_resharer(j, c, &left[part]);
+        else if (left[part].failed)
             pl_job_report_error(j, what, &left[part]);
-        else if (fresh)
+        else
             pl_job_report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
     }
 }

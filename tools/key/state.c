@@ -155,9 +155,10 @@ int tool_key_status(struct tool *t)
         mark_held_copies(t, &s);
     if (conclude(&e, t, &s.j))
         return TOOL_REFUSED;
-    if (s.j.report.vaults)
+    const int outcome = tool_seats_done(t, &s.j, e);
+    if (s.j.report.vaults) /* last, since a registry's failure would replace the app's detail */
         tool_warn_of_expiry(t, &s.j);
-    return tool_seats_done(t, &s.j, e);
+    return outcome;
 }
 
 /* ---- Changing it ----------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A team's unlinkable secret: what its vaults are told, and what it gives up. TAP.
 
-    unlinkable.py life | limits | released PLEIAD
+    unlinkable.py life | limits | readers | released PLEIAD
 
 The vaults are those of $WITNESS_VAULT, which write down all that they receive and log. PLEIAD is the command of 0.4.0.
 """
@@ -25,7 +25,7 @@ RELEASED = os.path.realpath(sys.argv[-1])
 TAG_BYTES = 8  # A hold has only the start of each handle.
 CHECKPOINT = re.compile(rb'old \d+\n([\w+/=]+\n)*\npleiad/vault/([^\n]+\n)+\n|\xe2\x80\x94 pleiad/[^\n]+\n|'
                         rb'/witness/[^\n]+\n')
-NEEDS_READER = 'somebody who may read it must reshare it'
+NEEDS_READER = 'its maker or an administrator must read and reshare it'
 
 
 class Witnessed(Team, WithVaults):
@@ -252,6 +252,43 @@ def limits(team):
        said(done))
     ok('the status asks for a repetition', 'repeat `pleiad key delete`' in str(team.advice('db')), team.advice('db'))
     works('which succeeds', team.by_quorum('key', 'delete', '--key', 'db'))
+
+
+def readers(team):
+    """Ann makes secrets that she may not read. Dee is no administrator."""
+    def split(name, *clients):
+        options = [word for client in clients for word in ('--client', client)]
+        file = write(name + '.json', team.does('ann', 'policy', 'new', 'secret', *options))
+        return team.at('ann', 'key', 'split', '--name', name, '--unlinkable', '--policy', file, input=name)
+
+    def advice(who, name):
+        return [(piece['command'], piece['as'], piece['text']) for piece in team.status(who)['advice']
+                if name in piece['text'] and NEEDS_READER in piece['text']]
+
+    team.does('ann', 'team', 'add', '--role', 'user', 'dee=' + team.join('dee'), *team.quorum())
+    refused('a secret that nobody could repair is refused', split('dees', 'dee'), 'nobody could repair')
+    ok('nothing of it is stored', not team.status()['items'], team.status())
+    works('an administrator may be the reader', split('bens', 'ben'))
+    works('or one of them', split('dees', 'dee', 'cy'))
+    works('until that right is taken away', team.at('ann', *'key disallow --key dees --to cy --op export'.split()))
+
+    team.lose(0)
+    done = team.at('ann', 'key', 'status', '--key', 'bens')
+    ok("the key's status advises a repair", done.returncode == 3 and '`pleiad repair --all`' in done.stderr, said(done))
+    named = advice('ann', 'bens')
+    ok('the status names the reader', [piece[:2] for piece in named] == [('pleiad repair --all', 'ben')], named)
+    remedy = '`pleiad key allow --key NAME --to ADMIN --op export`'
+    for who in 'ann', 'dee':
+        (command, named, text), = advice(who, 'dees')
+        ok(f"{who}'s status gives the remedy if no writer may read", not command and not named and remedy in text, text)
+        refused('so does their repair', team.at(who, 'repair', '--all'), remedy)
+        refused('a repair of one key refers to it', team.at(who, 'repair', '--key', 'dees'), '`pleiad status` says who')
+    refused('a repair names the reader', team.at('ann', 'repair', '--all'), '`pleiad repair --all` as ben')
+    allowed = team.by_quorum('key', 'allow', '--key', 'dees', '--to', 'ben', '--op', 'export')
+    works('the quorum lets Ben read', allowed)
+    works('and Ben repairs', team.at('ben', 'repair', '--all'))
+    ok('both are well', team.verdict('bens') == team.verdict('dees') == 'ok', team.status())
+    ok('Dee still reads hers', team.does('dee', 'key', 'recover', '--key', 'dees') == 'dees')
 
 
 # ---- Release 0.4.0
