@@ -45,15 +45,20 @@ static const struct pl_waiting_info *find_own(const struct pl_waiting_list *all,
     return NULL;
 }
 
+static pl_err list_requests(struct pl_waiting_list *out, struct pl_hsm **out_hsm,
+                            const char *folder)
+{
+    PL_TRY(pl_hsm_open(out_hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true, .connections = 1,
+                                               .deadline_ms = DEADLINE_MS)));
+    return pl_waiting_list(out, *out_hsm);
+}
+
 void tool_rivals_find(struct tool_rivals *out, const char *folder, const struct pl_team *team,
                       const struct pl_approval *roster)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
-    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true,
-                                                .connections = 1, .deadline_ms = DEADLINE_MS));
-    if (e == PL_OK)
-        e = pl_waiting_list(&all, hsm);
+    const pl_err e = list_requests(&all, &hsm, folder);
     const struct pl_waiting_info *own = e == PL_OK ? find_own(&all, roster) : NULL;
     out->n = out->joint.parts = 0;
     for (size_t i = 0; e == PL_OK && i < all.n; i++) {
@@ -89,4 +94,22 @@ void tool_warn_of_rivals(const struct tool *t, const struct pl_team *team,
                       "%s's request %s also changes the team, so whichever of the two is approved "
                       "second must be signed again",
                       r->requester, r->code);
+}
+
+void tool_warn_of_own_requests(const struct tool *t, const struct pl_team *team, const char *member)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    const pl_err e = list_requests(&all, &hsm, tool_home_name(t));
+    for (size_t i = 0; e == PL_OK && i < all.n; i++) {
+        const struct pl_waiting_info *r = pl_waiting_about(all.at[i]);
+        const bool waits = r->error == PL_OK ? r->serial && !r->in_force
+                                             : pl_waiting_is_overtaken(all.at[i], team);
+        if (waits && !r->parts && strcmp(r->requester, member) == 0)
+            tool_note(t,
+                      "warning: this changes nothing, and your earlier change of the team still "
+                      "waits for approval; `pleiad approve --decline %s` withdraws it",
+                      r->code);
+    }
+    pl_failure_clear();
 }

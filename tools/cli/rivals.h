@@ -22,5 +22,9 @@ void tool_rivals_tell(const struct tool *t, const struct tool_rivals *rivals);
 /* Finds them in the command's folder, and says what will become of them. */
 void tool_warn_of_rivals(const struct tool *t, const struct pl_team *team,
                          const struct pl_approval *roster);
+/* For a command that has found nothing to change: says which changes of the team that this
+ * member has requested still wait, and how to withdraw them. */
+void tool_warn_of_own_requests(const struct tool *t, const struct pl_team *team,
+                               const char *member);
 
 #endif

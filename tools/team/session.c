@@ -476,6 +476,19 @@ int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
                          "each custodian runs `pleiad constellation recover --roster");
 }
 
+/* The member may have meant to take back a change that has not been approved yet. */
+static void warn_of_own_requests(const struct tool *t, const struct tool_team *team)
+{
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], sha256[32];
+    char name[PL_HSM_PATH_SIZE];
+    const char *member = NULL;
+    size_t n = 0;
+    if (pl_team_about(team->team)->confirmed && pl_folder_key_name(name, team->h.dir) == PL_OK &&
+        pl_public_key_read(spki, &n, name) == PL_OK &&
+        tool_team_member(&member, team, pl_span(spki, n), sha256) == PL_OK && member)
+        tool_warn_of_own_requests(t, team->team, member);
+}
+
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
@@ -491,6 +504,8 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
         request && team->courier.take ? team->courier.take(team->courier.arg, team, request) : -1;
     if (code >= 0)
         return code;
+    if (!request)
+        warn_of_own_requests(t, team);
     if (!request || !pl_team_missing(request, NULL))
         return tool_team_apply(t, team, request);
     tool_warn_of_freezes(t, request);

@@ -410,6 +410,10 @@ def several():
     withdrawn = ask(team, 'ann', 'team', 'set', '--replicas', '2')
     ask(team, 'ann', 'team', 'remove', 'fay')
     ok('the status lists each change once', len(waiting(team)) == 6, team.status())
+    own, other = (team.at(who, 'team', 'set', '--replicas', '3') for who in ('ann', 'ben'))
+    ok('a command that changes nothing says how to withdraw each of its own', own.returncode == 0 and
+       f'`pleiad approve --decline {withdrawn}`' in own.stderr and own.stderr.count('--decline') == 6 and
+       '--decline' not in other.stderr, said(own), said(other))
     team.does('ann', 'approve', '--decline', withdrawn)
     team.does('ben', 'approve', '--decline', declined)
     screen = approves_all(team, 'ben')
