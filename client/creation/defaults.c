@@ -171,8 +171,13 @@ pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, b
     PL_REQUIRE(possible, THRESHOLD_TYPE);
     PL_TRY(check_options(spec));
     const size_t n = pl_threshold_members(hsm, spec);
-    return pl_hsm_explain(pl_threshold_check(type, spec->threshold, n), "%zu of %zu",
-                          spec->threshold, n);
+    const pl_err e = pl_threshold_check(type, spec->threshold, n);
+    if (type == PL_KEY_P256)
+        return pl_hsm_explain(e,
+                              "a p256 key needs k = 2 and 3 <= n <= 8, not %zu of %zu; give "
+                              "--threshold 2 with 3 to 8 members, or --threshold 1 for a whole key",
+                              spec->threshold, n);
+    return pl_hsm_explain(e, "%zu of %zu", spec->threshold, n);
 }
 
 /* ---- What the creator is told ---------------------------------------------------------------- */

@@ -21,8 +21,8 @@ int restore_say_next(const struct tool *t, const char *step, const char *format,
 int restore_ask_custodians(const struct tool *t, const char *path, unsigned missing)
 {
     return restore_say_next(t, "open",
-                            "The new vaults need the parts of %u more custodian%s. Pass on %s, for "
-                            "`pleiad restore --open %s`.",
+                            "%u more custodian%s must open the backup. Send %s to a custodian, who "
+                            "runs `pleiad restore --open %s`.",
                             missing, missing == 1 ? "" : "s", path, path);
 }
 

@@ -495,6 +495,9 @@ def lost_keys():
     ok('the status names the command', 'pleiad restore BACKUPS' in team.at('ann', 'status').stdout)
     refused('a backup without the keys is refused', team.lead('ann', backups='earlier'), 'no backup there has it')
     refused('the newest backup does not hide one that has more', team.lead('ann'), f'only {both} has one')
+    told = team.does('ann', 'restore', both, '--yes')
+    ok('the leader is told who does what next', '2 more custodians must open the backup' in told and
+       f'`pleiad restore --open {FILE}`' in told and 'new vaults' not in told, told)
     turn('open', team.lead('ann', backups=both))
     turn('open', team.open(CUSTODIANS[0]))
     turn('restore', team.open(CUSTODIANS[1]))

@@ -52,7 +52,7 @@ def new_key_file():
 
 
 def creation():
-    for options, cause in (('--threshold 3', 'k = 2'), ('--threshold 2 -n 2', '3 <= n'),
+    for options, cause in (('--threshold 3', 'members: a p256 key needs k = 2'), ('--threshold 2 -n 2', '3 <= n'),
                            ('--threshold 2 --exportable', '--exportable'),
                            ('--threshold 2 --fault-check', '--fault-check')):
         refused(f'{options} is refused', ann('key', 'create', '--type', 'p256', '--name', 'ca', *options.split()),
