@@ -177,8 +177,7 @@ static const char *key_origin(const struct page *p, const struct pl_api_team_cus
                                  : "An administrator generated it, and could have kept it.";
     return is->has_signature
                ? "It is marked as generated and signed by that custodian. The console and `pleiad "
-                 "approval "
-                 "sign` refuse it unless that signature verifies."
+                 "approval sign` refuse it unless that signature verifies."
                : "It was generated at the requester's desk, so the requester could have kept "
                  "it and act as this custodian.";
 }
@@ -539,8 +538,8 @@ static void tell_annex(const struct page *p)
         pl_roster_has_annex(p->was) || p->overseers
             ? "Change the roster's annex:"
             : "Have the vaults renew their secrets whenever the administrators change, keep each "
-              "name "
-              "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
+              "name with its key, and refuse old parcels. This cannot be undone. It adds the "
+              "annex:");
     const size_t headed = p->w->n;
     tell_paths(p, put_logins, NULL);
     pl_display_paths(p->w, p->overseers ? PL_LIT(PL_ANNEX_EMPTY) : p->was->annex, p->is->annex,
@@ -557,12 +556,10 @@ static void tell_annex(const struct page *p)
 
 static void tell_p256(const struct page *p)
 {
-    if (p->is->threshold_p256 && !p->was->threshold_p256)
-        pl_display_line(p->w, "Make new p256 keys threshold keys that 3 vaults use together. Their "
-                              "protocol is EXPERIMENTAL, and has had no outside review.");
-    if (p->was->threshold_p256 &&
-        (!p->is->threshold_p256 || (p->was->m.has_threshold && !p->is->m.has_threshold)))
-        pl_display_line(p->w, "Keep new p256 keys WHOLE in each of their vaults.");
+    const bool shares = p->is->threshold_p256 && p->is->m.has_threshold;
+    if (shares != (p->was->threshold_p256 && p->was->m.has_threshold))
+        pl_display_line(p->w, shares ? "Make new p256 keys threshold keys, which is EXPERIMENTAL."
+                                     : "Keep new p256 keys WHOLE in each of their vaults.");
 }
 
 static void tell_settings(const struct page *p)

@@ -128,7 +128,8 @@ pl_err pl_waiting_list_all(struct pl_waiting_list *out, struct pl_hsm *hsm)
     return PL_OK;
 }
 
-/* Whether request i is listed, if those before it are. */
+/* Whether request i is listed, if those before it are. A creator can put back a withdrawn change
+ * with its joint request, so only what an administrator has written counts for one. */
 static bool is_offered(const struct pl_waiting_list *all, size_t i)
 {
     const struct pl_waiting_info *info = &all->at[i]->info;
@@ -139,9 +140,9 @@ static bool is_offered(const struct pl_waiting_list *all, size_t i)
         const struct pl_waiting_info *other = &all->at[k]->info;
         if (k < i && strcmp(other->requester, info->requester) == 0)
             return false;
-        waiting += other->error == PL_OK && pl_waiting_joins(info, other);
+        waiting += other->error == PL_OK && other->vouched && pl_waiting_joins(info, other);
     }
-    return info->error == PL_OK && waiting == info->parts;
+    return info->error == PL_OK && info->vouched && waiting == info->parts;
 }
 
 pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm)

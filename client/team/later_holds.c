@@ -158,6 +158,29 @@ static pl_err read_lists(struct review *r, const struct pl_approval *request)
     return PL_OK;
 }
 
+static pl_err refuse_bypass(const struct pl_hold *hold, const struct pl_roster *now)
+{
+    char text[PL_HOLD_TEXT_SIZE];
+    pl_hold_describe(text, hold, now);
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                          "%s, after the request was made, and the request would end that; its "
+                          "requester must make the change again",
+                          text);
+}
+
+/* A readmission ends every retirement of its build, so the request must have listed them all. */
+static pl_err readmit(struct pl_team *team, const struct review *r, const struct pl_build_id *build)
+{
+    struct pl_build_id other;
+    for (size_t i = 0; i < team->holds->n; i++) {
+        const struct pl_hold *hold = team->holds->at[i];
+        if (pl_hold_retires(&other, hold) && pl_build_is_same(&other, build) &&
+            !is_in_request(r, hold))
+            return refuse_bypass(hold, pl_anchor_roster(team->anchor));
+    }
+    return pl_team_readmit(team, build->application, build->sha256);
+}
+
 pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *request)
 {
     struct review r PL_CLEANUP(review_free) = {.now = request->content->roster.current,
@@ -175,7 +198,7 @@ pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *re
         if (!is_in_request(&r, hold) || stays_in_force(&r, hold))
             continue;
         if (pl_hold_retires(&build, hold))
-            PL_TRY(pl_team_readmit(team, build.application, build.sha256));
+            PL_TRY(readmit(team, &r, &build));
         PL_REQUIRE(resumed->ids < PL_MANIFEST_IDS, TEAM_CHANGE);
         memcpy(resumed->id[resumed->ids++], hold->id, PL_HOLD_ID);
         resumed->any = true;
@@ -207,16 +230,6 @@ static pl_err check_answered(const struct review *r)
 static bool is_accepted(const struct pl_approval *request, const struct pl_hold *hold)
 {
     return pl_ids_have(pl_wr_span(&request->accepted_holds), hold->id);
-}
-
-static pl_err refuse_bypass(const struct pl_hold *hold, const struct pl_roster *now)
-{
-    char text[PL_HOLD_TEXT_SIZE];
-    pl_hold_describe(text, hold, now);
-    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
-                          "%s, after the request was made, and the request would end that; its "
-                          "requester must make the change again",
-                          text);
 }
 
 pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,

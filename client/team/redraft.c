@@ -117,6 +117,11 @@ static pl_err merge_passkeys(const struct merge *m)
         const struct pl_api_team_passkey *k = &m->is->m.passkeys.v[i];
         if (pl_roster_has_passkey(m->was, k) || pl_roster_has_passkey(m->ours, k))
             continue;
+        /* A member gets a new key after a theft, and the thief may have enrolled this passkey. */
+        const struct pl_api_team_member *owner = entry_of(m->ours, k->member);
+        if (!same_member(owner, entry_of(m->was, k->member)) &&
+            !same_member(owner, entry_of(m->is, k->member)))
+            return conflict("the member ", k->member);
         PL_REQUIRE(n < PL_ROSTER_LIST, TEAM_CHANGE);
         d->passkey[n++] = *k;
     }

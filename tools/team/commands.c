@@ -155,11 +155,17 @@ static size_t count_vaults(const struct tool_team *team)
     return pl_hsm_folder_vaults(place, &n, team->h.dir) == PL_OK ? n : 0;
 }
 
-static int choose_p256(struct tool *t, struct tool_team *team)
+/* Only `team set` takes --p256. */
+static int change_settings(struct tool *t, struct tool_team *team, unsigned replicas,
+                           unsigned threshold)
 {
-    const char *choice = tool_text(t, "p256");
-    const pl_err e =
-        choice ? pl_team_choose_p256(team->team, strcmp(choice, "threshold") == 0) : PL_OK;
+    const char *p256 = tool_nth_if_taken(t, "p256", 0);
+    const int code = change(t, team, "roster",
+                            PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0),
+                                           .replicas = replicas, .threshold = threshold));
+    if (code >= 0 || !p256)
+        return code;
+    const pl_err e = pl_team_choose_p256(team->team, strcmp(p256, "threshold") == 0);
     return e == PL_OK ? -1 : tool_use_fail(t, "--p256", e);
 }
 
@@ -176,11 +182,7 @@ static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_tea
     for (unsigned i = 0; code < 0 && one && i < t->n_args; i++)
         code = one(t, &team, t->args[i]);
     if (code < 0)
-        code = change(t, &team, "roster",
-                      PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0),
-                                     .replicas = replicas, .threshold = threshold));
-    if (code < 0 && !one)
-        code = choose_p256(t, &team);
+        code = change_settings(t, &team, replicas, threshold);
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);

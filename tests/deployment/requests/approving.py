@@ -14,6 +14,8 @@ from harness.reference import HOME, Reference, end, ok, play, read, refused, sai
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import CODE, Records, Typed, approve, ask, id_of, joined, waiting
 
+PASSKEY_EXAMPLE = os.path.dirname(os.path.abspath(__file__)) + '/../../../examples/disk-passkey-approval.json'
+
 
 def create(team, *names, kind='ed25519'):
     for name in names:
@@ -474,6 +476,12 @@ def put_back():
     Records(team, 'agent1').write(copy)
     one = ask(team, 'ann', 'team', 'add', '--group', 'one', 'ben')
     ok("nor a creator's copy of what was removed elsewhere", not joined(team) and eve in waiting(team), waiting(team))
+    two = ask(team, 'ann', 'team', 'add', '--group', 'two', 'ben')
+    both = Records(team, 'cy').read()
+    ok('two changes are joined', joined(team) == {one, two}, waiting(team))
+    team.does('ann', 'approve', '--decline', two)
+    Records(team, 'agent1').write({name: text for name, text in both.items() if name not in Records(team, 'cy').read()})
+    ok("a creator's copy of their joint request is not offered", not joined(team), waiting(team))
     team.does('ann', 'approve', '--decline', one)
     head = next(iter(copy.values()))
     Records(team, 'agent1').write({f'pleiad.request.{slot}': head for slot in range(32)})
@@ -503,6 +511,15 @@ def later_suspension():
     team.does('cy', 'team', 'add', '--group', 'rival', 'ben', *team.quorum('cy'))
     ben = Typed(team, 'ben', 'approve', key, typing='yes\nyes\n')
     ok('and is renewed', ben.ends() == 0 and len(waiting(team)) == 1, ben.screen)
+    team.does('ann', 'approve', '--decline', *waiting(team))
+
+    policy = json.loads(read(PASSKEY_EXAMPLE))
+    passkey = next(who for group in policy['principals'].values() for who in group.values() if who['kind'] == 'passkey')
+    code = ask(team, 'ann', 'team', 'add', '--passkey', write('passkey.json', json.dumps(passkey)), 'bob')
+    team.does('cy', 'team', 'add', 'bob=' + team.join('./replacement'), *team.quorum('cy'))
+    ben = Typed(team, 'ben', 'approve', code, typing='yes\nyes\n')
+    ok('a passkey is not renewed for a member who has got a new key',
+       ben.ends() == 1 and 'the member bob' in unwrapped(ben), ben.screen)
 
 
 def application():
@@ -524,6 +541,12 @@ def application():
     shown = Typed(team, 'cy', 'team', 'show')
     ok('a terminal shows a retirement', shown.ends() == 0 and 'v1, which is RETIRED' in shown.screen, shown.screen)
     ok("a script's line stays as it is", 'shop lists the build v1\n' in members(team), members(team))
+    code = ask(team, 'ann', *promote, '--name=v1')
+    again = team.at('cy', 'profile', 'retire', '--app', 'shop', '--yes', 'v1')
+    team.does('cy', 'team', 'add', '--group', 'rival', 'ben', *team.quorum('cy'))
+    ben = Typed(team, 'ben', 'approve', code, typing='yes\nyes\n')
+    ok('a readmission is not renewed after a further retirement',
+       ben.ends() == 1 and 'CHANGE_OVERTAKEN' in ben.screen, said(again), ben.screen)
 
 
 def tampering():
