@@ -147,6 +147,9 @@ bool pl_joint_awaits_commit(const struct joint *j);
 /* Whether so many have refused the item that the others cannot complete it. */
 bool pl_joint_is_refused(const struct joint *j, const struct item *item);
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item);
+/* The vaults of these members, and their number. */
+size_t pl_joint_places(struct pl_place out[static PL_MEMBERS_MAX], const struct joint *j,
+                       pl_member_set members);
 /* The failure of a signature whose parts do not show which of these members is wrong. */
 struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members);
 

@@ -49,14 +49,11 @@ static void warn_of_suspects(const struct joint *j, const struct item *item)
 {
     const struct pl_hsm *hsm = j->key->hsm;
     const pl_member_set left_out = item->suspects & ~item->signers;
-    struct pl_place suspects[PL_ECDSA_SIGNERS];
-    size_t n = 0;
+    struct pl_place suspects[PL_MEMBERS_MAX];
     if (pl_members_count(item->suspects) < 2)
         return;
     j->located->lagging |= pl_bit((size_t)__builtin_ctz(left_out));
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (item->suspects & pl_bit(m))
-            suspects[n++] = j->located->replica[m].place;
+    const size_t n = pl_joint_places(suspects, j, item->suspects);
     if (hsm->suspected)
         hsm->suspected(hsm->suspected_arg, j->key->name, suspects, n);
 }

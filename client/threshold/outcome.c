@@ -2,6 +2,7 @@
 #include "base/message.h"
 #include "client/hsm/verdict.h"
 #include "client/threshold/call.h"
+#include "private/places.h"
 #include "threshold/dkg.h"
 
 #include <stdio.h>
@@ -238,19 +239,24 @@ struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item 
     return too_few(j, item, v.error);
 }
 
+size_t pl_joint_places(struct pl_place out[static PL_MEMBERS_MAX], const struct joint *j,
+                       pl_member_set members)
+{
+    size_t n = 0;
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        if (members & pl_bit(m))
+            out[n++] = j->located->replica[m].place;
+    return n;
+}
+
 struct pl_hsm_result *pl_joint_no_signature(const struct joint *j, pl_member_set members)
 {
-    char detail[PL_DETAIL_SIZE];
-    struct pl_wr w = pl_wr_fixed(detail, sizeof(detail) - 1);
-    const char *separator = pl_members_count(members) > 1 ? "s " : " ";
-    pl_wr_str(&w, "no valid signature follows from the parts of vault");
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (members & pl_bit(m)) {
-            pl_wr_str(&w, separator);
-            pl_wr_str(&w, pl_short_id(&j->located->replica[m].place).text);
-            separator = ", ";
-        }
-    detail[w.n] = '\0';
+    char detail[PL_DETAIL_SIZE], ids[PL_PLACE_IDS_SIZE];
+    struct pl_place places[PL_MEMBERS_MAX];
+    const size_t n = pl_joint_places(places, j, members);
+    (void)snprintf(detail, sizeof(detail),
+                   "no valid signature follows from the parts of vault%s %s", n > 1 ? "s" : "",
+                   pl_place_ids(ids, places, n));
     return pl_result_failed(PL_FAIL(THRESHOLD_PART), detail);
 }
 
