@@ -85,8 +85,8 @@ class Requests:
 
 
 @contextmanager
-def cheating(cheater, edit, late=None, items=slice(None)):
-    """The honest vault `late` answers the first round last, so that the cheater is among the first signers."""
+def cheating(cheater, edit, late=(), items=slice(None)):
+    """The honest vaults `late` send their tickets last, so that the cheater is among the first signers."""
     def cheat(answer):
         told = [edit(result) for result in answer.get('items', [answer])[items] if isinstance(result, dict)]
         return NO_ANSWER if NO_ANSWER in told else None
@@ -96,7 +96,8 @@ def cheating(cheater, edit, late=None, items=slice(None)):
             time.sleep(LATE_S)
 
     requests = Requests()
-    edits.update({'asked': requests.see, ('answer', pids[cheater]): cheat, ('answer', pids.get(late)): wait})
+    edits.update({'asked': requests.see, ('answer', pids[cheater]): cheat})
+    edits.update({('answer', pids[vault]): wait for vault in late})
     try:
         yield requests
     finally:
@@ -140,7 +141,7 @@ def each_position(key):
             for cheater in members:
                 turn += 1
                 late = [vault for vault in members if vault != cheater][turn % 3]
-                with cheating(cheater, edit, late, items) as requests:
+                with cheating(cheater, edit, [late], items) as requests:
                     signed, named, suspects, report = sign(key)
                 is_fair = named <= short([cheater]) and (not suspects or len(suspects) > 1 and cheater[:8] in suspects)
                 is_noticed = what in QUIET or (named or suspects) and len(requests.attempts) > 1
@@ -156,9 +157,9 @@ def each_position(key):
 
 
 def worst_case(key):
-    """The client leaves out the third member last."""
-    members = holders(key.name)
-    return cheating(members[2], WRONG_W, members[3])
+    """The client leaves out the last member last, provided that its new tickets arrive before the others'."""
+    *honest, cheater = holders(key.name)
+    return cheating(cheater, WRONG_W, honest)
 
 
 def spending():
@@ -233,7 +234,7 @@ def programs(key):
         with worst_case(key):
             done = job(agent, key)
         ok(f'{what} while a member cheats', agent.stop() and done and
-           {event['vault'] for event in agent.events('faulty-member')} == {holders(key.name)[2]}, read(agent.log))
+           {event['vault'] for event in agent.events('faulty-member')} == {holders(key.name)[-1]}, read(agent.log))
     stop(holders(key.name)[0])
     agent = Agent(team.new_name('run'))
     for what, job in jobs.items():
