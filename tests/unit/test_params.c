@@ -85,7 +85,8 @@ TEST(every_member_of_a_use_changes_its_digest)
     const uint64_t envelopes = PL_API_BIT(use, statements) | PL_API_BIT(use, kek_statements) |
                                PL_API_BIT(use, agreed_version) | PL_API_BIT(use, commitments) |
                                PL_API_BIT(use, operation) | PL_API_BIT(use, parts) |
-                               PL_API_BIT(use, round) | PL_API_BIT(use, signers) |
+                               PL_API_BIT(use, relayed) | PL_API_BIT(use, round) |
+                               PL_API_BIT(use, salts) | PL_API_BIT(use, signers) |
                                PL_API_BIT(use, ticket);
     struct pl_api_use all;
     NEED(CHECK(sample_write(&json, PL_API_use, SAMPLE_MOST, 0)));
