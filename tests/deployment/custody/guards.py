@@ -142,8 +142,8 @@ def moved_key():
     os.rename(path('moved'), 'new')
     with open(shutil.copy(old, path('moved'))) as locked:
         fcntl.flock(locked, fcntl.LOCK_EX)
-        deletion = start(PLEIAD, 'key', 'delete', '--key', 'moved', stderr=PIPE, stdout=PIPE, text=True)
-        deletion.stderr.readline()  # it has read the descriptor, and names the key
+        deletion = start(PLEIAD, 'key', 'delete', '--key', path('moved'), stderr=PIPE, stdout=PIPE, text=True)
+        deletion.stderr.readline()  # it has read the descriptor, and names the key that the file belongs to
         os.rename('new', path('moved'))
     ok('a deletion that a hand-over overtakes is refused', 'has moved' in deletion.stderr.read() and deletion.wait())
     done = run(PLEIAD, 'key', 'freeze', '--key', old)

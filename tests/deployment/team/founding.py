@@ -9,6 +9,7 @@ from harness.agents import must
 
 INIT = 'team', 'init', 'ann', '--no-passphrase'
 BEN, CY = '--admin=ben=ben.pem.pub', '--admin=cy=cy.pem.pub'
+WITNESSES = "as each other's witnesses with f=0 w=2"
 
 
 class Founders(Reference):
@@ -59,13 +60,13 @@ def new_administrator(team):
     team.does('ann', 'team', 'add', '--role', 'admin', 'dan=' + team.join('dan'), '--out', 'dan.json')
     write('bare.json', json.dumps({**json.loads(read('dan.json')), 'configs': []}))
     done = team.at('dan', 'approval', 'sign', 'bare.json', '--yes')
-    ok('a configuration that the request lacks comes from the vaults', '+ /witnesses' in done.stderr, said(done))
+    ok('a configuration that the request lacks comes from the vaults', WITNESSES in done.stderr, said(done))
     for host in team.hosts:
         host.kill()
     done = team.at('dan', 'approval', 'sign', 'bare.json', '--yes')
     ok('without it, a new administrator does not sign', done.returncode and 'must see' in done.stderr, said(done))
     done = team.at('dan', 'approval', 'sign', 'dan.json', '--yes')
-    ok('the request as it was written has it', done.returncode == 0 and '+ /witnesses' in done.stderr, said(done))
+    ok('the request as it was written has it', done.returncode == 0 and WITNESSES in done.stderr, said(done))
 
 
 def test():
