@@ -527,9 +527,9 @@ static void tell_annex(const struct page *p)
     /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths() and
      * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
      * it is. */
-    static const char *const told[] = {"/holds",           "/strict",         "/applications",
-                                       "/logins",          "/logins_bytes",   "/logins_sha256",
-                                       "/policies_sha256", "/" PL_ANNEX_P256, NULL};
+    static const char *const told[] = {"/holds",           "/strict",           "/applications",
+                                       "/logins",          "/logins_bytes",     "/logins_sha256",
+                                       "/policies_sha256", ("/" PL_ANNEX_P256), NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;

@@ -67,7 +67,7 @@ static pl_err coefficient_candidate(uint8_t out[static PL_P256_PRIV_BYTES], uint
 static pl_err derive_line(struct work *w, const struct ceremony *c, const struct pl_env *env,
                           uint32_t run)
 {
-    for (uint8_t degree = 0; degree < PL_ECDSA_THRESHOLD; degree++)
+    for (uint8_t degree = 0; degree < (uint8_t)PL_ECDSA_THRESHOLD; degree++)
         PL_TRY(pl_ecdsa_derive_scalar(w->math, &w->line.coefficient[degree], coefficient_candidate,
                                       &(struct coefficient_name){env, &c->round, run, degree}));
     return PL_OK;

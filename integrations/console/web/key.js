@@ -21,7 +21,7 @@ function health(view, key, vaults) {
       [custody(key), key.margin >= 0 && ` \u00b7 can still lose ${margin(key).toLowerCase()}`],
       [el('a', { class: 'button', href: `#/audit/${key.name}` }, 'History'),
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
-    key.threshold > 0 && el('p', 'faint', `No vault has the whole key. `,
+    key.threshold > 0 && el('p', 'faint', 'No vault has the whole key. ',
       key.type === 'aes256_gcm' ? `Any ${key.threshold} of its members can decrypt, and any ${key.needed} can encrypt.`
         : `Any ${key.needed} of its members can use it.`),
     key.vendors && el('details', '', el('summary', '', 'What a flaw in one vendor\u2019s hardware could expose'),
