@@ -329,7 +329,8 @@ def losses():
     restore(list(vaults())[:2], custodians, 'outdated')
     done = keys[0].sign()
     ok('shares from before and after a reshare do not sign together, and nobody is suspected',
-       done.returncode == 3 and 'wrong part' not in done.stderr, said(done))
+       done.returncode == 1 and not done.stdout and '[RESHARE_UNFINISHED]' in done.stderr
+       and 'wrong part' not in done.stderr, said(done))
     done = keys[0].call('drill')
     ok('a drill names the remedy', 'keep the key' in done.stdout and 'pleiad repair' in done.stdout, said(done))
     pleiad('repair', '--all')
