@@ -51,7 +51,7 @@ struct pl_vouchers {
 };
 
 /* Whether no vault may be told this secret's k, its n, or the vault or handle of another share.
- * docs/protocols/split.md lists the requests that a client then leaves out. */
+ * docs/review/protocols/split.md lists the requests that a client then leaves out. */
 bool pl_descriptor_is_unlinkable(const struct pl_descriptor *d);
 /* Gives the text that pl_api_write_descriptor() has written the type of such a secret. */
 void pl_descriptor_make_unlinkable(struct pl_wr *text);

@@ -2,7 +2,7 @@
 """Names: files and functions that the documents name are there.
 
 In README.md, CONTRIBUTING.md and docs/ a `path/with.ext` or `folder/` in backticks must exist; in
-ARCHITECTURE.md and docs/protocols/ an `identifier_like_this` must also stand in the code, in the file
+ARCHITECTURE.md and the protocols an `identifier_like_this` must also stand in the code, in the file
 that follows it in brackets if there is one."""
 import functools
 import os
@@ -11,7 +11,7 @@ from rule import Tap, code, files, text
 
 TOP = ('core/', 'platform/', 'daemons/', 'client/', 'tools/', 'integrations/', 'tests/', 'bench/', 'ci/', 'docs/',
        'include/', 'examples/')
-ARCHITECTURE = ('docs/ARCHITECTURE.md', 'docs/protocols/')
+ARCHITECTURE = ('docs/ARCHITECTURE.md', 'docs/review/protocols/')
 
 
 def quoted(name):

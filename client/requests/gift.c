@@ -1,5 +1,5 @@
-/* The request that gives an application a secret; docs/protocols/given.md describes it. Until it is
- * approved, the new value is a tracked secret that only its requester can read. */
+/* The request that gives an application a secret; docs/review/protocols/given.md describes it.
+ * Until it is approved, the new value is a tracked secret that only its requester can read. */
 #include "client/admin/admin.h"
 #include "client/inventory/origin.h"
 #include "client/keys/shares.h"

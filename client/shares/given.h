@@ -1,4 +1,4 @@
-/* A secret that a team's quorum has given to an application; see docs/protocols/given.md.
+/* A secret that a team's quorum has given to an application; see docs/review/protocols/given.md.
  *
  * Its policy admits the application's list of builds as a principal whose name is a digest of the
  * secret's stored name (store/app_names.h). Only the quorum can add a principal, so that *mark*

@@ -1,5 +1,5 @@
-/* The client of a threshold P-256 signature (docs/protocols/ecdsa.md). Three members that agree on
- * the sharing return points in round two, which the client relays to them in round three.
+/* The client of a threshold P-256 signature (docs/review/protocols/ecdsa.md). Three members that
+ * agree on the sharing return points in round two, which the client relays to them in round three.
  *
  * No signer's answer can be checked alone. A failed attempt therefore only gives suspects, and the
  * client finds the faulty member by leaving out one suspect after another. */

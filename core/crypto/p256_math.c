@@ -1,5 +1,5 @@
-/* Secrets enter only the calls of OpenSSL that docs/protocols/ecdsa.md lists under "Constant time".
- * Others, such as BN_mod_mul() and BN_mod_add(), branch on their operands. */
+/* Secrets enter only the calls of OpenSSL that docs/review/protocols/ecdsa.md lists under "Constant
+ * time". Others, such as BN_mod_mul() and BN_mod_add(), branch on their operands. */
 #include "crypto/p256_math.h"
 #include "crypto/internal.h"
 

@@ -1,5 +1,6 @@
 /* Versions that each member derives by itself from an epoch's material. Whoever has k shares of the
- * epoch has all of them. docs/SOUNDNESS.md gives the conditions under which this is sound. */
+ * epoch has all of them. docs/review/SOUNDNESS.md gives the conditions under which this is sound.
+ */
 #ifndef PL_THRESHOLD_DERIVE_H
 #define PL_THRESHOLD_DERIVE_H
 

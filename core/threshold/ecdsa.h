@@ -1,5 +1,6 @@
 /* Three members of a P-256 key make an ordinary ECDSA signature, through a client that they do not
- * trust. docs/protocols/ecdsa.md is the specification, and gives the names that are used here.
+ * trust. docs/review/protocols/ecdsa.md is the specification, and gives the names that are used
+ * here.
  *
  * A signer's functions are deterministic. The vault must still compute round 3 only once for each
  * salt, because two answers of which one has a fault reveal secrets.

@@ -1,5 +1,6 @@
 /* The sharing of a threshold P-256 key, which is a line: member i has the share f0 + i * f1 of the
- * key f0. Each two members also have a pair key. docs/protocols/ecdsa.md is the specification.
+ * key f0. Each two members also have a pair key. docs/review/protocols/ecdsa.md is the
+ * specification.
  *
  * The conventions of threshold.h apply, and each function can also return CRYPTO_FAILED. */
 #ifndef PL_THRESHOLD_ECDSA_SHARING_H

@@ -1,7 +1,7 @@
 /* Threshold RSA signatures. The private exponent is the sum of integer parts, less a public
  * remainder D. There is one part for each subkey of subkeys.h, with the same holders, so any k
  * members have all parts. A member raises the encoded message to each of its parts, and the client
- * multiplies the powers. docs/SOUNDNESS.md gives the sources and the argument.
+ * multiplies the powers. docs/review/SOUNDNESS.md gives the sources and the argument.
  *
  *     part          HKDF-SHA-256(the subkey's seed, no salt, "pleiad rsa part 1"), 16 bytes longer
  *                   than N, with its highest bit set

@@ -1,4 +1,4 @@
-/* What keeps restrictions in force through a restore; see docs/protocols/backups.md. */
+/* What keeps restrictions in force through a restore; see docs/review/protocols/backups.md. */
 #ifndef PL_PRIVATE_AFTERMATH_H
 #define PL_PRIVATE_AFTERMATH_H
 

@@ -1,6 +1,6 @@
 /* A team's audit archive, which keeps the proved entries of each vault in a folder, and the record
- * through which a vault's removal waits for it. docs/protocols/archive.md describes both. All
- * functions block. */
+ * through which a vault's removal waits for it. docs/review/protocols/archive.md describes both.
+ * All functions block. */
 #ifndef PL_PRIVATE_ARCHIVE_H
 #define PL_PRIVATE_ARCHIVE_H
 

@@ -1,5 +1,5 @@
 /* An application's list of builds: proposing a build, drafting its promotion, and retiring it.
- * docs/protocols/builds.md gives the rules. */
+ * docs/review/protocols/builds.md gives the rules. */
 #ifndef PL_PRIVATE_BUILDS_H
 #define PL_PRIVATE_BUILDS_H
 

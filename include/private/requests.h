@@ -1,5 +1,5 @@
 /* Requests that wait in a team's records until colleagues have approved them. The conventions of
- * pleiad/admin.h apply, and docs/protocols/requests.md describes the protocol.
+ * pleiad/admin.h apply, and docs/review/protocols/requests.md describes the protocol.
  *
  * A waiting request is a list of items, each of which is a pl_approval: any number about keys, and
  * then at most one for the roster. Its requester signs the list. Whoever can write records can

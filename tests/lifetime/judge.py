@@ -125,7 +125,7 @@ def is_given_up(call):
 
 ANY, APPROVED, REPAIR = '', r'approve |.* --approval ', 'repair |maintain '
 EXCUSES = [
-    # docs/protocols/retries.md states each of these limits.
+    # docs/review/protocols/retries.md states each of these limits.
     Excuse(APPROVED, 'STATEMENT_TARGET', host_is_changing),
     Excuse('import seal', 'PROFILE_CONFIG_ROOT', host_is_changing),
     Excuse('PUT secret/', 'RECORD_OUTCOME', roster_is_changing),

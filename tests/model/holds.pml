@@ -11,7 +11,7 @@
  * FIRST and SECOND choose the rosters; at most one changes the vaults. BUG breaks one rule.
  * Not modelled: rival rosters, rollback, floods, results, unwitnessed uses, and a total loss. One
  * vault runs a round at a time. An acknowledgement waits for no round here, although a vault's does.
- * docs/protocols/holds.md gives the rules. */
+ * docs/review/protocols/holds.md gives the rules. */
 #define PLAIN 1   /* only raises the floor */
 #define LIFT 2
 #define LEAVE 3   /* removes Cy */

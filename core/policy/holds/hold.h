@@ -1,5 +1,5 @@
 /* Holds: restrictions that one administrator signs, that the vaults pass on to each other, and that
- * only a roster ends. docs/protocols/holds.md gives the rules.
+ * only a roster ends. docs/review/protocols/holds.md gives the rules.
  *
  * A hold is a signed envelope (attest/carrier.h) with the message `hold` of api.def. Its id is the
  * start of the statement's SHA-256, so another signature does not make another hold. It names keys

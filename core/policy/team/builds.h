@@ -1,5 +1,5 @@
-/* An application's list of builds, and the policies that refer to it. docs/protocols/builds.md
- * gives the rules.
+/* An application's list of builds, and the policies that refer to it.
+ * docs/review/protocols/builds.md gives the rules.
  *
  * The member `applications` of a roster's annex has an object of named profiles for each
  * application. A *reference* is a policy's profile that is named like an application, and whose

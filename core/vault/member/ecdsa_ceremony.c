@@ -1,5 +1,5 @@
-/* The ceremonies of a P-256 key (docs/protocols/ecdsa.md). A ceremony has one run for a new epoch,
- * or one for each epoch that it reshares. Runs are counted from 1.
+/* The ceremonies of a P-256 key (docs/review/protocols/ecdsa.md). A ceremony has one run for a new
+ * epoch, or one for each epoch that it reshares. Runs are counted from 1.
  *
  * A dealing has the points F0 and F1 of each run, followed by a vec for each member that is
  * present. That vec is one box, sealed to the member, with its share of each run. An importing

@@ -1,5 +1,5 @@
-/* A member's three rounds of a P-256 signature (docs/protocols/ecdsa.md). The random value of the
- * ticket is its salt, and rounds.c gives each salt round 2 once and then round 3 once. */
+/* A member's three rounds of a P-256 signature (docs/review/protocols/ecdsa.md). The random value
+ * of the ticket is its salt, and rounds.c gives each salt round 2 once and then round 3 once. */
 #include "threshold/ecdsa.h"
 #include "vault/member/member.h"
 

@@ -1,5 +1,5 @@
 /* A vault as a member of threshold keys. The request pipeline calls the functions of this header;
- * ceremony.h is shared by the steps of a ceremony. See docs/protocols/threshold.md. */
+ * ceremony.h is shared by the steps of a ceremony. See docs/review/protocols/threshold.md. */
 #ifndef PL_VAULT_MEMBER_MEMBER_H
 #define PL_VAULT_MEMBER_MEMBER_H
 

@@ -1,5 +1,5 @@
-/* The formulas of docs/protocols/ecdsa.md, for tests. They share no arithmetic with the product,
- * and do not run in constant time. */
+/* The formulas of docs/review/protocols/ecdsa.md, for tests. They share no arithmetic with the
+ * product, and do not run in constant time. */
 #ifndef PL_TESTS_THRESHOLD_ECDSA_MODEL_H
 #define PL_TESTS_THRESHOLD_ECDSA_MODEL_H
 
