@@ -1,19 +1,27 @@
 """A realistic day: many default keys and secrets, of which few are busy. BENCH_KEYS sets the number of keys."""
 import os
+import re
+import signal
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
 import deployment
+import growth
 import kv
 from links import wait_until
 from report import Row
-from servers import Load, Servers, settle
+from servers import Load, Result, Servers, per_cpu_second, settle
 
 KEYS, QUICK_KEYS, SECRETS_PER_KEY = int(os.environ.get('BENCH_KEYS', 2000)), 8, 10
 IN_FLIGHT = 64
-FIRST_PASS_S = 3600
-ROUND_MS = 20000  # Three rounds make a minute, which is the period of the maintainer's audit archive.
+STEADY_RATE, STEADY_CONNECTIONS = 100, 16
+LATENCIES = {'median latency': 'p50_us', '99th percentile': 'p99_us', 'median of a KV write': 'write_p50_us'}
+CATCH_UP_S = 3600
+ROUND_MS = 20000  # Three rounds make a minute, which is the period of the vaults' public checkpoints.
+# An entry gets its receipt with the next public checkpoint, and the maintainer looks for receipts once a minute.
+ARCHIVE_DELAY_S = 60 + 60 + 15
 
 
 def prepare(server: kv.Server, keys: int) -> Load:
@@ -44,18 +52,59 @@ def use_each_key(server: kv.Server, keys: int) -> None:
                 range(signing))
 
 
-def start_maintainer(s: Servers) -> int:
-    """Returns its process id, once it has done its daily work and has archived the filling of the store."""
-    s.pleiad('dev', 'up', '--team')
+def wait_for_archive(s: Servers, delay_s: int = ARCHIVE_DELAY_S) -> None:
+    """Waits for a pass that leaves no backlog. After the default delay, that includes all entries logged so far."""
     metrics = Path(s.home, 'maintainer/metrics.prom')
-    wait_until(lambda: metrics.exists() and 'pleiad_maintain_archive_behind 0' in metrics.read_text(),
-               "the maintainer's first pass", FIRST_PASS_S)
+    due_s = time.time() + (0 if s.b.quick else delay_s)
+
+    def has_caught_up() -> bool:
+        values = dict(re.findall(r'^pleiad_maintain_(\S+) (\d+)$', metrics.read_text() if metrics.exists() else '', re.M))
+        return (int(values.get('pass_timestamp_seconds', 0)) >= due_s and
+                values.get('archive_behind') == values.get('failing{step="archive"}') == '0')
+    wait_until(has_caught_up, 'an archive without a backlog', CATCH_UP_S)
+
+
+def start_maintainer(s: Servers) -> int:
+    """Returns its process id."""
+    s.pleiad('dev', 'up', '--team')
     return int(next(Path(s.home, 'run').glob('maintainer*.pid')).read_text().split()[0])
+
+
+def put_latencies(row: Row, results: dict[str, list[Result]], suffix: str = '') -> None:
+    for name, rounds in results.items():
+        for what, field in LATENCIES.items():
+            row.put(what + suffix, name, 'ms', [got[field] / 1000 for got in rounds])
+
+
+def measure_with_archive(s: Servers, row: Row, loads: dict[str, Load]) -> None:
+    """What Pleiad spends between the rounds and after them is shared out among the operations."""
+    pids = [*loads['pleiad'].pids, s.maintainer]
+    before_s = sum(map(kv.cpu_s, pids))
+    results = s.take_turns({**loads, 'pleiad': loads['pleiad']._replace(pids=pids)})
+    wait_for_archive(s)
+    ours = results['pleiad']
+    outside_s = sum(map(kv.cpu_s, pids)) - before_s - sum(got['cpu_seconds'] for got in ours)
+    operations = sum(got['operations'] for got in ours)
+    for got in ours:
+        got['cpu_seconds'] += outside_s * got['operations'] / operations
+    for name, rounds in results.items():
+        row.put('with the archive', name, '1/cpu-s', list(map(per_cpu_second, rounds)))
+    put_latencies(row, results)
+
+
+def measure_steady(s: Servers, row: Row, loads: dict[str, Load]) -> None:
+    steady = {name: load._replace(connections=STEADY_CONNECTIONS, env=(*load.env, f'BENCH_RATE={STEADY_RATE}'))
+              for name, load in loads.items()}
+    results = s.compare(row, f'at {STEADY_RATE} a second', {**steady})
+    if any(got['failed'] for rounds in results.values() for got in rounds):
+        raise RuntimeError('requests failed at the steady rate')
+    put_latencies(row, results, f' at {STEADY_RATE} a second')
 
 
 def measure(bench: Any) -> Row:
     row = Row('day', 'A realistic day through an agent, on the reference deployment',
-              [f'bench_typed transit ADDRESS day 1 {IN_FLIGHT} MS PID+PID'], "Vault's rate")
+              [f'bench_typed transit ADDRESS day 1 {IN_FLIGHT} MS PID+PID'],
+              f"0.85 of Vault's rate, 1.1 without the archive, and 0.65 at {STEADY_RATE} a second")
     keys = QUICK_KEYS if bench.quick else KEYS
     with Servers(bench, pinned=False) as s:
         agent = s.agent()
@@ -63,19 +112,24 @@ def measure(bench: Any) -> Row:
         loads = {name: prepare(server, keys) for name, server in servers.items()}
         deployment.require_custody(s.w, s.folder, 'day-*', deployment.THRESHOLD)
         s.maintainer = start_maintainer(s)
-        agent.pids.append(s.maintainer)
+        wait_for_archive(s, 0)
         for server in servers.values():
             use_each_key(server, keys)
-        settle(agent.pids)
-        s.share_one_core([pid for load in loads.values() for pid in load.pids])
+        s.share_one_core([s.maintainer, *(pid for load in loads.values() for pid in load.pids)])
         s.ms = s.ms if bench.quick else ROUND_MS
         for load in loads.values():
             s.run(load, s.ms // 4)
-        for name, results in s.compare(row, 'all requests', {**loads}).items():
-            row.put('median latency', name, 'ms', [got['p50_us'] / 1000 for got in results])
-            row.put('99th percentile', name, 'ms', [got['p99_us'] / 1000 for got in results])
-        s.profile(row, 'all requests', loads['pleiad'])
+        wait_for_archive(s)
+        measure_with_archive(s, row, loads)
+        os.kill(s.maintainer, signal.SIGTERM)
+        settle(agent.pids)
+        s.compare(row, 'without the archive', {**loads})
+        s.profile(row, 'without the archive', loads['pleiad'])
+        s.ms //= 2
+        measure_steady(s, row, loads)
         row.put('memory of the agent', 'pleiad', 'MiB', [kv.largest_mib(agent.pids[:1])])
+        row.put('memory of a vault', 'pleiad', 'MiB', [kv.largest_mib(s.vaults)])
+        row.put('processor time of a start', 'pleiad', 'ms', [growth.restart(s)[2] for _ in range(s.rounds)])
     return row
 
 

@@ -3,9 +3,10 @@ import glob
 import json
 import os
 import time
+from pathlib import Path
 from typing import Any
 
-from deployment import SINGLE
+from deployment import SINGLE, THRESHOLD, Custody
 from kv import cpu_s, largest_mib
 from report import Row
 from servers import Servers
@@ -18,16 +19,16 @@ ITEMS, QUICK_ITEMS = int(os.environ.get('BENCH_ITEMS', 10000)), 100
 FIXED_BYTES, USE_BYTES = 10**9 + 2 * 3 * 10**6, 270 + 64
 
 
-def wrap(s: Servers, uses: int, batch: int = 1, connections: int = 1) -> int:
-    """Uses a key that only the first vault has. Returns how many uses were made, which may be a few more."""
-    printed = s.w.run(['env', 'BENCH_KEY=' + s.key('wrap', SINGLE), 'bench_typed', 'repeat', s.folder, 'wrap',
+def wrap(s: Servers, uses: int, batch: int = 1, connections: int = 1, custody: Custody = SINGLE) -> int:
+    """By default, only the first vault has the key. Returns how many uses were made, which may be a few more."""
+    printed = s.w.run(['env', 'BENCH_KEY=' + s.key('wrap', custody), 'bench_typed', 'repeat', s.folder, 'wrap',
                        *map(str, (batch, connections, -(-uses // batch)))], cpu=s.load_cpu)
     return int(json.loads(printed)['operations'])
 
 
-def disk_bytes(s: Servers, *patterns: str) -> int:
-    """Of the first vault's files, once only its open segment is not packed."""
-    folder, deadline = f'{s.home}/vault-1', time.monotonic() + 5 * WAIT_S
+def disk_bytes(s: Servers, *patterns: str, vault: int = 1) -> int:
+    """Of a vault's files, once only its open segment is not packed."""
+    folder, deadline = f'{s.home}/vault-{vault}', time.monotonic() + 5 * WAIT_S
     while len(glob.glob(f'{folder}/log.' + '?' * 16)) > 1:
         if time.monotonic() > deadline:
             raise RuntimeError('the vault did not pack its log')
@@ -62,20 +63,31 @@ def memory(bench: Any) -> Row:
     return row
 
 
+def stored_bytes(s: Servers) -> tuple[int, int]:
+    """The size of all vaults' logs, and that of the archive. A start packs the logs and gives every entry a receipt."""
+    restart(s)
+    archive = Path(s.home, 'archive')
+    s.w.run(['pleiad', 'maintain', '--once', '--archive', str(archive), '--dir', f'{s.home}/maintainer'])
+    return (sum(disk_bytes(s, 'log.*-*', 'tree.*', vault=n + 1) for n in range(len(s.vaults))),
+            sum(file.stat().st_blocks * 512 for file in archive.rglob('*') if file.is_file()))
+
+
 def log(bench: Any) -> Row:
-    row = Row('growth-log', 'Idle memory, and disk for one use, on the reference deployment',
-              ['bench_typed repeat FOLDER wrap 1 1 USES'], '15 MiB, and 198 bytes')
+    row = Row('growth-log', 'Idle memory, and disk for one encryption, on the reference deployment',
+              ['bench_typed repeat FOLDER wrap 1 1 USES', 'pleiad maintain --once --archive FOLDER'],
+              '15 MiB, and 2,000 bytes of archive')
     with Servers(bench) as s:
         row.put('idle', 'pleiad', 'MiB', [largest_mib(s.vaults)])
-        s.key('wrap', SINGLE)
-        restart(s)
-        before = disk_bytes(s, 'log.*-*', 'tree.*')
-        uses = wrap(s, 300 if bench.quick else 20000)
-        restart(s)
-        row.put('a use', 'pleiad', 'bytes', [(disk_bytes(s, 'log.*-*', 'tree.*') - before) / uses])
+        s.key('wrap', THRESHOLD)
+        before = stored_bytes(s)
+        uses = wrap(s, 300 if bench.quick else 20000, custody=THRESHOLD)
+        logs, archive = ((now - then) / uses for now, then in zip(stored_bytes(s), before))
+        row.put('an encryption', 'pleiad', 'bytes', [logs + archive])
+        row.put("the four vaults' logs", 'pleiad', 'bytes', [logs])
+        row.put('the archive', 'pleiad', 'bytes', [archive])
         if s.peer:
             row.put('idle', s.peer.name, 'MiB', [largest_mib(s.peer.client().pids)])
-            row.put('a use', s.peer.name, 'bytes', [s.peer.audit_bytes_of_use()])
+            row.put('an encryption', s.peer.name, 'bytes', [s.peer.audit_bytes_of_use()])
     return row
 
 

@@ -46,7 +46,7 @@ LABELS = {
 MAIN = [
     *summaries.HEADLINES,
     ('growth-log', 'idle', 'Memory of an idle vault'),
-    ('growth-log', 'a use', 'Disk for one use'),
+    ('growth-log', 'an encryption', 'Disk for one encryption, with the archive'),
     ('cold-start', 'recover', 'A new process recovers a disk key'),
 ]
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.

@@ -165,13 +165,17 @@ class Servers(contextlib.ExitStack):
         settle(load.pids)
         return got
 
-    def compare(self, row: Row, workload: str, loads: dict[str, Load | Callable[[], Result]], unit: str = '1/cpu-s',
-                value: Callable[[Result], float] = per_cpu_second) -> dict[str, list[Result]]:
+    def take_turns(self, loads: dict[str, Load | Callable[[], Result]]) -> dict[str, list[Result]]:
         """The contenders take turns, round after round."""
         results: dict[str, list[Result]] = {name: [] for name in loads}
         for _ in range(self.rounds):
             for name, load in loads.items():
                 results[name].append(self.run(load) if isinstance(load, Load) else load())
+        return results
+
+    def compare(self, row: Row, workload: str, loads: dict[str, Load | Callable[[], Result]], unit: str = '1/cpu-s',
+                value: Callable[[Result], float] = per_cpu_second) -> dict[str, list[Result]]:
+        results = self.take_turns(loads)
         for name, got in results.items():
             row.put(workload, name, unit, list(map(value, got)))
         return results

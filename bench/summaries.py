@@ -7,7 +7,9 @@ ROOT = Path(__file__).resolve().parent.parent
 MARK = '<!-- bench/run --page writes this table. -->\n\n'
 # (row, workload, what to call it). BENCHMARKS.md opens with the same.
 HEADLINES = [
-    ('day', 'all requests', 'A realistic day through an agent'),
+    ('day', 'with the archive', 'A realistic day through an agent, with the audit archive'),
+    ('day', 'without the archive', 'The same day without the archive, which Vault lacks'),
+    ('day', 'at 100 a second', 'The same at a steady 100 requests a second, without the archive'),
     ('typed-threshold-sign', 'signatures', 'Threshold key: Ed25519 signatures'),
     ('typed-threshold-wrap', 'wrap', 'Threshold key: encryptions'),
     ('agent-busy', 'wrap', 'Threshold key: encryptions through an agent, 256 at once'),

@@ -34,9 +34,14 @@ enum { LATENCIES = 1 << 20, WARM_MS = 200, PATIENCE_MS = 60000, NS_PER_MS = 1000
  * connection, or it is this many times as long. */
 enum { RESPONSES_MIN = 8, STRETCH_MAX = 4 };
 
-static atomic_uint connected, requests, failures;
+struct latencies {
+    atomic_uint n;
+    _Atomic uint32_t us[LATENCIES];
+};
+
+static atomic_uint connected, failures;
 static atomic_bool counting;
-static _Atomic uint32_t latency_us[LATENCIES];
+static struct latencies requests, writes;
 static struct {
     unsigned rate, total; /* 0: a closed loop */
     atomic_uint taken;
@@ -73,10 +78,18 @@ void typed_failed(const char *why)
 
 void typed_connected(void) { connected++; }
 
-void typed_count(int64_t began_ns)
+static void count(struct latencies *l, int64_t began_ns)
 {
     if (counting)
-        latency_us[requests++ % LATENCIES] = (uint32_t)((pl_clock_mono_ns() - began_ns) / 1000);
+        l->us[l->n++ % LATENCIES] = (uint32_t)((pl_clock_mono_ns() - began_ns) / 1000);
+}
+
+void typed_count(int64_t began_ns) { count(&requests, began_ns); }
+
+void typed_count_write(int64_t began_ns)
+{
+    count(&requests, began_ns);
+    count(&writes, began_ns);
 }
 
 void typed_thread(void *(*run)(void *), void *arg)
@@ -134,6 +147,17 @@ static int ascending(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* Returns 0 if nothing was counted. */
+static uint32_t percentile_us(const struct latencies *l, unsigned percent)
+{
+    static uint32_t sorted[LATENCIES];
+    const size_t total = l->n, n = total < LATENCIES ? total : LATENCIES;
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = l->us[i];
+    qsort(sorted, n, sizeof(*sorted), ascending);
+    return n ? sorted[n * percent / 100] : 0;
+}
+
 static uint64_t servers_cpu_ns(const char *pids)
 {
     uint64_t sum = 0;
@@ -149,9 +173,9 @@ static void wait_for_responses(const struct typed_load *load, unsigned ms)
 {
     const unsigned wanted = schedule.rate ? schedule.total : RESPONSES_MIN * load->connections;
     const int64_t began_ms = pl_clock_mono_ms();
-    for (pause_ms(ms); requests + failures < wanted; pause_ms(10)) {
+    for (pause_ms(ms); requests.n + failures < wanted; pause_ms(10)) {
         const int64_t waited_ms = pl_clock_mono_ms() - began_ms;
-        if (!schedule.rate && requests && waited_ms >= (int64_t)ms * STRETCH_MAX)
+        if (!schedule.rate && requests.n && waited_ms >= (int64_t)ms * STRETCH_MAX)
             return;
         kit_need(waited_ms < ms + PATIENCE_MS, "the responses did not come");
     }
@@ -159,7 +183,6 @@ static void wait_for_responses(const struct typed_load *load, unsigned ms)
 
 static void measure(const struct typed_load *load, unsigned ms, const char *pids)
 {
-    static uint32_t sorted[LATENCIES];
     for (unsigned waited = 0; connected < load->connections; waited += 10) {
         kit_need(waited < PATIENCE_MS, "the connections did not open");
         pause_ms(10);
@@ -176,15 +199,12 @@ static void measure(const struct typed_load *load, unsigned ms, const char *pids
     counting = false;
     const double seconds = (double)(pl_clock_mono_ns() - began_ns) / 1e9;
     const double cpu_seconds = (double)(servers_cpu_ns(pids) - cpu_before_ns) / 1e9;
-    const size_t total = requests, n = total < LATENCIES ? total : LATENCIES;
-    kit_need(n > 0, "no request completed");
-    for (size_t i = 0; i < n; i++)
-        sorted[i] = latency_us[i];
-    qsort(sorted, n, sizeof(*sorted), ascending);
+    const size_t total = requests.n;
+    kit_need(total > 0, "no request completed");
     printf("{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u,\"p99_us\":%u,"
-           "\"failed\":%u}\n",
-           total * load->batch, seconds, cpu_seconds, sorted[n / 2], sorted[n * 99 / 100],
-           (unsigned)failures);
+           "\"write_p50_us\":%u,\"failed\":%u}\n",
+           total * load->batch, seconds, cpu_seconds, percentile_us(&requests, 50),
+           percentile_us(&requests, 99), percentile_us(&writes, 50), (unsigned)failures);
 }
 
 static void measure_bare(enum typed_op op, unsigned ms)
@@ -229,9 +249,9 @@ static void repeat(char **argv)
     kit_need(load.op < TYPED_FROST && load.connections <= TYPED_CONNECTIONS_MAX, "the arguments");
     counting = true;
     typed_start_sdk(&load);
-    for (const unsigned wanted = kit_number(argv[6]); requests < wanted;)
+    for (const unsigned wanted = kit_number(argv[6]); requests.n < wanted;)
         pause_ms(1);
-    printf("{\"operations\":%zu}\n", (size_t)requests * load.batch);
+    printf("{\"operations\":%zu}\n", (size_t)requests.n * load.batch);
 }
 
 static bool run_load(char **argv)

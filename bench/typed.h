@@ -54,6 +54,7 @@ void typed_fill(const char *folder, unsigned keys);
 /* An HTTP request, and a text that its response must contain. */
 struct typed_request {
     char line[256], body[1024], expected[64];
+    bool is_write; /* of a secret, among the requests of a day */
 };
 void typed_day_open(void);
 void typed_day_next(struct typed_request *out); /* any thread */
@@ -67,6 +68,8 @@ int64_t typed_next(void);
 void typed_failed(const char *why);
 /* Counts a successful request that began at this time of pl_clock_mono_ns(). Any thread. */
 void typed_count(int64_t began_ns);
+/* Also counts it towards the median of the writes. */
+void typed_count_write(int64_t began_ns);
 /* Says that one more connection has had its first response. */
 void typed_connected(void);
 void typed_thread(void *(*run)(void *), void *arg);

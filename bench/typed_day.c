@@ -59,6 +59,7 @@ void typed_day_next(struct typed_request *out)
                               : kind < SIGN  ? signers
                                              : secrets,
                               random[1]);
+    out->is_write = kind >= READ;
     if (kind < ENCRYPT) {
         SET(line, "POST /v1/transit/encrypt/day-cipher-%u", n);
         SET(body, "{\"plaintext\":\"" DATA "\"}");

@@ -164,10 +164,12 @@ static void *run_connection(void *arg)
     typed_connected();
     for (;;) {
         const int64_t began_ns = typed_next();
-        if (call(c))
-            typed_count(began_ns);
-        else
+        if (!call(c))
             typed_failed(c->buffer);
+        else if (c->request.is_write)
+            typed_count_write(began_ns);
+        else
+            typed_count(began_ns);
     }
     return NULL;
 }
