@@ -29,6 +29,10 @@ void pl_proof_write(struct pl_wr *w, const struct pl_proof *p);
 
 /* The root over n hashes, a power of two, of one level: row[0] (tree.c). */
 PL_CHECKED pl_err pl_fold(struct pl_crypto *c, struct pl_hash *row, size_t n);
+/* The proof of pl_prove_growth(), for 0 < old->size < size. It reads only tiles behind `old`. */
+PL_CHECKED pl_err pl_prove_growth_from(struct pl_crypto *c, struct pl_proof *out,
+                                       const struct pl_tiles *t, const struct pl_frontier *old,
+                                       uint64_t size);
 /* The time that a cosignature's line states, unverified; 0 if it is no such line. */
 uint64_t pl_cosignature_time(struct pl_span text);
 

@@ -5,6 +5,17 @@
 
 /* ---- questions ------------------------------------------------------------------------------ */
 
+/* Returns NULL if the growth from that size has to be proved from the tiles. */
+static const struct pl_frontier *find_frontier(const struct pl_rounds *r, uint64_t size)
+{
+    if (!r->spares_tiles || size == 0 || size >= r->head.size)
+        return NULL;
+    for (const struct pl_frontier *f = r->frontier; f < r->frontier + PL_ROUND_FRONTIERS; f++)
+        if (f->size == size)
+            return f;
+    return NULL;
+}
+
 /* The growth from that size, once for all who ask in a round. A proof that the host's files spoil
  * never leaves. */
 static pl_err prove(struct pl_rounds *r, uint64_t size)
@@ -13,9 +24,15 @@ static pl_err prove(struct pl_rounds *r, uint64_t size)
     if (r->proved && r->proved_from == size)
         return PL_OK;
     r->proved = false;
-    PL_TRY(pl_prove_growth(r->c, &r->proof, &r->tiles, size, r->head.size));
-    if (size)
-        PL_TRY(pl_tree_root(r->c, &old.root, &r->tiles, size));
+    const struct pl_frontier *known = find_frontier(r, size);
+    if (known) {
+        PL_TRY(pl_prove_growth_from(r->c, &r->proof, &r->tiles, known, r->head.size));
+        PL_TRY(pl_frontier_root(r->c, &old.root, known));
+    } else {
+        PL_TRY(pl_prove_growth(r->c, &r->proof, &r->tiles, size, r->head.size));
+        if (size)
+            PL_TRY(pl_tree_root(r->c, &old.root, &r->tiles, size));
+    }
     PL_REQUIRE(pl_check_growth(r->c, &r->proof, &old, &r->head) == PL_OK, STORE_TREE);
     r->proved_from = size;
     r->proved = true;
@@ -269,7 +286,7 @@ void pl_rounds_begin(struct pl_rounds *r, const struct pl_head *head, struct pl_
     r->began_ms = now_ms;
     r->since_ms = r->under_way ? r->since_ms : now_ms;
     r->under_way = true;
-    r->proved = false;
+    r->proved = r->spares_tiles = false;
     r->lines = 0;
     memset(r->by, 0, sizeof(r->by));
     for (unsigned i = 0; i < r->quorum->n; i++) {
@@ -277,6 +294,13 @@ void pl_rounds_begin(struct pl_rounds *r, const struct pl_head *head, struct pl_
         r->seat[i].err = PL_OK;
         r->seat[i].conflict = false;
     }
+}
+
+void pl_rounds_remember(struct pl_rounds *r, const struct pl_frontier *f, bool spares_tiles)
+{
+    PL_ASSERT(f->size == r->head.size);
+    r->frontier[r->remembered++ % PL_ROUND_FRONTIERS] = *f;
+    r->spares_tiles = spares_tiles;
 }
 
 /* A floor that was proved stays one. The end is that of the newest round: a witness whose clock was

@@ -26,6 +26,7 @@
 enum {
     PL_ROUND_MS = 5000, /* a quorum that takes longer is asked anew */
     PL_ROUND_ASKS = 4,  /* questions to one witness, from one error to the next */
+    PL_ROUND_FRONTIERS = 4, /* a witness that lags by more rounds gets its proof from the tiles */
     PL_ROUND_QUESTION_MAX = 16 * 1024,
 };
 
@@ -54,7 +55,10 @@ struct pl_rounds {
     pl_err (*sign)(void *arg, struct pl_wr *out, const struct pl_head *head);
     void *arg;
     struct pl_seat seat[PL_WITNESSES_MAX];
+    struct pl_frontier frontier[PL_ROUND_FRONTIERS]; /* a ring; see pl_rounds_remember() */
+    unsigned remembered;
     /* The round. */
+    bool spares_tiles;
     struct pl_head head;
     struct pl_span note;
     struct pl_tiles tiles;
@@ -79,6 +83,10 @@ bool pl_rounds_due(const struct pl_rounds *r, int64_t now_ms);
  * could write to. Both are borrowed until the next round. */
 void pl_rounds_begin(struct pl_rounds *r, const struct pl_head *head, struct pl_span note,
                      struct pl_tiles tiles, int64_t now_ms);
+/* Optional, after pl_rounds_begin(): keeps the frontier of that round's head. If `spares_tiles`,
+ * the round proves its growth from kept frontiers. That saves most of its hashes, but such a round
+ * does not notice damage to the older tiles. */
+void pl_rounds_remember(struct pl_rounds *r, const struct pl_frontier *f, bool spares_tiles);
 /* Is there a question for witness i? */
 bool pl_rounds_open(const struct pl_rounds *r, unsigned i);
 /* The path of its question, behind its own address, and the body to POST; none is appended: GET.

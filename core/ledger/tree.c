@@ -185,6 +185,26 @@ pl_err pl_prove_growth(struct pl_crypto *c, struct pl_proof *out, const struct p
     return prove(c, out, t, &w);
 }
 
+/* The node at the end of the way and the nodes to its left are the old tree's peaks. */
+pl_err pl_prove_growth_from(struct pl_crypto *c, struct pl_proof *out, const struct pl_tiles *t,
+                            const struct pl_frontier *old, uint64_t size)
+{
+    struct way w;
+    PL_ASSERT(old->size > 0 && old->size < size && size <= PL_TREE_MAX);
+    find_way(&w, old->size, size, false);
+    out->n = 0;
+    if (w.at.from > 0)
+        out->hash[out->n++] = old->peak[__builtin_ctzll(old->size)];
+    for (unsigned i = w.n; i-- > 0; out->n++) {
+        const struct range r = w.beside[i];
+        if (r.to <= old->size)
+            out->hash[out->n] = old->peak[__builtin_ctzll(r.to - r.from)];
+        else
+            PL_TRY(range_root(c, &out->hash[out->n], t, r));
+    }
+    return PL_OK;
+}
+
 /* Up again: *at becomes the root of the whole tree, *old (if given) that of the leaves up to where
  * the way began, of which only what stands to the left is a part. */
 static pl_err climb(struct pl_crypto *c, const struct way *w, const struct pl_hash *beside,

@@ -7,6 +7,11 @@
  *     lock;  pl_vault_cosign    x->after in place of x->before, unless x->after is empty
  *
  * The answer leaves when the entries that the two vault functions name are durable.
+ *
+ * Most checkpoints are never published, and paired vaults authenticate each other by MACs. A
+ * witness therefore keeps such a checkpoint as a deferred page: it does not verify the log's
+ * signature, and its own line has the time and a signature of zeros. It verifies and signs only
+ * when the page is to be shown.
  */
 #ifndef PL_VAULT_COSIGN_H
 #define PL_VAULT_COSIGN_H
@@ -32,6 +37,7 @@ struct pl_cosigner {
     const struct pl_note_key *key;
     const uint8_t *seed; /* of that key */
     bool knows;          /* this is no older copy: its own witnesses said so */
+    bool defers;         /* the request has a MAC, and its checkpoint will not be published */
     int64_t now_s;       /* its host's clock; 0: that failed */
 };
 /* Appends the answer. Whoever sends a head again, that of another perhaps, gets the same one, and
@@ -39,5 +45,12 @@ struct pl_cosigner {
  * goes with that refusal (pl_witness_confirm). Else as pl_witness_judge. */
 PL_CHECKED pl_err pl_cosign_judge(struct pl_cosign *x, struct pl_crypto *c,
                                   const struct pl_cosigner *by, struct pl_wr *answer);
+
+/* `self` is this vault's own key as a witness. */
+bool pl_cosign_is_deferred(struct pl_span page, const struct pl_note_key *self);
+/* Cosigns a deferred page in place, and leaves any other alone. If the page has no valid signature
+ * by a log that `config` lists, this vault's line is removed instead. `config` may be NULL. */
+PL_CHECKED pl_err pl_cosign_complete(struct pl_wr *page, const struct pl_config *config,
+                                     const struct pl_cosigner *by);
 
 #endif

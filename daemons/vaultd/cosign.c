@@ -24,6 +24,29 @@ static void read_page(struct worker *w, const uint8_t id[static 32], struct pl_w
     pthread_mutex_unlock(&w->vd->mutex);
 }
 
+static struct pl_cosigner cosigner(const struct vaultd *vd)
+{
+    return (struct pl_cosigner){.key = &vd->heads.witness,
+                                .seed = vd->keys->use[PL_USE_WITNESS].raw,
+                                .knows = witnesses_know(vd),
+                                .now_s = vaultd_clock_s()};
+}
+
+pl_err cosign_read_page(const struct routed *q, const uint8_t id[static 32], struct pl_wr *out,
+                        uint64_t *out_wait)
+{
+    enum { SIGNING_WORK = 2 };
+    uint8_t memory[PL_WITNESS_PAGE_MAX];
+    struct pl_wr page = pl_wr_fixed(memory, sizeof(memory));
+    const struct pl_cosigner by = cosigner(q->w->vd);
+    read_page(q->w, id, &page, out_wait);
+    if (pl_cosign_is_deferred(pl_wr_span(&page), by.key))
+        pl_conn_budget(q->c, SIGNING_WORK);
+    PL_TRY(pl_cosign_complete(&page, q->w->vd->config, &by));
+    pl_wr_bytes(out, pl_wr_span(&page));
+    return pl_wr_end(out);
+}
+
 /* Under the mutex. The line may have moved to another disk since the request was verified. */
 static pl_err settle_line(const struct asked *a, struct pl_span query)
 {
@@ -55,14 +78,12 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
 {
     const struct vaultd *vd = a->w->vd;
     struct pl_crypto *c = a->w->env.crypto;
-    const struct pl_cosigner by = {.key = &vd->heads.witness,
-                                   .seed = vd->keys->use[PL_USE_WITNESS].raw,
-                                   .knows = witnesses_know(vd),
-                                   .now_s = vaultd_clock_s()};
+    struct pl_cosigner by = cosigner(vd);
     PL_TRY(pl_cosign_read(&a->x, c, vd->config, by.key, body));
     if (paired_is_asked(query)) {
         a->pairing = (struct pairing){.vd = a->w->vd, .c = c, .peer = a->x.log.keys};
         PL_TRY(paired_check(&a->pairing, query, body));
+        by.defers = pl_span_contains(query, PAIRED_PRIVATE);
     } else if (team_differs(a->w, query, &a->x, a->p)) {
         pl_conn_budget(a->c, 1 + team_work(a->p->body.n));
         return pl_wr_end(&a->p->body);
@@ -74,12 +95,13 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
     return a->x.after.n ? keep(a, query) : PL_OK;
 }
 
-static pl_err show(struct asked *a, struct pl_span log)
+static pl_err show(struct asked *a, const struct routed *q)
 {
+    const struct pl_span log = q->argument;
     const struct pl_span path = pl_span(log.p - 1, log.n + 1); /* with the slash before it */
     uint8_t id[PL_SHA256_BYTES];
     PL_TRY(pl_witness_path_read(id, path));
-    read_page(a->w, id, &a->p->body, &a->p->on.size);
+    PL_TRY(cosign_read_page(q, id, &a->p->body, &a->p->on.size));
     PL_REQUIRE(a->p->body.n, WITNESS_ORIGIN);
     return pl_wr_end(&a->p->body);
 }
@@ -89,7 +111,7 @@ static pl_err route(struct asked *a, const struct routed *q, bool add)
     struct pl_conn *c = q->c;
     PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
     struct pl_span query = q->query;
-    const pl_err e = add ? cosign(a, query, q->r->body) : show(a, q->argument);
+    const pl_err e = add ? cosign(a, query, q->r->body) : show(a, q);
     if (a->pairing.peer)
         return e == PL_OK ? paired_answer(&a->p->body, &a->pairing) : e;
     const bool counts = e == PL_OK ? a->p->status == 200 : pl_err_code(e) == PL_E_WITNESS_STARTS;

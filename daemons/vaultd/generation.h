@@ -63,6 +63,9 @@ bool countersigned(struct vaultd *vd, struct pl_crypto *c, const struct pl_note_
 /* ---- paired.c -------------------------------------------------------------------------------- */
 
 enum { PAIRED_MAC_BYTES = 32, PAIRED_QUERY_SIZE = 64 };
+/* Follows the MAC in a query if the checkpoint will not be published, so that the witness may defer
+ * its signature. Whoever adds or removes it on the way can only delay a round. */
+#define PAIRED_PRIVATE "&private"
 
 /* One request for a cosignature, at either end. The caller sets the first three members, and zeroes
  * the rest. Any thread may call these functions, without the state's mutex. They fail with

@@ -191,6 +191,7 @@ pl_err serve_record(const struct routed *routed, struct parked *p)
     q->answer.m.pending = unsettled && away;
     p->on = (struct pl_wait){
         .size = q->answer.wait, .witnessed = unsettled && !away, .now = {0, INT64_MAX}};
+    p->about_secret = q->call.m.has_id;
     if (q->call.by.member || q->call.by.application)
         pl_conn_allowed(routed->c);
     return pl_api_write_record_page(&p->body, &q->answer.m);

@@ -43,4 +43,9 @@ PL_CHECKED pl_err route_admit(const struct route *route, const struct routed *q)
 /* For calls to other vaults: the path of a handler's row, up to its first placeholder. */
 struct pl_span route_path(route_handler *handler);
 
+/* cosign.c. Appends what this vault has cosigned for the log with that id, as anybody may see it,
+ * or nothing. It counts once *out_wait entries are durable. */
+PL_CHECKED pl_err cosign_read_page(const struct routed *q, const uint8_t id[static 32],
+                                   struct pl_wr *out, uint64_t *out_wait);
+
 #endif

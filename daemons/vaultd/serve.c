@@ -611,7 +611,9 @@ static pl_err reply_settled(const struct routed *q, route_handler *serve)
     w->env.now = vaultd_now(w->vd);
     pl_err e = crowds(q->c, w) || !pl_conn_budget(q->c, 0) ? PL_FAIL(PEER_BUDGET) : serve(q, &p);
     pl_arena_release(&w->secrets, mark);
-    if (e == PL_OK && p.on.witnessed)
+    if (e == PL_OK && p.on.witnessed && p.about_secret)
+        witnesses_want_for_secret(w->vd, p.on.size);
+    else if (e == PL_OK && p.on.witnessed)
         witnesses_want(w->vd, p.on.size);
     e = reply_when_due(q, &p, e);
     if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {

@@ -44,18 +44,17 @@ pl_err survivor_adopt(struct vaultd *vd, struct pl_config *config)
 }
 
 /* What this vault has cosigned for each of the others. `pages` holds the texts. */
-static pl_err read_cosigned(struct worker *w, struct pl_wr *pages,
+static pl_err read_cosigned(const struct routed *q, struct pl_wr *pages,
                             struct pl_span page[static PL_WITNESSES_MAX], size_t *out_n)
 {
+    struct worker *w = q->w;
     const struct pl_config *config = w->vd->config;
     for (unsigned i = 0; i < config->witnesses; i++) {
         const size_t at = pages->n;
         uint8_t id[PL_SHA256_BYTES];
         uint64_t wait;
         PL_TRY(pl_sha256_one(w->env.crypto, id, config->witness[i].log.name));
-        pthread_mutex_lock(&w->vd->mutex);
-        pl_vault_page(w->vd->vault, id, pages, &wait);
-        pthread_mutex_unlock(&w->vd->mutex);
+        PL_TRY(cosign_read_page(q, id, pages, &wait));
         /* A cosignature counts only once it is durable. */
         if (pages->n > at && wait <= pl_store_durable(w->vd->store))
             page[(*out_n)++] = pl_span(pages->p + at, pages->n - at);
@@ -86,7 +85,7 @@ pl_err serve_survivor(const struct routed *q, struct parked *p)
     const struct pl_own_tree tree = {view.head, pl_store_tiles(&view)};
     m.has_earlier_root = size > 0 && size <= view.head.size;
     PL_TRY(m.has_earlier_root ? pl_own_tree_root(w->env.crypto, &earlier, &tree, size) : PL_OK);
-    PL_TRY(read_cosigned(w, &pages, page, &m.cosigned.n));
+    PL_TRY(read_cosigned(q, &pages, page, &m.cosigned.n));
     memcpy(m.earlier_root, earlier.v, sizeof(m.earlier_root));
     memcpy(m.root, view.head.root.v, sizeof(m.root));
     m.size = view.head.size;

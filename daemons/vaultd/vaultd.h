@@ -101,7 +101,7 @@ struct job {
     uint8_t handle[PL_HANDLE_BYTES];
     bool all_keys; /* instead of that key, all that this caller may audit */
     uint8_t auditor[32];
-    bool secrets; /* the caller can read SECRET entries */
+    uint32_t features; /* that the caller can read */
     uint64_t from;
     struct pl_wait on;
     struct pl_locked generation; /* a key, for generator.c */
@@ -151,6 +151,8 @@ struct witnesses {
     int fd; /* an eventfd: something is wanted */
     atomic_bool called, ending;
     atomic_uint waiting, enough; /* requests for the next round; so many wake the thread */
+    atomic_bool urgent;          /* one of those requests is not about a KV secret */
+    atomic_uint uses;            /* of keys since the last round began */
     atomic_uint_fast64_t wanted; /* a head of at least this size */
     atomic_uint_fast64_t shown;  /* size of the largest head that anybody may have seen */
     atomic_int_fast64_t earliest_s, latest_s; /* what the rounds so far say of the time; 0: none */
@@ -384,6 +386,7 @@ struct parked {
     const char *type; /* of the body; NULL: JSON */
     uint32_t spread;  /* see pl_turn_spread() */
     bool problem, hidden;
+    bool about_secret; /* see witnesses_want_for_secret() */
     bool repeatable;   /* clients repeat such a request after a lost answer too */
     bool held;         /* no answer: a request that waits to be decided; the body is for too late */
     struct pl_wait on; /* hidden answers wait for the clock alone */
@@ -573,6 +576,8 @@ void witnesses_stop(struct vaultd *vd);
 uint64_t witnesses_cosigned(const struct vaultd *vd);
 bool witnesses_know(const struct vaultd *vd);
 void witnesses_want(struct vaultd *vd, uint64_t size);
+/* The same for a request about a KV secret, which a busy vault may keep waiting a little. */
+void witnesses_want_for_secret(struct vaultd *vd, uint64_t size);
 bool witnesses_away(const struct vaultd *vd);
 /* What answers wait for, with the disk's part. */
 struct pl_known vaultd_known(const struct vaultd *vd);

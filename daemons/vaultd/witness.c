@@ -59,6 +59,7 @@ struct round {
     struct pl_store_view view;
     struct pl_wr note; /* the head, signed by the log */
     bool public;       /* everybody sees that head, else witnesses alone */
+    bool routine;      /* only requests about KV secrets wait for it */
     unsigned callers;  /* that the last round served, or that came during it */
     int gathering_ms;  /* until the next round may begin */
     bool dispute_told;
@@ -100,8 +101,9 @@ static pl_err ask(struct seat *s)
     const bool claims = !s->paired && body.n && s->w->log.kind;
     PL_TRY(claims ? team_claim(r->vd, r->c, &r->claim, &r->of.head) : PL_OK);
     memcpy(s->claimed, r->claim.sha256, sizeof(s->claimed));
-    int n = snprintf(whole, sizeof(whole), "%s%s%s", s->at->path, path,
-                     claims ? r->claim.query : query);
+    const char *privacy = s->paired && !r->public ? PAIRED_PRIVATE : "";
+    int n = snprintf(whole, sizeof(whole), "%s%s%s%s", s->at->path, path,
+                     claims ? r->claim.query : query, privacy);
     const struct pl_own_generation *g = s->w->log.kind ? pl_generation_newest(r->vd->keys) : NULL;
     if (g)
         n += snprintf(whole + n, sizeof(whole) - (size_t)n, "%c" GENERATION_QUERY "%llu",
@@ -286,6 +288,8 @@ static void go_on(struct seat *s)
 static pl_err next_head(struct round *r, bool *out_made)
 {
     struct vaultd *vd = r->vd;
+    /* This comes before `wanted` is read, so that no urgent request is left without the flag. */
+    const bool urgent = atomic_exchange(&vd->witnesses.urgent, false);
     const uint64_t size = r->view.head.size, wanted = atomic_load(&vd->witnesses.wanted);
     const bool public = pl_store_state(vd->store) == PL_STORE_RUNNING && heads_due(vd);
     *out_made = public || wanted > size;
@@ -296,6 +300,7 @@ static pl_err next_head(struct round *r, bool *out_made)
     PL_TRY(pl_store_wait_shown(vd->store, wanted > size ? wanted : size + 1));
     PL_TRY(pl_store_view(vd->store, &r->view, r->c));
     r->public = public;
+    r->routine = !public && !urgent;
     return PL_OK;
 }
 
@@ -334,6 +339,7 @@ static pl_err begin(struct round *r)
     atomic_store(&r->vd->witnesses.shown, r->view.head.size); /* before anybody sees it */
     PL_TRY(heads_sign(r->vd, &r->note, &r->view.head));
     pl_rounds_begin(&r->of, &r->view.head, pl_wr_span(&r->note), pl_store_tiles(&r->view), now_ms);
+    pl_rounds_remember(&r->of, &r->view.f, r->routine);
     return PL_OK;
 }
 
@@ -591,16 +597,23 @@ bool witnesses_know(const struct vaultd *vd)
     return !vd->witnesses.running || atomic_load(&vd->witnesses.know);
 }
 
-void witnesses_want(struct vaultd *vd, uint64_t size)
+static void want(struct witnesses *ws, uint64_t size, bool urgent)
 {
-    struct witnesses *ws = &vd->witnesses;
     uint_fast64_t wanted = atomic_load(&ws->wanted);
     if (!ws->running || size <= atomic_load(&ws->size))
         return;
     while (wanted < size && !atomic_compare_exchange_weak(&ws->wanted, &wanted, size))
         ;
-    if (++ws->waiting >= ws->enough)
+    const bool hurries = urgent && !atomic_exchange(&ws->urgent, true);
+    if (++ws->waiting >= ws->enough || hurries)
         call(ws);
+}
+
+void witnesses_want(struct vaultd *vd, uint64_t size) { want(&vd->witnesses, size, true); }
+
+void witnesses_want_for_secret(struct vaultd *vd, uint64_t size)
+{
+    want(&vd->witnesses, size, false);
 }
 
 void witnesses_gather(struct worker *w, uint64_t size, bool more_follow)
