@@ -53,7 +53,7 @@ static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct
     return e;
 }
 
-static struct pl_place place_of(const struct pl_register *reg, size_t vault)
+struct pl_place pl_register_place(const struct pl_register *reg, size_t vault)
 {
     const struct pl_hsm *hsm = reg->arg;
     struct pl_place listed = {0};
@@ -75,7 +75,7 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     struct pl_round_request each[PL_VAULTS_MAX];
     PL_REQUIRE(vault, NO_MEMORY);
     for (size_t i = 0; i < reg->n; i++) {
-        vault[i].place = place_of(reg, i);
+        vault[i].place = pl_register_place(reg, i);
         each[i] = (struct pl_round_request){.body = pl_wr_span(&x->body[i])};
     }
     const bool despite_loss =
@@ -176,7 +176,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
     for (; reg->n < roster->m.vaults.n; reg->n++) {
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
-        const struct pl_place place = place_of(reg, reg->n);
+        const struct pl_place place = pl_register_place(reg, reg->n);
         reg->conditional |= (uint64_t)pl_vault_has_feature(hsm, &place, PL_FEATURE_KNOWN_VALUE)
                             << reg->n;
     }

@@ -28,7 +28,8 @@ struct votes {
     const struct pl_outline *known; /* of a read that takes no values; otherwise NULL */
     struct pl_wr outline;           /* the answers to a read, without their values */
     struct pl_ballot top;
-    bool differs;
+    bool differs, has_other_pin;
+    int64_t began_ms;
     struct pl_shown_pin pin[]; /* one for each vault */
 };
 
@@ -62,13 +63,18 @@ static bool is_majority(const struct pl_register *reg, uint64_t vaults)
 /* ---- The last promises that this process saw ----------------------------------------------------
  */
 
-/* As for guarded records, each hint holds a serial above a round, and the first is the mark's. */
-static size_t hint_of(const char *name)
+size_t pl_register_name_hash(const char *name)
 {
     size_t sum = 0;
     for (; *name; name++)
         sum = sum * 31 + (uint8_t)*name;
-    return 1 + sum % (PL_ROUND_HINTS - 1);
+    return sum;
+}
+
+/* As for guarded records, each hint holds a serial above a round, and the first is the mark's. */
+static size_t hint_of(const char *name)
+{
+    return 1 + pl_register_name_hash(name) % (PL_ROUND_HINTS - 1);
 }
 
 static uint64_t recall(const struct pl_register *reg, size_t hint)
@@ -111,7 +117,9 @@ static void outline_answer(struct votes *v, const struct pl_api_record_page *m)
     pl_wr_bytes(&v->outline, PL_ARR(numbers));
     if (!pin)
         return;
-    v->differs |= pin->has_handle && (pin->serial != ballot.serial || pin->round != ballot.round);
+    const bool is_of_other_value = pin->serial != ballot.serial || pin->round != ballot.round;
+    v->differs |= pin->has_handle && is_of_other_value;
+    v->has_other_pin |= is_of_other_value;
     outline_pin(v, pin);
 }
 
@@ -121,6 +129,8 @@ static pl_err finish_outline(struct pl_outline *out, const struct votes *v,
 {
     *out =
         (struct pl_outline){.vaults = v->altered || v->pending ? 0 : v->answered, .ballot = v->top};
+    if (!v->differs && !v->has_other_pin)
+        out->steady_ms = v->began_ms;
     PL_TRY(pl_wr_end(&v->outline));
     return v->differs ? pl_sha256_one(reg->crypto, out->differences, pl_wr_span(&v->outline))
                       : PL_OK;
@@ -190,6 +200,7 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
         pl_register_present(&m, reg);
     v->x.op = round ? PL_REGISTER_PREPARE : PL_REGISTER_READ;
     v->outline = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    v->began_ms = pl_now_ms();
     cell->outline.vaults = 0;
     for (size_t i = 0; i < reg->n; i++) {
         v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
@@ -362,7 +373,7 @@ pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
 }
 
 pl_err pl_register_compare(bool *out_same, const struct pl_register *reg, const char *name,
-                           const struct pl_outline *known, struct pl_meanwhile meanwhile)
+                           struct pl_outline *known, struct pl_meanwhile meanwhile)
 {
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
     struct pl_cell cell = {.meanwhile = meanwhile};
@@ -375,6 +386,8 @@ pl_err pl_register_compare(bool *out_same, const struct pl_register *reg, const 
     *out_same = finish_outline(&now, v, reg) == PL_OK && now.vaults &&
                 now.vaults == known->vaults && pl_ballot_compare(now.ballot, known->ballot) == 0 &&
                 memcmp(now.differences, known->differences, sizeof(now.differences)) == 0;
+    if (*out_same)
+        known->steady_ms = now.steady_ms;
     return PL_OK;
 }
 

@@ -115,6 +115,9 @@ struct pl_outline {
     struct pl_ballot ballot; /* the highest */
     /* Zeros if each of them has that ballot, and has pinned no other value. */
     uint8_t differences[32];
+    /* When the read began, if only a write can change this outline. Otherwise 0: the vaults differ,
+     * or one has the pin of another value, which counts again if its deleted copy is restored. */
+    int64_t steady_ms;
 };
 
 /* One name, as the vaults last showed it. Zero it and set `name`. */
@@ -149,9 +152,10 @@ void pl_cell_free(struct pl_cell *cell);
  * RECORD_ALTERED, DENIED. */
 PL_CHECKED pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell);
 /* Whether the vaults still show this outline of the name. They send no value that it has covered.
- * `meanwhile` runs during the round unless the result is an error. */
+ * If they do, known->steady_ms is renewed. `meanwhile` runs during the round unless the result is
+ * an error. */
 PL_CHECKED pl_err pl_register_compare(bool *out_same, const struct pl_register *reg,
-                                      const char *name, const struct pl_outline *known,
+                                      const char *name, struct pl_outline *known,
                                       struct pl_meanwhile meanwhile);
 /* The same as a read, for a caller that is about to write. It also asks for promises, and if it
  * gets enough, the next swap needs no prepare. */
@@ -174,6 +178,8 @@ PL_CHECKED pl_err pl_register_few(const struct pl_register *reg,
 PL_CHECKED pl_err pl_register_no_majority(const struct pl_register *reg,
                                           const pl_err error[static PL_VAULTS_MAX],
                                           uint64_t answered);
+/* For spreading names over a table. */
+size_t pl_register_name_hash(const char *name);
 /* The round that outbids the promises that the cell has seen. */
 uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_cell *cell,
                                 unsigned attempt);
@@ -340,6 +346,8 @@ bool pl_register_exists(const struct pl_hsm *hsm);
  * again before that. deadline_ms is that of one round, or 0. */
 PL_CHECKED pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm,
                                    unsigned deadline_ms);
+/* The address at which a vault of the register is reached. */
+struct pl_place pl_register_place(const struct pl_register *reg, size_t vault);
 /* pl_try_again() for a read or a swap. Under a newer roster, it opens *reg again and forgets the
  * cell's promises. A swap that another writer has overtaken is not repeated. */
 bool pl_register_try_again(struct pl_register *reg, struct pl_cell *cell,

@@ -124,7 +124,16 @@ struct pl_remembered {
 void pl_sync_remember(const struct pl_sync *r);
 /* False if nothing is noted under the current roster. */
 bool pl_sync_recall(struct pl_remembered *out, const struct pl_register *reg, const char *name);
+void pl_sync_store_outline(const struct pl_register *reg, const char *name,
+                           const struct pl_remembered *m);
 void pl_sync_forget_outline(const struct pl_register *reg, const char *name);
+
+/* ---- feed.c ---------------------------------------------------------------------------------- */
+
+struct pl_record_feed;
+/* The time until which the feed shows that the vaults have kept this outline, or 0. */
+int64_t pl_record_feed_covers(struct pl_record_feed *feed, const char *name,
+                              const struct pl_remembered *m);
 
 /* ---- pull.c ---------------------------------------------------------------------------------- */
 

@@ -142,18 +142,39 @@ static bool has_files_of(const struct pl_remembered *m, const struct pl_register
     return g.cached && g.has_id && !g.unsent;
 }
 
+static bool recall(struct pl_remembered *out, struct pl_register *out_reg, struct pl_hsm *hsm,
+                   const char *name)
+{
+    return hsm->folder && pl_register_exists(hsm) && pl_register_open(out_reg, hsm, 0) == PL_OK &&
+           pl_sync_recall(out, out_reg, name);
+}
+
+int64_t pl_hsm_record_age_ms(struct pl_hsm *hsm, struct pl_record_feed *feed, const char *name,
+                             int64_t most_ms)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_remembered m;
+    const int64_t until_ms =
+        recall(&m, &reg, hsm, name) ? pl_record_feed_covers(feed, name, &m) : 0;
+    const int64_t age_ms = pl_now_ms() - until_ms;
+    if (!until_ms || age_ms >= most_ms || !has_files_of(&m, &reg, hsm->folder, name))
+        return PL_RECORD_AGE_UNKNOWN;
+    return age_ms;
+}
+
 enum pl_record_check pl_hsm_check_record(struct pl_hsm *hsm, const char *name,
                                          void (*meanwhile)(void *arg), void *arg)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_remembered m;
     bool same = false;
-    if (!hsm->folder || !pl_register_exists(hsm) || pl_register_open(&reg, hsm, 0) != PL_OK ||
-        !pl_sync_recall(&m, &reg, name) || !has_files_of(&m, &reg, hsm->folder, name) ||
+    if (!recall(&m, &reg, hsm, name) || !has_files_of(&m, &reg, hsm->folder, name) ||
         pl_register_compare(&same, &reg, name, &m.outline, (struct pl_meanwhile){meanwhile, arg}) !=
             PL_OK)
         return PL_RECORD_UNCHECKED;
-    if (!same)
+    if (same)
+        pl_sync_store_outline(&reg, name, &m);
+    else
         pl_sync_forget_outline(&reg, name);
     return same ? PL_RECORD_UNCHANGED : PL_RECORD_CHANGED;
 }

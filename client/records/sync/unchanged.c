@@ -16,17 +16,23 @@ static bool follows_newest(const struct pl_sync *r)
            r->cached.committed && memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
 }
 
+void pl_sync_store_outline(const struct pl_register *reg, const char *name,
+                           const struct pl_remembered *m)
+{
+    const struct pl_span bytes = pl_span(m, sizeof(*m));
+    uint8_t key[PL_RECENT_KEY_BYTES];
+    if (key_of(key, reg, name))
+        pl_recent_put(reg->recent, key, &bytes, 1);
+}
+
 void pl_sync_remember(const struct pl_sync *r)
 {
     struct pl_remembered m = {.outline = r->cell.outline};
-    const struct pl_span bytes = pl_span(&m, sizeof(m));
-    uint8_t key[PL_RECENT_KEY_BYTES];
-    if (!m.outline.vaults || !follows_newest(r) || r->reg.by.awaiting || *r->cache.descriptor ||
-        !key_of(key, &r->reg, r->cell.name))
+    if (!m.outline.vaults || !follows_newest(r) || r->reg.by.awaiting || *r->cache.descriptor)
         return;
     memcpy(m.roster, r->reg.by.roster, sizeof(m.roster));
     memcpy(m.id, r->cached.id, sizeof(m.id));
-    pl_recent_put(r->reg.recent, key, &bytes, 1);
+    pl_sync_store_outline(&r->reg, r->cell.name, &m);
 }
 
 bool pl_sync_recall(struct pl_remembered *out, const struct pl_register *reg, const char *name)

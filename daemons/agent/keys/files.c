@@ -82,6 +82,17 @@ static bool is_older(const struct agent_key *key, int64_t age_ms)
     return !key->synced_ms || pl_clock_mono_ms() >= key->synced_ms + age_ms;
 }
 
+/* The age at which the feed of changes confirms a key's record, so that it need not be read. */
+static int64_t ask_feed(const struct agent_key *key)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    if (!key->synced_ms)
+        return PL_RECORD_AGE_UNKNOWN;
+    agent_session_note_check();
+    return pl_hsm_record_age_ms(agent_hsm_for(session, key->name), session->feed, key->name,
+                                SYNC_MS);
+}
+
 /* `synced` is the outcome of reading the record. Requests take turns, so that what one has read of
  * the wanted state does not replace what another has read later. One turn serves all the
  * requests that were waiting when it began. */
@@ -105,7 +116,7 @@ static void catch_up(const struct agent_client *c, struct agent_key *key, pl_err
     agent_detail_clear();
 }
 
-/* One request reads the record. The others wait for it only if the key has been idle, so that a
+/* One request confirms the record. The others wait for it only if the key has been idle, so that a
  * silent vault does not hold up a busy key. */
 static void sync_when_due(const struct agent_client *c, struct agent_key *key)
 {
@@ -116,10 +127,12 @@ static void sync_when_due(const struct agent_client *c, struct agent_key *key)
             poll(NULL, 0, PAUSE_MS);
         return;
     }
+    const int64_t age_ms = ask_feed(key);
+    const bool is_confirmed = age_ms != PL_RECORD_AGE_UNKNOWN;
     if (!is_older(key, STALE_MS))
         key->synced_ms = INT64_MAX - STALE_MS;
-    catch_up(c, key, agent_key_sync(key->name));
-    key->synced_ms = pl_clock_mono_ms();
+    catch_up(c, key, is_confirmed ? PL_OK : agent_key_sync(key->name));
+    key->synced_ms = pl_clock_mono_ms() - (is_confirmed ? age_ms : 0);
     key->syncing = false;
 }
 
@@ -139,17 +152,24 @@ pl_err agent_key_get_synced(struct agent_key **out, const struct agent_client *c
 void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
                            void (*use)(void *arg), void *arg)
 {
-    const int64_t began_ms = pl_clock_mono_ms();
-    const enum pl_record_check check = is_older(key, STALE_MS) && !key->syncing
-                                           ? check_record(key->name, use, arg)
-                                           : PL_RECORD_UNCHECKED;
+    int64_t confirmed_ms = pl_clock_mono_ms();
+    enum pl_record_check check = PL_RECORD_UNCHECKED;
+    if (is_older(key, STALE_MS) && !key->syncing) {
+        const int64_t age_ms = ask_feed(key);
+        if (age_ms == PL_RECORD_AGE_UNKNOWN) {
+            check = check_record(key->name, use, arg);
+        } else {
+            check = PL_RECORD_UNCHANGED;
+            confirmed_ms -= age_ms;
+        }
+    }
     if (check == PL_RECORD_UNCHECKED) {
         sync_when_due(c, key);
         return;
     }
     catch_up(c, key, check == PL_RECORD_CHANGED ? agent_key_sync(key->name) : PL_OK);
-    if (key->synced_ms < began_ms)
-        key->synced_ms = began_ms;
+    if (key->synced_ms < confirmed_ms)
+        key->synced_ms = confirmed_ms;
 }
 
 pl_err agent_key_fetch(const struct agent *agent, const char *name)

@@ -35,6 +35,7 @@ struct agent_session {
     /* Each pl_hsm has one I/O thread, so the keys are spread over `hsm` and these. */
     struct pl_hsm *further[AGENT_ENGINES_MAX - 1];
     size_t furthers;
+    struct pl_record_feed *feed;
     struct pl_kv *kv;               /* NULL without a KV mount */
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
@@ -54,6 +55,8 @@ bool agent_session_is_current(const struct agent_session *session);
 void agent_session_reload(bool quietly);
 /* Does so, at most twice a minute, if this error suggests that a key has moved to another vault. */
 void agent_session_note(pl_err e);
+/* Notes that the check of a key's record is due. While that is frequent, the feed is polled. */
+void agent_session_note_check(void);
 void agent_session_stop(void); /* also after a start that failed */
 
 pl_hsm_faulty agent_faulty_count;
@@ -103,7 +106,7 @@ struct agent_key {
     _Atomic bool origin_known, generated; /* found when a listing first needs it */
     _Atomic unsigned restrictions;        /* see agent_key_check_use() */
     _Atomic int64_t restrictions_due_ms;
-    _Atomic int64_t synced_ms; /* when its record was last read; 0: never */
+    _Atomic int64_t synced_ms; /* when its record was last confirmed; 0: never */
     _Atomic bool syncing;
     _Atomic unsigned catch_ups;         /* how many have begun */
     _Atomic uint32_t oldest;            /* see pl_hsm_key_catch_up() */

@@ -1,13 +1,14 @@
 /* The agent's handle on the constellation. A pl_hsm follows the vault list by itself, but keeps its
  * anchor, roots and credentials, so a thread replaces it: on request, when no vault answered, and
  * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
- * opened. The same thread has the agent follow a restore. */
+ * opened. The same thread has the agent follow a restore, and polls the feed of changes. */
 #include "daemons/agent/keys/keys.h"
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
 #include "pleiad/team.h"
 #include "private/aftermath.h"
 #include "private/agent_policies.h"
+#include "private/records.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -17,13 +18,19 @@
 #include <sys/resource.h>
 #include <time.h>
 
-enum { RELOAD_MS = 3600000, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
+enum {
+    RELOAD_MS = 3600000,
+    FOLLOW_MS = 5000,
+    RETRY_MS = 30000,
+    POLL_MS = 2000,
+    GRANT_MAX = 1 << 20
+};
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a replacement */
 static struct agent_session *_Atomic current;
 static pthread_t reloader;
 static sem_t wake;
-static _Atomic bool running, quiet;
+static _Atomic bool running, quiet, reload_wanted, poll_wanted;
 static _Atomic int64_t retry_after_ms;
 
 struct agent_session *agent_session_get(void)
@@ -42,6 +49,7 @@ void agent_session_put(struct agent_session **session)
         pl_hsm_close((*session)->hsm);
         for (size_t i = 0; i < (*session)->furthers; i++)
             pl_hsm_close((*session)->further[i]);
+        pl_record_feed_free((*session)->feed);
         pl_wr_free(&(*session)->grant);
         agent_policies_free(&(*session)->fetched);
         free(*session);
@@ -157,6 +165,8 @@ static pl_err open_session(const struct agent_config *config)
     struct agent_session *session PL_CLEANUP(agent_session_put) = calloc(1, sizeof(*session));
     PL_REQUIRE(session, NO_MEMORY);
     session->references = 1;
+    session->feed = pl_record_feed_new();
+    PL_REQUIRE(session->feed, NO_MEMORY);
     PL_TRY(read_new_key(session, config));
     PL_TRY(open_hsm(&session->hsm, config->hsm, current)); /* only this thread replaces that */
     open_further(session, config->hsm);
@@ -180,24 +190,34 @@ static pl_err open_session(const struct agent_config *config)
     return PL_OK;
 }
 
-static bool is_woken_within(time_t seconds)
+static void rest_until(int64_t until_ms)
 {
+    const int64_t left_ms = until_ms - pl_clock_mono_ms();
     struct timespec until = {0};
+    if (left_ms <= 0)
+        return;
     (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += seconds;
-    return sem_clockwait(&wake, CLOCK_MONOTONIC, &until) == 0;
+    until.tv_sec += (left_ms + 999) / 1000;
+    (void)sem_clockwait(&wake, CLOCK_MONOTONIC, &until);
 }
 
 static void await_reload(void)
 {
     const int64_t due_ms = pl_clock_mono_ms() + RELOAD_MS;
-    time_t pause_s = FOLLOW_S;
+    int64_t follow_ms = pl_clock_mono_ms() + FOLLOW_MS;
     uint64_t followed = 0;
-    while (pl_clock_mono_ms() < due_ms && !is_woken_within(pause_s)) {
-        const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
-        if (e != PL_OK && pause_s == FOLLOW_S)
-            pl_event_error("restore-not-followed", agent_detail(), e);
-        pause_s = e == PL_OK ? FOLLOW_S : RETRY_MS / 1000;
+    bool has_failed = false;
+    while (running && pl_clock_mono_ms() < due_ms && !atomic_exchange(&reload_wanted, false)) {
+        if (atomic_exchange(&poll_wanted, false))
+            pl_record_feed_poll(current->feed, current->hsm);
+        if (pl_clock_mono_ms() >= follow_ms) {
+            const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
+            if (e != PL_OK && !has_failed)
+                pl_event_error("restore-not-followed", agent_detail(), e);
+            has_failed = e != PL_OK;
+            follow_ms = pl_clock_mono_ms() + (has_failed ? RETRY_MS : FOLLOW_MS);
+        }
+        rest_until(follow_ms);
     }
 }
 
@@ -231,6 +251,21 @@ pl_err agent_session_start(struct agent *agent)
 void agent_session_reload(bool quietly)
 {
     quiet = quietly;
+    reload_wanted = true;
+    sem_post(&wake);
+}
+
+/* A poll costs as much as one check, so an agent with a single busy key or rare uses makes none. */
+void agent_session_note_check(void)
+{
+    static _Atomic int64_t noted_ms, polled_ms;
+    const int64_t now_ms = pl_clock_mono_ms();
+    const bool is_frequent = now_ms < atomic_exchange(&noted_ms, now_ms) + POLL_MS;
+    int64_t last_ms = polled_ms;
+    if (!is_frequent || now_ms < last_ms + POLL_MS ||
+        !atomic_compare_exchange_strong(&polled_ms, &last_ms, now_ms))
+        return;
+    poll_wanted = true;
     sem_post(&wake);
 }
 

@@ -232,7 +232,8 @@ static void count_values(size_t vault, struct pl_api_record_page *page)
 static bool is_unchanged(const struct pl_outline *known)
 {
     bool same = false;
-    return pl_register_compare(&same, &ben, "db", known, (struct pl_meanwhile){0}) == PL_OK && same;
+    struct pl_outline copy = *known;
+    return pl_register_compare(&same, &ben, "db", &copy, (struct pl_meanwhile){0}) == PL_OK && same;
 }
 
 static void end_pins(size_t vault, struct pl_api_record_page *page)

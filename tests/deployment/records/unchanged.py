@@ -16,9 +16,10 @@ from harness.parcel import Courier, copies
 from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
 
-IDLE_S = 6
+IDLE_S, ROSTER_S = 6, 6
 KEPT = '.plain', '.guarded'
 LIST, READ = 'send:*:POST:/v1/team/records/list', 'send:*:POST:/v1/team/records/read'
+POLL = 'send:*:GET:/v1/team/changes'
 PROBE = 'send:*:GET:/v1/[si]*'  # the status and the import offer
 TEXT = b64(b'text')
 
@@ -209,6 +210,65 @@ def idle_keys(team):
     points.check('and open the key once', lambda count: 1 <= count('send:*:GET:/v1/keys/*provenance') <= 3)
 
 
+def followed_keys(team):
+    (idle, points), other = counted_agent(team, 'agent1'), team.agent('agent2')
+    names = [f'plain-{number}' for number in range(16)]
+    for name in *names, 'rotated', 'limited', 'recreated':
+        create(idle, name)
+    create(idle, 'derived', derived=True)
+
+    def version(name, **more):
+        return idle.put('encrypt/' + name, plaintext=TEXT, **more)[1].get('key_version')
+
+    def use_after_pause(event, checks_all):
+        """The first uses make the agent poll, so that the uses after this function find a recent answer."""
+        time.sleep(IDLE_S)
+        points.reset()
+        ok(f'{event}, every key encrypts', all(map(version, names)))
+        half = len(names) * len(vaults()) // 2
+        points.check('and the agent checks their records' if checks_all else 'and the agent checks few records',
+                     lambda count: (count(READ) > half) == checks_all)
+
+    def notices_rotation(event):
+        newest = other.put('keys/rotated/rotate')[1]['latest_version']
+        use_after_pause(event, checks_all=False)
+        return version('rotated') == newest
+
+    use_after_pause('after their creation', checks_all=True)
+    for name in 'rotated', 'limited', 'recreated', 'derived':
+        version(name, context=TEXT if name == 'derived' else '')
+    time.sleep(IDLE_S)
+    points.reset()
+    time.sleep(IDLE_S)
+    version('rotated')
+    time.sleep(IDLE_S)
+    points.check('an agent with rare requests does not poll', lambda count: count(READ) and not count(POLL))
+
+    other.put('keys/limited/rotate')
+    other.put('keys/limited/config', min_encryption_version=2)
+    other.put('keys/recreated/config', deletion_allowed=True)
+    other.http('DELETE', '/v1/transit/keys/recreated')
+    create(other, 'recreated')
+    ciphertext = other.put('encrypt/recreated', plaintext=TEXT)[1]['ciphertext']
+    os.remove(team.folder('agent1') + '/keys/derived.transit')
+    put_secret(other, 'unrelated')
+    ok('it notices a rotation', notices_rotation('after changes of other keys'))
+    ok('new settings', not version('limited', key_version=1))
+    ok('another key under a name', idle.put('decrypt/recreated', ciphertext=ciphertext)[1].get('plaintext') == TEXT)
+    ok('and a lost file', not version('derived') and version('derived', context=TEXT))
+
+    away = next(iter(vaults()))
+    events = {'a vault has restarted': lambda: (stop(away), team.does('ann', 'dev', 'up')),
+              'the roster has changed': lambda: (team.does('ann', 'team', 'add', 'guest=' + team.join('guest'),
+                                                           *team.quorum()), time.sleep(ROSTER_S)),
+              'a vault has stopped': lambda: stop(away)}
+    for event, cause in events.items():
+        cause()
+        use_after_pause('after ' + event, checks_all=True)
+        version('rotated')
+        ok('it still notices a rotation', notices_rotation('after the next pause'))
+
+
 # ---- Commands ----
 
 def commands(team):
@@ -347,6 +407,7 @@ def threads(team):
     ok('it ends cleanly', agent.stop())
 
 
-PARTS = {'listing': listing, 'idle_keys': idle_keys, 'commands': commands, 'repairs': repairs, 'threads': threads}
+PARTS = {'listing': listing, 'idle_keys': idle_keys, 'followed_keys': followed_keys, 'commands': commands,
+         'repairs': repairs, 'threads': threads}
 
 play(lambda: PARTS[sys.argv[1]](Reference()), end)
