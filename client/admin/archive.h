@@ -2,9 +2,13 @@
  * which is written with 20 digits. Its first line is
  *
  *     {"entries":N, "from":INDEX, "key_list":B64U, "lacks_before":TIME, "next":INDEX, "root":HEX,
- *      "since":TIME, "size":N, "team":ID, "typ":"pleiad-audit-archive-1", "until":TIME}
+ *      "since":TIME, "size":N, "team":ID, "typ":"pleiad-audit-archive-2", "until":TIME}
  *
- * and each further line is a key_log_entry with its receipt. */
+ * and N lines follow. Each is a key_log with only chained entries, or a key_log_entry with its
+ * receipt. A file that has only the second kind is a pleiad-audit-archive-1.
+ *
+ * VAULT_ID/removed.json is the first line of the newest file that the retention has removed, with
+ * N = 0. It explains the gap to readers, and has the position if no other file is left. */
 #ifndef PL_CLIENT_ADMIN_ARCHIVE_H
 #define PL_CLIENT_ADMIN_ARCHIVE_H
 
@@ -18,7 +22,8 @@ enum { PL_SEGMENT_BYTES = 8 << 20 };
 struct pl_archive_segment_head {
     uint8_t team[32], key_list[PL_KEY_LIST_BYTES];
     size_t key_list_n;
-    uint64_t from, next, entries; /* it has so many entries, which are all below `next` */
+    uint64_t from, next, entries; /* it has so many lines, whose entries are all below `next` */
+    bool is_chained;              /* the file is of version 2 */
     int64_t since_s, until_s;     /* the period that it covers */
     int64_t lacks_before_s;    /* the vault's retention had ended for older entries; 0: for none */
     struct pl_head checkpoint; /* the last that was seen */
@@ -51,6 +56,18 @@ void pl_archive_segments_free(struct pl_archive_segments *all);
 PL_CHECKED pl_err pl_archive_segment_read(struct pl_archive_segment *out,
                                           const struct pl_archive_segments *all, size_t i,
                                           const struct pl_hsm *hsm);
+/* The same for its first line alone. */
+PL_CHECKED pl_err pl_archive_head_read(struct pl_archive_segment *out,
+                                       const struct pl_archive_segments *all, size_t i,
+                                       const struct pl_hsm *hsm);
+/* The same for removed.json. The head stays zeroed if nothing was ever removed. */
+PL_CHECKED pl_err pl_archive_removed_read(struct pl_archive_segment *out,
+                                          const struct pl_archive_segments *all,
+                                          const struct pl_hsm *hsm);
+PL_CHECKED pl_err pl_archive_removed_write(const struct pl_archive_segments *all,
+                                           struct pl_archive_segment_head newest);
+/* Removes the first n files. */
+PL_CHECKED pl_err pl_archive_segments_remove(const struct pl_archive_segments *all, size_t n);
 /* Adds or replaces the file that begins at head->from. */
 PL_CHECKED pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
                                            const struct pl_archive_segment_head *head,

@@ -4,15 +4,19 @@
 #include "platform/input/input.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
-#define TYP    "pleiad-audit-archive-1"
+#define TYP_1 "pleiad-audit-archive-1"
+#define TYP_2 "pleiad-audit-archive-2"
+#define REMOVED "/removed.json"
 #define SUFFIX ".jsonl"
-enum { DIGITS = 20 };
+enum { DIGITS = 20, HEAD_BYTES = 2 * PL_KEY_LIST_BYTES + 4096 };
 
 struct pl_span pl_archive_line(struct pl_span *text)
 {
@@ -25,7 +29,9 @@ struct pl_span pl_archive_line(struct pl_span *text)
 static bool parse_head(struct pl_archive_segment_head *h, struct pl_span line)
 {
     struct pl_json j;
-    return pl_span_is(pl_json_member(line, "typ"), "\"" TYP "\"") &&
+    const struct pl_span typ = pl_json_member(line, "typ");
+    h->is_chained = pl_span_is(typ, "\"" TYP_2 "\"");
+    return (h->is_chained || pl_span_is(typ, "\"" TYP_1 "\"")) &&
            pl_json_u53(pl_json_at(&j, line, "entries"), PL_U53_MAX, &h->entries) &&
            pl_json_u53(pl_json_at(&j, line, "next"), PL_U53_MAX, &h->next) &&
            pl_json_u53(pl_json_at(&j, line, "from"), h->next, &h->from) &&
@@ -78,28 +84,73 @@ void pl_archive_segments_free(struct pl_archive_segments *all)
     free((void *)all->entry);
 }
 
+static pl_err path_of(char out[static PL_HSM_PATH_SIZE], const struct pl_archive_segments *all,
+                      size_t i)
+{
+    char name[DIGITS + sizeof("/" SUFFIX)];
+    (void)snprintf(name, sizeof(name), "/%.*s" SUFFIX, DIGITS, all->entry[i]->d_name);
+    return pl_hsm_join(out, all->folder, name);
+}
+
+static pl_err check_team(const struct pl_archive_segment_head *head, const struct pl_hsm *hsm)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    PL_REQUIRE(roster && memcmp(head->team, roster->team, sizeof(roster->team)) == 0, ROSTER_TEAM);
+    return PL_OK;
+}
+
 pl_err pl_archive_segment_read(struct pl_archive_segment *out,
                                const struct pl_archive_segments *all, size_t i,
                                const struct pl_hsm *hsm)
 {
-    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    char name[DIGITS + sizeof("/" SUFFIX)];
-    (void)snprintf(name, sizeof(name), "/%.*s" SUFFIX, DIGITS, all->entry[i]->d_name);
-    PL_TRY(pl_hsm_join(out->path, all->folder, name));
+    PL_TRY(path_of(out->path, all, i));
     PL_TRY(pl_input_read(&out->text, out->path, PL_SEGMENT_BYTES));
     PL_TRY(pl_archive_segment_parse(out, pl_wr_span(&out->text)));
-    PL_REQUIRE(out->head.from == strtoull(name + 1, NULL, 10), AUDIT_TILE);
-    PL_REQUIRE(roster && memcmp(out->head.team, roster->team, sizeof(roster->team)) == 0,
-               ROSTER_TEAM);
+    PL_REQUIRE(out->head.from == strtoull(all->entry[i]->d_name, NULL, 10), AUDIT_TILE);
+    return check_team(&out->head, hsm);
+}
+
+pl_err pl_archive_head_read(struct pl_archive_segment *out, const struct pl_archive_segments *all,
+                            size_t i, const struct pl_hsm *hsm)
+{
+    uint8_t start[HEAD_BYTES];
+    PL_TRY(path_of(out->path, all, i));
+    const int fd PL_CLEANUP(pl_fd_cleanup) = open(out->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const ssize_t n = fd < 0 ? -1 : read(fd, start, sizeof(start));
+    struct pl_span text = pl_span(start, n > 0 ? (size_t)n : 0);
+    if (!parse_head(&out->head, pl_archive_line(&text))) /* perhaps an editor has converted it */
+        return pl_archive_segment_read(out, all, i, hsm);
+    return check_team(&out->head, hsm);
+}
+
+pl_err pl_archive_removed_read(struct pl_archive_segment *out,
+                               const struct pl_archive_segments *all, const struct pl_hsm *hsm)
+{
+    PL_TRY(pl_hsm_join(out->path, all->folder, REMOVED));
+    if (access(out->path, F_OK) != 0 && errno == ENOENT)
+        return PL_OK;
+    PL_TRY(pl_input_read(&out->text, out->path, HEAD_BYTES));
+    PL_TRY(pl_archive_segment_parse(out, pl_wr_span(&out->text)));
+    return check_team(&out->head, hsm);
+}
+
+pl_err pl_archive_segments_remove(const struct pl_archive_segments *all, size_t n)
+{
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = 0; i < n; i++) {
+        PL_TRY(path_of(path, all, i));
+        if (unlink(path) != 0 && errno != ENOENT)
+            return pl_hsm_explain(pl_file_err(errno), "%s", path);
+    }
     return PL_OK;
 }
 
-pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
-                                const struct pl_archive_segment_head *head, struct pl_span lines)
+static pl_err write_file(const struct pl_archive_segments *all, const char *name,
+                         const struct pl_archive_segment_head *head, struct pl_span lines)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SEGMENT_BYTES);
     struct pl_jw j = pl_jw(&w);
-    char name[DIGITS + sizeof("/" SUFFIX)], path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE];
     PL_REQUIRE(head->next <= PL_U53_MAX && head->checkpoint.size <= PL_U53_MAX, VAULT_ANSWER);
     pl_jw_open(&j, '{');
     pl_jw_put_u64(&j, "entries", head->entries);
@@ -111,15 +162,30 @@ pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
     pl_jw_put_time(&j, "since", head->since_s);
     pl_jw_put_u64(&j, "size", head->checkpoint.size);
     pl_jw_put_hex(&j, "team", PL_ARR(head->team));
-    pl_jw_put_text(&j, "typ", TYP);
+    pl_jw_put_text(&j, "typ", head->is_chained ? TYP_2 : TYP_1);
     pl_jw_put_time(&j, "until", head->until_s);
     pl_jw_close(&j, '}');
     pl_wr_u8(&w, '\n');
     pl_wr_bytes(&w, lines);
     PL_TRY(pl_wr_end(&w));
-    (void)snprintf(name, sizeof(name), "/%0*" PRIu64 SUFFIX, DIGITS, head->from);
     PL_TRY(pl_hsm_join(path, all->folder, name));
     if (mkdir(all->folder, 0700) == 0) /* the write reports a failure */
         PL_TRY(pl_folder_sync(all->folder));
     return pl_hsm_explain(pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE), "%s", path);
+}
+
+pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
+                                const struct pl_archive_segment_head *head, struct pl_span lines)
+{
+    char name[DIGITS + sizeof("/" SUFFIX)];
+    (void)snprintf(name, sizeof(name), "/%0*" PRIu64 SUFFIX, DIGITS, head->from);
+    return write_file(all, name, head, lines);
+}
+
+pl_err pl_archive_removed_write(const struct pl_archive_segments *all,
+                                struct pl_archive_segment_head newest)
+{
+    newest.entries = 0;
+    newest.is_chained = true;
+    return write_file(all, REMOVED, &newest, PL_LIT(""));
 }

@@ -18,6 +18,7 @@ struct reading {
     struct pl_place place;
     bool is_listed;
     struct pl_archive_segment_head last; /* of the last file that has verified; zeros: none has */
+    struct pl_archive_segment_head removed; /* by the archive's retention; zeros: nothing was */
     int64_t shortened_s; /* when the vault's retention first removed a part of its log */
     pl_err fatal;
 };
@@ -54,6 +55,23 @@ static pl_err report_period(const struct reading *r, int64_t from_s, int64_t to_
                   date_of(from_s).text, date_of(to_s).text);
 }
 
+/* Reports what is missing before this index and time, and names the retention where that is why. */
+static pl_err report_missing(struct reading *r, uint64_t index, int64_t time_s)
+{
+    const struct pl_archive_segment_head *removed = &r->removed;
+    if (r->last.next < removed->next && r->last.next < index) {
+        const int64_t until_s = index < removed->next ? time_s : removed->until_s;
+        if (until_s >= r->order->since_s)
+            PL_TRY(report(r, "EXPIRED", NULL,
+                          "the archive's retention has removed its events from %s to %s",
+                          date_of(r->last.until_s).text, date_of(until_s).text));
+        r->last = *removed;
+    }
+    if (r->last.next < index)
+        return report_period(r, r->last.until_s, time_s);
+    return PL_OK;
+}
+
 /* ---- One vault ------------------------------------------------------------------------------- */
 
 static bool take(void *arg, const struct pl_audit_entry *m)
@@ -65,7 +83,7 @@ static bool take(void *arg, const struct pl_audit_entry *m)
     return r->fatal == PL_OK;
 }
 
-/* *out_line is that of an entry that does not verify. */
+/* *out_line is the one that does not verify. */
 static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_archive_segment *s)
 {
     struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
@@ -73,9 +91,9 @@ static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_arch
         return PL_OK;
     PL_TRY(pl_audit_open_vault(&reader, r->hsm, &r->place, NULL));
     PL_TRY(pl_audit_seek(reader, 0, s->head.from, 0, NULL));
-    const pl_err e =
-        pl_audit_replay(reader, pl_span(s->head.key_list, s->head.key_list_n), s->lines, take, r);
-    *out_line = reader->vault->trust.logs ? reader->vault->position.entries + 2 : 1;
+    const pl_err e = pl_audit_replay(
+        out_line, reader, pl_span(s->head.key_list, s->head.key_list_n), s->lines, take, r);
+    ++*out_line; /* the head */
     return e == PL_OK || pl_err_code(e) == PL_E_NO_MEMORY ? e : PL_FAIL(AUDIT_TILE);
 }
 
@@ -95,8 +113,7 @@ static pl_err read_segment(struct reading *r, const struct pl_archive_segments *
         return pl_hsm_explain(e, "%s belongs to another team's archive", s.path);
     if (e != PL_OK)
         return report(r, pl_error_name(e), e, "%s: %s", s.path, pl_error_text(e));
-    if (s.head.from > r->last.next)
-        PL_TRY(report_period(r, r->last.until_s, s.head.since_s));
+    PL_TRY(report_missing(r, s.head.from, s.head.since_s));
     if (s.head.lacks_before_s > s.head.since_s)
         PL_TRY(report_period(r, s.head.since_s, s.head.lacks_before_s));
     r->last = s.head;
@@ -119,13 +136,26 @@ static pl_err check_growth(const struct reading *r)
                   pl_error_text(e));
 }
 
-static pl_err read_vault(struct reading *r, bool is_known)
+static pl_err read_files(struct reading *r)
 {
     struct pl_archive_segments all PL_CLEANUP(pl_archive_segments_free) = {0};
-    PL_TRY(r->order->folder ? pl_archive_segments_list(&all, r->order->folder, r->place.vault_id)
-                            : PL_OK);
+    struct pl_archive_segment note PL_CLEANUP(pl_archive_segment_free) = {0};
+    PL_TRY(pl_archive_segments_list(&all, r->order->folder, r->place.vault_id));
+    const pl_err e = pl_archive_removed_read(&note, &all, r->hsm);
+    if (e == PL_OK)
+        r->removed = note.head;
+    else
+        PL_TRY(report(r, pl_error_name(e), e, "%s is unusable; use another copy of this file",
+                      note.path));
     for (size_t i = 0; i < all.n; i++)
         PL_TRY(read_segment(r, &all, i));
+    return report_missing(r, r->removed.next, r->removed.until_s);
+}
+
+static pl_err read_vault(struct reading *r, bool is_known)
+{
+    if (r->order->folder)
+        PL_TRY(read_files(r));
     if (!is_known)
         PL_TRY(report(r, "UNLISTED", NULL, "only the archive says that this vault was the team's"));
     if (r->shortened_s)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATIENCE_S = 600 };
+enum { PATIENCE_S = 600, RECEIPT_BYTES = 32768 /* as in api.def */ };
 
 /* One call's work at one vault. */
 struct visit {
@@ -176,7 +176,8 @@ static pl_err learn_key(const struct visit *x)
     return take_key_list(x, m.key_list);
 }
 
-/* Sets v->noted. The receipts of a page all have the same note, so it is verified only once. */
+/* Sets v->noted and v->proved. The receipts of a page all have the same note, so it is verified
+ * only once. */
 static pl_err check_note(const struct visit *x, const struct pl_note *note)
 {
     const struct pl_span part[] = {note->text, PL_LIT("\n"), note->lines};
@@ -188,6 +189,8 @@ static pl_err check_note(const struct visit *x, const struct pl_note *note)
     PL_TRY(pl_trust_check(&checkpoint, &x->v->trust, note));
     memcpy(x->v->note_sha256, digest, sizeof(digest));
     x->v->noted = checkpoint.head;
+    if (x->v->noted.size > x->v->proved.size)
+        x->v->proved = x->v->noted;
     return PL_OK;
 }
 
@@ -202,10 +205,7 @@ static pl_err check_receipt(const struct visit *x, const struct pl_api_key_log_e
     PL_TRY(pl_receipt_read(&receipt, pl_span_str(m->receipt)));
     PL_REQUIRE(receipt.index == m->index, VAULT_ANSWER);
     PL_TRY(check_note(x, &receipt.note));
-    PL_TRY(pl_check_leaf(x->c, &receipt.proof, &x->v->noted, receipt.index, &leaf));
-    if (x->v->noted.size > x->v->proved.size)
-        x->v->proved = x->v->noted;
-    return PL_OK;
+    return pl_check_leaf(x->c, &receipt.proof, &x->v->noted, receipt.index, &leaf);
 }
 
 /* An entry that a signed checkpoint covers must have a receipt. */
@@ -224,6 +224,44 @@ static pl_err check(const struct visit *x, uint64_t *first_unproved,
     return PL_OK;
 }
 
+static pl_err deliver_chained(const struct visit *x, const struct pl_chained_entry *entry,
+                              const struct pl_leaf_chain *chain, const char *checkpoint)
+{
+    struct pl_wr receipt PL_CLEANUP(pl_wr_free) = pl_wr_heap(RECEIPT_BYTES);
+    pl_chain_write_receipt(&receipt, chain, pl_span_str(checkpoint));
+    pl_wr_u8(&receipt, 0);
+    PL_TRY(pl_wr_end(&receipt));
+    return pl_entry_deliver_chained(x->reader->admin, entry, (const char *)receipt.p, x->each,
+                                    x->arg);
+}
+
+static pl_err take_chained(const struct visit *x, const struct pl_api_key_log *m)
+{
+    struct pl_audit_reader *reader = x->reader;
+    struct pl_audit_vault *v = x->v;
+    struct pl_audit_chain all = {.checkpoint = m->checkpoint, .entries = m->chained};
+    struct pl_note note;
+    PL_REQUIRE(reader->all_keys && m->has_checkpoint, VAULT_ANSWER);
+    PL_TRY(pl_note_read(&note, pl_span_str(m->checkpoint)));
+    PL_TRY(check_note(x, &note));
+    struct pl_leaf_chain chain = {.head = v->noted};
+    for (struct pl_rd r = pl_rd(m->chained); pl_rd_left(&r);) {
+        struct pl_chained_entry entry;
+        int64_t when_s;
+        PL_TRY(pl_chained_read(x->c, &entry, &chain, &r));
+        PL_REQUIRE(entry.index >= v->page, VAULT_ANSWER);
+        PL_TRY(pl_entry_check_chained(&when_s, reader->admin->info.vault->handle, &entry));
+        if (when_s > all.latest_s)
+            all.latest_s = when_s;
+        if (x->each && !reader->take_chain)
+            PL_TRY(deliver_chained(x, &entry, &chain, m->checkpoint));
+        v->position.entries++;
+        v->page = v->delivered = all.next = entry.index + 1;
+    }
+    PL_REQUIRE(!reader->take_chain || reader->take_chain(x->arg, &all), NET_CANCELLED);
+    return PL_OK;
+}
+
 static pl_err take_page(const struct visit *x, const struct pl_api_key_log *m, bool *out_more)
 {
     struct pl_audit_vault *v = x->v;
@@ -232,6 +270,10 @@ static pl_err take_page(const struct visit *x, const struct pl_api_key_log *m, b
     *out_more = m->has_next;
     if (m->has_put_away_before && !v->position.archived_s)
         v->position.archived_s = m->put_away_before;
+    if (m->has_size && !v->logged)
+        v->logged = m->size;
+    if (m->has_chained)
+        PL_TRY(take_chained(x, m));
     for (size_t i = 0; i < m->entries.n; i++) {
         const struct pl_api_key_log_entry *entry = &m->entries.v[i];
         PL_TRY(check(x, &first_unproved, entry));
@@ -275,17 +317,30 @@ static pl_err read_entries(const struct visit *x)
     return PL_OK;
 }
 
-static pl_err replay(const struct visit *x, struct pl_span key_list, struct pl_span lines)
+static pl_err replay_line(const struct visit *x, struct pl_span line)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_log page;
+    struct pl_api_key_log_entry m;
+    bool more;
+    if (pl_json_member(line, "chained").n) {
+        PL_TRY(pl_parse(&parsed, PL_API_key_log, &page, line));
+        PL_REQUIRE(page.entries.n == 0, VAULT_ANSWER);
+        return take_chained(x, &page);
+    }
+    PL_TRY(pl_parse(&parsed, PL_API_key_log_entry, &m, line));
+    PL_REQUIRE(m.has_receipt, VAULT_ANSWER);
+    m.has_build = false; /* it is taken from the payload again */
+    return take_page(x, &(struct pl_api_key_log){.entries = {&m, 1}}, &more);
+}
+
+static pl_err replay(uint64_t *line, const struct visit *x, struct pl_span key_list,
+                     struct pl_span lines)
 {
     PL_TRY(take_key_list(x, key_list));
     while (lines.n) {
-        struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-        struct pl_api_key_log_entry m;
-        bool more;
-        PL_TRY(pl_parse(&parsed, PL_API_key_log_entry, &m, pl_archive_line(&lines)));
-        PL_REQUIRE(m.has_receipt, VAULT_ANSWER);
-        m.has_build = false; /* it is taken from the payload again */
-        PL_TRY(take_page(x, &(struct pl_api_key_log){.entries = {&m, 1}}, &more));
+        ++*line;
+        PL_TRY(replay_line(x, pl_archive_line(&lines)));
     }
     return PL_OK;
 }
@@ -388,14 +443,15 @@ pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault)
     return visit(reader, vault, verify, NULL, NULL);
 }
 
-pl_err pl_audit_replay(struct pl_audit_reader *reader, struct pl_span key_list,
+pl_err pl_audit_replay(uint64_t *out_line, struct pl_audit_reader *reader, struct pl_span key_list,
                        struct pl_span lines, pl_audit_callback *each, void *arg)
 {
     struct pl_admin *a = reader->admin;
+    *out_line = 0;
     PL_TRY(pl_admin_enter(a));
     const struct visit x = {
         .reader = reader, .v = reader->vault, .c = a->app->crypto, .each = each, .arg = arg};
-    return pl_admin_leave(a, replay(&x, key_list, lines));
+    return pl_admin_leave(a, replay(out_line, &x, key_list, lines));
 }
 
 pl_err pl_audit_open_vault(struct pl_audit_reader **out, struct pl_hsm *hsm,

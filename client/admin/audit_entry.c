@@ -49,6 +49,26 @@ static pl_err read_payload(struct pl_entry_said *out, const uint8_t handle[stati
     return PL_OK;
 }
 
+/* The middle of its interval; 0 if that is open. */
+static int64_t time_of(const struct pl_entry_said *said)
+{
+    const struct pl_interval t = said->now;
+    if (t.earliest_s <= 0 || t.latest_s == INT64_MAX)
+        return 0;
+    return t.earliest_s + (t.latest_s - t.earliest_s) / 2;
+}
+
+pl_err pl_entry_check_chained(int64_t *out_when_s, uint8_t out_handle[static PL_HANDLE_BYTES],
+                              const struct pl_chained_entry *entry)
+{
+    const struct pl_api_key_log_entry bare = {.index = entry->index, .payload = entry->payload};
+    struct pl_entry_said said;
+    pl_entry_read_handle(out_handle, &bare);
+    PL_TRY(read_payload(&said, out_handle, &bare));
+    *out_when_s = time_of(&said);
+    return PL_OK;
+}
+
 pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],
                       const struct pl_api_key_log_entry *m)
 {
@@ -244,8 +264,7 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
         .index = m->index,
         .earliest_s = m->has_earliest ? m->earliest : 0,
         .latest_s = m->has_latest ? m->latest : 0,
-        .when_s =
-            m->has_earliest && m->has_latest ? m->earliest + (m->latest - m->earliest) / 2 : 0,
+        .when_s = time_of(&said),
         .kind = m->kind,
         .op = m->op,
         .text = text,
@@ -280,4 +299,19 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
     describe_secret(&entry, &secret, admin, m);
     PL_REQUIRE(each(arg, &entry), NET_CANCELLED);
     return PL_OK;
+}
+
+pl_err pl_entry_deliver_chained(const struct pl_admin *admin, const struct pl_chained_entry *entry,
+                                const char *receipt, pl_audit_callback *each, void *arg)
+{
+    const struct pl_api_key_log_entry bare = {.index = entry->index, .payload = entry->payload};
+    struct pl_entry_said said;
+    struct pl_described_entry described;
+    PL_TRY(read_payload(&said, admin->info.vault->handle, &bare));
+    pl_entry_describe(&described, entry->index, &said);
+    described.m.payload = entry->payload;
+    memcpy(described.m.salt, entry->salt, sizeof(entry->salt));
+    described.m.has_receipt = true;
+    described.m.receipt = receipt;
+    return pl_entry_deliver(admin, &described.m, 0, each, arg);
 }

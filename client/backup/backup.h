@@ -219,6 +219,9 @@ enum pl_backup_grade pl_backup_open_graded(struct pl_backup_set *set,
 /* Removes the backups that this new and verified one makes unnecessary. */
 PL_CHECKED pl_err pl_backup_prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
                                   const struct pl_roster *roster, const char *backup);
+/* A time that both this machine's clock and a vault's have reached; 0 if no vault tells its own. */
+PL_CHECKED pl_err pl_backup_agreed_time(int64_t *out_s, struct pl_hsm *hsm,
+                                        const struct pl_roster *roster);
 /* For a full disk. If the newest good backup verifies, this removes the backups that have expired
  * both by this machine's clock and by a vault's, and those of which later ones have everything. */
 PL_CHECKED pl_err pl_backup_make_room(const struct pl_backup_order *order, struct pl_hsm *hsm,

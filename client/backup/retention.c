@@ -404,14 +404,22 @@ static int64_t ask_vaults_for_time(struct pl_hsm *hsm, const struct pl_roster *r
     return latest_s;
 }
 
+pl_err pl_backup_agreed_time(int64_t *out_s, struct pl_hsm *hsm, const struct pl_roster *roster)
+{
+    PL_TRY(pl_clock_wall(out_s));
+    const int64_t vaults_s = ask_vaults_for_time(hsm, roster);
+    if (vaults_s < *out_s)
+        *out_s = vaults_s;
+    return PL_OK;
+}
+
 pl_err pl_backup_make_room(const struct pl_backup_order *order, struct pl_hsm *hsm,
                            const struct pl_roster *roster)
 {
     struct pl_good_backup good;
     int64_t now_s;
-    PL_TRY(pl_clock_wall(&now_s));
     PL_TRY(pl_backup_newest(&good, order->folder));
     PL_TRY(pl_backup_verify(&PL_BACKUP_ORDER(.folder = good.path)));
-    const int64_t vaults_s = ask_vaults_for_time(hsm, roster);
-    return prune(order, hsm, roster, good.path, true, vaults_s < now_s ? vaults_s : now_s);
+    PL_TRY(pl_backup_agreed_time(&now_s, hsm, roster));
+    return prune(order, hsm, roster, good.path, true, now_s);
 }

@@ -1,3 +1,4 @@
+#include "ledger/chained.h"
 #include "ledger/internal.h"
 
 bool pl_hash_eq(const struct pl_hash *a, const struct pl_hash *b)
@@ -152,25 +153,6 @@ pl_err pl_prove_leaf(struct pl_crypto *c, struct pl_proof *out, const struct pl_
     return prove(c, out, t, &w);
 }
 
-pl_err pl_prove_other_leaf(struct pl_crypto *c, struct pl_proof *proof, const struct pl_tiles *t,
-                           uint64_t before, uint64_t index, uint64_t size)
-{
-    struct way was, is;
-    unsigned shared = 0;
-    PL_ASSERT(before < size && index < size && size <= PL_TREE_MAX);
-    find_way(&was, before + 1, size, true);
-    find_way(&is, index + 1, size, true);
-    PL_ASSERT(proof->n == was.n);
-    while (shared < was.n && shared < is.n && was.beside[shared].from == is.beside[shared].from)
-        shared++;
-    memmove(&proof->hash[is.n - shared], &proof->hash[was.n - shared],
-            shared * sizeof(*proof->hash));
-    proof->n = is.n;
-    for (unsigned i = shared; i < is.n; i++)
-        PL_TRY(range_root(c, &proof->hash[is.n - 1 - i], t, is.beside[i]));
-    return PL_OK;
-}
-
 pl_err pl_prove_growth(struct pl_crypto *c, struct pl_proof *out, const struct pl_tiles *t,
                        uint64_t old, uint64_t size)
 {
@@ -229,6 +211,58 @@ pl_err pl_check_leaf(struct pl_crypto *c, const struct pl_proof *p, const struct
     PL_REQUIRE(p->n == w.n, TREE_PROOF);
     PL_TRY(climb(c, &w, p->hash, &at, NULL));
     PL_REQUIRE(pl_hash_eq(&at, &head->root), TREE_PROOF);
+    return PL_OK;
+}
+
+/* Finds the way to a later leaf than the chain's, and returns how many of its steps lead to nodes
+ * that the chain has. The last of those steps passes by the chain's leaf. */
+static unsigned find_branch(struct way *w, const struct pl_leaf_chain *chain, uint64_t index)
+{
+    unsigned shared = 0;
+    find_way(w, index + 1, chain->head.size, true);
+    if (chain->next == 0)
+        return 0;
+    while (chain->next <= w->beside[shared].from || chain->next > w->beside[shared].to)
+        shared++;
+    return shared + 1;
+}
+
+pl_err pl_chain_prove_leaf(struct pl_crypto *c, struct pl_proof *out, const struct pl_tiles *t,
+                           const struct pl_leaf_chain *chain, uint64_t index)
+{
+    struct way w;
+    PL_ASSERT(chain->next <= index && index < chain->head.size && chain->head.size <= PL_TREE_MAX);
+    const unsigned known = find_branch(&w, chain, index);
+    out->n = 0;
+    for (unsigned i = w.n; i-- > known;)
+        PL_TRY(range_root(c, &out->hash[out->n++], t, w.beside[i]));
+    return PL_OK;
+}
+
+pl_err pl_chain_check_leaf(struct pl_crypto *c, struct pl_leaf_chain *chain,
+                           const struct pl_proof *p, uint64_t index, const struct pl_hash *leaf)
+{
+    struct way w;
+    struct pl_hash at = *leaf, expected = chain->head.root;
+    PL_REQUIRE(chain->next <= index && index < chain->head.size && chain->head.size <= PL_TREE_MAX,
+               TREE_PROOF);
+    const unsigned known = find_branch(&w, chain, index);
+    chain->next = UINT64_MAX; /* until this proof has succeeded */
+    PL_REQUIRE(p->n == w.n - known, TREE_PROOF);
+    if (known) { /* the two ways part at this step, so its node and its sibling change places */
+        expected = chain->beside[known - 1];
+        chain->beside[known - 1] = chain->on[known - 1];
+        chain->on[known - 1] = expected;
+    }
+    for (unsigned i = w.n; i-- > known;) {
+        const struct pl_hash *beside = &p->hash[w.n - 1 - i];
+        chain->on[i] = at;
+        chain->beside[i] = *beside;
+        PL_TRY(w.beside[i].from < index ? node(c, &at, beside, &at) : node(c, &at, &at, beside));
+    }
+    PL_REQUIRE(pl_hash_eq(&at, &expected), TREE_PROOF);
+    chain->steps = w.n;
+    chain->next = index + 1;
     return PL_OK;
 }
 

@@ -79,12 +79,6 @@ PL_CHECKED pl_err pl_tree_root(struct pl_crypto *c, struct pl_hash *out, const s
 /* Leaf `index` is in the tree of `size` leaves: RFC 6962 2.1.1. index < size (asserted). */
 PL_CHECKED pl_err pl_prove_leaf(struct pl_crypto *c, struct pl_proof *out, const struct pl_tiles *t,
                                 uint64_t index, uint64_t size);
-/* Replaces the proof for leaf `before` of the same tree by that for leaf `index`. It computes only
- * the hashes in which they differ, which are few if the leaves are close. Both are below `size`
- * (asserted). After an error, *proof proves nothing. */
-PL_CHECKED pl_err pl_prove_other_leaf(struct pl_crypto *c, struct pl_proof *proof,
-                                      const struct pl_tiles *t, uint64_t before, uint64_t index,
-                                      uint64_t size);
 /* The tree of `old` leaves is the start of that of `size`: RFC 6962 2.1.2; no hashes when old is 0
  * or size. old <= size (asserted). */
 PL_CHECKED pl_err pl_prove_growth(struct pl_crypto *c, struct pl_proof *out,

@@ -108,3 +108,43 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         pl_source_text(out->source, ch.source);
     return name_secret_change(out, entry);
 }
+
+static const char *copy_text(char *out, size_t size, struct pl_span text)
+{
+    struct pl_wr w = pl_wr_fixed(out, size - 1);
+    pl_wr_bytes(&w, text);
+    out[w.n] = '\0';
+    return out;
+}
+
+void pl_entry_describe(struct pl_described_entry *out, uint64_t index,
+                       const struct pl_entry_said *said)
+{
+    out->m = (struct pl_api_key_log_entry){
+        .has_approvers = said->approvers.n > 0,
+        .approvers = copy_text(out->approvers, sizeof(out->approvers), said->approvers),
+        .has_counter_back = said->back.n > 0,
+        .counter_back = copy_text(out->back, sizeof(out->back), said->back),
+        .has_earliest = said->now.earliest_s > 0,
+        .earliest = said->now.earliest_s,
+        .has_error = said->error != NULL,
+        .error = said->error,
+        .index = index,
+        .kind = said->kind,
+        .has_latest = (said->now.latest_s < INT64_MAX),
+        .latest = said->now.latest_s,
+        .op = said->op,
+        .has_principals = said->principals.n > 0,
+        .principals = copy_text(out->principals, sizeof(out->principals), said->principals),
+        .has_rule = said->rule.n > 0,
+        .rule = copy_text(out->rule, sizeof(out->rule), said->rule),
+        .has_source = *said->source != 0,
+        .source = copy_text(out->source, sizeof(out->source), pl_span_str(said->source)),
+        .has_times = said->times > 0,
+        .times = said->times,
+        .has_version = said->version > 0,
+        .version = said->version,
+        .has_input_sha256 = said->has_input,
+    };
+    memcpy(out->m.input_sha256, said->input, sizeof(said->input));
+}

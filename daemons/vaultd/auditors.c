@@ -70,7 +70,7 @@ static pl_err read_file(struct scan *s, struct auditors *all, struct vaultd *vd,
     return s->error;
 }
 
-pl_err auditors_keys(const struct pl_auditable **out, struct auditors *all, struct vaultd *vd,
+pl_err auditors_find(struct auditor **out, struct auditors *all, struct vaultd *vd,
                      struct pl_crypto *c, const struct job *job)
 {
     struct scan s = {.crypto = c, .error = PL_OK};
@@ -82,6 +82,6 @@ pl_err auditors_keys(const struct pl_auditable **out, struct auditors *all, stru
     pthread_mutex_lock(&vd->mutex);
     pl_roster_put(s.roster);
     pthread_mutex_unlock(&vd->mutex);
-    *out = e == PL_OK && s.auditor && s.auditor->served ? s.auditor->keys : NULL;
+    *out = e == PL_OK && s.auditor && s.auditor->served ? s.auditor : NULL;
     return e;
 }

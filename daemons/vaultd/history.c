@@ -5,7 +5,7 @@
 #include "unlock.h"
 
 #include "api/api.h"
-#include "ledger/receipt.h"
+#include "ledger/chained.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,29 +14,32 @@ enum {
     ENTRIES = 64,                   /* as in api.def */
     PAGE_BYTES = PL_ENTRY_BODY_MAX, /* of payloads and receipts: any entry fits, the first always */
     RECEIPT_BYTES = 32768,          /* as in api.def */
-    TEXT = 512,
-    RULE = 64,
 };
-_Static_assert((PAGE_BYTES + RECEIPT_BYTES) / 3 * 4 + ENTRIES * 2560 < PL_NET_RESPONSE_MAX,
+_Static_assert((PAGE_BYTES + 2 * RECEIPT_BYTES) / 3 * 4 + ENTRIES * 2560 < PL_NET_RESPONSE_MAX,
                "a page fits an answer, with what is said beside its payloads and receipts");
 
 /* What an entry's strings and bytes are kept in, until the page is written. */
 struct kept {
     struct pl_wr payload, receipt;
-    char rule[RULE + 1], principals[TEXT + 1], approvers[TEXT + 1], back[TEXT + 1];
-    char source[PL_SOURCE_TEXT];
+    struct pl_described_entry described;
 };
 
 struct page {
     struct vaultd *vd;
     struct pl_crypto *c;
     const struct job *job;
-    const struct pl_auditable *keys; /* NULL: the job has one key */
+    struct auditor *auditor; /* NULL: the job has one key */
     struct pl_store_view view;
-    struct pl_head head; /* that is signed */
     struct pl_wr note;
-    struct pl_proof proof; /* of the last entry that has a receipt; empty before the first */
-    uint64_t proved;       /* that entry's index */
+    struct pl_leaf_chain chain; /* under the checkpoint in that note */
+    struct {                    /* the leaves of the tile that was read last */
+        uint64_t first;
+        unsigned n;
+        struct pl_hash leaf[PL_TILE_WIDTH];
+    } tile;
+    bool chains; /* proved entries go into `chained`, and only the others into `item` */
+    struct pl_wr chained;
+    uint64_t first_chained; /* its index */
     struct pl_api_key_log_entry item[ENTRIES];
     struct kept kept[ENTRIES];
     size_t n, bytes;
@@ -45,28 +48,36 @@ struct page {
 
 /* ---- an entry ---- */
 
-static const char *keep(char *out, size_t cap, struct pl_span s)
+/* Reads tiles for the proofs. Neighbouring entries need the same leaves, so those are kept. */
+static pl_err read_hashes(void *ctx, struct pl_hash *out, size_t n, unsigned level, uint64_t first)
 {
-    struct pl_wr w = pl_wr_fixed(out, cap);
-    pl_wr_bytes(&w, s);
-    out[w.n] = 0;
-    return out;
+    struct page *p = ctx;
+    const struct pl_tiles files = pl_store_tiles(&p->view);
+    if (level > 0)
+        return files.read(files.ctx, out, n, level, first);
+    const size_t offset = first % PL_TILE_WIDTH;
+    if (!p->tile.n || p->tile.first != first - offset) {
+        p->tile.first = first - offset;
+        p->tile.n = pl_tile_has(0, first / PL_TILE_WIDTH, p->chain.head.size);
+        PL_TRY(files.read(files.ctx, p->tile.leaf, p->tile.n, 0, p->tile.first));
+    }
+    memcpy(out, p->tile.leaf + offset, n * sizeof(*out));
+    return PL_OK;
 }
 
 /* Proved by tiles that the host could write to, so it is checked before it leaves. */
-static pl_err prove(struct page *p, struct pl_wr *out, uint64_t index, struct pl_span commitment)
+static pl_err prove(struct page *p, struct pl_proof *out, const uint8_t *salt,
+                    const struct pl_entry *entry)
 {
-    const struct pl_tiles tiles = pl_store_tiles(&p->view);
-    struct pl_proof *proof = &p->proof;
+    const struct pl_tiles tiles = {read_hashes, p};
+    uint8_t commitment[PL_SHA256_BYTES];
     struct pl_hash leaf;
-    PL_TRY(pl_leaf_hash(p->c, &leaf, commitment));
-    PL_TRY(proof->n ? pl_prove_other_leaf(p->c, proof, &tiles, p->proved, index, p->head.size)
-                    : pl_prove_leaf(p->c, proof, &tiles, index, p->head.size));
-    p->proved = index;
-    if (pl_check_leaf(p->c, proof, &p->head, index, &leaf) != PL_OK)
+    PL_TRY(pl_entry_commitment(p->c, commitment, salt, entry));
+    PL_TRY(pl_leaf_hash(p->c, &leaf, PL_ARR(commitment)));
+    PL_TRY(pl_chain_prove_leaf(p->c, out, &tiles, &p->chain, entry->index));
+    if (pl_chain_check_leaf(p->c, &p->chain, out, entry->index, &leaf) != PL_OK)
         return pl_store_tiles_wrong(&p->view);
-    pl_receipt_write(out, index, proof, pl_wr_span(&p->note));
-    return pl_wr_end(out);
+    return PL_OK;
 }
 
 static pl_err put_entry(struct page *p, const struct pl_epoch *epoch, const struct pl_entry *entry,
@@ -74,65 +85,60 @@ static pl_err put_entry(struct page *p, const struct pl_epoch *epoch, const stru
 {
     struct pl_api_key_log_entry *m = &p->item[p->n];
     struct kept *k = &p->kept[p->n];
-    uint8_t commitment[PL_SHA256_BYTES];
+    struct pl_proof proof;
     k->payload = pl_wr_heap(2 + entry->body.n);
     k->receipt = pl_wr_heap(RECEIPT_BYTES);
     p->n++;
-    *m = (struct pl_api_key_log_entry){
-        .has_approvers = said->approvers.n > 0,
-        .approvers = keep(k->approvers, TEXT, said->approvers),
-        .has_counter_back = said->back.n > 0,
-        .counter_back = keep(k->back, TEXT, said->back),
-        .has_earliest = said->now.earliest_s > 0,
-        .earliest = said->now.earliest_s,
-        .has_error = said->error != NULL,
-        .error = said->error,
-        .index = entry->index,
-        .kind = said->kind,
-        .has_latest = (said->now.latest_s < INT64_MAX),
-        .latest = said->now.latest_s,
-        .op = said->op,
-        .has_principals = said->principals.n > 0,
-        .principals = keep(k->principals, TEXT, said->principals),
-        .has_receipt = (entry->index < p->head.size),
-        .has_rule = said->rule.n > 0,
-        .rule = keep(k->rule, RULE, said->rule),
-        .has_source = *said->source != 0,
-        .source = keep(k->source, sizeof(k->source) - 1, pl_span_str(said->source)),
-        .has_times = said->times > 0,
-        .times = said->times,
-        .has_version = said->version > 0,
-        .version = said->version,
-        .has_input_sha256 = said->has_input,
-    };
-    memcpy(m->input_sha256, said->input, sizeof(m->input_sha256));
+    pl_entry_describe(&k->described, entry->index, said);
+    *m = k->described.m;
+    m->has_receipt = entry->index < p->chain.head.size;
     pl_wr_be16(&k->payload, (uint16_t)entry->kind);
     pl_wr_bytes(&k->payload, entry->body);
     PL_TRY(pl_entry_salt(p->c, m->salt, epoch, entry->index));
-    PL_TRY(pl_entry_commitment(p->c, commitment, m->salt, entry));
-    if (m->has_receipt)
-        PL_TRY(prove(p, &k->receipt, entry->index, PL_ARR(commitment)));
+    if (m->has_receipt) {
+        PL_TRY(prove(p, &proof, m->salt, entry));
+        pl_chain_write_receipt(&k->receipt, &p->chain, pl_wr_span(&p->note));
+    }
     pl_wr_u8(&k->receipt, 0);
     m->payload = pl_wr_span(&k->payload);
     m->receipt = (const char *)k->receipt.p;
     p->bytes += k->payload.n + k->receipt.n;
+    PL_TRY(pl_wr_end(&k->receipt));
     return pl_wr_end(&k->payload);
+}
+
+static pl_err put_chained(struct page *p, const struct pl_epoch *epoch,
+                          const struct pl_entry *entry)
+{
+    uint8_t salt[PL_SHA256_BYTES];
+    struct pl_proof proof;
+    PL_TRY(pl_entry_salt(p->c, salt, epoch, entry->index));
+    PL_TRY(prove(p, &proof, salt, entry));
+    if (!p->chained.n)
+        p->first_chained = entry->index;
+    pl_chained_write(&p->chained, entry, salt, &proof);
+    p->bytes = p->chained.n;
+    return pl_wr_end(&p->chained);
 }
 
 static bool each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry)
 {
     struct page *p = ctx;
     struct pl_entry_said said;
-    if (p->keys && entry->index >= p->job->on.size) /* later policies are not known yet */
+    if (p->auditor && entry->index >= p->job->on.size) /* later policies are not known yet */
         return false;
-    if (entry->kind == PL_ENTRY_SECRET && !p->job->secrets)
+    if (entry->kind == PL_ENTRY_SECRET &&
+        !pl_features_have(p->job->features, PL_FEATURE_SECRET_LOG))
         return true;
-    if (p->keys ? !pl_auditable_about(&said, p->keys, entry)
-                : !pl_entry_about(&said, entry, p->job->handle))
+    if (p->auditor ? !pl_auditable_about(&said, p->auditor->keys, entry)
+                   : !pl_entry_about(&said, entry, p->job->handle))
         return true;
     if (p->n == ENTRIES || p->bytes + entry->body.n > PAGE_BYTES)
         return false;
-    p->err = put_entry(p, epoch, entry, &said);
+    if (p->chains && entry->index < p->chain.head.size)
+        p->err = put_chained(p, epoch, entry);
+    else
+        p->err = put_entry(p, epoch, entry, &said);
     return p->err == PL_OK;
 }
 
@@ -146,7 +152,7 @@ static pl_err read_head(struct page *p)
     PL_TRY(heads_checkpoint(p->vd, &p->note));
     PL_TRY(pl_note_read(&note, pl_wr_span(&p->note)));
     PL_TRY(pl_checkpoint_read(&said, note.text));
-    p->head = said.head;
+    p->chain.head = said.head;
     return PL_OK;
 }
 
@@ -159,35 +165,62 @@ static pl_err fill(struct page *p, struct job *job, struct auditors *auditors)
     PL_TRY(read_head(p));
     PL_TRY(pl_store_view(vd->store, &p->view, p->c));
     if (job->all_keys)
-        PL_TRY(auditors_keys(&p->keys, auditors, vd, p->c, job));
-    if (p->keys || !job->all_keys)
+        PL_TRY(auditors_find(&p->auditor, auditors, vd, p->c, job));
+    if (p->auditor || !job->all_keys)
         PL_TRY(pl_store_read(vd->store, p->c, &from, each, p));
     PL_TRY(p->err);
     struct pl_vault_status s;
     pthread_mutex_lock(&vd->mutex);
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
-    const struct pl_api_key_log m = {.entries = {p->item, p->n},
+    pl_wr_u8(&p->note, 0);
+    PL_TRY(pl_wr_end(&p->note));
+    const struct pl_api_key_log m = {.has_chained = p->chained.n > 0,
+                                     .chained = pl_wr_span(&p->chained),
+                                     .has_checkpoint = p->chained.n > 0,
+                                     .checkpoint = (const char *)p->note.p,
+                                     .entries = {p->item, p->n},
                                      .has_next = from < job->on.size,
                                      .next = from,
                                      .has_put_away_before = job->from < s.archived.index,
-                                     .put_away_before = s.archived.since_s};
+                                     .put_away_before = s.archived.since_s,
+                                     .has_size = p->chains,
+                                     .size = job->on.size};
     return pl_api_write_key_log(&job->body, &m);
+}
+
+/* The caller's address pays for a page's time, unless the caller has had none of its proved entries
+ * before. So a follower keeps up with any load, and the free work is one pass over the log. */
+static void charge(struct page *p, struct job *job, int64_t spent_ns)
+{
+    if (p->chained.n && p->first_chained >= p->auditor->followed)
+        p->auditor->followed = p->chain.next;
+    else
+        job->work = (unsigned)(spent_ns / PL_WORK_NS);
 }
 
 static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job,
                      struct auditors *auditors)
 {
+    const int64_t began_ns = pl_clock_cpu_ns();
     struct page *p = calloc(1, sizeof(*p));
     PL_REQUIRE(p, NO_MEMORY);
-    *p = (struct page){
-        .vd = vd, .c = c, .job = job, .note = pl_wr_heap(HEAD_NOTE_BYTES), .err = PL_OK};
+    *p = (struct page){.vd = vd,
+                       .c = c,
+                       .job = job,
+                       .note = pl_wr_heap(HEAD_NOTE_BYTES + 1),
+                       .chains = job->all_keys &&
+                                 pl_features_have(job->features, PL_FEATURE_CHAINED_RECEIPTS),
+                       .chained = pl_wr_heap(PAGE_BYTES + RECEIPT_BYTES),
+                       .err = PL_OK};
     pl_err e = fill(p, job, auditors);
+    charge(p, job, pl_clock_cpu_ns() - began_ns);
     for (size_t i = 0; i < p->n; i++) {
         pl_wr_free(&p->kept[i].payload);
         pl_wr_free(&p->kept[i].receipt);
     }
     pl_wr_free(&p->note);
+    pl_wr_free(&p->chained);
     free(p);
     return e;
 }
@@ -197,9 +230,7 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job,
 static void run_job(struct vaultd *vd, struct pl_crypto *c, struct job *job,
                     struct auditors *auditors)
 {
-    const int64_t began_ns = pl_clock_cpu_ns();
     const pl_err e = c ? answer(vd, c, job, auditors) : PL_FAIL(NO_MEMORY);
-    job->work = (unsigned)((pl_clock_cpu_ns() - began_ns) / PL_WORK_NS);
     if (e != PL_OK)
         pl_event_error("key-log", NULL, e);
     jobs_done(vd, job, e);
@@ -249,7 +280,7 @@ pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream, cons
     job->on = *on;
     job->from = pl_turn_history(t, job->handle);
     job->all_keys = pl_turn_auditor(t, job->auditor);
-    job->secrets = pl_features_have(pl_turn_features(t), PL_FEATURE_SECRET_LOG);
+    job->features = pl_turn_features(t);
     job_queue_push(&vd->history, job);
     return PL_OK;
 }

@@ -19,21 +19,26 @@ pl_err pl_archive_check_caller(const struct pl_hsm *hsm);
 
 struct pl_archive_progress {
     uint64_t next; /* the archive has the entries below this index */
-    uint64_t end;  /* the index behind the last entry that was seen, proved or not */
-    bool has_more; /* the call has stopped before the end of the log */
+    uint64_t end;  /* all that was logged before the call is below this index; 0: it is unknown */
+    bool is_complete; /* the archive has all of that; the two indexes may then be lower */
+    bool has_more;    /* another call would find further entries that have receipts */
 };
 /* Adds up to one file of a vault's new entries to the archive, atomically. Errors: those of
  * pl_audit_read_vault() and pl_audit_check_growth(), FILE_*, DISK_FULL, ROSTER_TEAM, and AUDIT_TILE
  * if the archive's last file is damaged. */
 pl_err pl_archive_extend(struct pl_archive_progress *out, struct pl_hsm *hsm,
                          const struct pl_place *vault, const char *folder);
+/* Removes the files that have ended more than so many days ago, both by this machine's clock and by
+ * a vault's. That includes the files of vaults that have left. It counts them also after an error,
+ * which is FILE_*, ROSTER_TEAM or AUDIT_TILE. */
+pl_err pl_archive_prune(size_t *out_files, struct pl_hsm *hsm, const char *archive, unsigned days);
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 /* Something that a history lacks. */
 struct pl_audit_gap {
     const uint8_t *vault_id;
-    const char *problem; /* LEFT, GAP, ARCHIVED, UNLISTED, or the name of `error` */
+    const char *problem; /* LEFT, GAP, EXPIRED, ARCHIVED, UNLISTED, or the name of `error` */
     const char *text;
     pl_err error; /* NULL unless something has failed to verify */
 };

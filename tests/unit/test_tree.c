@@ -2,6 +2,8 @@
  * values that every implementation of it is tried with. */
 #include "test.h"
 #include "grown_tree.h"
+#include "ledger/internal.h"
+#include "ledger/chained.h"
 
 #include <stdlib.h>
 #include <stdio.h>
@@ -98,22 +100,59 @@ static bool worth(uint64_t m, uint64_t n)
     return n <= 160 || n - m <= 2 || m <= 2 || (m & (m - 1)) == 0 || (m & (m + 1)) == 0;
 }
 
-TEST(a_proof_becomes_that_of_any_other_leaf)
+static bool gives_whole_receipt(const struct pl_leaf_chain *chain, uint64_t index)
 {
-    struct pl_proof p, want;
-    NEED(begin());
-    for (uint64_t n = 1; n <= MANY; n += n < 20 ? 1 : 97) {
-        uint64_t before = 0;
-        NEED(CHECK_OK(pl_prove_leaf(c, &p, &g.tiles, before, n)));
-        for (uint64_t step = 0; step < 60; step++) {
-            const uint64_t index = (before + step * step) % n;
-            want.n = 0;
-            path(&want, index, g.level[0], n);
-            NEED(CHECK_OK(pl_prove_other_leaf(c, &p, &g.tiles, before, index, n)) &&
-                 CHECK(same(&p, &want)));
-            before = index;
-        }
+    struct pl_wr got PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
+    struct pl_wr want PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
+    struct pl_proof proof = {0};
+    path(&proof, index, g.level[0], chain->head.size);
+    pl_receipt_write(&want, index, &proof, PL_LIT("note"));
+    pl_chain_write_receipt(&got, chain, PL_LIT("note"));
+    return pl_span_eq(pl_wr_span(&got), pl_wr_span(&want));
+}
+
+/* Takes a copy of the chain, since a refusal ends it. */
+static bool is_refused(struct pl_leaf_chain chain, const struct pl_proof *p, uint64_t index,
+                       const struct pl_hash *leaf)
+{
+    return pl_err_code(pl_chain_check_leaf(c, &chain, p, index, leaf)) == PL_E_TREE_PROOF;
+}
+
+static bool refuses_spoiled(const struct pl_leaf_chain *chain, const struct pl_proof *good,
+                            uint64_t index)
+{
+    const struct pl_hash *leaf = &g.level[0][index];
+    struct pl_proof p = *good;
+    bool refused = is_refused(*chain, &p, index, &g.level[0][(index + 1) % MANY]) &&
+                   is_refused(*chain, &p, index + 1, leaf) &&
+                   is_refused(*chain, &p, index - 1, leaf);
+    for (unsigned i = 0; i < p.n; i++) {
+        p.hash[i].v[i] ^= 1;
+        refused &= is_refused(*chain, &p, index, leaf);
+        p.hash[i].v[i] ^= 1;
     }
+    p.n = good->n + 1;
+    refused &= is_refused(*chain, &p, index, leaf);
+    p.n = good->n - 1;
+    return refused && (good->n == 0 || is_refused(*chain, &p, index, leaf));
+}
+
+TEST(chained_proofs_give_whole_receipts_and_cannot_be_spoiled)
+{
+    struct pl_proof p = {0};
+    NEED(begin());
+    for (uint64_t n = 1; n <= MANY; n += n < 20 ? 1 : 70)
+        for (uint64_t stride = 1; stride < 40; stride += stride / 2 + 1) {
+            struct pl_leaf_chain chain = {.head = grown_tree_head(&g, n)};
+            for (uint64_t index = stride - 1; index < n; index += 1 + index % stride) {
+                const struct pl_hash *leaf = &g.level[0][index];
+                NEED(CHECK_OK(pl_chain_prove_leaf(c, &p, &g.tiles, &chain, index)));
+                NEED(CHECK(refuses_spoiled(&chain, &p, index)));
+                NEED(CHECK_OK(pl_chain_check_leaf(c, &chain, &p, index, leaf)));
+                NEED(CHECK(gives_whole_receipt(&chain, index)));
+                NEED(CHECK(is_refused(chain, &p, index, leaf))); /* the same leaf again */
+            }
+        }
 }
 
 TEST(every_entry_is_proved)
@@ -151,6 +190,12 @@ TEST(every_growth_is_proved)
                 subproof(&want, m, g.level[0], n, true);
             NEED(CHECK_OK(pl_prove_growth(c, &p, &g.tiles, m, n)) && CHECK(same(&p, &want)));
             NEED(CHECK_OK(pl_check_growth(c, &p, &old, &head)));
+            if (m > 0 && m < n) {
+                struct pl_frontier f;
+                NEED(CHECK_OK(pl_tree_frontier(c, &f, &g.tiles, m)));
+                NEED(CHECK_OK(pl_prove_growth_from(c, &p, &g.tiles, &f, n)) &&
+                     CHECK(same(&p, &want)));
+            }
             old.root.v[31] ^= 1;
             NEED(m == 0 || CHECK_ERR(pl_check_growth(c, &p, &old, &head), TREE_PROOF));
         }

@@ -5,10 +5,26 @@
 #include "tools/maintain/maintain.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
-enum { RESERVED_BACKUPS = 20 }; /* the archive leaves room for so many */
+enum {
+    RESERVED_BACKUPS = 20, /* the archive leaves room for so many */
+    TURN_MS = 10000,       /* of catching up, after which the other chores have their turn */
+    POLL_MS = 1000,        /* with --once, between looks for a new checkpoint */
+    CHECKPOINT_MS = 3 * 1000 * PL_LIMIT_WITNESS_REST_S, /* and how long it waits for one */
+};
+
+/* What one run knows of a vault. */
+struct following {
+    bool is_done;
+    struct goal start; /* where its log ended when the run began */
+    uint64_t next;     /* as in struct pl_archive_progress */
+    int64_t moved_ms;  /* when that last grew */
+    bool has_more;
+};
 
 static bool serves(const struct maintainer *m, const uint8_t *vault_id)
 {
@@ -73,20 +89,96 @@ static pl_err prepare_folder(const struct maintainer *m)
     return PL_OK;
 }
 
-/* Adds a row to `answers` once the archive has every entry from before the vault was asked for. */
-static pl_err extend(struct pl_departures *answers, struct archive *a, size_t i)
+/* Notes where the log ends unless the goal has that already, and returns whether it is reached. */
+static bool reaches(struct goal *goal, const struct pl_archive_progress *p)
 {
+    if (!goal->end)
+        goal->end = p->end;
+    return p->is_complete || (goal->end && p->next >= goal->end);
+}
+
+/* Adds one file. It adds a row to `answers` once the archive has every entry from before the vault
+ * was asked for. */
+static pl_err extend(struct pl_departures *answers, struct maintainer *m, size_t i,
+                     struct following *f)
+{
+    struct archive *a = &m->archive;
     const struct pl_place vault = *pl_hsm_vault_at(a->hsm, i);
     const struct pl_departure *d = pl_departure_of(&a->departures, vault.vault_id);
     struct goal *goal = &a->goal[i];
     struct pl_archive_progress p;
     PL_TRY(pl_archive_extend(&p, a->hsm, &vault, a->folder));
-    a->is_behind |= p.has_more;
-    if (goal->asked != d->asked && !p.has_more)
-        *goal = (struct goal){d->asked, p.end};
-    if (goal->asked > d->done && p.next >= goal->end)
+    if (goal->asked != d->asked)
+        *goal = (struct goal){.asked = d->asked};
+    if (reaches(goal, &p) && goal->asked > d->done)
         pl_departure_of(answers, vault.vault_id)->done = goal->asked;
+    if (p.next > f->next || p.has_more || !f->moved_ms)
+        f->moved_ms = pl_clock_mono_ms();
+    f->next = p.next;
+    f->has_more = p.has_more;
+    f->is_done = tool_flag(m->t, "once") ? reaches(&f->start, &p) : !p.has_more;
+    if (!f->is_done && pl_clock_mono_ms() - f->moved_ms > CHECKPOINT_MS)
+        return pl_hsm_explain(PL_FAIL(LOG_HEAD), "it has published no checkpoint for %d s",
+                              CHECKPOINT_MS / 1000);
     return PL_OK;
+}
+
+static void report_vault(struct maintainer *m, const struct pl_place *vault, pl_err why)
+{
+    char detail[1024];
+    (void)snprintf(detail, sizeof(detail), "the log of %s%s%s", vault->endpoint,
+                   *pl_hsm_detail() ? ": " : "", pl_hsm_detail());
+    (void)maintain_outcome(m, STEP_ARCHIVE, why, detail);
+}
+
+/* Takes a file from each vault in turn, until none has a backlog or the time is up. With --once it
+ * goes on until it has all that was logged before, and so may have to wait for a checkpoint.
+ * A vault that fails does not hold up the others. The status reports one that is down. */
+static bool follow_vaults(struct pl_departures *answers, struct maintainer *m)
+{
+    struct archive *a = &m->archive;
+    struct following all[PL_VAULTS_MAX] = {0};
+    const int64_t until_ms = pl_clock_mono_ms() + TURN_MS;
+    const struct pl_place *vault;
+    for (bool is_whole = true;;) {
+        bool is_done = true;
+        a->is_behind = false;
+        for (size_t i = 0; (vault = pl_hsm_vault_at(a->hsm, i)); i++) {
+            struct following *f = &all[i];
+            if (f->is_done || !serves(m, vault->vault_id))
+                continue;
+            const pl_err why = extend(answers, m, i, f);
+            if (why != PL_OK) {
+                report_vault(m, vault, why);
+                is_whole = false;
+                f->is_done = true;
+            }
+            is_done &= f->is_done;
+            a->is_behind |= !f->is_done && f->has_more;
+        }
+        if (is_done || (!tool_flag(m->t, "once") && pl_clock_mono_ms() > until_ms))
+            return is_whole;
+        if (!a->is_behind)
+            (void)poll(NULL, 0, POLL_MS);
+    }
+}
+
+/* It runs hourly, and before anything is written, because it may make room on a full disk. */
+static bool prune(struct maintainer *m)
+{
+    struct archive *a = &m->archive;
+    size_t files;
+    if (!a->days || !maintain_is_older(a->pruned_s, HOUR_S))
+        return true;
+    const pl_err e = pl_archive_prune(&files, a->hsm, a->folder, a->days);
+    if (e == PL_OK)
+        a->pruned_s = time(NULL);
+    else
+        (void)maintain_outcome(m, STEP_ARCHIVE, e, pl_hsm_detail());
+    if (files)
+        maintain_say(m, "archive", NULL, "removed %zu file%s whose entries had expired", files,
+                     files == 1 ? "" : "s");
+    return e == PL_OK;
 }
 
 static pl_err conclude(struct maintainer *m, struct pl_departures *answers)
@@ -102,25 +194,21 @@ static pl_err conclude(struct maintainer *m, struct pl_departures *answers)
     return pl_departures_merge(m->use.hsm, answers);
 }
 
-/* A vault that fails does not hold up the others. The status reports one that is down. */
 bool maintain_archive(struct maintainer *m)
 {
     struct archive *a = &m->archive;
     struct pl_departures answers = {0};
-    const struct pl_place *vault;
     bool is_whole = true;
+    a->is_behind = a->has_caught_up = false;
     pl_err e = connect_auditor(m);
-    if (e == PL_OK)
+    if (e == PL_OK) {
+        is_whole = prune(m);
         e = prepare_folder(m);
-    a->is_behind = false;
-    for (size_t i = 0; e == PL_OK && (vault = pl_hsm_vault_at(a->hsm, i)); i++) {
-        char detail[1024];
-        const pl_err why = serves(m, vault->vault_id) ? extend(&answers, a, i) : PL_OK;
-        if (why == PL_OK)
-            continue;
-        (void)snprintf(detail, sizeof(detail), "the log of %s%s%s", vault->endpoint,
-                       *pl_hsm_detail() ? ": " : "", pl_hsm_detail());
-        is_whole = maintain_outcome(m, STEP_ARCHIVE, why, detail);
+    }
+    if (e == PL_OK) {
+        const bool has_followed = follow_vaults(&answers, m);
+        a->has_caught_up = has_followed && !a->is_behind;
+        is_whole &= has_followed;
     }
     if (e == PL_OK && !m->now.awaiting_restore)
         e = conclude(m, &answers);

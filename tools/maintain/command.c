@@ -32,14 +32,16 @@ static int exit_status(const struct maintainer *m)
 static int serve(struct maintainer *m)
 {
     const char *metrics = tool_text(m->t, "metrics");
-    for (bool complained = false;; (void)poll(NULL, 0, (int)m->interval_ms)) {
+    for (bool complained = false;;) {
         maintain_pass(m);
         const pl_err e = metrics ? maintain_write_metrics(m, metrics) : PL_OK;
         if (e != PL_OK && !complained)
             maintain_say(m, "metrics", e, "%s", pl_error_message(e, metrics));
         complained = e != PL_OK;
-        if (tool_flag(m->t, "once") && (!m->archive.is_behind || exit_status(m) != TOOL_DONE))
+        if (tool_flag(m->t, "once"))
             return complained ? TOOL_REFUSED : exit_status(m);
+        if (!m->archive.is_behind)
+            (void)poll(NULL, 0, (int)m->interval_ms);
     }
 }
 
@@ -49,9 +51,12 @@ static int maintain(struct tool *t)
         .t = t,
         .folder = tool_text(t, "backup"),
         .archive.folder = tool_text(t, "archive"),
+        .archive.days = (unsigned)tool_number(t, "keep-archive-days", 0),
         .interval_ms = 1000 * (int64_t)tool_number(t, "interval", INTERVAL_S)};
     if (!m.folder && (tool_text(t, "after") || tool_text(t, "keep")))
         return tool_usage(t, "--after and --keep need --backup");
+    if (!m.archive.folder && m.archive.days)
+        return tool_usage(t, "--keep-archive-days needs --archive");
     struct stat st;
     if (m.folder && stat(m.folder, &st) == 0 && !S_ISDIR(st.st_mode))
         return tool_usage(t, "--backup needs a folder, and %s is a file", m.folder);
@@ -93,6 +98,12 @@ static const struct tool_opt maintain_opts[] = {
      .arg = TOOL_DIR,
      .meta = "FOLDER",
      .help = "keep the proved entries of the vaults' logs in this folder"},
+    {.name = "keep-archive-days",
+     .arg = TOOL_NUMBER,
+     .meta = "DAYS",
+     .min = 1,
+     .max = 36500,
+     .help = "remove older entries from that archive (default: keep all)"},
     {.name = "metrics",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -51,18 +51,21 @@ struct chore {
 
 struct archive {
     const char *folder; /* NULL: none is kept */
+    unsigned days;      /* for which it keeps entries; 0: for ever */
+    int64_t pruned_s;
     struct chore chore;
     struct pl_hsm *hsm; /* with the auditor's key */
     uint64_t serial;    /* of the roster under which that was opened */
     uint8_t key_sha256[32];
     struct pl_departures departures;
-    bool is_current; /* no record has changed since `departures` was read */
-    bool has_names;  /* no key has changed since the descriptors were stored */
-    bool is_behind;  /* a vault has more entries than the last run took */
+    bool is_current;    /* no record has changed since `departures` was read */
+    bool has_names;     /* no key has changed since the descriptors were stored */
+    bool is_behind;     /* a vault has more entries than the last run took */
+    bool has_caught_up; /* that run took all proved entries of the vaults that serve */
     /* For each vault of `hsm`, where its log ended when a request was first seen. */
     struct goal {
         uint32_t asked;
-        uint64_t end;
+        uint64_t end; /* 0: not known yet */
     } goal[PL_VAULTS_MAX];
 };
 

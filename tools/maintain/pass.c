@@ -30,8 +30,7 @@ bool maintain_is_older(int64_t then_s, int64_t seconds)
 }
 
 /* New keys wait for the next backup, so backups may take up to half of the time. Whoever changes
- * keys causes backups, so their rate is limited. The archive may take half of the time to catch up.
- */
+ * keys causes backups, so their rate is limited. */
 void maintain_begin(struct maintainer *m)
 {
     m->backup.pace = (struct pace){.rest_max_ms = 20000, .burst = 20, .period_ms = 120000};
@@ -265,14 +264,17 @@ static bool look_after(struct maintainer *m)
     return backed_up || repaired;
 }
 
-/* While an administrator waits, earlier failures cause no pause. */
+/* The archive does not rest while it has a backlog. Nor do earlier failures cause a pause then, or
+ * while an administrator waits. */
 static void attend_archive(struct maintainer *m)
 {
     struct chore *c = &m->archive.chore;
     const bool is_awaited = maintain_archive_is_awaited(m);
     c->wanted |= is_awaited || m->archive.is_behind;
-    if (is_awaited)
+    if (is_awaited || m->archive.is_behind)
         c->retry_ms = 0;
+    if (m->archive.is_behind)
+        c->rested_ms = 0;
     (void)attend(m, c, ARCHIVE_S, maintain_archive);
 }
 
@@ -283,6 +285,8 @@ void maintain_pass(struct maintainer *m)
         m->inventory = (struct chore){.wanted = true};
     if (answers && m->archive.folder)
         attend_archive(m);
+    else /* no backlog can be worked off, and its size is unknown */
+        m->archive.is_behind = m->archive.has_caught_up = false;
     if (m->now.maintains)
         (void)attend(m, &m->inventory, HOUR_S, take_inventory);
     if (m->now.maintains && (m->has_requests || m->requests.wanted) && !m->now.awaiting_restore)

@@ -105,7 +105,7 @@ pl_err maintain_write_metrics(const struct maintainer *m, const char *path)
                   "when the last good backup began", (uint64_t)m->good.date_s);
     if (m->archive.folder)
         pl_metric(&w, "pleiad_maintain_archive_behind", "gauge",
-                  "1 while the archive has a backlog", m->archive.is_behind);
+                  "1 while the archive has a backlog", !m->archive.has_caught_up);
     if (m->room.is_known)
         pl_metric(&w, "pleiad_maintain_room_backups", "gauge",
                   "how many more backups fit on the disk", m->room.backups);

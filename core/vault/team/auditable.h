@@ -39,6 +39,18 @@ enum { PL_SECRET_CHANGE_BYTES = 32 + 1 + PL_LABEL_BYTES };
 /* history.c: false for any other entry. *out borrows from it. */
 bool pl_entry_secret(struct pl_secret_change *out, const struct pl_entry *entry);
 
+/* An entry as a key_log has it. `m` borrows from the other fields, so do not copy it. */
+enum { PL_DESCRIBED_RULE = 64, PL_DESCRIBED_NAMES = 512 }; /* as in api.def */
+struct pl_described_entry {
+    struct pl_api_key_log_entry m;
+    char rule[PL_DESCRIBED_RULE + 1], source[PL_SOURCE_TEXT];
+    char principals[PL_DESCRIBED_NAMES + 1], approvers[PL_DESCRIBED_NAMES + 1];
+    char back[PL_DESCRIBED_NAMES + 1];
+};
+/* history.c: sets all of out->m but its payload, salt and receipt. */
+void pl_entry_describe(struct pl_described_entry *out, uint64_t index,
+                       const struct pl_entry_said *said);
+
 /* history.c: the handle of the key that an entry is about; zeros if there is none. */
 void pl_entry_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_entry *entry);
 
