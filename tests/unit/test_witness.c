@@ -154,6 +154,74 @@ TEST(a_vault_answers_the_same_head_again_only_to_who_asks_rightly)
     pl_wr_free(&answer), pl_wr_free(&again);
 }
 
+/* One request to a vault that keeps the page `before`. The answer replaces the contents of `out`. */
+static pl_err judge(struct pl_cosign *x, const struct pl_cosigner *by, struct pl_span before,
+                    struct pl_span request, struct pl_wr *out)
+{
+    x->log = (struct pl_witnessed){.origin = PL_LIT(ORIGIN), .keys = &log_key, .keys_n = 1};
+    x->before = pl_wr_fixed(x->mem[0], sizeof(x->mem[0]));
+    x->after = pl_wr_fixed(x->mem[1], sizeof(x->mem[1]));
+    pl_wr_bytes(&x->before, before);
+    out->n = 0;
+    PL_TRY(pl_witness_read(&x->r, request));
+    return pl_cosign_judge(x, c, by, out);
+}
+
+TEST(a_deferred_page_becomes_the_page_that_a_signed_request_gets)
+{
+    static struct pl_config config = {.gone = 1};
+    struct pl_cosigner by = {.key = &witness_key, .seed = seed, .knows = true, .now_s = 1000};
+    struct pl_wr answer PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    struct pl_cosign eager, deferred, x;
+    struct world w;
+    NEED(begin());
+    know(&w);
+    config.retired[0] = log_key;
+    NEED(CHECK_OK(judge(&eager, &by, PL_LIT(""), ask(&w.w, &g, 0, 5), &answer)));
+    by.defers = true;
+    NEED(CHECK_OK(judge(&deferred, &by, PL_LIT(""), ask(&w.w, &g, 0, 5), &answer)));
+    const struct pl_span page = pl_wr_span(&deferred.after), wanted = pl_wr_span(&eager.after);
+    CHECK(pl_cosign_is_deferred(page, &witness_key) && !pl_cosign_is_deferred(wanted, &witness_key));
+    CHECK_ERR(judge(&x, &by, page, ask(&w.w, &other, 5, 9), &answer), TREE_PROOF);
+    CHECK_ERR(judge(&x, &by, page, ask(&w.w, &g, 0, 3), &answer), WITNESS_SIZE);
+    by.defers = false;
+    by.now_s = 2000;
+    CHECK_OK(judge(&x, &by, page, ask(&w.w, &g, 5, 5), &answer));
+    CHECK_BYTES(pl_wr_span(&answer), pl_witness_answer(wanted));
+    CHECK_OK(pl_cosign_complete(&deferred.after, &config, &by));
+    CHECK_BYTES(pl_wr_span(&deferred.after), wanted);
+}
+
+TEST(a_deferred_page_is_not_cosigned_without_a_valid_signature_of_a_listed_log)
+{
+    static struct pl_config config = {.gone = 1};
+    struct pl_cosigner by = {.key = &witness_key, .seed = seed, .now_s = 1000, .defers = true};
+    struct pl_wr answer PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    struct pl_witnessed kept;
+    struct pl_cosign x;
+    struct world w;
+    NEED(begin());
+    know(&w);
+    config.retired[0] = log_key;
+    for (unsigned forged = 0; forged < 2; forged++) {
+        const struct pl_span request = ask(&w.w, &g, 0, 5);
+        uint8_t *digit = w.mem + request.n - 20;
+        if (forged)
+            *digit = *digit == 'A' ? 'B' : 'A';
+        by.knows = false;
+        CHECK(pl_err_code(judge(&x, &by, PL_LIT(""), request, &answer)) ==
+              (forged ? PL_E_NOTE_SIGNATURE : PL_E_WITNESS_STARTS));
+        by.knows = true;
+        NEED(CHECK_OK(judge(&x, &by, PL_LIT(""), request, &answer)));
+        CHECK_OK(pl_cosign_complete(&x.after, forged ? &config : NULL, &by));
+        CHECK_ERR(pl_witness_page_read(&kept, &witness_key, pl_wr_span(&x.after)), WITNESS_STATE);
+        CHECK_BYTES(pl_witness_answer(pl_wr_span(&x.after)), pl_witness_answer(request));
+    }
+    put_head(&answer, &g, 5);
+    pl_wr_bytes(&w.w, pl_witness_answer(pl_wr_span(&answer)));
+    CHECK_ERR(judge(&x, &by, PL_LIT(""), pl_wr_span(&w.w), &answer), NOTE_FORM); /* two lines */
+}
+
 TEST(a_page_is_what_was_answered)
 {
     struct world w;
@@ -432,6 +500,43 @@ TEST(a_head_that_is_shown_again_is_as_old_as_it_was)
     CHECK(r.shown_ms == 1000);
     pl_rounds_begin(&r, &(struct pl_head){.size = 11}, r.note, r.tiles, 700000);
     CHECK(r.shown_ms == 700000);
+}
+
+static pl_err read_damaged(void *ctx, struct pl_hash *out, size_t n, unsigned level, uint64_t first)
+{
+    PL_TRY(g.tiles.read(g.tiles.ctx, out, n, level, first));
+    out->v[0] ^= (first << level * PL_TILE_HEIGHT) < *(const uint64_t *)ctx;
+    return PL_OK;
+}
+
+TEST(only_a_round_that_spares_the_tiles_overlooks_damage_to_the_older_ones)
+{
+    static const struct {
+        bool spares_tiles;
+        uint64_t witnessed, damaged_below;
+        enum pl_code code;
+    } rows[] = {{true, 270, 270, PL_E_OK},
+                {false, 270, 270, PL_E_STORE_TREE},
+                {true, 270, 280, PL_E_STORE_TREE},
+                {true, 269, 269, PL_E_STORE_TREE}};
+    const struct pl_quorum q = {3, 0, 2};
+    NEED(begin());
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        struct pl_rounds r = {.c = c, .quorum = &q, .seat = {{.read = true}}};
+        struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROUND_QUESTION_MAX);
+        uint64_t damaged_below = rows[i].damaged_below;
+        char path[PL_WITNESS_PATH + 1];
+        r.seat[0].size = rows[i].witnessed;
+        for (uint64_t size = 270; size <= 280; size += 10) {
+            const struct pl_head head = grown_tree_head(&g, size);
+            struct pl_frontier f;
+            NEED(CHECK_OK(pl_tree_frontier(c, &f, &g.tiles, size)));
+            pl_rounds_begin(&r, &head, PL_LIT(""), (struct pl_tiles){read_damaged, &damaged_below},
+                            1000);
+            pl_rounds_remember(&r, &f, rows[i].spares_tiles);
+        }
+        CHECK(pl_err_code(pl_rounds_ask(&r, 0, path, &body)) == rows[i].code);
+    }
 }
 
 TEST(a_size_that_nobody_signed_takes_no_witness_away)

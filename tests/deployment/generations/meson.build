@@ -17,6 +17,9 @@ foreach script, scenarios : {
       suite: ['e2e', 'plain'])
   endforeach
 endforeach
+test('private_rounds', simulated, args: [files('private_rounds.py'), 'pages', 'old_disk', 'damaged_tree'],
+  env: generations_env, protocol: 'tap', timeout: 900, depends: reference_programs + generation_preloads,
+  suite: ['e2e', 'plain'])
 test('generations_paired', executable('test_paired', 'test_paired.c', c_args: test_args, include_directories: test_inc,
   objects: lib_vaultd.extract_objects('paired.c', 'countersign.c'), link_with: [lib_test] + core_libs,
   dependencies: crypto_deps + [threads]), suite: 'unit', protocol: 'tap')
