@@ -34,9 +34,10 @@ bool pl_span_starts(struct pl_span a, const char *s)
 bool pl_span_contains(struct pl_span a, const char *s)
 {
     const struct pl_span part = pl_span_str(s);
-    while (a.n >= part.n && !pl_span_eq(pl_span_sub(a, 0, part.n), part))
-        a = pl_span_sub(a, 1, a.n - 1);
-    return a.n >= part.n;
+    for (size_t at = 0; part.n > 0 && a.n - at >= part.n; at++)
+        if (a.p[at] == *part.p && memcmp(a.p + at, part.p, part.n) == 0)
+            return true;
+    return part.n == 0;
 }
 
 bool pl_span_zero(struct pl_span a)

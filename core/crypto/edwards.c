@@ -155,6 +155,21 @@ void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct p
     PL_ASSERT(crypto_core_ed25519_add(out->bytes, a->bytes, b->bytes) == 0);
 }
 
+/* Doubles and adds, which for a few bits costs less than libsodium's check of its input alone. */
+void pl_point_mul_small_vartime(struct pl_point *out, unsigned factor, const struct pl_point *p)
+{
+    struct pl_point product = factor ? *p : PL_POINT_IDENTITY;
+    unsigned bit = 0;
+    while (factor >> bit > 1)
+        bit++;
+    while (bit-- > 0) {
+        pl_point_add(&product, &product, &product);
+        if (factor >> bit & 1)
+            pl_point_add(&product, &product, p);
+    }
+    *out = product;
+}
+
 bool pl_point_eq(const struct pl_point *a, const struct pl_point *b)
 {
     return memcmp(a->bytes, b->bytes, PL_POINT_BYTES) == 0;
@@ -162,17 +177,24 @@ bool pl_point_eq(const struct pl_point *a, const struct pl_point *b)
 
 bool pl_point_is_identity(const struct pl_point *p) { return pl_point_eq(p, &PL_POINT_IDENTITY); }
 
+pl_err pl_point_read_checking(struct pl_point *out, const uint8_t in[static PL_POINT_BYTES],
+                              enum pl_point_check check)
+{
+    if (check != PL_POINT_CHECK_LIBRARY)
+        return pl_point_read(out, in);
+    PL_REQUIRE(crypto_core_ed25519_is_valid_point(in) == 1, GROUP_ELEMENT);
+    memmove(out->bytes, in, PL_POINT_BYTES);
+    return PL_OK;
+}
+
 pl_err pl_point_read_sum(struct pl_point *out, const uint8_t a[static PL_POINT_BYTES],
                          const struct pl_scalar *s, const uint8_t b[static PL_POINT_BYTES],
                          enum pl_point_check check)
 {
     struct pl_point p;
-    if (check == PL_POINT_CHECK_LIBRARY) { /* the multiplication checks b */
-        PL_REQUIRE(crypto_core_ed25519_is_valid_point(a) == 1, GROUP_ELEMENT);
-    } else {
-        PL_TRY(pl_point_read(&p, a));
+    PL_TRY(pl_point_read_checking(&p, a, check));
+    if (check != PL_POINT_CHECK_LIBRARY) /* otherwise the multiplication checks b */
         PL_TRY(pl_point_read(&p, b));
-    }
     PL_REQUIRE(crypto_scalarmult_ed25519_noclamp(p.bytes, s->bytes, b) == 0, GROUP_ELEMENT);
     PL_REQUIRE(crypto_core_ed25519_add(out->bytes, a, p.bytes) == 0, GROUP_ELEMENT);
     return PL_OK;

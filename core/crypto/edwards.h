@@ -51,7 +51,8 @@ void pl_point_base_kept(struct pl_crypto *c, struct pl_point *out, const struct 
 /* The results of these two are secret if an input is. */
 void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p);
 void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct pl_point *b);
-/* These two are for public points only. */
+/* These three are for public points only. */
+void pl_point_mul_small_vartime(struct pl_point *out, unsigned factor, const struct pl_point *p);
 bool pl_point_eq(const struct pl_point *a, const struct pl_point *b);
 bool pl_point_is_identity(const struct pl_point *p);
 
@@ -59,6 +60,10 @@ bool pl_point_is_identity(const struct pl_point *p);
  * accept points of mixed order (CVE-2025-69277). Only pl_edwards_self_test() may choose it. */
 enum pl_point_check { PL_POINT_CHECK_OWN = 0, PL_POINT_CHECK_LIBRARY };
 
+/* pl_point_read(), with the choice of the check. */
+PL_CHECKED pl_err pl_point_read_checking(struct pl_point *out,
+                                         const uint8_t in[static PL_POINT_BYTES],
+                                         enum pl_point_check check);
 /* Computes a + s * b for two encoded public points, where s is not zero. GROUP_ELEMENT unless
  * pl_point_read() would accept both points. */
 PL_CHECKED pl_err pl_point_read_sum(struct pl_point *out, const uint8_t a[static PL_POINT_BYTES],

@@ -14,7 +14,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 64, PL_KEPT_BLINDINGS = 8 };
+enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 256, PL_KEPT_BLINDINGS = 8 };
 
 /* Every input of a P-256 verification that succeeded. */
 struct pl_kept_signature {

@@ -106,8 +106,9 @@ pl_err pl_dealing_read(struct pl_dealing *out, const struct pl_dkg *d, struct pl
     PL_REQUIRE(pl_rd_end(&r) == PL_OK, DKG_DEALING);
 
     for (size_t i = 0; i < d->k; i++)
-        PL_TRY(pl_point_read(&out->sharing.commitment[i], out->commitments.p + i * PL_POINT_BYTES));
-    PL_TRY(pl_point_read(&out->ephemeral_key, out->ephemeral.p));
+        PL_TRY(pl_point_read_checking(&out->sharing.commitment[i],
+                                      out->commitments.p + i * PL_POINT_BYTES, d->point_check));
+    PL_TRY(pl_point_read_checking(&out->ephemeral_key, out->ephemeral.p, d->point_check));
     PL_REQUIRE(pl_schnorr_verify(&out->sharing.commitment[0],
                                  proof_message(message, d, out->commitments, &out->ephemeral_key),
                                  out->proof),

@@ -37,10 +37,10 @@ static unsigned find_self(const struct pl_point *keys, pl_member_set set,
 }
 
 static pl_err read_keys(struct pl_point *out, pl_member_set set,
-                        const uint8_t (*in)[PL_POINT_BYTES])
+                        const uint8_t (*in)[PL_POINT_BYTES], enum pl_point_check check)
 {
     PL_EACH_MEMBER(i, set) {
-        PL_TRY(pl_point_read(&out[i - 1], in[i - 1]));
+        PL_TRY(pl_point_read_checking(&out[i - 1], in[i - 1], check));
         PL_REQUIRE(find_key(out, set, &out[i - 1]) == i, DKG_MEMBERS);
     }
     return PL_OK;
@@ -82,7 +82,7 @@ static pl_err start_reshare(struct pl_dkg *d, const struct pl_dkg_terms *terms)
     PL_REQUIRE(!(d->dealers & ~pl_members_all(d->old.n)), DKG_MEMBERS);
     const unsigned needed = terms->owners_approved ? d->old.k : pl_reshare_quorum(&d->old);
     PL_REQUIRE(pl_members_count(d->dealers) >= needed, RESHARE_QUORUM);
-    PL_TRY(read_keys(d->dealer_key, d->dealers, terms->dealer_key));
+    PL_TRY(read_keys(d->dealer_key, d->dealers, terms->dealer_key, d->point_check));
 
     pl_threshold_key_write(&w, &d->old);
     pl_wr_le32(&w, d->dealers);
@@ -96,7 +96,7 @@ static pl_err start_reshare(struct pl_dkg *d, const struct pl_dkg_terms *terms)
 static pl_err start(struct pl_dkg *d, const struct pl_dkg_terms *terms)
 {
     PL_TRY(pl_threshold_check_size(d->k, d->n));
-    PL_TRY(read_keys(d->member_key, pl_members_all(d->n), terms->member_key));
+    PL_TRY(read_keys(d->member_key, pl_members_all(d->n), terms->member_key, d->point_check));
     derive_context(d, terms->session);
     if (terms->old)
         return start_reshare(d, terms);
@@ -108,7 +108,10 @@ static pl_err start(struct pl_dkg *d, const struct pl_dkg_terms *terms)
 pl_err pl_dkg_start(struct pl_dkg *out, const struct pl_dkg_terms *terms)
 {
     PL_ASSERT(terms->session.n > 0 && terms->payload_bytes <= PL_DKG_PAYLOAD_MAX);
-    *out = (struct pl_dkg){.k = terms->k, .n = terms->n, .payload_bytes = terms->payload_bytes};
+    *out = (struct pl_dkg){.k = terms->k,
+                           .n = terms->n,
+                           .payload_bytes = terms->payload_bytes,
+                           .point_check = terms->point_check};
     const pl_err e = start(out, terms);
     if (e != PL_OK)
         pl_wipe(out, sizeof(*out));

@@ -37,6 +37,7 @@ struct pl_dkg_terms {
     unsigned k, n;
     uint8_t member_key[PL_MEMBERS_MAX][PL_POINT_BYTES]; /* public ceremony keys */
     size_t payload_bytes; /* of a further secret that each dealer sends to each member; may be 0 */
+    enum pl_point_check point_check; /* this participant's own choice */
 
     /* For a reshare; otherwise zero. A dealer takes `old` from its own state. A new member must
      * learn it from the dealers, not from the relay. */
@@ -50,6 +51,7 @@ struct pl_dkg_terms {
 struct pl_dkg {
     unsigned k, n;
     size_t payload_bytes;
+    enum pl_point_check point_check;
     pl_member_set dealers;
     struct pl_point member_key[PL_MEMBERS_MAX], dealer_key[PL_MEMBERS_MAX];
     struct pl_threshold_key old; /* k is 0 in a generation */

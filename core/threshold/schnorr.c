@@ -28,17 +28,22 @@ void pl_schnorr_sign(uint8_t out[static PL_SCHNORR_BYTES], const struct pl_scala
     memcpy(out + PL_POINT_BYTES, z.bytes, PL_SCALAR_BYTES);
 }
 
+/* Compares R with z * B - c * P. That difference is the canonical encoding of a point of the group,
+ * so R needs no check of its own except that it is not the identity. */
 bool pl_schnorr_verify(const struct pl_point *public_key, struct pl_span message,
                        struct pl_span signature)
 {
-    struct pl_point r, actual, expected;
+    const struct pl_scalar zero = pl_scalar_of(0);
+    struct pl_point r, expected, product;
     struct pl_scalar z, c;
-    if (signature.n != PL_SCHNORR_BYTES || pl_point_read(&r, signature.p) != PL_OK ||
+    if (signature.n != PL_SCHNORR_BYTES ||
         pl_scalar_read(&z, signature.p + PL_POINT_BYTES) != PL_OK)
         return false;
+    memcpy(r.bytes, signature.p, PL_POINT_BYTES);
     challenge(&c, &r, public_key, message);
-    pl_point_base(&actual, &z);
-    pl_point_mul(&expected, &c, public_key);
-    pl_point_add(&expected, &expected, &r);
-    return pl_point_eq(&actual, &expected);
+    pl_scalar_sub(&c, &zero, &c);
+    pl_point_mul(&product, &c, public_key);
+    pl_point_base(&expected, &z);
+    pl_point_add(&expected, &expected, &product);
+    return pl_point_eq(&r, &expected) && !pl_point_is_identity(&r);
 }

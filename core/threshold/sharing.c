@@ -64,10 +64,9 @@ void pl_polynomial_commit(struct pl_threshold_key *out, const struct pl_polynomi
 void pl_verification_share(struct pl_point *out, const struct pl_threshold_key *key,
                            unsigned member)
 {
-    const struct pl_scalar x = pl_scalar_of((uint8_t)member);
     *out = key->commitment[key->k - 1];
     for (unsigned i = key->k - 1; i-- > 0;) {
-        pl_point_mul(out, &x, out);
+        pl_point_mul_small_vartime(out, member, out);
         pl_point_add(out, out, &key->commitment[i]);
     }
 }

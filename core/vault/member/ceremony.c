@@ -1,6 +1,7 @@
 /* A step of a ceremony in the request pipeline, and the signatures on its messages. */
 #include "vault/member/ceremony.h"
 #include "api/api.h"
+#include "crypto/remembering.h"
 #include "policy/params.h"
 
 #include <string.h>
@@ -51,16 +52,19 @@ pl_err pl_ceremony_blame(struct pl_turn *t, size_t i, pl_err e)
     return e;
 }
 
+/* Contributions are public, and a member meets its own and the offers again in later steps. */
 static pl_err verify(const struct ceremony *c, const struct pl_env *env, enum pl_api_step step,
                      size_t i, struct pl_span contribution)
 {
     uint8_t text[SIGNED_BYTES];
+    struct pl_crypto *remembering;
     struct pl_pub key;
+    PL_TRY(pl_crypto_remembering(env->crypto, &remembering));
     PL_REQUIRE(contribution.n >= PL_CONTRIBUTION_SIGNATURE_BYTES, CEREMONY_SIGNATURE);
     const struct pl_span data = pl_without_signature(contribution);
     PL_TRY(signed_text(text, c, env->crypto, step, data));
     PL_REQUIRE(pl_signers_key(&key, c, i) == PL_OK &&
-                   pl_pub_verify(env->crypto, &key, PL_ARR(text), contribution.p + data.n) == PL_OK,
+                   pl_pub_verify(remembering, &key, PL_ARR(text), contribution.p + data.n) == PL_OK,
                CEREMONY_SIGNATURE);
     return PL_OK;
 }
@@ -74,11 +78,13 @@ pl_err pl_contribution_verify(struct pl_turn *t, const struct pl_env *env, enum 
 static pl_err sign(struct pl_wr *contribution, const struct ceremony *c, const struct pl_env *env)
 {
     uint8_t text[SIGNED_BYTES];
+    struct pl_crypto *remembering; /* it verifies what it signs */
+    PL_TRY(pl_crypto_remembering(env->crypto, &remembering));
     PL_TRY(pl_wr_end(contribution));
     PL_TRY(signed_text(text, c, env->crypto, c->m.step, pl_wr_span(contribution)));
     uint8_t *signature = pl_wr_take(contribution, PL_CONTRIBUTION_SIGNATURE_BYTES);
     PL_REQUIRE(signature, NO_SPACE);
-    return pl_priv_sign(env->crypto, signature, c->signer, PL_ARR(text));
+    return pl_priv_sign(remembering, signature, c->signer, PL_ARR(text));
 }
 
 /* ---- Reading -------------------------------------------------------------------------------- */

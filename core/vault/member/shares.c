@@ -50,12 +50,15 @@ static bool reshares(const struct ceremony *c)
 }
 
 /* For a reshare, r->old is the sharing of this version. */
-static pl_err start(struct run *r, const struct ceremony *c, uint32_t version)
+static pl_err start(struct run *r, const struct ceremony *c, const struct pl_env *env,
+                    uint32_t version)
 {
     uint8_t session[sizeof(c->id) + sizeof(version)];
     struct pl_wr w = pl_wr_fixed(session, sizeof(session));
-    struct pl_dkg_terms terms = {
-        .session = PL_ARR(session), .k = c->terms.k, .n = c->terms.present};
+    struct pl_dkg_terms terms = {.session = PL_ARR(session),
+                                 .k = c->terms.k,
+                                 .n = c->terms.present,
+                                 .point_check = env->point_check};
     pl_wr_bytes(&w, PL_ARR(c->id));
     pl_wr_be32(&w, version);
     for (size_t i = 0; i < c->terms.m.participants.n; i++) {
@@ -96,7 +99,7 @@ static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_e
     PL_TRY(new_run(&r, c, env));
     for (uint32_t i = 1; i <= runs; i++) {
         PL_TRY(reshares(c) ? load_epoch(r, t, env, i) : PL_OK);
-        PL_TRY(start(r, c, i));
+        PL_TRY(start(r, c, env, i));
         PL_TRY(pl_dkg_deal(out, &r->dkg, &r->secret, reshares(c) ? &r->share : NULL, PL_LIT("")));
     }
     return PL_OK;
@@ -111,12 +114,13 @@ static void append(struct received *out, int64_t created_s, const struct pl_thre
 }
 
 /* Run i of `runs`, counted from 1. */
-static pl_err receive_run(struct run *r, struct pl_turn *t, uint32_t i, uint32_t runs)
+static pl_err receive_run(struct run *r, struct pl_turn *t, const struct pl_env *env, uint32_t i,
+                          uint32_t runs)
 {
     const struct ceremony *c = t->ceremony;
     struct pl_dkg_dealings in = {0};
     pl_member_set faulty = 0;
-    PL_TRY(start(r, c, i));
+    PL_TRY(start(r, c, env, i));
     const size_t each = pl_dkg_dealing_bytes(&r->dkg);
     for (size_t at = 0; at < c->m.dealings.n; at++) {
         const uint64_t dealer = c->terms.m.participants.v[at].dealer;
@@ -155,7 +159,7 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
             v = pl_membership_version(&c->old, i);
             PL_TRY(read_old_sharing(r, &c->old, v.pub));
         }
-        PL_TRY(receive_run(r, t, i, runs));
+        PL_TRY(receive_run(r, t, env, i, runs));
         append(out, v.created_s, &r->dkg.key, &r->received.share);
     }
     return PL_OK;

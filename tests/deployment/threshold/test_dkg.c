@@ -212,11 +212,36 @@ TEST(points_outside_the_group_are_refused_and_their_dealer_is_named)
     const struct pl_scalar constant = pl_scalar_of(5);
     static const size_t offsets[] = {0, 32, 128}; /* the commitments and the ephemeral key */
     deal(2, 3);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 6; i++) {
+        if (i == 3) /* again with the check that a vault would choose */
+            CHECK_OK(pl_edwards_self_test(&c.started.point_check));
         ceremony_forge(&c, 3, &view, &constant);
-        add_order_2(c.dealing[2] + offsets[i]);
+        add_order_2(c.dealing[2] + offsets[i % 3]);
         prove(c.dealing[2], &constant);
         CHECK_BLAMED(3, GROUP_ELEMENT);
+    }
+}
+
+/* Each signature satisfies the equation apart from the small order of R, or of a part of R. */
+TEST(a_proof_needs_a_commitment_of_prime_order)
+{
+    const struct pl_scalar secret = pl_scalar_of(5);
+    struct pl_point key, r;
+    struct pl_scalar z;
+    uint8_t proof[PL_SCHNORR_BYTES];
+    pl_point_base(&key, &secret);
+    for (unsigned i = 0; i < 4; i++) {
+        const struct pl_scalar nonce = pl_scalar_of(i % 2);
+        pl_point_base(&r, &nonce);
+        if (i >= 2)
+            add_order_2(r.bytes);
+        pl_scalar_hash(&z, PL_PARTS(PL_LIT("COCKTAIL-DKG-Ed25519-SHA512-H7"), PL_ARR(r.bytes),
+                                    PL_ARR(key.bytes), PL_LIT("text")));
+        pl_scalar_mul(&z, &z, &secret);
+        pl_scalar_add(&z, &z, &nonce);
+        memcpy(proof, r.bytes, PL_POINT_BYTES);
+        memcpy(proof + PL_POINT_BYTES, z.bytes, PL_SCALAR_BYTES);
+        CHECK(pl_schnorr_verify(&key, PL_LIT("text"), PL_ARR(proof)) == (i == 1));
     }
 }
 

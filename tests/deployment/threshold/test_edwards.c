@@ -53,8 +53,12 @@ static void check_points(void)
         "f0ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f", /* y = p + 3 */
     };
     struct pl_point p;
-    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++)
+    enum pl_point_check check;
+    CHECK_OK(pl_edwards_self_test(&check));
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
         CHECK_ERR(pl_point_read(&p, test_hex(refused[i]).p), GROUP_ELEMENT);
+        CHECK_ERR(pl_point_read_checking(&p, test_hex(refused[i]).p, check), GROUP_ELEMENT);
+    }
     NEED(CHECK_OK(pl_point_read(&p, test_hex(BASE).p)));
     CHECK_BYTES(PL_ARR(p.bytes), test_hex(BASE));
     add_order_2(p.bytes);
@@ -123,6 +127,20 @@ TEST(only_reduced_scalars_are_read)
     bytes[31] |= 0x80;
     CHECK_ERR(pl_scalar_read(&s, bytes), GROUP_ELEMENT);
     CHECK(pl_span_zero(PL_ARR(s.bytes)));
+}
+
+TEST(small_factors_give_the_products_of_libsodium)
+{
+    const struct pl_scalar seven = pl_scalar_of(7);
+    struct pl_point p, expected, actual;
+    pl_point_base(&p, &seven);
+    for (unsigned factor = 0; factor <= UINT8_MAX; factor++) {
+        const struct pl_scalar s = pl_scalar_of((uint8_t)factor);
+        pl_point_mul(&expected, &s, &p);
+        actual = p;
+        pl_point_mul_small_vartime(&actual, factor, &actual);
+        CHECK(pl_point_eq(&actual, &expected));
+    }
 }
 
 TEST(arithmetic_passes_through_zero_and_the_identity)
