@@ -167,7 +167,10 @@ static void wait_for_work(struct pl_engine *engine, int most_ms)
     if (timeout_ms == 0)
         return;
     engine->fds[n] = (struct pollfd){.fd = engine->wake_fd, .events = POLLIN};
-    if (poll(engine->fds, (nfds_t)n + 1, timeout_ms) > 0 && engine->fds[n].revents)
+    if (poll(engine->fds, (nfds_t)n + 1, timeout_ms) <= 0)
+        return;
+    pl_client_polled(loop, engine->fds, n);
+    if (engine->fds[n].revents)
         eventfd_read(engine->wake_fd, &count);
 }
 

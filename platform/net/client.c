@@ -28,6 +28,7 @@ struct pl_link {
     bool (*handshake_waits)(const void *user);
     uint64_t due_ms; /* to be open by then */
     bool closing;    /* pl_link_close was called */
+    bool quiet;      /* poll() has found nothing to read since the last step */
 };
 
 struct pl_client {
@@ -237,7 +238,8 @@ static pl_err step_connect(struct pl_link *l, uint64_t now_ms)
 
 static pl_err step_data(struct pl_link *l, uint64_t now_ms)
 {
-    pl_err e = pl_wire_read(&l->wire, l->client->scratch, now_ms);
+    pl_err e = l->quiet ? PL_OK : pl_wire_read(&l->wire, l->client->scratch, now_ms);
+    l->quiet = false;
     if (e == PL_OK && l->wire.h2)
         e = pl_h2_tick(l->wire.h2, now_ms);
     if (e == PL_OK)
@@ -303,6 +305,17 @@ size_t pl_client_poll(struct pl_client *cl, struct pollfd *fds, size_t cap, int 
     }
     *out_timeout_ms = first == UINT64_MAX ? -1 : first <= now ? 0 : (int)(first - now);
     return n;
+}
+
+void pl_client_polled(struct pl_client *cl, const struct pollfd *fds, size_t n)
+{
+    const struct pollfd *fd = fds;
+    for (struct pl_link *l = cl->first; l && fd < fds + n; l = l->next) {
+        if (is_paused(l))
+            continue;
+        l->quiet = l->state == LINK_OPEN && fd->fd == l->wire.fd && !fd->revents;
+        fd++;
+    }
 }
 
 size_t pl_client_links(const struct pl_client *cl) { return cl->links; }

@@ -237,6 +237,8 @@ struct pollfd;
  * step. Returns how many of `cap` entries are used; asserts that cap holds all links. A link
  * whose handshake waits has no entry. */
 size_t pl_client_poll(struct pl_client *cl, struct pollfd *fds, size_t cap, int *out_timeout_ms);
+/* Optional, between poll(2) on those entries and the step: it then reads only the ready sockets. */
+void pl_client_polled(struct pl_client *cl, const struct pollfd *fds, size_t n);
 /* Does what can be done without blocking and calls events. */
 void pl_client_step(struct pl_client *cl);
 size_t pl_client_links(const struct pl_client *cl); /* links not yet closed */

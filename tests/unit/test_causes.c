@@ -67,6 +67,9 @@ TEST(unknown_features_are_ignored)
     CHECK(pl_features_read((struct pl_span){0}) == 0);
     CHECK(pl_features_read(PL_LIT("causes")) == causes);
     CHECK(pl_features_read(PL_LIT(",later,\thealth ,causes-2,,cause")) == health);
+    CHECK(pl_features_read(PL_LIT("health,causes,health")) == (health | causes));
+    CHECK(pl_features_read(PL_LIT("causes, health")) == (health | causes));
+    CHECK(pl_features_read(PL_LIT("because,xcauses health")) == health);
     CHECK(pl_features_read(pl_features_write(text, PL_FEATURES_ALL)) == PL_FEATURES_ALL);
     CHECK(pl_span_is(pl_features_write(text, causes | health), "causes, health"));
     CHECK(pl_features_write(text, 0).n == 0);
