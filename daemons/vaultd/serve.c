@@ -478,6 +478,8 @@ pl_err serve_key(const struct routed *q, struct parked *p)
     (void)p;
     PL_TRY(pl_call_route(&call, r->method, r->path));
     call.features = pl_request_features(q->w->w, pl_conn_id_of(q->c), q->stream);
+    if (pl_op_is_use(call.op))
+        q->w->vd->witnesses.uses++;
     run_turn(q->c, q->stream, &call, &next);
     if (next.due)
         run_turn(q->c, q->stream, &next.call, &(struct follow_up){.witnessed = next.witnessed});

@@ -24,6 +24,7 @@ enum {
     FEW_CALLERS = 3, /* so many are never kept waiting for each other */
     SPACING_MS = 3,  /* between the starts of two rounds, for each further caller */
     SPACING_MAX_MS = 20,
+    BUSY_USES = 4, /* of keys during a round, for each of its callers; see resting_ms() */
     SOON_MS = 100, /* LOOK_MS before the vault serves: they may have started at the same time */
 };
 
@@ -62,6 +63,7 @@ struct round {
     bool routine;      /* only requests about KV secrets wait for it */
     unsigned callers;  /* that the last round served, or that came during it */
     int gathering_ms;  /* until the next round may begin */
+    int64_t rested_ms; /* a routine round does not begin before */
     bool dispute_told;
     struct team_claim claim;
     struct pl_rounds of;
@@ -296,12 +298,24 @@ static pl_err next_head(struct round *r, bool *out_made)
     if (!*out_made)
         return PL_OK;
     r->callers = atomic_exchange(&vd->witnesses.waiting, 0);
+    vd->witnesses.uses = 0;
     heads_cut(vd, public ? PL_CUT_PUBLIC : PL_CUT_BARE);
     PL_TRY(pl_store_wait_shown(vd->store, wanted > size ? wanted : size + 1));
     PL_TRY(pl_store_view(vd->store, &r->view, r->c));
     r->public = public;
     r->routine = !public && !urgent;
     return PL_OK;
+}
+
+/* After a round during which uses of keys have far outnumbered its callers, requests about secrets
+ * wait for half as long as that round took. A busy vault then makes a third fewer rounds, and a
+ * write, which needs two of them and several round trips, takes at most a tenth longer. */
+static int64_t resting_ms(const struct round *r, int64_t now_ms)
+{
+    const int64_t half_ms = (now_ms - r->of.began_ms) / 2;
+    if (r->vd->witnesses.uses <= BUSY_USES * r->callers)
+        return 0;
+    return half_ms < SPACING_MAX_MS ? half_ms : SPACING_MAX_MS;
 }
 
 /* A round costs every vault signatures and a durable write, however few requests it serves. With
@@ -313,6 +327,10 @@ static int gathering_ms(const struct round *r, int64_t now_ms)
     const int64_t spacing_ms = ((int64_t)r->callers - FEW_CALLERS) * SPACING_MS;
     const int64_t left_ms =
         r->of.began_ms + (spacing_ms < SPACING_MAX_MS ? spacing_ms : SPACING_MAX_MS) - now_ms;
+    if (!r->of.under_way && now_ms < r->rested_ms && !ws->urgent) {
+        ws->enough = UINT_MAX; /* only an urgent request wakes the thread */
+        return (int)(r->rested_ms - now_ms);
+    }
     /* This comes before `waiting` is read, so that no call is missed. */
     ws->enough = r->of.under_way ? UINT_MAX : left_ms > 0 ? r->callers : 0;
     if (r->of.under_way)
@@ -368,6 +386,8 @@ static void settle(struct round *r)
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
+    const int64_t now_ms = pl_clock_mono_ms();
+    r->rested_ms = now_ms + resting_ms(r, now_ms);
     r->callers += ws->waiting;
     /* In this order: who reads the earliest has a latest, and who reads the size has both. */
     atomic_store(&ws->latest_s, r->of.time.latest_s);
@@ -457,6 +477,7 @@ static void wait_for_news(struct round *r, int64_t asked_ms)
     size_t links = pl_client_poll(r->client, fds + 1, PL_WITNESSES_MAX, &wait_ms);
     if (poll(fds, 1 + links, wait_ms < 0 || wait_ms > look ? look : wait_ms) <= 0)
         return;
+    pl_client_polled(r->client, fds + 1, links);
     if (fds[0].revents && read(fds[0].fd, &n, sizeof(n)) > 0)
         atomic_store(&r->vd->witnesses.called, false);
 }
