@@ -1,6 +1,7 @@
 /* Following one vault's log into an audit archive. The last file has the reader's position, so one
  * atomic write stores both that and the new entries. */
 #include "client/admin/archive.h"
+#include "client/hsm/round.h"
 #include "client/vault_list/team.h"
 
 #include <string.h>
@@ -172,4 +173,15 @@ pl_err pl_archive_extend(struct pl_archive_progress *out, struct pl_hsm *hsm,
         return PL_OK;
     PL_TRY(finish_head(&x, r, began_s));
     return store(&x, &all, &last);
+}
+
+bool pl_archive_must_wait(struct pl_hsm *hsm, const struct pl_place *vault, uint64_t index)
+{
+    struct pl_round r PL_CLEANUP(pl_round_free) = {
+        .path = "/log/checkpoint", .vaults = 1, .as = PL_AS_OWNER};
+    struct pl_note note;
+    struct pl_checkpoint checkpoint;
+    return pl_round_get(&r, hsm, vault, 1) == PL_OK && r.answer[0]->error == PL_OK &&
+           pl_note_read(&note, pl_span(r.answer[0]->bytes, r.answer[0]->n)) == PL_OK &&
+           pl_checkpoint_read(&checkpoint, note.text) == PL_OK && checkpoint.head.size <= index;
 }

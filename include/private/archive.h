@@ -28,6 +28,9 @@ struct pl_archive_progress {
  * if the archive's last file is damaged. */
 pl_err pl_archive_extend(struct pl_archive_progress *out, struct pl_hsm *hsm,
                          const struct pl_place *vault, const char *folder);
+/* Whether the vault says that its public checkpoint does not cover this index yet. That is not
+ * verified, and costs the vault much less than a page of its log. False after an error. */
+bool pl_archive_must_wait(struct pl_hsm *hsm, const struct pl_place *vault, uint64_t index);
 /* Removes the files that have ended more than so many days ago, both by this machine's clock and by
  * a vault's. That includes the files of vaults that have left. It counts them also after an error,
  * which is FILE_*, ROSTER_TEAM or AUDIT_TILE. */

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""An audit archive, its record, and a backup's KV secrets, as commit 97004085 stored them. TAP.
+"""An audit archive, its record, and a backup's KV secrets, as earlier commits stored them. TAP.
 
-    archive.py            opens 0.4.0/archive.tar.gz
-    archive.py --write    wrote it, with the programs of that commit; never write it again
+    archive.py RELEASE            opens RELEASE/archive.tar.gz
+    archive.py RELEASE --write    wrote it, with the programs of its commit; never write it again
 
-The secret was removed after the backup.
+The secret was removed after the backup. The archive of 0.4.0 is from commit 97004085. That of 0.5.0 is from commit
+4e99fc92, and has chained receipts.
 """
 import json
 import os
@@ -16,7 +17,7 @@ from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, keyring, stop_agents
 from released import Commands, Folder
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.4.0", "archive.tar.gz")
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), sys.argv[1], "archive.tar.gz")
 
 
 def write(c):
@@ -48,9 +49,11 @@ def test():
     ok("the secret returns", f.must("kv", "get", "secret/db", "--field", "v", "--dir", "shop").stdout == b"saved")
     done = f.run("maintain", "--once", "--dir", "keeper", "--archive", "archive")
     ok("the maintainer continues the archive", done.returncode == 0, done)
+    done = f.run("audit", "read", "--key", "ca", "--archive", "archive")
+    ok("the old and the new entries verify together", done.returncode == 0 and b"[GAP]" not in done.stderr, done)
 
 
-if sys.argv[1:] == ["--write"]:
+if sys.argv[2:] == ["--write"]:
     try:
         with Commands(work, os.environ["PLEIAD"]) as commands:
             write(commands)

@@ -68,6 +68,11 @@ static void read_entry(struct pl_span in)
     memcpy(admin.info.vault[0].handle, in.p, PL_HANDLE_BYTES);
     const pl_err e = pl_entry_deliver(&admin, &m, 0, check_text, NULL);
     FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
+    const struct pl_chained_entry chained = {.payload = m.payload};
+    int64_t when_s;
+    if (pl_entry_check_chained(&when_s, admin.info.vault[0].handle, &chained) == PL_OK)
+        FUZZ_CHECK(pl_err_code(pl_entry_deliver_chained(&admin, &chained, "receipt", check_text,
+                                                        NULL)) != PL_E_BUG);
 }
 
 /* ---- A team's records ------------------------------------------------------------------------ */

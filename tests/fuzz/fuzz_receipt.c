@@ -1,8 +1,8 @@
-/* Receipts, and policies of logs and witnesses, from any bytes; the first one says which.
+/* Receipts, chained entries, and policies of logs and witnesses; the first byte says which.
  * Signatures are believed. */
 #include "fuzz.h"
 
-#include "ledger/receipt.h"
+#include "ledger/chained.h"
 
 #include <string.h>
 
@@ -69,6 +69,27 @@ static void receipt(struct pl_span in)
     FUZZ_CHECK(pl_receipt_check(c, &r, &t, &leaf) != PL_OK);
 }
 
+/* A tree's size and root, and then entries. The receipt of each entry that verifies does so alone.
+ */
+static void chained(struct pl_span in)
+{
+    struct pl_rd r = pl_rd(in);
+    struct pl_leaf_chain chain = {.head.size = pl_rd_be64(&r)};
+    struct pl_chained_entry entry;
+    pl_rd_copy(&r, chain.head.root.v, sizeof(chain.head.root.v));
+    while (pl_chained_read(c, &entry, &chain, &r) == PL_OK) {
+        struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
+        struct pl_receipt whole;
+        struct pl_hash commitment, leaf;
+        pl_chain_write_receipt(&w, &chain, PL_LIT("text\n\n\xe2\x80\x94 x AAAAAAE=\n"));
+        FUZZ_CHECK(pl_receipt_read(&whole, pl_wr_span(&w)) == PL_OK);
+        FUZZ_CHECK(pl_sha256(c, commitment.v, (struct pl_span[]){PL_ARR(entry.salt), entry.payload},
+                             2) == PL_OK);
+        FUZZ_CHECK(pl_leaf_hash(c, &leaf, PL_ARR(commitment.v)) == PL_OK);
+        FUZZ_CHECK(pl_check_leaf(c, &whole.proof, &chain.head, whole.index, &leaf) == PL_OK);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (!c)
@@ -76,7 +97,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0)
         return 0;
     struct pl_span in = pl_span(data + 1, size - 1);
-    if (data[0] & 1)
+    if (data[0] == 'c')
+        chained(in);
+    else if (data[0] & 1)
         policy(in);
     else
         receipt(in);

@@ -23,11 +23,11 @@ def is_safe(team, busy_secrets=0):
 
 
 class Service:
-    def __init__(self, team, *options):
+    def __init__(self, team, *options, interval_s=1):
         self.file = team.new_name('service')
         with open(self.file + '.log', 'w') as log:
-            self.process = start(team.program, 'maintain', '--dir', team.folder('maintainer'), '--interval=1',
-                                 '--metrics', self.file, *options, stdout=log, stderr=subprocess.STDOUT)
+            self.process = start(team.program, 'maintain', '--dir', team.folder('maintainer'), '--metrics', self.file,
+                                 f'--interval={interval_s}', *options, stdout=log, stderr=subprocess.STDOUT)
 
     def log(self):
         return read(self.file + '.log')[-6000:]

@@ -11,10 +11,10 @@
 #include <time.h>
 
 enum {
-    RESERVED_BACKUPS = 20, /* the archive leaves room for so many */
-    TURN_MS = 10000,       /* of catching up, after which the other chores have their turn */
-    POLL_MS = 1000,        /* with --once, between looks for a new checkpoint */
-    CHECKPOINT_MS = 3 * 1000 * PL_LIMIT_WITNESS_REST_S, /* and how long it waits for one */
+    RESERVED_BACKUPS = 20,  /* the archive leaves room for so many */
+    TURN_MS = 10000,        /* of catching up, after which the other chores have their turn */
+    POLL_MS = 500,          /* with --once, between looks for a new checkpoint */
+    CHECKPOINT_MS = 180000, /* and how long it waits for one */
 };
 
 /* What one run knows of a vault. */
@@ -107,6 +107,13 @@ static pl_err extend(struct pl_departures *answers, struct maintainer *m, size_t
     const struct pl_departure *d = pl_departure_of(&a->departures, vault.vault_id);
     struct goal *goal = &a->goal[i];
     struct pl_archive_progress p;
+    if (f->moved_ms && !f->has_more) { /* it waits for a checkpoint */
+        if (pl_clock_mono_ms() - f->moved_ms > CHECKPOINT_MS)
+            return pl_hsm_explain(PL_FAIL(LOG_HEAD), "it has published no checkpoint for %d s",
+                                  CHECKPOINT_MS / 1000);
+        if (pl_archive_must_wait(a->hsm, &vault, f->next))
+            return PL_OK;
+    }
     PL_TRY(pl_archive_extend(&p, a->hsm, &vault, a->folder));
     if (goal->asked != d->asked)
         *goal = (struct goal){.asked = d->asked};
@@ -117,9 +124,6 @@ static pl_err extend(struct pl_departures *answers, struct maintainer *m, size_t
     f->next = p.next;
     f->has_more = p.has_more;
     f->is_done = tool_flag(m->t, "once") ? reaches(&f->start, &p) : !p.has_more;
-    if (!f->is_done && pl_clock_mono_ms() - f->moved_ms > CHECKPOINT_MS)
-        return pl_hsm_explain(PL_FAIL(LOG_HEAD), "it has published no checkpoint for %d s",
-                              CHECKPOINT_MS / 1000);
     return PL_OK;
 }
 

@@ -45,6 +45,16 @@ static int serve(struct maintainer *m)
     }
 }
 
+/* NULL if the options fit together. */
+static const char *find_conflict(const struct tool *t)
+{
+    if (!tool_text(t, "backup") && (tool_text(t, "after") || tool_text(t, "keep")))
+        return "--after and --keep need --backup";
+    if (!tool_text(t, "archive") && tool_text(t, "keep-archive-days"))
+        return "--keep-archive-days needs --archive";
+    return NULL;
+}
+
 static int maintain(struct tool *t)
 {
     struct maintainer m PL_CLEANUP(maintainer_end) = {
@@ -53,10 +63,8 @@ static int maintain(struct tool *t)
         .archive.folder = tool_text(t, "archive"),
         .archive.days = (unsigned)tool_number(t, "keep-archive-days", 0),
         .interval_ms = 1000 * (int64_t)tool_number(t, "interval", INTERVAL_S)};
-    if (!m.folder && (tool_text(t, "after") || tool_text(t, "keep")))
-        return tool_usage(t, "--after and --keep need --backup");
-    if (!m.archive.folder && m.archive.days)
-        return tool_usage(t, "--keep-archive-days needs --archive");
+    if (find_conflict(t))
+        return tool_usage(t, "%s", find_conflict(t));
     struct stat st;
     if (m.folder && stat(m.folder, &st) == 0 && !S_ISDIR(st.st_mode))
         return tool_usage(t, "--backup needs a folder, and %s is a file", m.folder);

@@ -42,7 +42,7 @@ def check_maintainer(what):
     ok(what + ' backs up every key',
        eventually(lambda: 'is complete and rehearsed' in journal('keeper')) and eventually(is_backed_up),
        journal('keeper'), attempt('Cy', 'pleiad status'))
-    listing = 'keeper', 'grep -l receipt /var/lib/pleiad-backup/archive/*/*.jsonl'
+    listing = 'keeper', 'grep -l chained /var/lib/pleiad-backup/archive/*/*.jsonl'
     ok(what + ' archives the logs', eventually(lambda: attempt(*listing)[0] == 0), journal('keeper'))
 
 

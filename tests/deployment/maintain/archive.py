@@ -1,20 +1,24 @@
 #!/usr/bin/python3
 """Audit history outlives its host. The argument names a part."""
+import base64
 import glob
 import json
 import os
+import shutil
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from harness import simulator_control as control
 from harness.constellation import vaults
 from harness.maintainer import Service, eventually
-from harness.reference import APP, HOME, Host, Reference, end, ok, play, policy, refused, said, skip, until, works
+from harness.reference import (APP, HOME, Host, Reference, WithVaults, end, ok, play, policy, refused, said, skip,
+                               until, works, write)
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import CODE, id_in
 
-CHECKPOINT_S = 65
+CHECKPOINT_S, DAY_S = 65, 24 * 3600
 
 
 def history(team, *options):
@@ -35,8 +39,38 @@ def sign(team):
     return uses(team, '--key=ca', '--since=2000-01-01')[0][2]
 
 
-def archive(team, who='maintainer'):
-    return team.at(who, 'maintain', '--once', '--archive=archive')
+def archive(team, who='maintainer', *options, **more):
+    return team.at(who, 'maintain', '--once', '--archive=archive', *options, **more)
+
+
+def number_of(vault_id):
+    return str(next(vault['number'] for vault in vaults().values() if vault['vault_id'] == vault_id))
+
+
+def files(vault='*'):
+    return sorted(glob.glob(f'archive/{vault}/*.jsonl'))
+
+
+def head(file):
+    return json.loads(Path(file).read_text().partition('\n')[0])
+
+
+def changed_line(text, number, **fields):
+    lines = text.splitlines()
+    line = {**json.loads(lines[number]), **fields}
+    lines[number] = json.dumps({name: value for name, value in line.items() if value is not None})
+    return '\n'.join(lines)
+
+
+def chained_entries(line):
+    """Splits a page as core/ledger/chained.h says."""
+    rest, entries = base64.urlsafe_b64decode(json.loads(line)['chained'] + '=='), []
+    while rest:
+        count_at = 44 + int.from_bytes(rest[40:44], 'big')
+        length = count_at + 1 + 32 * rest[count_at]
+        entries.append(rest[:length])
+        rest = rest[length:]
+    return entries
 
 
 def reading(team):
@@ -45,13 +79,11 @@ def reading(team):
     team.does('ann', 'key', 'recover', '--key=db')
     team.does('agent1', 'kv', 'put', 'secret/db', input='{"a": "b"}')
     team.does(APP, 'key', 'create', '--type=ed25519', '--name=receipts', '--grant', policy('signing'))
-    time.sleep(CHECKPOINT_S)
-    works('the maintainer archives', archive(team))
+    works('the maintainer archives, and waits for the checkpoint', archive(team))
     before = uses(team, '--all')
     ok('an entry that is both live and archived is shown once', uses(team, '--all', '--archive=archive') == before)
     ok('nothing is lacking yet', history(team, '--all', '--archive=archive')[1] == [])
-    number = next(vault['number'] for vault in vaults().values() if vault['vault_id'] == holder)
-    team.does('ann', 'dev', 'up', '--replace', str(number))
+    team.does('ann', 'dev', 'up', '--replace', number_of(holder))
     team.does('ann', 'repair', '--all')
     for command in 'read --key=ca', 'read --all', 'verify --key=ca', 'compare --key=ca', 'follow --all --once':
         done = team.at('ann', 'audit', *command.split())
@@ -65,30 +97,43 @@ def reading(team):
 
 
 def damage(team, holder):
-    file = Path(glob.glob(f'archive/{holder}/*')[0])
+    file = Path(files(holder)[0])
     whole = file.read_text()
 
     def read(folder='archive'):
         return team.at('ann', 'audit', 'read', '--key=ca', '--archive', folder)
 
-    def changed(number, **members):
-        lines = whole.splitlines()
-        line = {**json.loads(lines[number]), **members}
-        lines[number] = json.dumps({name: value for name, value in line.items() if value is not None})
-        return '\n'.join(lines)
+    def changed(number, **fields):
+        return changed_line(whole, number, **fields)
 
-    other = Path(next(path for path in glob.glob('archive/*/*.jsonl') if holder not in path))
+    def with_entries(*entries):
+        return changed(page, chained=base64.urlsafe_b64encode(b''.join(entries)).decode().rstrip('='))
+
+    def flipped(entry, at):
+        return entry[:at] + bytes([entry[at] ^ 1]) + entry[at + 1:]
+
+    lines = whole.splitlines()
+    page = max(range(1, len(lines)), key=lambda number: len(lines[number]))
+    place = f'line {page + 1}'
+    first, second, third, *rest = chained_entries(lines[page])
+    other = Path(next(path for path in files() if holder not in path))
     for what, text, cause in (('a truncated file', whole[:-100], 'does not verify'),
                               ('an empty file', '', 'line 1'),
                               ('a missing line', whole[:whole.rindex('\n{')], 'does not verify'),
-                              ('another salt', changed(2, salt='A' * 43), 'line 3'),
-                              ('another caller', changed(2, principals='clients/eve'), 'line 3'),
-                              ('an entry without a receipt', changed(2, receipt=None), 'line 3'),
+                              ('another index', with_entries(first, flipped(second, 7)), place),
+                              ('another salt', with_entries(first, flipped(second, 8)), place),
+                              ('another payload', with_entries(first, flipped(second, 60)), place),
+                              ('another proof', with_entries(flipped(first, len(first) - 1)), place),
+                              ('another order', with_entries(first, third, second, *rest), place),
+                              ('a repeated entry', with_entries(first, second, second), place),
+                              ('a chain without its start', with_entries(second, third, *rest), place),
+                              ('a truncated entry', with_entries(first, second[:-1]), place),
+                              ('a page without a checkpoint', changed(page, checkpoint=None), place),
                               ("another vault's file", other.read_text(), 'line 1'),
                               ("another team's file", changed(0, team='ab' * 32), 'another team')):
         file.write_text(text)
         refused(f'{what} is named', read(), str(file), cause)
-    file.write_text('\ufeff' + changed(2).replace('\n', '\r\n') + '\r\n\r\n')
+    file.write_text('\ufeff' + changed(page).replace('\n', '\r\n') + '\r\n\r\n')
     ok('a BOM, CRLF and spaces do no harm', 'used: sign' in works('a reformatted file verifies', read()))
     refused('a folder that is no archive is refused', read(HOME), 'FILE_MISSING')
 
@@ -105,18 +150,146 @@ def damage(team, holder):
     refused('a damaged descriptor is named', read(), str(name))
 
 
+def encrypt(agent, batches):
+    """Returns the number of encryptions."""
+    for _ in range(batches):
+        status, answer = agent.http('POST', '/v1/transit/encrypt/orders',
+                                    json.dumps({'batch_input': [{'plaintext': 'aGk='}] * 256}))
+        assert status == 200, answer
+    return batches * 256
+
+
+def backlog(team):
+    count = encrypt(team.agent(), 80)
+    time.sleep(CHECKPOINT_S)
+    service = Service(team, '--archive=archive', interval_s=3600)
+    ok('the service takes a backlog without a pause',
+       eventually(lambda: service.metric('maintain_archive_behind') == 0), service.log())
+    service.kill()
+    ok('which is more than a file for one vault', len(files()) > 4, files())
+    ok('it has each use', sum(len(chained_entries(line)) for file in files()
+                              for line in Path(file).read_text().splitlines()[1:]) >= 2 * count)
+    size = sum(map(os.path.getsize, files())) // count
+    ok('an encryption takes less than 2,000 bytes', size < 2000, size)
+    full = {file: os.stat(file).st_ino for file in files() if os.path.getsize(file) > 1 << 20}
+    works('a later run succeeds', archive(team))
+    ok('and writes no large file again', full == {file: os.stat(file).st_ino for file in full})
+    team.does('ann', 'dev', 'down')
+    archive(team, 'maintainer', '--metrics=metrics')
+    ok('without vaults it does not claim to be up to date', 'archive_behind 1' in Path('metrics').read_text())
+
+
+def older_vault(team):
+    """One vault has no features at first, and is then updated."""
+    holder = sign(team)
+    marker = write(f"{HOME}/vault-{number_of(holder)}/older", '')
+    team.does('ann', 'sign', '--key=ca', input='text')
+    works('the maintainer archives a vault that chains no receipts', archive(team))
+    ok('in the format that earlier readers know',
+       {head(file)['typ'] for file in files(holder)} == {'pleiad-audit-archive-1'})
+    file = Path(files(holder)[0])
+    whole = file.read_text()
+    for what, fields in (('another salt', {'salt': 'A' * 43}), ('another caller', {'principals': 'clients/eve'}),
+                         ('an entry without a receipt', {'receipt': None})):
+        file.write_text(changed_line(whole, 2, **fields))
+        refused(f'{what} is named', team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive'), 'line 3')
+    note = json.loads(whole.splitlines()[2])['receipt']
+    signature = note.split('\n\n')[2].split()[2]
+    forged = signature[:20] + ('B' if signature[20] == 'A' else 'A') + signature[21:]
+    file.write_text(changed_line(whole, 2, receipt=note.replace(signature, forged)))
+    refused('so is a forged signature after a good one of the same checkpoint',
+            team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive'), 'line 3')
+    file.write_text(whole)
+    os.remove(marker)
+    team.does('ann', 'sign', '--key=ca', input='text')
+    works('it continues after the update', archive(team))
+    ok('with chained receipts', head(files(holder)[-1])['typ'] == 'pleiad-audit-archive-2')
+    live = uses(team, '--all')
+    team.does('ann', 'dev', 'down')
+    done = team.at('ann', 'audit', 'read', '--all', '--json', '--archive=archive')
+    acts = [line for line in map(json.loads, done.stdout.splitlines()) if line.get('kind') == 'USE']
+    ok('the archive alone has every use', 'AUDIT_TILE' not in done.stdout and len(live) == 3 and
+       sorted(vault['index'] for act in acts for vault in act['vaults']) == sorted(use[3] for use in live), said(done))
+
+
+def retention(team):
+    if not IS_SIMULATED:
+        return skip('the retention', 'days pass only in the simulator')
+
+    def expire(days, **more):
+        return archive(team, 'maintainer', f'--keep-archive-days={days}', **more)
+
+    def problems(folder='archive', *options):
+        return {(line['vault_id'], line['problem']): line['state']
+                for line in history(team, '--all', '--archive', folder, *options)[1]}
+
+    def date(file, seconds):
+        Path(file).write_text(changed_line(Path(file).read_text(), 0,
+                                           until=time.strftime('%FT%TZ', time.gmtime(time.time() + seconds))))
+
+    done = team.at('maintainer', 'maintain', '--keep-archive-days=1')
+    ok('the option needs an archive', done.returncode == 2 and 'needs --archive' in done.stderr, said(done))
+    left = sign(team)
+    archive(team)
+    team.does('ann', 'dev', 'up', '--replace', number_of(left))
+    team.does('ann', 'repair', '--all')
+    archive(team)
+    old = files()
+    team.does('ann', 'dev', 'down')
+    control.skip(3 * DAY_S)
+    team.does('ann', 'dev', 'up')
+    team.does('ann', 'sign', '--key=ca', input='text')
+    works('the maintainer goes on after three days', archive(team))
+    ok('by default it removes nothing, and a new day has a new file', set(old) < set(files()), old, files())
+    works('it takes a longer retention', expire(4))
+    ok('which removes nothing either', set(old) < set(files()) and not glob.glob('archive/*/removed.json'))
+    shutil.copytree('archive', 'copy')
+
+    recent = sorted(set(files()) - set(old))
+    ok('a shorter one removes the old files', f'removed {len(old)} files' in works('it succeeds', expire(2)) and
+       files() == recent, files())
+    told = problems()
+    ok('a reader is told so for each vault, and of no damage or gap',
+       sorted(problem for _, problem in told) == ['EXPIRED'] * 5 + ['LEFT'] and
+       'retention has removed its events from its start to 20' in told[left, 'EXPIRED'], told)
+    ok('the last time of a vault that has left is still known', 'logged from 20' in told[left, 'LEFT'], told)
+    since = time.strftime('--since=%FT%TZ', time.gmtime(time.time() - DAY_S))
+    ok('a reader of later events is not told', list(problems('archive', since)) == [(left, 'LEFT')])
+    shutil.copytree('archive', 'copy', dirs_exist_ok=True)
+    ok('a copy that removes nothing stays whole', list(problems('copy')) == [(left, 'LEFT')], problems('copy'))
+
+    file = recent[0]
+    vault = file.split('/')[1]
+    date(file, 200 - DAY_S)
+    control.arm('clock-skew on=keeper by=240000 for=900000')
+    told = works('a maintainer whose clock is ahead succeeds', expire(1, env=control.on_node('keeper')))
+    control.end_faults()
+    ok("a file stays that has expired only by the maintainer's clock",
+       'removed' not in told and head(f'archive/{vault}/removed.json')['next'] == head(file)['from'], told)
+    file = files(vault)[-1]
+    position = head(file)['next']
+    for each in files(vault):
+        date(each, -2 * DAY_S)
+    works("it removes even a vault's last file", expire(1))
+    ok('and continues at its position', [head(each)['from'] for each in files(vault)] == [position], files(vault))
+
+    write(f'archive/{left}/removed.json', '{}')
+    refused('a damaged note is named', team.at('ann', 'audit', 'read', '--all', '--archive=archive'), 'removed.json')
+    damaged = write(f'archive/{left}/{0:020}.jsonl', '{}')
+    refused('a file of unknown age is named', expire(1), damaged, 'move it away')
+    ok('and stays', damaged in files())
+
+
 def gaps(team):
     team.does('ann', 'key', 'create', '--type=p256', '--name=ca')
     agent = team.agent()
     for _ in range(2):
-        for number in range(50):
-            agent.http('POST', '/v1/secret/data/db', json.dumps({'data': {'n': number}}))
-        time.sleep(CHECKPOINT_S)
+        agent.http('POST', '/v1/secret/data/db', json.dumps({'data': {'n': 1}}))
+        encrypt(agent, 4)
         archive(team)
     agent.process.kill()
-    first = min(glob.glob('archive/*/*.jsonl'))
-    ok('several files make one history',
-       len(os.listdir(os.path.dirname(first))) == 2 and history(team, '--key=ca', '--archive=archive')[1] == [])
+    first = next(file for file in files() if len(os.listdir(os.path.dirname(file))) > 1)
+    ok('several files make one history', history(team, '--key=ca', '--archive=archive')[1] == [])
     os.remove(first)
     gap, = history(team, '--key=ca', '--archive=archive')[1]
     ok('the period of a missing file is named', 'lacks its events from its start to 20' in gap['state'], gap)
@@ -218,5 +391,10 @@ def joining(team):
     ok('the reference deployment archives', eventually(lambda: len(glob.glob(HOME + '/archive/*/*.jsonl')) == 4))
 
 
-PARTS = reading, gaps, replacing, joining
-play(lambda: {part.__name__: part for part in PARTS}[sys.argv[1]](Reference()), end)
+def main(name):
+    parts = reading, backlog, older_vault, retention, gaps, replacing, joining
+    team = WithVaults(os.environ['OLDER_VAULTD']) if name == 'older_vault' else Reference()
+    {part.__name__: part for part in parts}[name](team)
+
+
+play(lambda: main(sys.argv[1]), end)

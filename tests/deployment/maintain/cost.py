@@ -37,18 +37,14 @@ def inventories(team):
 
 
 def forge_last_note():
-    """Alters the log's signature in a receipt whose predecessor has the same checkpoint, and returns its line."""
-    for file in glob.glob('archive/*/*.jsonl'):
-        lines = Path(file).read_text().splitlines()
-        notes = [json.loads(line).get('receipt', '').partition('\n\n')[2] for line in lines]
-        if len(notes) < 3 or notes[-1] != notes[-2]:
-            continue
-        signature = notes[-1].split('\n\n')[1].split()[2]
-        forged = signature[:20] + ('B' if signature[20] == 'A' else 'A') + signature[21:]
-        lines[-1] = lines[-1].replace(signature, forged)
-        write(file, '\n'.join(lines) + '\n')
-        return len(lines)
-    return 0
+    """Alters the log's signature in a file's last page, and returns its line."""
+    file = next(file for file in glob.glob('archive/*/*.jsonl') if len(Path(file).read_text().splitlines()) > 2)
+    lines = Path(file).read_text().splitlines()
+    signature = json.loads(lines[-1])['checkpoint'].split('\n\n')[1].split()[2]
+    forged = signature[:20] + ('B' if signature[20] == 'A' else 'A') + signature[21:]
+    lines[-1] = lines[-1].replace(signature, forged)
+    write(file, '\n'.join(lines) + '\n')
+    return len(lines)
 
 
 def receipts(team):
@@ -57,7 +53,6 @@ def receipts(team):
 
     ok('the archive verifies', read().returncode == 0)
     line = forge_last_note()
-    ok('a receipt can be forged after one with the same checkpoint', line > 0)
     done = read()
     ok('the reader refuses exactly that line',
        done.returncode != 0 and f'does not verify from line {line} on' in said(done), said(done))

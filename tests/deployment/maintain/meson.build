@@ -7,7 +7,8 @@ foreach name, suites : {'rights': [], 'service': [], 'forged_records': [],
 endforeach
 test('maintain_cost', simulated, args: files('cost.py'), suite: ['e2e'], protocol: 'tap', timeout: 900,
   env: reference_env, depends: reference_programs)
-foreach part : ['reading', 'gaps', 'replacing', 'joining']
+foreach part : ['reading', 'backlog', 'older_vault', 'retention', 'gaps', 'replacing', 'joining']
   test('maintain_archive_' + part, simulated, args: [files('archive.py'), part], suite: ['e2e'],
-    protocol: 'tap', timeout: 900, env: reference_env, depends: reference_programs)
+    protocol: 'tap', timeout: 900, env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()},
+    depends: reference_programs + [vaultd_older])
 endforeach

@@ -1,4 +1,4 @@
-/* Removing the old files of an audit archive. */
+/* Removing the old files of an audit archive, by the same clock as old backups. */
 #include "client/admin/archive.h"
 #include "client/backup/backup.h"
 #include "client/vault_list/team.h"
