@@ -29,6 +29,7 @@ struct pl_poll {
         struct pl_parsed memory;
         struct pl_api_record_page page;
         struct pl_value value; /* the name's, or else the mark */
+        struct reply *same;    /* an equal answer, from which it borrows; NULL: none */
     } reply[];
 };
 
@@ -126,6 +127,17 @@ static void take_promises(struct pl_poll *v, size_t i)
     remember(reg, 0, unused);
 }
 
+/* A guarded value has the same key at every vault, so equal answers are opened once. */
+static void borrow_value(struct pl_poll *v, size_t i)
+{
+    struct reply *r = &v->reply[i];
+    const size_t other = (size_t)(r->same - v->reply);
+    r->value = r->same->value;
+    r->value.plain.heap = false;
+    v->vote[i] = v->vote[other];
+    v->unproven |= (v->unproven >> other & 1) << i;
+}
+
 static pl_err take_value(struct pl_poll *v, size_t i)
 {
     const struct pl_api_record_page *m = &v->reply[i].page;
@@ -136,6 +148,10 @@ static pl_err take_value(struct pl_poll *v, size_t i)
         PL_REQUIRE(!*value->name, RECORD_ALTERED);
         value->removed = true;
         value->payload = (struct pl_span){0};
+        return PL_OK;
+    }
+    if (v->reply[i].same && m->slots.v->guarded) {
+        borrow_value(v, i);
         return PL_OK;
     }
     const struct pl_api_record_slot slot = complete(v, *m->slots.v);
@@ -157,6 +173,7 @@ static pl_err read_page(struct pl_poll *v, size_t i)
         !pl_span_eq(pl_span(answer->bytes, answer->n), pl_span(known->bytes, known->n)))
         return pl_page_read(&v->reply[i].page, &v->reply[i].memory, answer);
     v->reply[i].page = v->reply[other].page;
+    v->reply[i].same = &v->reply[other];
     return PL_OK;
 }
 
@@ -307,9 +324,12 @@ static enum pl_patience hear(struct pl_asked *x, size_t i)
 
 static void adopt(struct pl_cell *cell, struct pl_poll *v, const struct verdict *d)
 {
+    struct reply *owner = &v->reply[d->tally.top];
+    while (owner->same && !owner->value.plain.heap)
+        owner = owner->same;
     pl_value_free(&cell->value);
-    cell->value = v->reply[d->tally.top].value;
-    v->reply[d->tally.top].value = (struct pl_value){0};
+    cell->value = owner->value;
+    owner->value = (struct pl_value){0};
     cell->newest = d->newest;
     cell->committed = d->committed;
     cell->holders = d->tally.holders;

@@ -6,6 +6,7 @@
  * The key and the address differ at each vault. The associated data are the address and the ballot,
  * so a vault can neither move a value nor make an old one look new. The zeros pad it to 1 KiB
  * without files, and otherwise to 8 KiB or a power of two above that. */
+#include "client/base/recent.h"
 #include "client/owner_grant.h"
 #include "client/records/kinds/application.h"
 #include "client/records/register/pins.h"
@@ -133,7 +134,7 @@ struct keys {
 
 static void wipe_keys(struct keys *k) { pl_wipe(k, sizeof(*k)); }
 
-static pl_err derive(struct keys *out, const struct pl_register *reg, size_t vault)
+static pl_err derive_again(struct keys *out, const struct pl_register *reg, size_t vault)
 {
     static const char label[] = "pleiad records 1";
     uint8_t info[sizeof(label) + PL_ID_BYTES];
@@ -141,6 +142,32 @@ static pl_err derive(struct keys *out, const struct pl_register *reg, size_t vau
     memcpy(info + sizeof(label), reg->vault_id[vault], PL_ID_BYTES);
     return pl_hkdf(reg->crypto, (uint8_t *)out, sizeof(*out), PL_ARR(reg->instance),
                    PL_ARR(reg->team), PL_ARR(info));
+}
+
+struct derived {
+    uint8_t team[32], instance[PL_INSTANCE_ID_BYTES];
+    struct keys keys;
+};
+
+static void wipe_derived(struct derived *d) { pl_wipe(d, sizeof(*d)); }
+
+/* Every request needs a vault's keys, so they are kept under its id with the recent values. */
+static pl_err derive(struct keys *out, const struct pl_register *reg, size_t vault)
+{
+    struct derived d PL_CLEANUP(wipe_derived) = {0};
+    struct pl_wr kept = pl_wr_fixed((uint8_t *)&d, sizeof(d));
+    const bool is_kept = pl_recent_get(&kept, reg->recent, reg->vault_id[vault]) &&
+                         memcmp(d.team, reg->team, sizeof(d.team)) == 0 &&
+                         pl_ct_eq(d.instance, reg->instance, sizeof(d.instance));
+    if (!is_kept) {
+        const struct pl_span bytes = pl_span(&d, sizeof(d));
+        memcpy(d.team, reg->team, sizeof(d.team));
+        memcpy(d.instance, reg->instance, sizeof(d.instance));
+        PL_TRY(derive_again(&d.keys, reg, vault));
+        pl_recent_put(reg->recent, reg->vault_id[vault], &bytes, 1);
+    }
+    *out = d.keys;
+    return PL_OK;
 }
 
 pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg, size_t vault,
