@@ -15,8 +15,8 @@ import kv
 from custody import observe
 from report import Row
 
-SIZES, QUICK_SIZES = (200, int(os.environ.get('BENCH_ITEMS', 2000))), (20, 40)
-ITEMS_PER_KEY, CREATORS = 20, 8
+SIZES, QUICK_SIZES = (660, int(os.environ.get('BENCH_ITEMS', 6600))), (22, 44)
+ITEMS_PER_KEY, CREATORS = 11, 8
 
 
 def keys_among(items: int) -> int:
@@ -59,20 +59,22 @@ def measure_listings(row: Row, w: Any, home: str, server: kv.Server, secrets: in
 
 @functools.cache
 def both_rows(b: Any) -> tuple[Row, Row]:
-    """Of every 20 items, 19 are KV secrets that an agent wrote, and one is a key that another administrator created.
+    """Of every 11 items, 10 are KV secrets that an agent wrote, and one is a key that another administrator created.
     Half of the keys have three replicas, and half are threshold keys. The figures of `status` are the command's elapsed
-    time and its own memory, and each run must find every item healthy. In `kv-growth`, each read picks a secret at
-    random. A first listing fetches all of the team's records, and later ones only the changes."""
+    time and its own memory, and each run must find every item healthy. Its first run fetches the new items, and nothing
+    changes before the repeated runs. In `kv-growth`, each read picks a secret at random. A first listing fetches all of
+    the team's records, and later ones only the changes."""
     status = Row('status', '`pleiad status`, on the reference deployment', ['pleiad status --json'],
-                 'time and memory grow no faster than the number of items')
+                 'a repeated run takes at most twice as long with ten times the items')
     growth = Row('kv-growth', 'KV reads among many secrets, on the reference deployment', ['pleiad-agent --kv secret'],
                  'a read among many secrets costs at most 1.5 times what it does among few')
     (few, many), rounds, reads = (QUICK_SIZES, 1, 20) if b.quick else (SIZES, kv.ROUNDS, kv.READS)
     with deployment.reference(b.w) as home, kv.agent(b.w, home) as server:
         for before, items, prefix in (0, few, ''), (few, many, 'pleiad, '):
             grow(b.w, home, before, items)
+            status.put('time of the first run', f'{prefix}{items:,} items', 's', [measure_status(b.w, home, items)[0]])
             runs, secrets = [measure_status(b.w, home, items) for _ in range(rounds)], secrets_among(items)
-            status.put('time', f'{prefix}{items:,} items', 's', [seconds for seconds, _ in runs])
+            status.put('time of a repeated run', f'{prefix}{items:,} items', 's', [seconds for seconds, _ in runs])
             status.put('peak memory', f'{prefix}{items:,} items', 'MiB', [memory for _, memory in runs])
             server.read_rate(secrets, reads // 4)
             growth.put('processor time of a read', f'{prefix}{secrets:,} secrets', 'us',

@@ -15,6 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { UNCHANGED_BYTES = 1 << 30 };
+
 struct pl_health_block {
     struct pl_health_block *next;
     max_align_t bytes[];
@@ -94,9 +96,13 @@ pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm,
     if (!hsm->folder)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an inventory needs a folder");
     struct pl_steps steps = {.progress = order->progress, .arg = order->arg};
-    (void)!pl_sync_folder(hsm, &steps); /* without it, the folder's descriptors may be outdated */
+    struct pl_wr unchanged PL_CLEANUP(pl_wr_free) = pl_wr_heap(UNCHANGED_BYTES);
+    /* Without this, the folder's descriptors may be outdated. */
+    (void)!pl_sync_folder(hsm, &steps, &unchanged);
     PL_TRY(pl_health_new(out, hsm, order->deadline_ms ? order->deadline_ms : pl_round_ms(hsm, 0)));
     (*out)->steps = steps;
+    (*out)->unchanged = unchanged;
+    unchanged = (struct pl_wr){0};
     return PL_OK;
 }
 
@@ -106,6 +112,7 @@ void pl_health_free(struct pl_health *h)
         return;
     for (size_t i = 0; i < h->vaults; i++)
         pl_wr_free(&h->vault[i]->held);
+    pl_wr_free(&h->unchanged);
     pl_owners_free(h);
     pl_hold_set_free(&h->holds);
     while (h->blocks) {

@@ -257,6 +257,7 @@ struct pl_health {
     } owned;
     struct pl_inventory_summary summary;
     struct pl_steps steps;
+    struct pl_wr unchanged; /* as in struct pl_sync_order */
 };
 
 /* ---- health.c -------------------------------------------------------------------------------- */

@@ -6,12 +6,15 @@
 #include "client/inventory/deletions.h"
 #include "client/inventory/requests.h"
 #include "client/place.h"
+#include "client/records/register/abridged.h"
 #include "client/records/register/pins.h"
 #include "client/records/sync/bundle.h"
+#include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
 
 #include <search.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -213,6 +216,8 @@ static pl_err take_file(void *arg, const struct pl_store_entry *file)
                 : !is_former_or_unfinished(file->kind))
         return PL_OK;
     PL_TRY(find_or_add(&named, s, file->name));
+    if (file->kind == PL_STORE_KEY && named->has_same_file)
+        return PL_OK;
     if (file->kind == PL_STORE_KEY)
         return pl_entry_from_file(&named->local, s->report, file->name, s);
     if (pl_file_read(&text, file->path, PL_DESCRIPTOR_MAX) != PL_OK)
@@ -267,6 +272,19 @@ static void set_maker(struct pl_health_entry *e, struct pl_sources *s, const str
     e->by_admin = maker && maker->role == PL_API_ROLE_ADMIN;
 }
 
+/* Whether the folder's files would add nothing to what this record of a typed key says. */
+static bool has_same_file(const struct pl_sources *s, const struct pl_named *named,
+                          const struct pl_bundle *b, const struct pl_descriptor *d)
+{
+    const struct pl_wr *all = &s->report->unchanged;
+    const struct pl_unchanged *files = NULL;
+    if (all->n)
+        files = bsearch(named->name, all->p, all->n / sizeof(*files), sizeof(*files), by_name);
+    return files && memcmp(files->descriptor, named->sha256, sizeof(named->sha256)) == 0 &&
+           !s->reader->reg.by.awaiting && !pl_bundle_file(b, PL_STORE_HAND_OVER) &&
+           !is_foreign(s->report, d);
+}
+
 static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struct pl_value *v,
                        struct pl_bundle *b)
 {
@@ -275,18 +293,24 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     struct pl_bundled_wanted claimed PL_CLEANUP(pl_bundled_wanted_free) = {0};
     struct pl_health *h = s->report;
     const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
-    const pl_err e = read_named(&d, pl_wr_span(&key->bytes), named->name);
+    struct pl_abridged rest;
+    const pl_err e = v->abridged ? pl_abridged_read(&d, &rest, named->name, pl_wr_span(&key->bytes))
+                                 : read_named(&d, pl_wr_span(&key->bytes), named->name);
     if (e != PL_OK)
         return damaged(&named->recorded, h, named->name, "record", e);
     PL_TRY(pl_entry_of(&named->recorded, h, &d));
     struct pl_health_entry *entry = named->recorded;
+    const uint8_t *sha256 = v->abridged ? rest.sha256 : key->sha256;
+    if (v->abridged)
+        entry->created_s = rest.created_s;
     if (!s->rereading) {
-        memcpy(named->sha256, key->sha256, sizeof(named->sha256));
+        memcpy(named->sha256, sha256, sizeof(named->sha256));
         named->writes = b->version;
+        named->has_same_file = v->abridged && has_same_file(s, named, b, &d);
     }
     entry->changing =
         s->is_live && (pl_lease_runs(&b->lease, time(NULL)) || named->writes != b->version);
-    entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
+    entry->fresh = memcmp(named->sha256, sha256, sizeof(named->sha256)) != 0;
     mention_holders(s, named, &d);
     if (pl_bundle_wanted(&claimed, b))
         mention_wanted(s, named, &d, &claimed.m);
@@ -366,6 +390,9 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     PL_TRY(find_or_add(&named, s, v->name));
     if (named->guarded && !*v->policy) /* a vault has missed the conversion */
         return PL_OK;
+    if (named->has_same_file && s->rereading)
+        PL_TRY(pl_entry_from_file(&named->local, s->report, named->name, s));
+    named->has_same_file = false;
     named->guarded = *v->policy != '\0';
     named->recorded = NULL;
     named->path = NULL;

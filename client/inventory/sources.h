@@ -16,6 +16,8 @@ struct pl_named {
     bool needs_spares; /* its key may depend on copies that its descriptor does not name */
     bool is_leased;    /* a command is working on its record */
     bool is_splitting; /* its record has no key, but lists unfinished splits */
+    /* The folder has the record's descriptor, so it is read only if the record changes. */
+    bool has_same_file;
     uint8_t sha256[PL_SHA256_BYTES]; /* of the record's descriptor */
     uint64_t writes;                 /* of the record, before the vaults were asked */
     uint64_t occupied;  /* of a doubted name: the vaults that have a pin, valid or not */

@@ -15,7 +15,7 @@ enum pl_kv_name pl_kv_name_kind(struct pl_span name)
         return PL_KV_OTHER;
     for (size_t i = 0; i < name.n; i++) {
         const char c = (char)name.p[i];
-        const bool hex = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+        const bool hex = ((unsigned)(c - '0') < 10) | ((unsigned)(c - 'a') < 6); /* no branches */
         if (form[i] == '#' ? !hex : c != form[i])
             return PL_KV_OTHER;
     }

@@ -3,6 +3,7 @@
  */
 #include "fuzz.h"
 
+#include "client/records/register/abridged.h"
 #include "client/records/register/kept_slots.h"
 #include "client/records/kinds/kv_label.h"
 #include "client/records/kinds/retirement.h"
@@ -44,9 +45,12 @@ static void read_kept(struct pl_span bytes)
     struct pl_kept_slots kept PL_CLEANUP(pl_kept_slots_free) = {0};
     struct pl_kept_slots again PL_CLEANUP(pl_kept_slots_free) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(bytes.n);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_abridged_read(&d, &(struct pl_abridged){0}, "name", bytes) == PL_OK)
+        FUZZ_CHECK(d.m.k > 0 && d.m.k <= d.m.vaults.n);
     if (pl_kept_slots_read(&kept, bytes, VAULTS) != PL_OK)
         return;
-    FUZZ_CHECK(pl_kept_slots_write(&text, &kept, VAULTS) == PL_OK);
+    FUZZ_CHECK(pl_kept_slots_write(&text, &kept, NULL, VAULTS) == PL_OK);
     FUZZ_CHECK(pl_kept_slots_read(&again, pl_wr_span(&text), VAULTS) == PL_OK);
     FUZZ_CHECK(memcmp(kept.cursor, again.cursor, sizeof(kept.cursor)) == 0);
 }

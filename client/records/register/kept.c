@@ -13,14 +13,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 /* The file has its writer's judgement of each pin, and a program doubts the pins of a key whose
  * descriptor it cannot read. Raise this number with each new kind of descriptor. */
-#define MAGIC "pleiad-listing-2\n"
+#define MAGIC "pleiad-listing-3\n"
 
 enum {
     FILE_BYTES = 1 << 30,
+    GROWTH_BYTES = 1 << 16,
     FULL_PASS_S = 24 * 3600, /* a vault is not taken at its earlier word for longer */
     DORMANT_MAX = 128,       /* reading more of them one by one is slower than a full pass */
 };
@@ -30,11 +32,13 @@ struct keeper {
     const struct pl_register *reg;
     struct pl_listing *listing;
     char path[PL_HSM_PATH_SIZE];
+    struct pl_wr file; /* decrypted in place, behind `kept` */
     struct pl_kept_slots kept;
     struct pl_kv_entry *entry; /* for rewriting KV entries */
     uint64_t unkept;           /* the vaults that must list everything again next time */
     uint64_t paged;            /* those that have sent a page, and what the last has said: */
     uint64_t dropped[PL_VAULTS_MAX];
+    bool lacks_memory; /* so an outdated slot may still count */
 
     /* The names whose pins have to be read again, and the vaults that have those. */
     struct dormant {
@@ -50,6 +54,7 @@ static void keeper_free(struct keeper **k)
         return;
     (*k)->listing->watcher = NULL;
     pl_kept_slots_free(&(*k)->kept);
+    pl_wr_free(&(*k)->file);
     pl_kv_entry_free((*k)->entry);
     free(*k);
 }
@@ -71,37 +76,50 @@ static pl_err seal_of(struct seal *out, const struct keeper *k)
                    PL_ARR(reg->team), PL_LIT(MAGIC));
 }
 
+/* A writer that has to grow would copy and wipe the large file several times. */
+static struct pl_wr writer_for(size_t bytes)
+{
+    struct pl_wr w = pl_wr_heap(bytes);
+    (void)pl_wr_take(&w, bytes);
+    w.n = 0;
+    w.max = FILE_BYTES;
+    return w;
+}
+
 static pl_err read_file(struct keeper *k)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct seal seal PL_CLEANUP(wipe_seal) = {0};
-    PL_TRY(pl_file_read(&file, k->path, FILE_BYTES));
-    struct pl_rd r = pl_rd(pl_wr_span(&file));
+    struct stat file;
+    PL_REQUIRE(stat(k->path, &file) == 0 && file.st_size <= FILE_BYTES, FILE_MISSING);
+    k->file = writer_for((size_t)file.st_size);
+    PL_TRY(pl_file_read(&k->file, k->path, FILE_BYTES));
+    struct pl_rd r = pl_rd(pl_wr_span(&k->file));
     const bool has_magic = pl_span_is(pl_rd_bytes(&r, strlen(MAGIC)), MAGIC);
     const struct pl_span nonce = pl_rd_bytes(&r, PL_GCM_IV_BYTES);
     const struct pl_span sealed = pl_rd_bytes(&r, pl_rd_left(&r));
     PL_REQUIRE(has_magic && !r.bad && sealed.n > PL_GCM_TAG_BYTES, RECORD_ALTERED);
-    PL_REQUIRE(pl_wr_take(&text, sealed.n - PL_GCM_TAG_BYTES), NO_MEMORY);
+    uint8_t *text = k->file.p + (sealed.p - k->file.p);
     PL_TRY(seal_of(&seal, k));
-    PL_TRY(pl_gcm_open(k->reg->crypto, text.p, seal.key, nonce.p, PL_ARR(seal.bound), sealed));
-    return pl_kept_slots_read(&k->kept, pl_wr_span(&text), k->reg->n);
+    PL_TRY(pl_gcm_open(k->reg->crypto, text, seal.key, nonce.p, PL_ARR(seal.bound), sealed));
+    return pl_kept_slots_read(&k->kept, pl_span(text, sealed.n - PL_GCM_TAG_BYTES), k->reg->n);
 }
 
 static pl_err write_file(const struct keeper *k)
 {
     const struct pl_hsm *hsm = k->reg->arg;
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = writer_for(k->file.n + GROWTH_BYTES);
     struct seal seal PL_CLEANUP(wipe_seal) = {0};
-    PL_TRY(pl_kept_slots_write(&text, &k->kept, k->reg->n));
     pl_wr_str(&file, MAGIC);
-    uint8_t *nonce = pl_wr_take(&file, PL_GCM_IV_BYTES + text.n + PL_GCM_TAG_BYTES);
-    PL_REQUIRE(nonce, NO_MEMORY);
+    pl_wr_zeros(&file, PL_GCM_IV_BYTES);
+    const size_t header = file.n;
+    PL_TRY(pl_kept_slots_write(&file, &k->kept, k->reg->crypto, k->reg->n));
+    const size_t n = file.n - header;
+    PL_REQUIRE(pl_wr_take(&file, PL_GCM_TAG_BYTES), NO_MEMORY);
+    uint8_t *text = file.p + header, *nonce = text - PL_GCM_IV_BYTES;
     PL_TRY(seal_of(&seal, k));
     PL_TRY(pl_entropy(nonce, PL_GCM_IV_BYTES));
-    PL_TRY(pl_gcm_seal(k->reg->crypto, nonce + PL_GCM_IV_BYTES, seal.key, nonce, PL_ARR(seal.bound),
-                       pl_wr_span(&text)));
+    PL_TRY(
+        pl_gcm_seal(k->reg->crypto, text, seal.key, nonce, PL_ARR(seal.bound), pl_span(text, n)));
     PL_TRY(pl_cache_open(&(struct pl_cache){0}, k->reg->crypto, hsm->folder));
     return pl_file_write(k->path, pl_wr_span(&file), 0600, PL_FILE_REPLACE_CACHED);
 }
@@ -146,9 +164,8 @@ static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_reco
 {
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     if (!facts.value) { /* only a promise can be left out; anything else needs its bytes */
-        pl_kept_slots_remove(&k->kept, vault, slot->address);
         PL_REQUIRE(!slot->serial && !slot->pin.n, RECORD_ALTERED);
-        return PL_OK;
+        return pl_kept_slots_put(&k->kept, vault, slot->address, &facts, false);
     }
     struct pl_value value = *facts.value;
     const bool is_entry = !value.removed && pl_kv_name_kind(pl_span_str(value.name)) == PL_KV_ENTRY;
@@ -166,38 +183,31 @@ static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api
     struct keeper *k = (struct keeper *)(void *)w;
     if (keep_slot(k, vault, slot, *facts) == PL_OK)
         return;
-    pl_kept_slots_remove(&k->kept, vault, slot->address);
     k->unkept |= UINT64_C(1) << vault;
+    if (pl_kept_slots_put(&k->kept, vault, slot->address, &(struct pl_slot_facts){0}, false) !=
+        PL_OK)
+        k->lacks_memory = true;
 }
 
 /* ---- What they have listed before ------------------------------------------------------------ */
 
-static uint64_t dormant_at(const struct pl_kept_value *kept)
-{
-    const struct pl_kept_slot *slot;
-    uint64_t vaults = 0;
-    LIST_FOREACH(slot, &kept->slots, sibling)
-        vaults |= (uint64_t)(!slot->is_fresh && (slot->flags & PL_KEPT_DORMANT)) << slot->vault;
-    return vaults;
-}
-
-static pl_err note_dormant(void *arg, const struct pl_kept_value *kept, struct pl_slot_facts *facts)
+static pl_err note_dormant(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
+                           struct pl_slot_facts *facts)
 {
     struct keeper *k = arg;
-    const uint64_t vaults = dormant_at(kept);
-    if (!vaults)
-        return PL_OK;
     PL_REQUIRE(k->dormants < DORMANT_MAX, LIST_LONG);
     struct dormant *d = &k->dormant[k->dormants++];
     memcpy(d->name, facts->value->name, sizeof(d->name));
-    d->vaults = vaults;
+    d->vaults = 0;
+    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++)
+        d->vaults |= vaults[flags];
     return PL_OK;
 }
 
 static pl_err find_dormant(struct keeper *k)
 {
     k->dormants = 0;
-    return pl_kept_slots_each(&k->kept, note_dormant, k);
+    return pl_kept_slots_each(&k->kept, PL_KEPT_DORMANT, note_dormant, k);
 }
 
 static pl_err take_read(struct keeper *k, size_t vault, const struct pl_hsm_result *answer)
@@ -230,17 +240,17 @@ static pl_err read_dormant(struct keeper *k, const struct dormant *d)
     return PL_OK;
 }
 
-static pl_err replay(void *arg, const struct pl_kept_value *kept, struct pl_slot_facts *facts)
+static pl_err replay(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
+                     struct pl_slot_facts *facts)
 {
     const struct keeper *k = arg;
-    const struct pl_kept_slot *slot;
-    LIST_FOREACH(slot, &kept->slots, sibling) {
-        if (slot->is_fresh || (slot->flags & PL_KEPT_DORMANT) ||
-            !(k->listing->vaults >> slot->vault & 1))
+    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++) {
+        const uint64_t listed = vaults[flags] & k->listing->vaults;
+        if (!listed || (flags & PL_KEPT_DORMANT))
             continue;
-        facts->pinned = slot->flags & PL_KEPT_PINNED;
-        facts->doubted = slot->flags & PL_KEPT_DOUBTED;
-        PL_TRY(pl_listing_add_facts(k->listing, k->reg, slot->vault, facts));
+        facts->pinned = flags & PL_KEPT_PINNED;
+        facts->doubted = flags & PL_KEPT_DOUBTED;
+        PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts));
     }
     return PL_OK;
 }
@@ -296,7 +306,8 @@ pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l
     PL_TRY(find_dormant(k));
     for (size_t i = 0; i < k->dormants; i++)
         PL_TRY(read_dormant(k, &k->dormant[i]));
-    PL_TRY(pl_kept_slots_each(&k->kept, replay, k));
+    PL_REQUIRE(!k->lacks_memory, NO_MEMORY);
+    PL_TRY(pl_kept_slots_each(&k->kept, 0, replay, k));
     save(k);
     /* The listing has nothing from the other vaults, so whoever continues it must ask for all. */
     for (size_t i = 0; i < reg->n; i++)

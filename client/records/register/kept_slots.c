@@ -4,16 +4,31 @@
  *
  * A slot is {32 address, u8 vault, u8 flags}, and a value is
  *
- *     16 id, u64 serial, u64 round, u8 (1: removed, 2: vouched), u32 hold, 16 maker, 32 digest,
- *     vec name, vec policy, vec sets, vec payload
+ *     vec name, 16 id, u64 serial, u64 round, u8 (1: removed, 2: vouched, 4: abridged), u32 hold,
+ *     16 maker, 32 digest, vec policy, vec sets, vec payload
  */
 #include "client/records/register/kept_slots.h"
+#include "client/records/register/abridged.h"
 
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
-enum { REMOVED = 1, VOUCHED = 2, SLOT_BYTES = 34, VALUE_BYTES = 2 * PL_LIMIT_RECORD_BYTES };
+enum { REMOVED = 1, VOUCHED = 2, ABRIDGED = 4 };
+enum { SLOT_BYTES = 34, VALUE_BYTES = 2 * PL_LIMIT_RECORD_BYTES };
+
+struct pl_kept_slot {
+    uint8_t address[32];
+    uint8_t vault, flags;
+    struct pl_kept_value *value; /* NULL: it only hides an old slot */
+    LIST_ENTRY(pl_kept_slot) sibling;
+};
+
+struct pl_kept_value {
+    struct pl_span bytes; /* its encoding, which follows this struct */
+    LIST_HEAD(, pl_kept_slot) slots;
+};
 
 static int by_place(const void *a, const void *b)
 {
@@ -21,11 +36,12 @@ static int by_place(const void *a, const void *b)
     return memcmp(x->address, y->address, sizeof(x->address)) ?: x->vault - y->vault;
 }
 
+/* The name comes first, because a listing is much faster if it gets its names in order. */
 static int by_bytes(const void *a, const void *b)
 {
     const struct pl_span x = ((const struct pl_kept_value *)a)->bytes;
     const struct pl_span y = ((const struct pl_kept_value *)b)->bytes;
-    return x.n == y.n ? memcmp(x.p, y.p, x.n) : (x.n > y.n) - (x.n < y.n);
+    return memcmp(x.p, y.p, x.n < y.n ? x.n : y.n) ?: (x.n > y.n) - (x.n < y.n);
 }
 
 void pl_kept_slots_free(struct pl_kept_slots *k)
@@ -40,14 +56,15 @@ void pl_kept_slots_free(struct pl_kept_slots *k)
 static void write_value(struct pl_wr *w, const struct pl_slot_facts *facts)
 {
     const struct pl_value *v = facts->value;
+    pl_wr_vec(w, pl_span_str(v->name));
     pl_wr_bytes(w, PL_ARR(v->id));
     pl_wr_be64(w, v->ballot.serial);
     pl_wr_be64(w, v->ballot.round);
-    pl_wr_u8(w, (uint8_t)((v->removed ? REMOVED : 0) | (v->vouched ? VOUCHED : 0)));
+    pl_wr_u8(w, (uint8_t)((v->removed ? REMOVED : 0) | (v->vouched ? VOUCHED : 0) |
+                          (v->abridged ? ABRIDGED : 0)));
     pl_wr_be32(w, v->hold_s);
     pl_wr_bytes(w, PL_ARR(v->maker));
     pl_wr_bytes(w, PL_ARR(facts->digest));
-    pl_wr_vec(w, pl_span_str(v->name));
     pl_wr_vec(w, pl_span_str(v->policy));
     pl_wr_vec(w, v->sets);
     pl_wr_vec(w, v->payload);
@@ -66,16 +83,17 @@ static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_
     struct pl_rd r = pl_rd(bytes);
     *v = (struct pl_value){0};
     *out = (struct pl_slot_facts){.value = v};
+    read_text(v->name, sizeof(v->name), &r);
     pl_rd_copy(&r, v->id, sizeof(v->id));
     v->ballot.serial = pl_rd_be64(&r);
     v->ballot.round = pl_rd_be64(&r);
     const uint8_t flags = pl_rd_u8(&r);
     v->removed = flags & REMOVED;
     v->vouched = flags & VOUCHED;
+    v->abridged = flags & ABRIDGED;
     v->hold_s = pl_rd_be32(&r);
     pl_rd_copy(&r, v->maker, sizeof(v->maker));
     pl_rd_copy(&r, out->digest, sizeof(out->digest));
-    read_text(v->name, sizeof(v->name), &r);
     read_text(v->policy, sizeof(v->policy), &r);
     v->sets = pl_rd_vec(&r, PL_SETS_BYTES);
     v->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
@@ -83,7 +101,7 @@ static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_
            pl_sets_are_valid(v->sets);
 }
 
-/* A value stays in the tree when its last slot is removed, but is no longer visited. */
+/* A value stays in the tree when its last slot is removed, but is not written. */
 static pl_err find_or_add(struct pl_kept_value **out, struct pl_kept_slots *k, struct pl_span bytes)
 {
     void **node = (void **)tfind(&(struct pl_kept_value){.bytes = bytes}, &k->values, by_bytes);
@@ -98,35 +116,27 @@ static pl_err find_or_add(struct pl_kept_value **out, struct pl_kept_slots *k, s
     return PL_FAIL(NO_MEMORY);
 }
 
-/* ---- Slots ----------------------------------------------------------------------------------- */
+/* ---- Fresh slots ----------------------------------------------------------------------------- */
 
-static void drop(struct pl_kept_slots *k, struct pl_kept_slot *slot)
+static void empty(struct pl_kept_slot *slot)
 {
-    (void)tdelete(slot, &k->slots, by_place);
-    LIST_REMOVE(slot, sibling);
-    free(slot);
+    if (slot->value)
+        LIST_REMOVE(slot, sibling);
+    slot->value = NULL;
 }
 
-void pl_kept_slots_remove(struct pl_kept_slots *k, size_t vault, const uint8_t address[static 32])
+static pl_err find_or_add_slot(struct pl_kept_slot **out, struct pl_kept_slots *k, size_t vault,
+                               const uint8_t address[static 32])
 {
-    struct pl_kept_slot place = {.vault = (uint8_t)vault};
-    memcpy(place.address, address, sizeof(place.address));
-    void **node = (void **)tfind(&place, &k->slots, by_place);
-    if (node)
-        drop(k, *node);
-}
-
-static pl_err add_slot(struct pl_kept_slots *k, const struct pl_kept_slot *given)
-{
-    pl_kept_slots_remove(k, given->vault, given->address);
-    struct pl_kept_slot *slot = malloc(sizeof(*slot));
+    struct pl_kept_slot *slot = calloc(1, sizeof(*slot));
     PL_REQUIRE(slot, NO_MEMORY);
-    *slot = *given;
-    if (!tsearch(slot, &k->slots, by_place)) {
+    slot->vault = (uint8_t)vault;
+    memcpy(slot->address, address, sizeof(slot->address));
+    void **node = (void **)tsearch(slot, &k->slots, by_place);
+    *out = node ? *node : NULL;
+    if (*out != slot)
         free(slot);
-        return PL_FAIL(NO_MEMORY);
-    }
-    LIST_INSERT_HEAD(&slot->value->slots, slot, sibling);
+    PL_REQUIRE(*out, NO_MEMORY);
     return PL_OK;
 }
 
@@ -134,124 +144,176 @@ pl_err pl_kept_slots_put(struct pl_kept_slots *k, size_t vault, const uint8_t ad
                          const struct pl_slot_facts *facts, bool is_dormant)
 {
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_BYTES);
-    struct pl_kept_slot slot = {.vault = (uint8_t)vault,
-                                .flags = (uint8_t)((facts->pinned ? PL_KEPT_PINNED : 0) |
-                                                   (facts->doubted ? PL_KEPT_DOUBTED : 0) |
-                                                   (is_dormant ? PL_KEPT_DORMANT : 0)),
-                                .is_fresh = true};
-    memcpy(slot.address, address, sizeof(slot.address));
+    struct pl_kept_slot *slot;
+    struct pl_kept_value *value;
+    PL_TRY(find_or_add_slot(&slot, k, vault, address));
+    empty(slot);
+    if (!facts->value)
+        return PL_OK;
     write_value(&bytes, facts);
     PL_TRY(pl_wr_end(&bytes));
-    PL_TRY(find_or_add(&slot.value, k, pl_wr_span(&bytes)));
-    return add_slot(k, &slot);
-}
-
-/* ---- All of them ----------------------------------------------------------------------------- */
-
-struct walk {
-    pl_err (*step)(struct walk *w, const struct pl_kept_value *kept);
-    pl_err error;
-    union {
-        struct {
-            struct pl_kept_slots *from;
-            uint64_t vaults;
-        } clear;
-        struct {
-            pl_kept_value_fn *visit;
-            void *arg;
-        } each;
-        struct pl_wr *out;
-    };
-};
-
-static void on_node(const void *node, VISIT when, void *arg)
-{
-    const struct pl_kept_value *kept = *(const struct pl_kept_value *const *)node;
-    struct walk *w = arg;
-    if ((when == postorder || when == leaf) && w->error == PL_OK && !LIST_EMPTY(&kept->slots))
-        w->error = w->step(w, kept);
-}
-
-static pl_err walk(const struct pl_kept_slots *k, struct walk w)
-{
-    w.error = PL_OK;
-    twalk_r(k->values, on_node, &w);
-    return w.error;
-}
-
-static pl_err clear_one(struct walk *w, const struct pl_kept_value *kept)
-{
-    for (struct pl_kept_slot *slot = LIST_FIRST(&kept->slots), *next; slot; slot = next) {
-        next = LIST_NEXT(slot, sibling);
-        if (w->clear.vaults >> slot->vault & 1)
-            drop(w->clear.from, slot);
-    }
+    PL_TRY(find_or_add(&value, k, pl_wr_span(&bytes)));
+    slot->value = value;
+    slot->flags =
+        (uint8_t)((facts->pinned ? PL_KEPT_PINNED : 0) | (facts->doubted ? PL_KEPT_DOUBTED : 0) |
+                  (is_dormant ? PL_KEPT_DORMANT : 0));
+    LIST_INSERT_HEAD(&value->slots, slot, sibling);
     return PL_OK;
+}
+
+static void clear_slot(const void *node, VISIT when, void *vaults)
+{
+    struct pl_kept_slot *slot = *(struct pl_kept_slot *const *)node;
+    (void)when;
+    if (*(const uint64_t *)vaults >> slot->vault & 1)
+        empty(slot);
 }
 
 void pl_kept_slots_clear(struct pl_kept_slots *k, uint64_t vaults)
 {
     if (vaults)
-        (void)!walk(k, (struct walk){.step = clear_one, .clear = {k, vaults}});
+        twalk_r(k->slots, clear_slot, &vaults);
+    k->cleared |= vaults;
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
         k->cursor[i] = vaults >> i & 1 ? 0 : k->cursor[i];
 }
 
-static pl_err visit_one(struct walk *w, const struct pl_kept_value *kept)
+/* ---- Old slots ------------------------------------------------------------------------------- */
+
+static struct pl_span next_value(struct pl_rd *out_slots, struct pl_rd *r)
 {
-    struct pl_slot_facts facts;
-    struct pl_value value;
-    PL_REQUIRE(read_value(&facts, &value, kept->bytes), RECORD_ALTERED);
-    return w->each.visit(w->each.arg, kept, &facts);
+    const struct pl_span bytes = pl_rd_vec(r, VALUE_BYTES);
+    *out_slots = pl_rd(pl_rd_vec(r, (size_t)PL_VAULTS_MAX * SLOT_BYTES));
+    return bytes;
 }
 
-pl_err pl_kept_slots_each(const struct pl_kept_slots *k, pl_kept_value_fn *visit, void *arg)
+static struct pl_kept_slot next_slot(struct pl_rd *slots)
 {
-    return walk(k, (struct walk){.step = visit_one, .each = {visit, arg}});
+    struct pl_kept_slot slot = {0};
+    pl_rd_copy(slots, slot.address, sizeof(slot.address));
+    slot.vault = pl_rd_u8(slots);
+    slot.flags = pl_rd_u8(slots);
+    return slot;
+}
+
+static bool still_counts(const struct pl_kept_slots *k, const struct pl_kept_slot *old)
+{
+    return !(k->cleared >> old->vault & 1) && !tfind(old, &k->slots, by_place);
+}
+
+pl_err pl_kept_slots_each(const struct pl_kept_slots *k, unsigned flags, pl_kept_value_fn *visit,
+                          void *arg)
+{
+    for (struct pl_rd r = pl_rd(k->old), slots; pl_rd_left(&r);) {
+        const struct pl_span bytes = next_value(&slots, &r);
+        uint64_t vaults[PL_KEPT_FLAGS] = {0};
+        struct pl_slot_facts facts;
+        struct pl_value value;
+        bool is_wanted = false;
+        while (pl_rd_left(&slots)) {
+            const struct pl_kept_slot slot = next_slot(&slots);
+            if ((flags && !(slot.flags & flags)) || !still_counts(k, &slot))
+                continue;
+            vaults[slot.flags] |= UINT64_C(1) << slot.vault;
+            is_wanted = true;
+        }
+        if (!is_wanted)
+            continue;
+        PL_REQUIRE(read_value(&facts, &value, bytes), RECORD_ALTERED);
+        PL_TRY(visit(arg, vaults, &facts));
+    }
+    return PL_OK;
 }
 
 /* ---- The encoding ---------------------------------------------------------------------------- */
 
-static pl_err write_one(struct walk *w, const struct pl_kept_value *kept)
+static void write_slot(struct pl_wr *w, const struct pl_kept_slot *slot)
 {
-    const struct pl_kept_slot *slot;
-    uint32_t slots = 0;
-    LIST_FOREACH(slot, &kept->slots, sibling)
-        slots++;
-    pl_wr_vec(w->out, kept->bytes);
-    pl_wr_be32(w->out, slots * SLOT_BYTES);
-    LIST_FOREACH(slot, &kept->slots, sibling) {
-        pl_wr_bytes(w->out, PL_ARR(slot->address));
-        pl_wr_u8(w->out, slot->vault);
-        pl_wr_u8(w->out, slot->flags);
-    }
-    return pl_wr_end(w->out);
+    pl_wr_bytes(w, PL_ARR(slot->address));
+    pl_wr_u8(w, slot->vault);
+    pl_wr_u8(w, slot->flags);
 }
 
-pl_err pl_kept_slots_write(struct pl_wr *out, const struct pl_kept_slots *k, size_t vaults)
+static pl_err write_with_slots(struct pl_wr *out, struct pl_span value, const struct pl_wr *slots)
 {
+    PL_TRY(pl_wr_end(slots));
+    if (slots->n) {
+        pl_wr_vec(out, value);
+        pl_wr_vec(out, pl_wr_span(slots));
+    }
+    return pl_wr_end(out);
+}
+
+static pl_err write_old(struct pl_wr *out, const struct pl_kept_slots *k)
+{
+    uint8_t bytes[PL_VAULTS_MAX * SLOT_BYTES];
+    for (struct pl_rd r = pl_rd(k->old), slots; pl_rd_left(&r);) {
+        const struct pl_span value = next_value(&slots, &r);
+        struct pl_wr remaining = pl_wr_fixed(bytes, sizeof(bytes));
+        while (pl_rd_left(&slots)) {
+            const struct pl_kept_slot slot = next_slot(&slots);
+            if (still_counts(k, &slot))
+                write_slot(&remaining, &slot);
+        }
+        PL_TRY(write_with_slots(out, value, &remaining));
+    }
+    return PL_OK;
+}
+
+static pl_err write_fresh(struct pl_wr *out, struct pl_crypto *c, const struct pl_kept_value *kept)
+{
+    struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_BYTES);
+    struct pl_wr slots PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)PL_VAULTS_MAX * SLOT_BYTES);
+    const struct pl_kept_slot *slot;
+    struct pl_slot_facts facts;
+    struct pl_value value;
+    PL_REQUIRE(read_value(&facts, &value, kept->bytes), RECORD_ALTERED);
+    value.abridged = !*value.policy && pl_abridge(&payload, c, &value) == PL_OK;
+    if (value.abridged)
+        value.payload = pl_wr_span(&payload);
+    write_value(&bytes, &facts);
+    PL_TRY(pl_wr_end(&bytes));
+    LIST_FOREACH(slot, &kept->slots, sibling)
+        write_slot(&slots, slot);
+    return write_with_slots(out, pl_wr_span(&bytes), &slots);
+}
+
+struct walk {
+    struct pl_wr *out;
+    struct pl_crypto *crypto;
+    pl_err error;
+};
+
+static void write_node(const void *node, VISIT when, void *arg)
+{
+    struct walk *w = arg;
+    if ((when == postorder || when == leaf) && w->error == PL_OK)
+        w->error = write_fresh(w->out, w->crypto, *(const struct pl_kept_value *const *)node);
+}
+
+pl_err pl_kept_slots_write(struct pl_wr *out, const struct pl_kept_slots *k, struct pl_crypto *c,
+                           size_t vaults)
+{
+    struct walk w = {out, c, PL_OK};
     pl_wr_be64(out, (uint64_t)k->begun_s);
     for (size_t i = 0; i < vaults; i++)
         pl_wr_be64(out, k->cursor[i]);
     PL_TRY(pl_wr_end(out));
-    return walk(k, (struct walk){.step = write_one, .out = out});
+    PL_TRY(write_old(out, k));
+    twalk_r(k->values, write_node, &w);
+    return w.error;
 }
 
-static pl_err read_one(struct pl_kept_slots *k, struct pl_rd *r, size_t vaults)
+static pl_err check_next(struct pl_rd *r, size_t vaults)
 {
-    const struct pl_span bytes = pl_rd_vec(r, VALUE_BYTES);
-    struct pl_rd slots = pl_rd(pl_rd_vec(r, pl_rd_left(r)));
-    struct pl_kept_slot slot = {0};
     struct pl_slot_facts facts;
     struct pl_value value;
-    PL_REQUIRE(!r->bad && read_value(&facts, &value, bytes), RECORD_ALTERED);
-    PL_TRY(find_or_add(&slot.value, k, bytes));
+    struct pl_rd slots;
+    PL_REQUIRE(read_value(&facts, &value, next_value(&slots, r)) && !r->bad, RECORD_ALTERED);
     while (pl_rd_left(&slots)) {
-        pl_rd_copy(&slots, slot.address, sizeof(slot.address));
-        slot.vault = pl_rd_u8(&slots);
-        slot.flags = pl_rd_u8(&slots);
-        PL_REQUIRE(!slots.bad && slot.vault < vaults, RECORD_ALTERED);
-        PL_TRY(add_slot(k, &slot));
+        const struct pl_kept_slot slot = next_slot(&slots);
+        PL_REQUIRE(!slots.bad && slot.vault < vaults && slot.flags < PL_KEPT_FLAGS, RECORD_ALTERED);
     }
     return PL_OK;
 }
@@ -264,7 +326,9 @@ pl_err pl_kept_slots_read(struct pl_kept_slots *out, struct pl_span text, size_t
         out->cursor[i] = pl_rd_be64(&r);
         PL_REQUIRE(!r.bad && out->cursor[i] <= PL_U53_MAX, RECORD_ALTERED);
     }
-    while (pl_rd_left(&r))
-        PL_TRY(read_one(out, &r, vaults));
+    const struct pl_span values = pl_rd_bytes(&r, pl_rd_left(&r));
+    for (r = pl_rd(values); pl_rd_left(&r);)
+        PL_TRY(check_next(&r, vaults));
+    out->old = values;
     return PL_OK;
 }

@@ -150,27 +150,33 @@ static void take_newer(struct pl_listing *l, struct pl_listed *listed,
         l->newer(l->arg, v);
 }
 
-/* A writer can send different values under one ballot, so the descriptors are compared too. */
-static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_register *reg,
-                                  const struct pl_value *v, int order)
+static pl_err digest_descriptor(struct pl_slot_facts *facts, const struct pl_register *reg)
 {
-    uint8_t digest[sizeof(listed->descriptor)];
-    if (*v->policy || !pl_pins_apply(reg, v->name))
+    const struct pl_value *v = facts->value;
+    if (!v || !pl_pins_apply(reg, v->name))
         return PL_OK;
     const struct pl_span files[] = {pl_payload_file(v->payload, PL_STORE_KEY), PL_LIT("\0"),
                                     pl_payload_file(v->payload, PL_STORE_TRANSIT)};
-    PL_TRY(pl_sha256(reg->crypto, digest, files, 3));
-    listed->doubted |= order == 0 && memcmp(digest, listed->descriptor, sizeof(digest)) != 0;
-    memcpy(listed->descriptor, digest, sizeof(digest));
-    return PL_OK;
+    return pl_sha256(reg->crypto, facts->digest, files, 3);
+}
+
+/* A writer can send different values under one ballot, so the descriptors are compared too. */
+static void compare_descriptors(struct pl_listed *listed, const struct pl_slot_facts *facts,
+                                int order)
+{
+    if (*facts->value->policy)
+        return;
+    listed->doubted |=
+        order == 0 && memcmp(facts->digest, listed->descriptor, sizeof(facts->digest)) != 0;
+    memcpy(listed->descriptor, facts->digest, sizeof(facts->digest));
 }
 
 /* A guarded value with a wrong MAC, or of another policy, is left to a read, which can judge it. */
-static void take_judgement(struct pl_listed *listed, size_t vault,
+static void take_judgement(struct pl_listed *listed, uint64_t vaults,
                            const struct pl_slot_facts *facts)
 {
     const struct pl_value *v = facts->value;
-    listed->pinned |= (uint64_t)facts->pinned << vault;
+    listed->pinned |= facts->pinned ? vaults : 0;
     listed->doubted |=
         facts->doubted || (*v->policy && *listed->policy && strcmp(listed->policy, v->policy) != 0);
     if (*v->policy && pl_ballot_compare(v->ballot, listed->ballot) > 0) {
@@ -179,19 +185,19 @@ static void take_judgement(struct pl_listed *listed, size_t vault,
     }
 }
 
-static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, uint64_t vaults,
                          const struct pl_slot_facts *facts, uint64_t promised)
 {
     const struct pl_value *v = facts->value;
     struct pl_cell cell = {.value = *v}; /* it only borrows the value */
     struct pl_listed *listed;
     PL_TRY(find_or_add(&listed, l, v->name));
-    take_judgement(listed, vault, facts);
+    take_judgement(listed, vaults, facts);
     listed->promised = promised > listed->promised ? promised : listed->promised;
     const int order = pl_ballot_compare(v->ballot, listed->ballot);
     if (order < 0)
         return PL_OK;
-    listed->holders = (order > 0 ? 0 : listed->holders) | UINT64_C(1) << vault;
+    listed->holders = (order > 0 ? 0 : listed->holders) | vaults;
     listed->ballot = v->ballot;
     struct pl_rd payload = pl_rd(v->payload);
     listed->removed = v->removed && pl_rd_be64(&payload) < PL_VERSION_GIVEN_UP;
@@ -201,7 +207,7 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, si
     cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
     cell.pins.too_few =
         pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
-    PL_TRY(compare_descriptors(listed, reg, v, order));
+    compare_descriptors(listed, facts, order);
     if (order > 0)
         take_newer(l, listed, reg, v);
     if (l->agreed && listed->holders == l->vaults && !listed->doubted)
@@ -235,18 +241,19 @@ pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_
         facts.value = e == PL_OK ? &value : NULL;
         PL_TRY(take_pin(&facts, l, reg, vault, slot));
         facts.value = *value.name ? facts.value : NULL;
+        PL_TRY(digest_descriptor(&facts, reg));
     }
     if (l->watcher)
         l->watcher->slot(l->watcher, vault, slot, &facts);
     if (facts.value)
-        return take_value(l, reg, vault, &facts, slot->promised);
+        return take_value(l, reg, UINT64_C(1) << vault, &facts, slot->promised);
     return l->guarded ? add_stray(l, vault, slot) : take_unreadable(l, reg, vault, slot);
 }
 
-pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, uint64_t vaults,
                             const struct pl_slot_facts *facts)
 {
-    return take_value(l, reg, vault, facts, 0);
+    return take_value(l, reg, vaults, facts, 0);
 }
 
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,

@@ -60,7 +60,7 @@ struct pl_register {
     bool (*recover)(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
                     pl_err *why);
     _Atomic uint64_t *hints;  /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
-    struct pl_recent *recent; /* guarded values that were read; may be NULL */
+    struct pl_recent *recent; /* values, outlines and derived keys; may be NULL */
     uint64_t conditional;     /* the vaults that can leave a known value out of their answer */
     unsigned threads;         /* that may call `exchange` at once, besides the caller's */
     void *arg;
@@ -86,6 +86,7 @@ struct pl_value {
     char name[PL_HSM_NAME_MAX + 1]; /* empty for the mark */
     struct pl_span sets;            /* each: u8 count, and the start of that many vault ids */
     struct pl_wr plain;             /* behind `payload` and `sets` */
+    bool abridged;                  /* it is from a kept listing; see abridged.h */
     /* Set only in a guarded value; see guarded.h. */
     char policy[PL_POLICY_NAME_SIZE];
     struct pl_span body, history;
@@ -210,7 +211,7 @@ struct pl_listed {
 /* What a listing takes from one vault's slot, once it has decrypted and judged it. */
 struct pl_slot_facts {
     const struct pl_value *value; /* NULL: the slot has none that can be read */
-    uint8_t digest[32];           /* of a guarded value's body */
+    uint8_t digest[32];           /* as `descriptor` in struct pl_listed */
     bool pinned;                  /* a live pin protects the value */
     bool doubted;                 /* a live pin is not of the value, or the value's MAC is wrong */
 };
@@ -277,9 +278,9 @@ PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_list
 /* Adds a slot of the listing's kind, as if that vault had listed it. l->name is left unsorted. */
 PL_CHECKED pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                                  const struct pl_api_record_slot *slot);
-/* The same for a slot that has been judged before, and has a value. */
+/* The same for equal slots of these vaults that have been judged before, and have a value. */
 PL_CHECKED pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg,
-                                       size_t vault, const struct pl_slot_facts *facts);
+                                       uint64_t vaults, const struct pl_slot_facts *facts);
 /* Sorts the names after such additions. Fails if no vault is left. */
 PL_CHECKED pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg);
 /* Notes that a vault has failed, so that it no longer counts as listed. */
@@ -314,8 +315,8 @@ PL_CHECKED pl_err pl_register_fill(struct pl_filled *out, const struct pl_regist
 
 /* pl_register_list() of everything, for a listing that is not fenced. In a member's folder, it
  * fetches only what has changed since the last one, and takes the rest from a file. The callbacks
- * then get KV entries without their boxes and parts without their bytes, and `promised` and the
- * strays that are only promises are incomplete. */
+ * then get KV entries without their boxes, parts without their bytes and abridged descriptors, and
+ * `promised` and the strays that are only promises are incomplete. */
 PL_CHECKED pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l);
 
 /* ---- inherit.c ------------------------------------------------------------------------------- */

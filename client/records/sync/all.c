@@ -118,8 +118,14 @@ struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_r
     r->cache = *cache;
     (void)snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
     pl_cached_read(r);
-    const struct pl_glance g = {r->cached.exists, pl_sync_is_unsent(r),
-                                id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
+    struct pl_glance g = {.cached = r->cached.exists,
+                          .unsent = pl_sync_is_unsent(r),
+                          .has_id = id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
+    const struct pl_bundled *key = pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
+    if (key)
+        memcpy(g.descriptor, key->sha256, sizeof(g.descriptor));
+    for (size_t i = 0; i < r->cached.bundle.n; i++)
+        g.kinds |= UINT32_C(1) << pl_store_kind_of(r->cached.bundle.file[i].suffix);
     pl_bundle_free(&r->cached.bundle);
     pl_wipe(&r->reg, sizeof(r->reg));
     free(r);
@@ -210,9 +216,42 @@ static pl_err sync_listed(void *arg, struct pl_register *reg, size_t item)
     return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }
 
-static void sync_names(struct pass *s)
+static pl_err note_kind(void *arg, const struct pl_store_entry *file)
+{
+    _Static_assert(PL_STORE_KINDS <= 32, "each kind needs a bit");
+    ((struct pl_cache *)arg)->absent_kinds &= ~(UINT32_C(1) << file->kind);
+    return PL_OK;
+}
+
+/* Looks for changed files of the cached names that no vault has listed. Most kinds of files occur
+ * nowhere in a folder, so those are not sought under each name. */
+static pl_err sync_unlisted(struct pass *s)
 {
     struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    struct pl_cache cache = s->cache;
+    cache.absent_kinds = UINT32_MAX;
+    if (pl_store_each(cache.folder, note_kind, &cache) != PL_OK)
+        cache.absent_kinds = 0;
+    const pl_err e = pl_store_cached_names(&cached, cache.folder);
+    for (size_t i = 0; i < cached.n; i++) {
+        struct pl_unchanged same = {0};
+        const char *name = cached.text[i];
+        if (pl_listing_find(&s->listing, name) || !gets_files(s, name))
+            continue;
+        const struct pl_glance g = pl_cache_glance(&cache, &s->reg, name, NULL);
+        if (g.unsent || s->listing.restarted == s->listing.vaults) {
+            note(s, sync_name(s, &s->reg, name));
+        } else if (s->order->unchanged) {
+            (void)snprintf(same.name, sizeof(same.name), "%s", name);
+            memcpy(same.descriptor, g.descriptor, sizeof(same.descriptor));
+            pl_wr_bytes(s->order->unchanged, pl_span(&same, sizeof(same)));
+        }
+    }
+    return e;
+}
+
+static void sync_names(struct pass *s)
+{
     s->work = (struct pl_parallel){.visit = sync_listed,
                                    .arg = s,
                                    .items = s->listing.names,
@@ -221,10 +260,7 @@ static void sync_names(struct pass *s)
     if (!s->order->fills) /* little is written then */
         s->reg.threads = 0;
     if (!s->order->only_listed || s->listing.restarted == s->listing.vaults)
-        note(s, pl_store_cached_names(&cached, s->cache.folder));
-    for (size_t i = 0; i < cached.n; i++)
-        if (!pl_listing_find(&s->listing, cached.text[i]))
-            note(s, sync_name(s, &s->reg, cached.text[i]));
+        note(s, sync_unlisted(s));
     note(s, pl_parallel_run(&s->work, &s->reg));
     for (size_t i = 0; i < s->names.n; i++) {
         const char *name = s->names.text[i];

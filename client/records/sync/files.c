@@ -184,6 +184,7 @@ pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *fold
     uint8_t digest[32];
     struct stat file;
     out->descriptor[0] = '\0';
+    out->absent_kinds = 0;
     PL_TRY(pl_hsm_join(out->folder, folder, ""));
     PL_TRY(pl_store_cache_path(path, folder, PL_CACHE_FOLDER_ID, ""));
     PL_TRY(pl_file_there(path) ? PL_OK : make_desk(out, path));
@@ -276,7 +277,8 @@ pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r)
 {
     const struct pl_bundle *lists[] = {&r->cached.bundle, &r->noted};
     for (enum pl_store_kind kind = PL_STORE_OTHER; kind < PL_STORE_KINDS; kind++)
-        if (pl_store_row(kind)->recorded && !pl_store_is_former(kind))
+        if (pl_store_row(kind)->recorded && !pl_store_is_former(kind) &&
+            !(r->cache.absent_kinds >> kind & 1))
             PL_TRY(read_file(out, r, pl_store_row(kind)->suffix));
     for (size_t list = 0; list < 2; list++)
         for (size_t i = 0; i < lists[list]->n; i++)

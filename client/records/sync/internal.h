@@ -22,6 +22,7 @@ struct pl_cache {
     char folder[PL_HSM_PATH_SIZE];
     char descriptor[PL_HSM_PATH_SIZE]; /* an application's, outside `folder`; otherwise empty */
     uint8_t desk[PL_DESK_BYTES];
+    uint32_t absent_kinds; /* for a glance: no name had a file of kind i when bit i was set */
 };
 /* Creates what is missing. */
 PL_CHECKED pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *folder);
@@ -118,6 +119,9 @@ PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 struct pl_remembered {
     uint8_t roster[32], id[PL_VALUE_ID];
     struct pl_outline outline;
+    /* The kinds of its files, and their stamp when they last matched; zeros: they have not yet. */
+    uint32_t kinds;
+    uint8_t stamp[32];
 };
 /* Before the record is closed: notes its outline for pl_hsm_check_record(), if the files follow its
  * newest value. */
@@ -127,6 +131,12 @@ bool pl_sync_recall(struct pl_remembered *out, const struct pl_register *reg, co
 void pl_sync_store_outline(const struct pl_register *reg, const char *name,
                            const struct pl_remembered *m);
 void pl_sync_forget_outline(const struct pl_register *reg, const char *name);
+
+/* ---- stamp.c --------------------------------------------------------------------------------- */
+
+/* Whether the folder's files are still those of the remembered value. It may renew *m. */
+bool pl_sync_has_files_of(struct pl_remembered *m, const struct pl_register *reg,
+                          const char *folder, const char *name);
 
 /* ---- feed.c ---------------------------------------------------------------------------------- */
 
@@ -153,6 +163,9 @@ bool pl_sync_is_unsent(struct pl_sync *r);
 /* What the folder has under a name, without taking its lock. `id` may be NULL. */
 struct pl_glance {
     bool cached, unsent, has_id;
+    /* When the files were last equal to the record: their kinds, and the descriptor's SHA-256. */
+    uint32_t kinds;
+    uint8_t descriptor[32];
 };
 struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
                                  const char *name, const uint8_t *id);

@@ -117,7 +117,7 @@ static bool must_fill(const struct pl_hsm *hsm)
            pl_store_cached_names(&cached, hsm->folder) == PL_OK && cached.n > 0;
 }
 
-pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
+pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps, struct pl_wr *unchanged)
 {
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
@@ -127,19 +127,10 @@ pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
     const bool fills = !hsm->records_synced && must_fill(hsm);
     PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = fills,
                                                     .only_listed = hsm->records_synced,
-                                                    .steps = steps}));
+                                                    .steps = steps,
+                                                    .unchanged = unchanged}));
     hsm->records_synced = true;
     return PL_OK;
-}
-
-static bool has_files_of(const struct pl_remembered *m, const struct pl_register *reg,
-                         const char *folder, const char *name)
-{
-    struct pl_cache cache = {0};
-    if (pl_hsm_join(cache.folder, folder, "") != PL_OK)
-        return false;
-    const struct pl_glance g = pl_cache_glance(&cache, reg, name, m->id);
-    return g.cached && g.has_id && !g.unsent;
 }
 
 static bool recall(struct pl_remembered *out, struct pl_register *out_reg, struct pl_hsm *hsm,
@@ -157,7 +148,7 @@ int64_t pl_hsm_record_age_ms(struct pl_hsm *hsm, struct pl_record_feed *feed, co
     const int64_t until_ms =
         recall(&m, &reg, hsm, name) ? pl_record_feed_covers(feed, name, &m) : 0;
     const int64_t age_ms = pl_now_ms() - until_ms;
-    if (!until_ms || age_ms >= most_ms || !has_files_of(&m, &reg, hsm->folder, name))
+    if (!until_ms || age_ms >= most_ms || !pl_sync_has_files_of(&m, &reg, hsm->folder, name))
         return PL_RECORD_AGE_UNKNOWN;
     return age_ms;
 }
@@ -168,7 +159,7 @@ enum pl_record_check pl_hsm_check_record(struct pl_hsm *hsm, const char *name,
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_remembered m;
     bool same = false;
-    if (!recall(&m, &reg, hsm, name) || !has_files_of(&m, &reg, hsm->folder, name) ||
+    if (!recall(&m, &reg, hsm, name) || !pl_sync_has_files_of(&m, &reg, hsm->folder, name) ||
         pl_register_compare(&same, &reg, name, &m.outline, (struct pl_meanwhile){meanwhile, arg}) !=
             PL_OK)
         return PL_RECORD_UNCHECKED;
@@ -183,7 +174,7 @@ pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
     if (!name)
-        return pl_sync_folder(hsm, NULL);
+        return pl_sync_folder(hsm, NULL, NULL);
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     if (pl_hsm_check_record(hsm, name, NULL, NULL) == PL_RECORD_UNCHANGED)

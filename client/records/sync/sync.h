@@ -98,6 +98,11 @@ PL_CHECKED pl_err pl_sync_finish_split(struct pl_sync *r, struct pl_span descrip
 
 /* ---- all.c ----------------------------------------------------------------------------------- */
 
+struct pl_unchanged {
+    char name[PL_HSM_NAME_MAX + 1];
+    uint8_t descriptor[32]; /* the SHA-256 of the folder's NAME.key */
+};
+
 struct pl_sync_order {
     bool fills; /* as an administrator: pl_register_fill() */
     bool accept_loss;
@@ -111,6 +116,9 @@ struct pl_sync_order {
     void (*entry)(void *arg, const struct pl_cell *cell);
     void *arg;
     struct pl_steps *steps; /* may be NULL */
+    /* Receives a struct pl_unchanged for names that neither side has changed, in the order of the
+     * names. May be NULL. */
+    struct pl_wr *unchanged;
     struct pl_filled filled;
     size_t pinned; /* with `fills`: the names that got pins, or their pinned key again */
     /* Set by the caller: no record is written only to pin it at a successor that awaits its copy.
@@ -130,8 +138,9 @@ PL_CHECKED pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl
 
 /* ---- keys.c ---------------------------------------------------------------------------------- */
 
-/* pl_hsm_sync() of all names. `steps` may be NULL. */
-PL_CHECKED pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps);
+/* pl_hsm_sync() of all names. `steps` and `unchanged` are as in struct pl_sync_order. */
+PL_CHECKED pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps,
+                                 struct pl_wr *unchanged);
 /* Whether this error of pl_hsm_key_find() calls for pl_sync_fetch(): there is no cache, or it is
  * read-only. */
 bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e);

@@ -110,6 +110,11 @@ def listing(team):
     first, second = (run_counted(team, 'ann', 'status') for _ in range(2))
     second.check('a repeated status needs fewer pages', lambda count: count(LIST) < first.count(LIST))
     ok("the folder does not keep the secrets' values", os.path.getsize(kept_file(team, 'ann', '.guarded')) < 70 * 1000)
+    size = os.path.getsize(kept_file(team, 'ann', '.plain'))
+    create(agent, 'further')
+    team.status('ann')
+    growth = os.path.getsize(kept_file(team, 'ann', '.plain')) - size
+    ok('nor whole descriptors', 0 < growth < os.path.getsize(team.folder('ann') + '/keys/further.key') / 2, growth)
     metadata = {'custom_metadata': {str(number): 'x' * 500 for number in range(20)}}
     assert agent.http('POST', '/v1/secret/metadata/many/1', json.dumps(metadata))[0] == 204
     size = os.path.getsize(kept_file(team, 'ann', '.guarded'))
@@ -121,6 +126,17 @@ def listing(team):
     agent.put('keys/kept/rotate')
     shown = agrees(team, 'after a write, a removal and a rotation')
     ok('and it has those changes', 'secret/new' in shown and '"secret/many/0"' not in shown, shown)
+
+    descriptor = team.folder('ann') + '/keys/kept.key'
+    text = read(descriptor)
+    write(descriptor, text.replace('"name"', '"nome"'))
+    ok('a damaged descriptor in the folder is replaced', agrees(team, 'after that damage') == shown and
+       read(descriptor) == text)
+    holder, handle = next(iter(copies(descriptor).items()))
+    endpoints = {vault: facts['endpoint'] for vault, facts in vaults().items()}
+    Courier(team, 'ann', endpoints).call(holder, f'keys/{handle}/freeze', {})
+    ok('a change of one copy is noticed without its record', agrees(team, 'after that change') != shown)
+    team.does('ann', 'key', 'unfreeze', '--key', 'kept', *team.approval('ann', 'key', 'unfreeze', '--key', 'kept'))
 
     old = write('deleted.key', read(team.folder('agent1') + '/keys/deleted.key'))
     agent.put('keys/deleted/config', deletion_allowed=True)
@@ -256,6 +272,14 @@ def followed_keys(team):
     ok('new settings', not version('limited', key_version=1))
     ok('another key under a name', idle.put('decrypt/recreated', ciphertext=ciphertext)[1].get('plaintext') == TEXT)
     ok('and a lost file', not version('derived') and version('derived', context=TEXT))
+    time.sleep(IDLE_S)
+    version('limited')
+    with open(team.folder('agent1') + '/keys/limited.transit', 'w') as file:
+        json.dump({'deletion_allowed': True}, file)
+    use_after_pause('after a file was edited in place', checks_all=False)
+    version('limited')
+    time.sleep(IDLE_S)
+    ok('the team gets that file', other.http('GET', '/v1/transit/keys/limited')[1]['data']['deletion_allowed'])
 
     away = next(iter(vaults()))
     events = {'a vault has restarted': lambda: (stop(away), team.does('ann', 'dev', 'up')),
