@@ -24,7 +24,7 @@ enum {
     FEW_CALLERS = 3, /* so many are never kept waiting for each other */
     SPACING_MS = 3,  /* between the starts of two rounds, for each further caller */
     SPACING_MAX_MS = 20,
-    BUSY_USES = 4, /* of keys during a round, for each of its callers; see resting_ms() */
+    BUSY_USES = 4, /* of keys during a round, for each of its callers */
     SOON_MS = 100, /* LOOK_MS before the vault serves: they may have started at the same time */
 };
 
@@ -63,7 +63,8 @@ struct round {
     bool routine;      /* only requests about KV secrets wait for it */
     unsigned callers;  /* that the last round served, or that came during it */
     int gathering_ms;  /* until the next round may begin */
-    int64_t rested_ms; /* a routine round does not begin before */
+    int64_t rested_ms; /* see gathering_ms() */
+    bool busy;         /* uses of keys far outnumbered the last round's callers */
     bool dispute_told;
     struct team_claim claim;
     struct pl_rounds of;
@@ -307,38 +308,38 @@ static pl_err next_head(struct round *r, bool *out_made)
     return PL_OK;
 }
 
-/* After a round during which uses of keys have far outnumbered its callers, requests about secrets
- * wait for half as long as that round took. A busy vault then makes a third fewer rounds, and a
- * write, which needs two of them and several round trips, takes at most a tenth longer. */
-static int64_t resting_ms(const struct round *r, int64_t now_ms)
-{
-    const int64_t half_ms = (now_ms - r->of.began_ms) / 2;
-    if (r->vd->witnesses.uses <= BUSY_USES * r->callers)
-        return 0;
-    return half_ms < SPACING_MAX_MS ? half_ms : SPACING_MAX_MS;
-}
-
 /* A round costs every vault signatures and a durable write, however few requests it serves. With
  * nearby witnesses, a steady stream of requests would spend whole cores on rounds. So a round waits
- * a little for as many callers as the last one had, which brings them into step. */
+ * a little for as many callers as the last one had, which brings them into step.
+ *
+ * On a slow or busy machine, the last round has used up that time. A routine round therefore also
+ * rests for half as long as the last one took. A KV write needs two rounds and several round trips,
+ * so that adds at most a tenth to its latency. */
 static int gathering_ms(const struct round *r, int64_t now_ms)
 {
     struct witnesses *ws = &r->vd->witnesses;
     const int64_t spacing_ms = ((int64_t)r->callers - FEW_CALLERS) * SPACING_MS;
-    const int64_t left_ms =
-        r->of.began_ms + (spacing_ms < SPACING_MAX_MS ? spacing_ms : SPACING_MAX_MS) - now_ms;
-    if (!r->of.under_way && now_ms < r->rested_ms && !ws->urgent) {
-        ws->enough = UINT_MAX; /* only an urgent request wakes the thread */
-        return (int)(r->rested_ms - now_ms);
+    int64_t until_ms = r->of.began_ms + (spacing_ms < SPACING_MAX_MS ? spacing_ms : SPACING_MAX_MS);
+    unsigned enough = r->callers;
+    if (!ws->urgent && (r->busy || r->callers > FEW_CALLERS) && r->rested_ms > until_ms) {
+        until_ms = r->rested_ms;
+        enough = r->busy ? UINT_MAX : enough;
     }
     /* This comes before `waiting` is read, so that no call is missed. */
-    ws->enough = r->of.under_way ? UINT_MAX : left_ms > 0 ? r->callers : 0;
+    ws->enough = r->of.under_way ? UINT_MAX : until_ms > now_ms ? enough : 0;
     if (r->of.under_way)
         return 0;
     if (ws->waiting < ws->enough)
-        return (int)left_ms;
+        return (int)(until_ms - now_ms);
     ws->enough = 0;
     return 0;
+}
+
+static void plan_rest(struct round *r, int64_t now_ms)
+{
+    const int64_t half_ms = (now_ms - r->of.began_ms) / 2;
+    r->rested_ms = now_ms + (half_ms < SPACING_MAX_MS ? half_ms : SPACING_MAX_MS);
+    r->busy = r->vd->witnesses.uses > BUSY_USES * r->callers;
 }
 
 /* Once the last one has its quorum or had its time. One for everybody is asked for until it has. */
@@ -386,8 +387,7 @@ static void settle(struct round *r)
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
-    const int64_t now_ms = pl_clock_mono_ms();
-    r->rested_ms = now_ms + resting_ms(r, now_ms);
+    plan_rest(r, pl_clock_mono_ms());
     r->callers += ws->waiting;
     /* In this order: who reads the earliest has a latest, and who reads the size has both. */
     atomic_store(&ws->latest_s, r->of.time.latest_s);
