@@ -86,7 +86,7 @@ static void members(enum pl_kind kind)
 
 static void kinds(void)
 {
-    head("`kind` | Members | Matches when", 3);
+    head("`kind` | Fields | Matches when", 3);
 #define PL_KIND(name, word, mark)                                                                  \
     printf("| `%s` | ", word);                                                                     \
     members(PL_KIND_##name);                                                                       \
