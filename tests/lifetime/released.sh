@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
-# It also takes a team of that release, and one of 0.3.0, through the steps of the release notes.
+# It also takes a team of that release, and one of 0.3.0, through the steps of docs/UPGRADING.md.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A team of an earlier release, with every kind of thing, takes the steps of the release notes under load. TAP.
+"""A team of an earlier release, with every kind of thing, takes the steps of UPGRADING.md under load. TAP.
 
     upgrade.py 0.2.0|0.3.0 RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
 """
@@ -32,7 +32,7 @@ BACKUPS, ARCHIVE = ('--backup', 'maintained'), ('--archive', 'archive')
 
 
 class Upgrade:
-    """What the upgrades from all releases share. A subclass has the steps that CHANGELOG.md gives for its release.
+    """What the upgrades from all releases share. A subclass has the steps that docs/UPGRADING.md gives for its release.
 
     `old` runs the released programs, and `team` is the same team with the new ones."""
     lasting_advice = ()  # what the status still notes after the last step
@@ -264,7 +264,7 @@ class From030(Upgrade):
 
 
 class From020(Upgrade):
-    """The load avoids or repeats the three kinds of call that the release notes except."""
+    """The load avoids or repeats the three kinds of call that UPGRADING.md excepts."""
     lasting_advice = 'a former quorum that kept',
 
     def __init__(self):

@@ -42,7 +42,7 @@ class Phase:
 
 
 class Caller(threading.Thread):
-    """Repeats its calls. It retries none but those that the release notes except."""
+    """Repeats its calls. It retries none but those that UPGRADING.md excepts."""
     rounds_for_all = 1  # after so many rounds, it has used all that it has
 
     def __init__(self, name, phase, is_released):
@@ -78,7 +78,7 @@ class Caller(threading.Thread):
         self.use()
 
     def create_once(self):
-        """The release notes say that a released program may fail to create a key at the moment when a vault stops."""
+        """UPGRADING.md says that a released program may fail to create a key at the moment when a vault stops."""
         stops = self.phase.stops
         try:
             self.create(str(self.rounds))
