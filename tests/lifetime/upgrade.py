@@ -32,7 +32,7 @@ BACKUPS, ARCHIVE = ('--backup', 'maintained'), ('--archive', 'archive')
 
 
 class Upgrade:
-    """What the upgrades from all releases share. A subclass has the steps that docs/UPGRADING.md gives for its release.
+    """What the upgrades from all releases share. A subclass has the steps that UPGRADING.md gives for its release.
 
     `old` runs the released programs, and `team` is the same team with the new ones."""
     lasting_advice = ()  # what the status still notes after the last step
