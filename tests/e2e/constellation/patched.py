@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A team patches four SGX hosts that Intel rates out of date, by the steps of docs/HARDWARE.md."""
+"""A team patches four SGX hosts that Intel rates out of date, by the steps of docs/RUNBOOK.md."""
 import os
 import subprocess
 
