@@ -14,7 +14,7 @@ from world import WAIT_S
 
 MIB = 1 << 20
 ITEMS, QUICK_ITEMS = int(os.environ.get('BENCH_ITEMS', 10000)), 100
-# The formula of docs/guides/deployment.md for one day, during which nothing is archived.
+# The formula of docs/guides/sizing.md for one day, during which nothing is archived.
 FIXED_BYTES, USE_BYTES = 10**9 + 2 * 3 * 10**6, 270 + 64
 
 
@@ -95,7 +95,7 @@ def start(bench: Any) -> Row:
 
 def endurance(bench: Any) -> Row:
     """A twentieth of the operations are single requests, and the rest are in batches of 256. The figures are the
-    serving vault's, beside the formula of docs/guides/deployment.md for one day."""
+    serving vault's, beside the formula of docs/guides/sizing.md for one day."""
     row = Row('growth-endurance', 'Ten million operations, on the reference deployment',
               [f'bench_typed repeat FOLDER wrap 1|{BATCH} {CONNECTIONS}|{BATCH_CONNECTIONS} REQUESTS'],
               'flat memory, and a disk within the sizing formula')

@@ -1,4 +1,4 @@
-"""The tables of the README and the deployment guide, which are computed from the measured figures."""
+"""The tables of the README and the sizing guide, which are computed from the measured figures."""
 import math
 import re
 from pathlib import Path
@@ -20,7 +20,7 @@ HEADLINES = [
     ('kv-requests', 'write a new secret, 16 in flight', 'KV: writes, 16 at once'),
     ('kv-requests', 'write a new secret, 256 in flight', 'KV: writes, 256 at once'),
 ]
-RATES, UTILISATION, DAY_S = (100, 10000, 100000), 0.5, 86400
+RATES, UTILISATION, DAY_S = (100, 10000), 0.5, 86400
 Medians = dict[tuple[str, str, str], float]  # by row, workload and the first word of the contender
 
 
@@ -55,7 +55,7 @@ def sizing(medians: Medians) -> list[list[str]]:
 
 
 def write(medians: Medians) -> None:
-    for name, compute in ('README.md', headlines), ('docs/guides/deployment.md', sizing):
+    for name, compute in ('README.md', headlines), ('docs/guides/sizing.md', sizing):
         try:
             head, *body = compute(medians)
         except KeyError as missing:

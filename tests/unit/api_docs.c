@@ -421,9 +421,9 @@ static void limits(struct pl_wr *w)
               "[openapi.json](openapi.json) has the size of every message field.\n"
               "`pleiad status` warns when a team has used four fifths of its room for members, "
               "groups, passkeys, policies, builds,\nlogins, waiting requests, keys or secrets. "
-              "The deployment guide explains how to\n"
-              "[size the hosts](guides/deployment.md#size-the-hosts), and how to\n"
-              "[go beyond one constellation](guides/deployment.md#go-beyond-one-constellation).\n");
+              "The sizing guide explains how to\n"
+              "[size the hosts](guides/sizing.md#size-the-hosts), and how to\n"
+              "[go beyond one constellation](guides/sizing.md#go-beyond-one-constellation).\n");
 #define GROUP(heading)                                                                             \
     pl_wr_str(w, "\n## " heading "\n\n| What | At most | Remark |\n|---|--:|---|\n");
 #define COUNT(what, value, remark)   limit(w, what, value, counts, remark);

@@ -1,5 +1,5 @@
-// docs/guides/consent-with-a-passkey.md in Chromium, on the reference deployment. With the argument `sealed`, its vaults
-// are sealed. TAP.
+// The passkey steps of docs/guides/keys-for-each-user.md in Chromium, on the reference deployment. With the argument
+// `sealed`, its vaults are sealed. TAP.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -9,15 +9,17 @@ import { click, launch, look, person, pleiad, see, signIn, startConsole, story }
 const sealed = process.argv[2] === 'sealed';
 const text = (path) => readFileSync(path, 'utf8');
 // There is no terminal here for Ben's `pleiad approve`, so his key signs with Ann's.
-const guide = text(new URL('consent-with-a-passkey.md', import.meta.url))
+const guide = text(new URL('keys-for-each-user.md', import.meta.url))
   .replaceAll(/\npleiad approve --dir (\S+)/g, ' --sign-with $1/identity.pem');
-const [offer, , create, upgrade, readWithV2] = [...guide.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]);
+const blocks = [...guide.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]);
+const [offer, create, upgrade, readWithV2] = ['dev up', 'dear diary', 'note.description', 'pleiad unwrap']
+  .map((words) => blocks.find((block) => block.includes(words)));
 const run = (block, user = 'alice') => execFileSync('bash', ['-ec', block.replaceAll('alice', user).replace('note.blob', `${user}.blob`)],
   { encoding: 'utf8', stdio: 'pipe', env: { ...process.env, PATH: `${dirname(process.env.PLEIAD)}:${process.env.PATH}` } });
 const note = (build, user) => run(readWithV2.replace('v2', build), user).trim();
 const measurement = (build) => JSON.parse(text(`${build}.profile`)).measurements.mrenclave[0];
 
-run(sealed ? offer.replace('--team', '--team --sealed') : offer);
+run(sealed ? offer : offer.replace(' --sealed', ''));
 const server = await startConsole(0, '--data-owners', 'data');
 const browser = await launch();
 const users = { alice: await person(browser), bob: await person(browser) };

@@ -13,7 +13,7 @@ trap '"$PLEIAD" dev down >/dev/null 2>&1; rm -rf "$work"' EXIT
 export PLEIAD_HOME=$work/home
 cd "$work"
 cp "$here"/package*.json "$here"/*.mjs "$here/forge.py" \
-    "$here/../../../examples/notes/policy-passkey.json" "$here/../../../docs/guides/consent-with-a-passkey.md" .
+    "$here/../../../examples/notes/policy-passkey.json" "$here/../../../docs/guides/keys-for-each-user.md" .
 npm ci --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
 (($#)) || set -- browser grants owners qr roster sealed shared team upgrade waiting
 for name; do
