@@ -23,25 +23,9 @@ ok "an unknown noun is a usage error" run 2 "$PLEIAD" nonsense
 ok "it is named" says 'unknown command nonsense'
 ok "a full standard output is an error" bash -c '! "$0" --help > /dev/full 2> /dev/null' "$PLEIAD"
 
-# The manual page of a noun must name every verb and every option that the table has.
-manual_is_whole() {
-    page=$man_dir/pleiad-$1.1
-    case "$1 $2" in "key allow" | "key disallow" | "key access") page=$man_dir/pleiad-key-access.1 ;; esac
-    [ -f "$page" ] || { echo "# no manual page $page"; return 1; }
-    [ "$page" = "${shown_page-}" ] || page_text=$(mandoc -Tutf8 "$page" | col -bx)
-    shown_page=$page
-    shift
-    for word in "$@"; do
-        [[ $page_text == *"$word"* ]] || { echo "# $page does not mention $word"; return 1; }
-    done
-}
-
 check_command() { # noun verb
     ok "$*: help" run 0 "$PLEIAD" "$@" --help
     ok "$*: help has an example that starts with the command" prints '^  pleiad '"$*|^  .*pleiad $*"
-    options=$(sed -n 's/^.*[ ]\(--[a-z0-9-]*\)[ ].*/\1/p' "$work/out" | grep -vxE -e '--(json|verbose|help)')
-    # shellcheck disable=SC2086
-    ok "$*: the manual page is whole" manual_is_whole "$1" "${2:-$1}" $options
     ok "$*: an unknown option is a usage error" run 2 "$PLEIAD" "$@" --no-such-option
     ok "$*: says so" says 'unknown option --no-such-option'
 }
@@ -54,7 +38,23 @@ for noun in $nouns; do
     for verb in $verbs; do check_command "$noun" "$verb"; done
 done
 
-for page in "$man_dir"/*.[138]; do
+compare_options=("$(dirname "$0")/man_options.py" "$PLEIAD")
+ok "the manual pages describe each command's options, and no others" run 0 "${compare_options[@]}" "$man_dir"
+cp -r "$man_dir" "$work/man"
+# Another verb of the page has each of the first two options.
+sed -i -e '/^\.Ss pleiad team remove/,/^\.Ss/{/^\.It Fl -group/d}' \
+    -e '/^\.Ss pleiad team resume/,/^\.Ss/s/^\.It Fl -keys/& , Fl -role/' \
+    -e 's/^\.It Fl -sign-with Ar KEY$/& , Fl -gone/' \
+    -e 's/^\.Ss pleiad team invite/&s/' "$work/man/pleiad-team.1"
+sed -i 's/^It takes the options of$/It resembles/' "$work/man/pleiad-luks.1"
+ok "pages that differ from the tables are refused" run 1 "${compare_options[@]}" "$work/man"
+ok "for an option that is not described" says 'does not describe --group of .pleiad team remove'
+ok "for one whose link is gone" says 'does not describe --kernel of .pleiad luks stage'
+ok "for an option that the verb lacks" says 'describes --role, which is no option of .pleiad team resume'
+ok "for one that no verb has" says 'pleiad-team.1 describes --gone, which is no option of its commands'
+ok "for a verb that does not exist" says 'describes .pleiad team invites., which does not exist'
+
+for page in "$man_dir"/*.[1-8]; do
     ok "mandoc finds nothing in $(basename "$page")" mandoc -Tlint -Wwarning "$page"
 done
 

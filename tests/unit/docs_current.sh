@@ -1,10 +1,10 @@
 #!/bin/sh
-# docs_current.sh API_DOCS POLICY_DOCS DOCS [write]: are the documents that are made from tables
-# current? `ninja docs` writes them.
-api=$1 policy=$2 docs=$3 write=${4:-}
+# docs_current.sh API_DOCS POLICY_DOCS PLEIAD DOCS [write]: are the documents that are made from
+# tables current? `ninja docs` writes them.
+api=$1 policy=$2 pleiad=$3 docs=$4 write=${5:-}
 new=$(mktemp)
-trap 'rm -f "$new"' EXIT
-echo 1..4
+pages=$(mktemp -d)
+trap 'rm -rf "$new" "$pages"' EXIT
 n=0
 bad=0
 check() { # FILE COMMAND...
@@ -25,4 +25,7 @@ check openapi.json "$api" openapi
 check openapi-registry.json "$api" registry
 check LIMITS.md "$api" limits
 check POLICY.md "$policy" "$docs/POLICY.md"
+"$(dirname "$0")/man_docs.py" "$pleiad" "$docs/man" "$pages" || bad=1
+for page in "$pages"/*; do check "man/${page##*/}" cat "$page"; done
+echo "1..$n"
 exit $bad

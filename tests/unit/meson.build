@@ -83,8 +83,8 @@ api_docs = executable('api_docs', 'api_docs.c',
   include_directories: test_inc, link_with: [lib_test] + core_libs, dependencies: crypto_deps)
 policy_docs = executable('policy_docs', 'policy_docs.c',
   include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps)
-docs_args = [files('docs_current.sh'), api_docs, policy_docs, meson.project_source_root() / 'docs']
-test('api_docs', find_program('sh'), args: docs_args, suite: ['unit', 'manual'], protocol: 'tap')
+docs_args = [files('docs_current.sh'), api_docs, policy_docs, pleiad, meson.project_source_root() / 'docs']
+test('api_docs', find_program('sh'), args: docs_args, suite: ['unit', 'manual', 'plain'], protocol: 'tap')
 run_target('docs', command: ['sh'] + docs_args + ['write'])
 test('nfc_table', find_program('check_nfc.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root() / 'core/base/json_jcs.c')

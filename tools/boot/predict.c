@@ -77,7 +77,7 @@ static int read_log(struct boot_prediction *p, const struct pl_tee_self *self, u
         return boot_refuse(p, "this boot",
                            "the kernel has no TPM event log, which GRUB's command linux loses "
                            "without Secure Boot; turn that on, or use linuxefi and initrdefi as "
-                           "pleiad-luks(1) describes, and reboot");
+                           "pleiad-unlock(8) describes, and reboot");
     boot_events_read(p, path);
     for (size_t i = 0; i < self->measurements && p->status < 0; i++) {
         const int pcr = pcr_of(&self->measurement[i]);

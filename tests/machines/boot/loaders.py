@@ -220,7 +220,7 @@ def shim():
 
 
 def without_secure_boot(name, options, settings="true"):
-    """The steps of pleiad-luks(1), and then a kernel update with early microcode."""
+    """The steps of pleiad-unlock(8), and then a kernel update with early microcode."""
     g = installed(r"sed -i 's/^\t\(linux\|initrd\)\t/\t\1efi\t/' /etc/grub.d/10_linux && "
                   f"{settings} && cp /new/*{OLD} /boot && grub-install {options} && update-grub")
     record(g, name + "-before", *[LOG] * (name == "modular"))
