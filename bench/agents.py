@@ -53,6 +53,8 @@ def idle(bench: Any) -> Row:
         for server in servers.values():
             use_each(server)  # The first encryption creates the key.
         deployment.require_custody(s.w, s.folder, 'idle-*', THRESHOLD)
+        time.sleep(IDLE_S)
+        use_each(servers['pleiad'])  # The agent reads each new record once.
         for _ in range(s.rounds):
             time.sleep(IDLE_S)
             for name, server in servers.items():

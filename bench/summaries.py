@@ -22,6 +22,7 @@ HEADLINES = [
     ('kv-requests', 'write a new secret, 16 in flight', 'KV: writes, 16 at once'),
     ('kv-requests', 'write a new secret, 256 in flight', 'KV: writes, 256 at once'),
 ]
+README_ROWS = 'day', 'typed-threshold-sign', 'agent-creation'  # and the replicas' signatures
 RATES, UTILISATION, DAY_S = (100, 10000), 0.5, 86400
 Medians = dict[tuple[str, str, str], float]  # by row, workload and the first word of the contender
 
@@ -33,6 +34,8 @@ def rounded(x: float, digits: int) -> str:
 def headlines(medians: Medians) -> list[list[str]]:
     lines = [['Operations per CPU-second', 'Pleiad', 'HashiCorp Vault', 'Ratio']]
     for row, workload, name in HEADLINES:
+        if row not in README_ROWS and workload != 'Ed25519 sign':
+            continue
         ours, theirs = medians[row, workload, 'pleiad'], medians[row, workload, 'Vault']
         lines.append([name, rounded(ours, 3), rounded(theirs, 3), rounded(ours / theirs, 2)])
     for column, contender in (1, 'pleiad'), (2, 'Vault'):
@@ -48,12 +51,14 @@ def sizing(medians: Medians) -> list[list[str]]:
     lines = [['Operations a second', *(f'{rate:,}' for rate in RATES)],
              ['**Cores of all servers together**', *('' for _ in RATES)]]
     lines += [[name, *(cores(rate / medians[row, workload, 'pleiad']) for rate in RATES)]
-              for row, workload, name in HEADLINES if '16 at once' not in name]
+              for row, workload, name in HEADLINES if '16 at once' not in name and 'without' not in name]
     for whose in 'a vault', 'the agent':
         mib = medians['agent-busy', f'memory of {whose}', 'pleiad']
         lines.append([f'**Memory of {whose}**', *(f'{rounded(mib, 2)} MiB' for _ in RATES)])
-    daily_gb = medians['growth-log', 'a use', 'pleiad'] * DAY_S / 1e9
-    return lines + [["**A vault's log for a day of uses**", *(f'{rounded(rate * daily_gb, 2)} GB' for rate in RATES)]]
+    for workload, name in ("the four vaults' logs", "All vaults' logs"), ('the archive', 'The audit archive'):
+        daily_gb = medians['growth-log', workload, 'pleiad'] * DAY_S / 1e9
+        lines.append([f'**{name} for a day of encryptions**', *(f'{rounded(rate * daily_gb, 2)} GB' for rate in RATES)])
+    return lines
 
 
 def write(medians: Medians) -> None:

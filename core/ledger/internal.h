@@ -33,7 +33,5 @@ PL_CHECKED pl_err pl_fold(struct pl_crypto *c, struct pl_hash *row, size_t n);
 PL_CHECKED pl_err pl_prove_growth_from(struct pl_crypto *c, struct pl_proof *out,
                                        const struct pl_tiles *t, const struct pl_frontier *old,
                                        uint64_t size);
-/* The time that a cosignature's line states, unverified; 0 if it is no such line. */
-uint64_t pl_cosignature_time(struct pl_span text);
 
 #endif

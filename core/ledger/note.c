@@ -1,4 +1,5 @@
 #include "ledger/internal.h"
+#include "ledger/witness.h"
 #include "crypto/signer.h"
 
 /* ---- lines ---------------------------------------------------------------------------------- */

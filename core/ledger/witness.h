@@ -94,6 +94,8 @@ PL_CHECKED pl_err pl_witness_recall(struct pl_witnessed *log, const struct pl_no
 /* The same without verifying the signature, for a page from storage that is authenticated. */
 PL_CHECKED pl_err pl_witness_recall_sealed(struct pl_witnessed *log, struct pl_span page);
 struct pl_span pl_witness_answer(struct pl_span page); /* the last line */
+/* The time that a cosignature's line states, unverified; 0 if it is no such line. */
+uint64_t pl_cosignature_time(struct pl_span text);
 enum { PL_WITNESS_PATH = 1 + 2 * PL_SHA256_BYTES + 11 };
 void pl_witness_path(char out[static PL_WITNESS_PATH + 1], const uint8_t id[static 32]);
 PL_CHECKED pl_err pl_witness_path_read(uint8_t out_id[static 32],

@@ -1,5 +1,4 @@
 #include "vault/cosign.h"
-#include "ledger/internal.h"
 
 pl_err pl_cosign_read(struct pl_cosign *x, struct pl_crypto *c, const struct pl_config *config,
                       const struct pl_note_key *self, struct pl_span body)
@@ -89,11 +88,13 @@ static pl_err sign_page(struct pl_wr *page, const struct pl_note_key *log,
 pl_err pl_cosign_complete(struct pl_wr *page, const struct pl_config *config,
                           const struct pl_cosigner *by)
 {
-    struct pl_span text = pl_wr_span(page), origin;
-    if (!pl_cosign_is_deferred(text, by->key))
+    struct pl_checkpoint checkpoint;
+    struct pl_note note;
+    if (!pl_cosign_is_deferred(pl_wr_span(page), by->key))
         return PL_OK;
-    PL_REQUIRE(pl_until(&text, &origin, '\n'), WITNESS_STATE);
-    const struct pl_note_key *log = config ? pl_config_log(config, origin) : NULL;
+    PL_TRY(pl_note_read(&note, pl_wr_span(page)));
+    PL_TRY(pl_checkpoint_read(&checkpoint, note.text));
+    const struct pl_note_key *log = config ? pl_config_log(config, checkpoint.origin) : NULL;
     const pl_err e = log ? sign_page(page, log, by) : PL_FAIL(NOTE_SIGNATURE);
     if (pl_err_code(e) != PL_E_NOTE_SIGNATURE)
         return e;
