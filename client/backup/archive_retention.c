@@ -4,6 +4,7 @@
 #include "client/vault_list/team.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 
 enum { DAY_S = 24 * 3600 };
 
@@ -15,7 +16,8 @@ struct pruning {
 };
 
 /* Counts the oldest files up to the last expired one, whose head it returns. A file from the future
- * was dated by a wrong clock, and goes when a later one does. */
+ * was dated by a wrong clock, and goes when a later one does. The date in a head may come from a
+ * vault's host, so the file must also have been written that long ago. */
 static pl_err find_expired(size_t *out_n, struct pl_archive_segment_head *out_newest,
                            const struct pruning *p, const struct pl_archive_segments *all)
 {
@@ -27,7 +29,10 @@ static pl_err find_expired(size_t *out_n, struct pl_archive_segment_head *out_ne
             return pl_hsm_explain(e, "the age of %s is unknown; move it away", s.path);
         if (s.head.until_s > p->now_s + DAY_S)
             continue;
-        if (s.head.until_s >= p->before_s)
+        struct stat file;
+        if (stat(s.path, &file) != 0)
+            return pl_hsm_explain(pl_file_err(errno), "%s", s.path);
+        if (s.head.until_s >= p->before_s || file.st_mtime >= p->before_s)
             break;
         *out_n = i + 1;
         *out_newest = s.head;

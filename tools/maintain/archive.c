@@ -76,10 +76,12 @@ static pl_err connect_auditor(struct maintainer *m)
     return PL_OK;
 }
 
-static pl_err prepare_folder(const struct maintainer *m)
+static pl_err prepare_folder(struct maintainer *m)
 {
     const char *folder = m->archive.folder;
     struct stat own, backups;
+    if (m->folder)
+        maintain_measure_room(m);
     if ((mkdir(folder, 0700) != 0 && errno != EEXIST) || stat(folder, &own) != 0)
         return pl_hsm_explain(pl_file_err(errno), "%s", folder);
     if (m->room.is_known && m->room.backups < RESERVED_BACKUPS && stat(m->folder, &backups) == 0 &&
@@ -138,15 +140,16 @@ static void report_vault(struct maintainer *m, const struct pl_place *vault, pl_
 /* Takes a file from each vault in turn, until none has a backlog or the time is up. With --once it
  * goes on until it has all that was logged before, and so may have to wait for a checkpoint.
  * A vault that fails does not hold up the others. The status reports one that is down. */
-static bool follow_vaults(struct pl_departures *answers, struct maintainer *m)
+static pl_err follow_vaults(bool *out_whole, struct pl_departures *answers, struct maintainer *m)
 {
     struct archive *a = &m->archive;
     struct following all[PL_VAULTS_MAX] = {0};
     const int64_t until_ms = pl_clock_mono_ms() + TURN_MS;
     const struct pl_place *vault;
-    for (bool is_whole = true;;) {
+    for (*out_whole = true;;) {
         bool is_done = true;
         a->is_behind = false;
+        PL_TRY(prepare_folder(m));
         for (size_t i = 0; (vault = pl_hsm_vault_at(a->hsm, i)); i++) {
             struct following *f = &all[i];
             if (f->is_done || !serves(m, vault->vault_id))
@@ -154,14 +157,14 @@ static bool follow_vaults(struct pl_departures *answers, struct maintainer *m)
             const pl_err why = extend(answers, m, i, f);
             if (why != PL_OK) {
                 report_vault(m, vault, why);
-                is_whole = false;
+                *out_whole = false;
                 f->is_done = true;
             }
             is_done &= f->is_done;
             a->is_behind |= !f->is_done && f->has_more;
         }
         if (is_done || (!tool_flag(m->t, "once") && pl_clock_mono_ms() > until_ms))
-            return is_whole;
+            return PL_OK;
         if (!a->is_behind)
             (void)poll(NULL, 0, POLL_MS);
     }
@@ -207,11 +210,9 @@ bool maintain_archive(struct maintainer *m)
     pl_err e = connect_auditor(m);
     if (e == PL_OK) {
         is_whole = prune(m);
-        e = prepare_folder(m);
-    }
-    if (e == PL_OK) {
-        const bool has_followed = follow_vaults(&answers, m);
-        a->has_caught_up = has_followed && !a->is_behind;
+        bool has_followed;
+        e = follow_vaults(&has_followed, &answers, m);
+        a->has_caught_up = e == PL_OK && has_followed && !a->is_behind;
         is_whole &= has_followed;
     }
     if (e == PL_OK && !m->now.awaiting_restore)

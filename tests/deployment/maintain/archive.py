@@ -223,9 +223,11 @@ def retention(team):
         return {(line['vault_id'], line['problem']): line['state']
                 for line in history(team, '--all', '--archive', folder, *options)[1]}
 
-    def date(file, seconds):
+    def date(file, seconds, is_that_old=True):
         Path(file).write_text(changed_line(Path(file).read_text(), 0,
                                            until=time.strftime('%FT%TZ', time.gmtime(time.time() + seconds))))
+        if is_that_old:
+            os.utime(file, (time.time() + seconds,) * 2)
 
     done = team.at('maintainer', 'maintain', '--keep-archive-days=1')
     ok('the option needs an archive', done.returncode == 2 and 'needs --archive' in done.stderr, said(done))
@@ -266,8 +268,12 @@ def retention(team):
     control.end_faults()
     ok("a file stays that has expired only by the maintainer's clock",
        'removed' not in told and head(f'archive/{vault}/removed.json')['next'] == head(file)['from'], told)
-    file = files(vault)[-1]
-    position = head(file)['next']
+    before = files(vault)
+    for each in before:
+        date(each, -2 * DAY_S, is_that_old=False)
+    ok("a new file stays that a vault's slow clock has dated",
+       'removed' not in works('the maintainer succeeds', expire(1)) and set(before) <= set(files(vault)), files(vault))
+    position = head(files(vault)[-1])['next']
     for each in files(vault):
         date(each, -2 * DAY_S)
     works("it removes even a vault's last file", expire(1))
