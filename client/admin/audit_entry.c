@@ -53,7 +53,7 @@ static pl_err read_payload(struct pl_entry_said *out, const uint8_t handle[stati
 static int64_t time_of(const struct pl_entry_said *said)
 {
     const struct pl_interval t = said->now;
-    if (t.earliest_s <= 0 || t.latest_s == INT64_MAX)
+    if (t.earliest_s <= 0 || t.latest_s == INT64_MAX || t.latest_s < t.earliest_s)
         return 0;
     return t.earliest_s + (t.latest_s - t.earliest_s) / 2;
 }
@@ -66,6 +66,12 @@ pl_err pl_entry_check_chained(int64_t *out_when_s, uint8_t out_handle[static PL_
     pl_entry_read_handle(out_handle, &bare);
     PL_TRY(read_payload(&said, out_handle, &bare));
     *out_when_s = time_of(&said);
+    /* A reader gets the entry as a message, so one beyond its bounds must not reach the archive. */
+    struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
+    struct pl_described_entry described;
+    pl_entry_describe(&described, entry->index, &said);
+    described.m.payload = pl_span_sub(entry->payload, 0, 2);
+    PL_REQUIRE(pl_api_write_key_log_entry(&json, &described.m) == PL_OK, VAULT_ANSWER);
     return PL_OK;
 }
 

@@ -92,6 +92,8 @@ void pl_recent_put(struct pl_recent *r, const uint8_t key[static PL_RECENT_KEY_B
     while (r->bytes > r->most_bytes)
         drop(r, TAILQ_FIRST(&r->by_use));
     pthread_mutex_unlock(&r->lock);
+    if (e)
+        pl_wipe(e->bytes, e->n);
     free(e);
 }
 

@@ -71,8 +71,8 @@ static void read_entry(struct pl_span in)
     const struct pl_chained_entry chained = {.payload = m.payload};
     int64_t when_s;
     if (pl_entry_check_chained(&when_s, admin.info.vault[0].handle, &chained) == PL_OK)
-        FUZZ_CHECK(pl_err_code(pl_entry_deliver_chained(&admin, &chained, "receipt", check_text,
-                                                        NULL)) != PL_E_BUG);
+        FUZZ_CHECK(pl_entry_deliver_chained(&admin, &chained, "receipt", check_text, NULL) ==
+                   PL_OK);
 }
 
 /* ---- A team's records ------------------------------------------------------------------------ */
