@@ -49,6 +49,7 @@ MAIN = [
     ('growth-log', 'an encryption', 'Disk for one encryption, with the archive'),
     ('cold-start', 'recover', 'A new process recovers a disk key'),
 ]
+WIDE = {'distance'}  # rows whose figures get a column each
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
 SECTIONS = {
     'Using keys': r'typed-',
@@ -188,20 +189,34 @@ def machine(compiler):
     return lines + [', '.join(shown.stdout.split('\n')[:-1])]
 
 
+def wide_table(values: list) -> str:
+    """For workloads that are named `CASE: FIGURE`. It has a line for each case, and a column for each kind of figure."""
+    cells: dict[str, dict[str, str]] = collections.defaultdict(dict)
+    for (workload, unit), (ours, *others) in grouped(values).items():
+        case, kind = workload.split(': ')
+        cells[case][f'{kind.capitalize()} ({UNITS.get(unit, unit)})'] = ' / '.join(number(v[3]) for v in (ours, *others))
+    columns = list(next(iter(cells.values())))
+    lines = [['Pleiad / Vault', *columns], ['---', *('--:' for _ in columns)],
+             *([case, *(row.get(column, '') for column in columns)] for case, row in cells.items())]
+    return '\n'.join('| ' + ' | '.join(line) + ' |' for line in lines)
+
+
 def section(heading: str, rows: dict, methods: dict[str, str]) -> str:
     """One table, in which each row's figures follow its title, and then the rows' methods."""
-    lines, how = [], []
+    lines, wide, how = [], [], []
     for key, (facts, values) in rows.items():
         if section_of(key) != heading:
             continue
         above = [workload for row, workload, _ in MAIN if row == key]
         figures = list(lines_of([v for v in values if v[0] not in above]))
         title = facts['title'][0].removesuffix(', on the reference deployment')
-        if figures:
+        if key in WIDE:
+            wide += [f'**{title}** (`{key}`)', wide_table(values)]
+        elif figures:
             lines += [[f'**{title}** (`{key}`)', '', ''], *figures]
         how.append(textwrap.fill(f'* `{key}`: {methods[key]}', 120, subsequent_indent='  ',
                                  break_on_hyphens=False, break_long_words=False))
-    return '\n\n'.join(filter(None, [f'## {heading}', layout(lines), '\n'.join(how)]))
+    return '\n\n'.join(filter(None, [f'## {heading}', *wide, layout(lines), '\n'.join(how)]))
 
 
 def write(rows, published):
