@@ -88,6 +88,7 @@ struct pl_custody_order {
     bool displaces;     /* see pl_sync_displace() */
     bool restricts;     /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
     bool unread;        /* with `lazy`: the record is not pulled, since the caller does that */
+    bool rereads;       /* with `lazy`: it is pulled even if the run has synced the folder */
     bool concludes;     /* the caller does not need it after pl_custody_settle() */
     bool pending;       /* the descriptor is still DESCRIPTOR.pending */
     bool only_versions; /* of a typed key, which are the concern of its holders alone */

@@ -249,6 +249,15 @@ pl_err pl_job_settle(struct job *j, const struct pl_custody_order *order)
     }
 }
 
+/* Only a read of the record shows where a pin can be added. The inventory does not check the pins
+ * of copies that are hidden from the caller. */
+static bool may_lack_pin(const struct job *j)
+{
+    const struct pl_health_entry *e = j->item;
+    return e && !e->key.is_path && (e->key.unpinned || e->partly_pinned || e->hidden) &&
+           !awaits_restore(j->repair);
+}
+
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
@@ -263,6 +272,7 @@ static pl_err repair_key(struct job *j, const char *key)
                                                dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
                                            .goals = all ? goals : PL_GOAL_POLICY,
                                            .lazy = true,
+                                           .rereads = may_lack_pin(j),
                                            .concludes = true,
                                            .searches = all,
                                            .rebuilds = j->repair->maintains,

@@ -88,7 +88,8 @@ def unpinned_move(team):
     ok('and the console', answer.get('code') == 'APPROVAL_REFUSED' and 'the name `mover`' in str(answer), answer)
     text, signed = sign('removal.json', '--force')
     ok('--force overrides that', signed and 'the name `mover`' in text, text)
-    team.at('ben', 'repair', '--all')
+    done = team.at('ben', 'repair', '--all')
+    ok('a repair pins the key at its new holder', not advice(team, 'mover: the name is'), said(done))
     for request in 'removal.json', 'requests':
         text, signed = sign(request)
         ok(f'after a repair, {request} is signed', signed, text)
