@@ -192,8 +192,8 @@ pl_err request_check_signable(struct console *c, const char *id,
     if (is_roster_request(request) && roster_lists_new_tpm(request))
         return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                               ROSTER_NEW_TPM "; download it, and run `pleiad approve FILE`");
-    PL_TRY(approval_check_overtaken(c, request, assertion));
-    return approval_check_pins(c, request);
+    PL_TRY(approval_check_pins(c, request));
+    return approval_check_overtaken(c, request, assertion);
 }
 
 /* The summary of a request for a roster names the later restrictions that it ends. */
