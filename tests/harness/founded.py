@@ -66,8 +66,8 @@ def run(who, script):
     return screen
 
 
-def blocks(guide, section):
-    with open(f'{ROOT}/docs/guides/{guide}.md') as f:
+def blocks(guide, section, tree=ROOT):
+    with open(f'{tree}/docs/guides/{guide}.md') as f:
         text = re.search(rf'^## {section}\n(.*?)(^## |\Z)', f.read(), re.M | re.S)[1]
     return re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)
 
@@ -76,6 +76,11 @@ def steps(*texts):
     """Who runs each command, according to its comment, and the command."""
     lines = re.findall(r'^((?:.*\\\n)*.*)\n', ''.join(texts), re.M)
     return [(line.rpartition('# ')[2].removeprefix('root on '), line) for line in lines]
+
+
+def upgrade_steps():
+    """The steps() of each numbered section that UPGRADING.md has for release 0.4.0, by its number."""
+    return dict(enumerate(map(steps, blocks('../UPGRADING', 'From 0.4.0')), 1))
 
 
 def follow(commands):
@@ -94,14 +99,14 @@ def follow(commands):
     return screens
 
 
-def found():
-    """Returns the guide's commands as steps(), and what each printed."""
+def found(tree=ROOT):
+    """Returns the commands of that source tree's guide as steps(), and what each printed."""
     put('passphrase', 'a long passphrase\n', 0o600)
     os.environ['PLEIAD_PASSPHRASE_FILE'] = os.path.abspath('passphrase')
     for who in 'Ann', 'Ben', 'Cy':
         custodians[who] = Holder(who)
         os.makedirs(directory(who), exist_ok=True)
-    commands = steps(*blocks('deployment', 'Set up'))
+    commands = steps(*blocks('deployment', 'Set up', tree))
     screens = follow(commands)
     for who in 'Ben', 'Cy':
         os.symlink(directory(who) + '/.pleiad', who.lower())

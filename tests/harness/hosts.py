@@ -6,7 +6,7 @@ with a checked host key. The hosts have the programs, units and users as the pac
 
 Scripts take the place of APT and the firmware: a boot restarts the TPM and measures the host's file `image` into it.
 A host's files are in the folder that has its name. There, `etc`, `var`, `boot` and `home` are what their names say,
-`local` is /usr/local, `units` is /etc/systemd/system, and `state` is the vault's folder.
+`local` is /usr/local, `units` is /etc/systemd/system, and `state` is the vault's folder. `usr` has its changes to /usr.
 """
 import glob
 import os
@@ -131,13 +131,18 @@ def make_programs():
                       HOST_TPM=TPM, HOST_TPM_GROUP=str(TPM_GROUP))
 
 
-def make_packages(more_programs):
-    """The folder `packages` is laid over each host's /usr."""
+def packaged_files(tree, programs):
+    """Each of these programs and each packaged file of that source tree, after its folder below /usr."""
     files = [(folder, file) for folder, patterns in PACKAGED.items() for pattern in patterns
-             for file in glob.glob(f'{ROOT}/packaging/{pattern}')]
-    for program in os.environ['PLEIAD'], os.environ['VAULTD'], *more_programs:
+             for file in glob.glob(f'{tree}/packaging/{pattern}')]
+    for program in programs:
         files.append(('sbin' if program.endswith(('vaultd', 'registryd', 'witnessd')) else 'bin', program))
-    for folder, file in files:
+    return files
+
+
+def make_packages(more_programs, tree):
+    """The folder `packages` is laid over each host's /usr."""
+    for folder, file in packaged_files(tree, [os.environ['PLEIAD'], os.environ['VAULTD'], *more_programs]):
         os.makedirs('packages/' + folder, exist_ok=True)
         shutil.copy(file, 'packages/' + folder)
     for name in MASKED:
@@ -193,12 +198,12 @@ def make_host(number, host):
     must(f'chmod -R a+rX {host}/{{etc,local}}')
 
 
-def make_site(hosts, more_programs=()):
+def make_site(hosts, more_programs=(), tree=ROOT):
     """Makes these hosts in the current directory, with the packages installed and no vault yet.
 
-    They have `pleiad`, `pleiad-vaultd` and the programs at these further paths."""
+    They have `pleiad`, `pleiad-vaultd` and the programs at these further paths, and the units of that source tree."""
     make_programs()
-    make_packages(more_programs)
+    make_packages(more_programs, tree)
     make_etc(hosts)
     put('archive', '0')  # what the next installation or update boots
     must(f"mount --bind {os.path.abspath('etc')} /etc; ip link set lo up; ip link add lan type bridge;"

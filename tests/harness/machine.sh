@@ -14,7 +14,8 @@ boot() {
     mkdir -p root/{usr,etc,var,boot,run,proc,sys,dev,root,home} var/{log/journal,tmp,lib/pleiad-vaultd} etc/systemd/system
     mkdir -m 1777 root/tmp
     ln -s usr/{bin,sbin,lib,lib64} root
-    mount -t overlay -o "lowerdir=$SCENE/packages:/usr" usr root/usr
+    mkdir -p usr usr.work
+    mount -t overlay -o "lowerdir=$SCENE/packages:/usr,upperdir=usr,workdir=usr.work" usr root/usr
     mount --bind local root/usr/local
     for folder in etc var boot home; do mount --bind "$folder" "root/$folder"; done
     mount --bind units root/etc/systemd/system

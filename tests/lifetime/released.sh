@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
-# It also takes a team of that release, and one of 0.3.0, through the steps of docs/UPGRADING.md.
+# It also takes a team of that release, and one of each later release, through the steps of docs/UPGRADING.md.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c
@@ -19,6 +19,13 @@ build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.2.0 "
 
 build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.3.0 \
     "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad" build/gcc/tools/pleiad
+
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.4.0 \
+    "$(tests/lifetime/build_release.sh 05ffe1e8)/tools/pleiad" build/gcc/tools/pleiad
+
+ninja -C build/release-05ffe1e8/build/gcc daemons/vaultd/pleiad-vaultd > /dev/null
+ci/meson.py build gcc daemons/vaultd/pleiad-vaultd > /dev/null
+tests/deployment/hosts/upgrade.py build/release-05ffe1e8 build/gcc
 
 ci/meson.py build gcc examples/shop-v2 > /dev/null
 tests/deployment/builds/released_library.py "$(tests/lifetime/build_release.sh 56b98f55)" build/gcc

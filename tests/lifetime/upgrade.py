@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """A team of an earlier release, with every kind of thing, takes the steps of UPGRADING.md under load. TAP.
 
-    upgrade.py 0.2.0|0.3.0 RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
+    upgrade.py 0.2.0|0.3.0|0.4.0 RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
 """
 import copy
+import glob
 import json
 import os
+import shlex
 import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
@@ -15,9 +17,11 @@ OLD, NEW = map(os.path.realpath, sys.argv[2:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, read, refused, said, write  # noqa: E402
+from harness.reference import (AGENTS, Build, Failed, Host, end, ok, play, policy, read, refused, said,  # noqa: E402
+                               write)
 
 from by_hand import ByHand  # noqa: E402
+from harness.founded import upgrade_steps  # noqa: E402
 from harness.gnupg import Holder, keyring, stop_agents  # noqa: E402
 from user_model import Violation  # noqa: E402
 from operators import Operators  # noqa: E402
@@ -36,6 +40,7 @@ class Upgrade:
 
     `old` runs the released programs, and `team` is the same team with the new ones."""
     lasting_advice = ()  # what the status still notes after the last step
+    vaults_take_upgrade = False  # whether the release's vaults can serve an upgraded team
 
     def __init__(self, old, phase):
         for host in old.hosts:
@@ -101,7 +106,7 @@ class Upgrade:
 
     def restart_updated(self, host):
         """The host stays down until everything has been used without it."""
-        if sum(other.build != NEW_VAULT for other in self.team.hosts) == 1:
+        if not self.vaults_take_upgrade and sum(other.build != NEW_VAULT for other in self.team.hosts) == 1:
             refused('the upgrade names a vault that is not updated', self.team.at('cy', 'team', 'upgrade'),
                     host.endpoint + ' runs a release')
         process = host.process
@@ -125,6 +130,16 @@ class Upgrade:
         request = team.ask('ann', 'team', 'upgrade')
         ok(f'the command warns of "{warning}"', team.has_said(warning))
         self.phase.change(team.approve, 'ben', request)
+
+    def restart_agent(self, who, team):
+        """The other agent takes its calls meanwhile, as it would behind a load balancer."""
+        team.agents[who], = (team.agents[other] for other in AGENTS if other != who)
+        self.check(who + ' takes no calls')
+        team.restart_agent(who)
+
+    def update_agents(self):
+        for who in AGENTS:
+            self.restart_agent(who, self.team)
 
     def promote_application(self):
         """Its released build keeps its rights."""
@@ -187,6 +202,8 @@ class Upgrade:
         old = self.old
         done = old.at('ann', 'audit', 'read', '--key', 'ben-joint')
         ok('a released auditor verifies a log with holds', done.returncode == 0 and 'sign' in done.stdout, said(done))
+        if self.vaults_take_upgrade:
+            return
         profile = write('old.profile', old.does('ann', 'sim', 'measure', '--as', 'vault', '--', OLD_VAULT))
         done = self.team.at('ann', 'constellation', 'add', '--yes', Host(5).endpoint, '--build', profile, *old.quorum())
         ok('a released vault cannot join', done.returncode and 'cannot serve' in done.stderr, said(done))
@@ -213,6 +230,106 @@ class Upgrade:
         ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
 
 
+class From040(Upgrade):
+    """The team also has a suspended member, a waiting request and an audit archive. No call is repeated.
+
+    The administrators' commands come from the page. The simulated machines measure the vault's program, so step 2 takes
+    the page's form for SGX. tests/deployment/hosts/upgrade.py runs the commands for packages and services.
+
+    While one host is down, each of the other three needs both of its peers as witnesses. The KV writes of that time
+    therefore show that old and new vaults witness each other."""
+    lasting_advice = 'cards: deleted',
+    vaults_take_upgrade = True
+    AUDITED = 'ben-joint'
+
+    def __init__(self):
+        old = Operators()
+        super().__init__(old, Phase(excuses_stops=False))
+        self.page = upgrade_steps()
+        old.change_roster('ann', 'team', 'add', '--role', 'creator', 'eve=' + old.join('eve'))
+        old.does('ann', 'team', 'suspend', 'eve')
+        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'lent')
+        self.request = old.ask('ann', 'key', 'allow', '--key', 'lent', '--to', 'cy', '--op', 'sign')
+        self.maintainer = Service(old, *BACKUPS, *ARCHIVE)
+        self.await_backup()
+        self.await_archive(old)
+
+    def steps(self):
+        return (self.install, self.update_vaults, self.update_maintainer, self.upgrade_team, self.promote_application,
+                self.update_agents, self.finish, self.end_waiting)
+
+    def commands(self, step):
+        """Who runs each `pleiad` command of that step, and its arguments."""
+        return [(who.lower(), *shlex.split(line, comments=True)[1:])
+                for who, line in self.page[step] if line.startswith('pleiad ')]
+
+    def follow(self, step):
+        """The step ends with the status, for which the suspension is a problem."""
+        *commands, status = self.commands(step)
+        for command in commands:
+            self.team.does(*command)
+        done = self.team.at(*status)
+        ok(f'step {step}: all vaults serve, and the status has the suspension and the request',
+           all(text in done.stdout for text in ('4 of 4 serving', 'ann suspended eve', self.request)), said(done))
+
+    def install(self):
+        super().install()
+        self.follow(1)
+
+    def await_archive(self, team):
+        """Waits until the archive has a signature that is made now."""
+        def is_archived():
+            return max(map(os.path.getmtime, archive_files()), default=0) > os.path.getmtime('signature')
+        write('signature', os.fsencode(team.does('ben', 'sign', '--key', self.AUDITED, input='a message')))
+        ok('the maintainer adds to the archive', eventually(is_archived), self.maintainer.log())
+        self.maintainer.await_passes(2)
+        ok('and does not fail', self.maintainer.metric('maintain_failing', 'archive') == 0, self.maintainer.log())
+
+    def update_maintainer(self):
+        self.await_archive(self.old)  # The released maintainer also reads the updated vaults.
+        self.maintainer.kill()
+        self.released_archive = {name: read(name).partition('\n')[2] for name in archive_files()}
+        self.maintainer = Service(self.team, *BACKUPS, *ARCHIVE)
+        self.await_archive(self.team)
+
+    def upgrade_team(self):
+        team = self.team
+        ok('status asks for the upgrade', 'pleiad team upgrade' in team.at('ann', 'status').stdout)
+        asking, (colleague, *approving) = self.commands(4)
+        assert approving == ['approve']
+        self.phase.change(team.approve, colleague, team.ask(*asking))
+        ok('and then no longer does', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
+        team.does('agent2', 'key', 'create', '--type', 'aes256_gcm', '--name', 'cards', '--policy', policy('transit'))
+        team.does('agent2', 'key', 'delete', '--key', 'cards')
+        refused('a released agent no longer destroys a key at once',
+                self.old.at('agent2', 'key', 'destroy', '--key', 'cards', '--yes'), 'before its seven days are over')
+
+    def finish(self):
+        self.follow(6)
+
+    def end_waiting(self):
+        team, create = self.team, ('eve', 'key', 'create', '--type', 'ed25519', '--name', 'eves')
+        refused('the member is still suspended', team.at(*create), 'suspended')
+        refused('the waiting request has had no effect', team.at('cy', 'sign', '--key', 'lent', input='text'), 'DENIED')
+        team.approve('ben', self.request)
+        ok('a second signature completes it', team.does('cy', 'sign', '--key', 'lent', input='text'))
+        self.phase.change(team.change_roster, 'ann', 'team', 'resume', 'eve')
+        done = team.at(*create)
+        ok('the quorum ends the suspension', done.returncode == 0, said(done))
+
+    def check_released_programs(self):
+        super().check_released_programs()
+        self.check_archive()
+
+    def check_archive(self):
+        team, command = self.team, ('ann', 'audit', 'read', '--key', self.AUDITED, '--archive', 'archive')
+        changed = [name for name, text in self.released_archive.items() if text not in read(name)]
+        ok("the archive has kept the release's entries", self.released_archive and not changed, *changed)
+        ok('and continues with chained receipts', any('"chained"' in read(name) for name in archive_files()))
+        done = team.at(*command)
+        ok('old and new entries verify together', done.returncode == 0 and '[GAP]' not in done.stderr, said(done))
+
+
 class From030(Upgrade):
     """Keys are created and secrets are written throughout, and no call is repeated."""
 
@@ -236,16 +353,6 @@ class From030(Upgrade):
     def reinstall_maintainer(self):
         self.maintainer.kill()
         self.install_maintainer()
-
-    def restart_agent(self, who, team):
-        """The other agent takes its calls meanwhile, as it would behind a load balancer."""
-        team.agents[who], = (team.agents[other] for other in AGENTS if other != who)
-        self.check(who + ' takes no calls')
-        team.restart_agent(who)
-
-    def update_agents(self):
-        for who in AGENTS:
-            self.restart_agent(who, self.team)
 
     def suspend_member(self):
         """One agent goes back to the release, which must also work with a hold."""
@@ -353,6 +460,10 @@ class From020(Upgrade):
         super().repair()
 
 
+def archive_files():
+    return glob.glob('archive/*/*.jsonl')
+
+
 def works(uses):
     """Returns the verdict, and any reason."""
     try:
@@ -406,7 +517,7 @@ def missed_freeze(old, team):
 
 
 def test():
-    upgrade = {'0.2.0': From020, '0.3.0': From030}[RELEASE]()
+    upgrade = {'0.2.0': From020, '0.3.0': From030, '0.4.0': From040}[RELEASE]()
     upgrade.run()
     upgrade.old.stop()
 

@@ -20,10 +20,11 @@ def expect(found, wanted):
 class Phase:
     """What the callers do at present, besides their uses."""
 
-    def __init__(self, creates=True, repeats=False):
+    def __init__(self, creates=True, repeats=False, excuses_stops=True):
         self.busy = False  # Otherwise they pause for longer, and write and create only once in each step.
         self.writes = self.creates = creates  # KV secrets, and keys
         self.repeats = repeats  # whether a released program may repeat a creation that a change overtakes
+        self.excuses_stops = excuses_stops  # whether it may fail to create a key at the moment when a vault stops
         self.recovers = True
         self.settled = threading.Event()  # clear during the upgrade or a change of administrators
         self.settled.set()
@@ -78,12 +79,12 @@ class Caller(threading.Thread):
         self.use()
 
     def create_once(self):
-        """UPGRADING.md says that a released program may fail to create a key at the moment when a vault stops."""
+        """UPGRADING.md says that a program before 0.4.0 may fail to create a key at the moment when a vault stops."""
         stops = self.phase.stops
         try:
             self.create(str(self.rounds))
         except Failed:
-            if not self.is_released or (stops == self.phase.stops and stops % 2 == 0):
+            if not (self.phase.excuses_stops and self.is_released) or (stops == self.phase.stops and stops % 2 == 0):
                 raise
             self.cut_short += 1
 
