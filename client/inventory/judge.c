@@ -46,12 +46,26 @@ static bool needs_change(const struct pl_health_entry *e)
     return e->unfinished || e->undone || (e->key.threshold && e->key.repairable);
 }
 
+/* A creator's deletion leaves no wanted state, so only the copies show it. A silent vault is no
+ * sign that the deletion has missed it. The item has not ended, though, until that vault has
+ * answered. */
+static bool seems_deleted(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    PL_EACH_HOLDER(c, e)
+        if (c->presence > PL_SILENT || (c->presence == PL_SILENT && c->vault->error == PL_OK))
+            return false;
+    return t.deleted > 0 && t.deleted >= t.possible;
+}
+
 static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct pl_health_entry *e,
                                        const struct pl_tally *t)
 {
     /* A deleted copy can be restored for a while, but no removal may rely on that. */
     if (t->possible + (t->affected ? 0 : t->deleted) < e->need.to_survive)
         return PL_VERDICT_LOST;
+    if (seems_deleted(e))
+        return PL_VERDICT_SUSPENDED;
     if (t->suspended && !t->active)
         return t->possible < e->total || needs_change(e) ? PL_VERDICT_DEGRADED
                                                          : PL_VERDICT_SUSPENDED;
@@ -106,7 +120,7 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
 bool pl_inventory_is_deleted(const struct pl_key_health *item)
 {
     PL_EACH_PART(e, (const struct pl_health_entry *)item)
-        if (e->ended || (e->kv_key && e->kv_key->ended))
+        if (e->ended || seems_deleted(e) || (e->kv_key && e->kv_key->ended))
             return true;
     return false;
 }

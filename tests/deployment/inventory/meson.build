@@ -1,7 +1,7 @@
 # What status, drill and repair say of the inventory.
 overwrite_record = executable('overwrite_record', 'overwrite_record.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: core_libs)
-foreach name, suites : {'status': [], 'records': [], 'unfinished': ['plain'],
+foreach name, suites : {'status': [], 'records': [], 'deleted': [], 'unfinished': ['plain'],
                         'resumed_split': ['plain']}
   test('inventory_' + name, simulated, args: files(name + '.py'), suite: ['e2e'] + suites, protocol: 'tap',
     timeout: 300, env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},

@@ -1,0 +1,31 @@
+#!/usr/bin/python3
+"""What the status says of keys that their creator has deleted, while a vault is down."""
+from harness.reference import Reference, constellation, end, ok, play, policy
+
+
+def verdicts(team):
+    return {item['name']: item['verdict'] for item in team.status()['items']}
+
+
+def is_called_partial(team):
+    return any('only some of its vaults' in piece['text'] for piece in team.status()['advice'])
+
+
+def test():
+    team = Reference()
+    for name, kind in ('shared', 'ed25519'), ('whole', 'p256'), ('missed', 'p256'):
+        team.does('agent1', 'key', 'create', '--type', kind, '--name', name, '--policy', policy('transit'))
+    for name in 'shared', 'whole':
+        team.does('agent1', 'key', 'delete', '--key', name, '--yes')
+    whole, missed = (set(constellation.holders(name, team.folder('agent1'))) for name in ('whole', 'missed'))
+    constellation.stop(min(whole & missed))
+    ok('a stopped vault does not make complete deletions look partial',
+       verdicts(team) == {'shared': 'suspended', 'whole': 'suspended', 'missed': 'degraded'} and
+       not is_called_partial(team), team.status())
+    ok('a deletion that misses the vault fails', team.at('agent1', 'key', 'delete', '--key', 'missed', '--yes').returncode)
+    team.does('ann', 'dev', 'up')
+    ok('and is reported once that vault shows its copy', is_called_partial(team) and
+       verdicts(team)['missed'] != 'suspended', team.status())
+
+
+play(test, end)
