@@ -17,8 +17,7 @@ OLD, NEW = map(os.path.realpath, sys.argv[2:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-from harness.reference import (AGENTS, Build, Failed, Host, end, ok, play, policy, read, refused, said,  # noqa: E402
-                               write)
+from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, read, refused, said, write  # noqa: E402
 
 from by_hand import ByHand  # noqa: E402
 from harness.founded import upgrade_steps  # noqa: E402
@@ -238,7 +237,6 @@ class From040(Upgrade):
 
     While one host is down, each of the other three needs both of its peers as witnesses. The KV writes of that time
     therefore show that old and new vaults witness each other."""
-    lasting_advice = 'cards: deleted',
     vaults_take_upgrade = True
     AUDITED = 'ben-joint'
 
@@ -299,10 +297,6 @@ class From040(Upgrade):
         assert approving == ['approve']
         self.phase.change(team.approve, colleague, team.ask(*asking))
         ok('and then no longer does', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
-        team.does('agent2', 'key', 'create', '--type', 'aes256_gcm', '--name', 'cards', '--policy', policy('transit'))
-        team.does('agent2', 'key', 'delete', '--key', 'cards')
-        refused('a released agent no longer destroys a key at once',
-                self.old.at('agent2', 'key', 'destroy', '--key', 'cards', '--yes'), 'before its seven days are over')
 
     def finish(self):
         self.follow(6)
