@@ -1,7 +1,8 @@
 /* A vault that treats a repair as release 0.3.0 does while its directory has the file `older`: it
  * has no features, refuses the newer members of requests, and lets only a key's creator activate
  * it. While the directory also has `older.busy`, it serves no policy, and with `older.mute` it
- * lists no records. With `older.fading`, it gives its status only once more. */
+ * lists no records. With `older.fading`, it gives its status only once more. With
+ * `older.routeless`, it lacks GET /v1/team/changes. */
 #include "api/api.h"
 #include "vault/internal.h"
 
@@ -60,6 +61,7 @@ pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
     PL_REQUIRE(kind != PL_API_status || statuses <= 1, NO_MEMORY);
     PL_REQUIRE(kind != PL_API_policy || !has_marker(".busy"), LOG_FULL);
     PL_REQUIRE(kind != PL_API_record_page || !has_marker(".mute"), NO_MEMORY);
+    PL_REQUIRE(kind != PL_API_changes || !has_marker(".routeless"), NO_ROUTE);
     return __real_pl_api_write(kind, w, m);
 }
 

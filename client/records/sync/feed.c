@@ -19,7 +19,10 @@ enum { BUCKETS = 1 << 14 };
 struct positions {
     uint8_t roster[32];
     uint64_t answered;
-    uint64_t starts[PL_VAULTS_MAX], cursor[PL_VAULTS_MAX];
+    uint64_t cursor[PL_VAULTS_MAX];
+    /* From the evidence for each vault's TLS key, which it generates at every start. Its count of
+     * starts would not do, because an old disk sets that back. */
+    uint8_t process[PL_VAULTS_MAX][PL_REPORT_DATA_BYTES];
 };
 
 struct pl_record_feed {
@@ -44,8 +47,9 @@ static size_t bucket_of(const char *name) { return pl_register_name_hash(name) %
 
 /* A vault that refuses this question might still answer a read, so only a silent one may be left
  * out. */
-static pl_err take_position(struct positions *out, size_t vault, const struct pl_hsm_result *answer)
+static pl_err take_position(struct positions *out, const struct pl_round *round, size_t vault)
 {
+    const struct pl_hsm_result *answer = round->answer[vault];
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_changes m;
     if (pl_code_is_silence(pl_err_code(answer->error)))
@@ -53,7 +57,7 @@ static pl_err take_position(struct positions *out, size_t vault, const struct pl
     PL_TRY(answer->error);
     PL_TRY(pl_parse(&memory, PL_API_changes, &m, pl_span(answer->bytes, answer->n)));
     out->answered |= UINT64_C(1) << vault;
-    out->starts[vault] = m.starts;
+    memcpy(out->process[vault], round->claims[vault].report_data, sizeof(*out->process));
     out->cursor[vault] = m.has_keys_changed ? m.keys_changed : m.changed;
     return PL_OK;
 }
@@ -61,7 +65,10 @@ static pl_err take_position(struct positions *out, size_t vault, const struct pl
 static pl_err ask_positions(struct positions *out, const struct pl_register *reg)
 {
     struct pl_place place[PL_VAULTS_MAX];
+    struct pl_claims *claims PL_CLEANUP(pl_heap_cleanup) = calloc(reg->n, sizeof(*claims));
+    PL_REQUIRE(claims, NO_MEMORY);
     struct pl_round round PL_CLEANUP(pl_round_free) = {.vaults = pl_first_vaults(reg->n),
+                                                       .claims = claims,
                                                        .path = "/v1/team/changes",
                                                        .deadline_ms = reg->deadline_ms};
     memcpy(out->roster, reg->by.roster, sizeof(out->roster));
@@ -69,7 +76,7 @@ static pl_err ask_positions(struct positions *out, const struct pl_register *reg
         place[i] = pl_register_place(reg, i);
     PL_TRY(pl_round_get(&round, reg->arg, place, reg->n));
     for (size_t i = 0; i < reg->n; i++)
-        PL_TRY(take_position(out, i, round.answer[i]));
+        PL_TRY(take_position(out, &round, i));
     PL_REQUIRE(pl_is_majority(out->answered, reg->n), RECORD_FEW);
     return PL_OK;
 }
@@ -78,9 +85,10 @@ static pl_err ask_positions(struct positions *out, const struct pl_register *reg
 static bool continues(const struct positions *now, const struct positions *before)
 {
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (now->starts[i] != before->starts[i] || now->cursor[i] < before->cursor[i])
+        if (now->cursor[i] < before->cursor[i])
             return false;
     return now->answered == before->answered &&
+           memcmp(now->process, before->process, sizeof(now->process)) == 0 &&
            memcmp(now->roster, before->roster, sizeof(now->roster)) == 0;
 }
 

@@ -6,6 +6,7 @@ import contextlib
 import fnmatch
 import json
 import os
+import subprocess
 import sys
 import time
 
@@ -13,7 +14,7 @@ from harness import simulator_control
 from harness.constellation import replace, stop, vaults
 from harness.killing import can_kill, kill
 from harness.parcel import Courier, copies
-from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
+from harness.reference import Reference, WithVaults, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
 
 IDLE_S, ROSTER_S = 6, 6
@@ -226,29 +227,51 @@ def idle_keys(team):
     points.check('and open the key once', lambda count: 1 <= count('send:*:GET:/v1/keys/*provenance') <= 3)
 
 
-def followed_keys(team):
-    (idle, points), other = counted_agent(team, 'agent1'), team.agent('agent2')
-    names = [f'plain-{number}' for number in range(16)]
-    for name in *names, 'rotated', 'limited', 'recreated':
-        create(idle, name)
-    create(idle, 'derived', derived=True)
+class Follower:
+    """An agent with enough keys in use to follow the changes, and another agent that makes those."""
 
-    def version(name, **more):
-        return idle.put('encrypt/' + name, plaintext=TEXT, **more)[1].get('key_version')
+    def __init__(self, team):
+        (self.idle, self.points), self.other = counted_agent(team, 'agent1'), team.agent('agent2')
+        self.names = [f'plain-{number}' for number in range(16)]
+        for name in *self.names, 'rotated':
+            create(self.idle, name)
 
-    def use_after_pause(event, checks_all):
+    def version(self, name, **more):
+        return self.idle.put('encrypt/' + name, plaintext=TEXT, **more)[1].get('key_version')
+
+    def use_after_pause(self, event, checks_all):
         """The first uses make the agent poll, so that the uses after this function find a recent answer."""
         time.sleep(IDLE_S)
-        points.reset()
-        ok(f'{event}, every key encrypts', all(map(version, names)))
-        half = len(names) * len(vaults()) // 2
-        points.check('and the agent checks their records' if checks_all else 'and the agent checks few records',
-                     lambda count: (count(READ) > half) == checks_all)
+        self.points.reset()
+        ok(f'{event}, every key encrypts', all(map(self.version, self.names)))
+        half = len(self.names) * len(vaults()) // 2
+        self.points.check('and the agent checks their records' if checks_all else 'and the agent checks few records',
+                          lambda count: (count(READ) > half) == checks_all)
 
-    def notices_rotation(event):
-        newest = other.put('keys/rotated/rotate')[1]['latest_version']
-        use_after_pause(event, checks_all=False)
-        return version('rotated') == newest
+    def notices_rotation(self, event, before=None, after=None, checks_all=False):
+        """The agent is idle while `before`, the rotation and `after` take place."""
+        if before:
+            before()
+        newest = self.other.put('keys/rotated/rotate')[1]['latest_version']
+        if after:
+            after()
+        self.use_after_pause(event, checks_all)
+        return self.version('rotated') == newest
+
+    def settle(self, *names):
+        """Afterwards the feed covers all the keys, including these."""
+        for _ in range(2):
+            time.sleep(IDLE_S)
+            assert all(map(self.version, [*self.names, 'rotated', *names]))
+
+
+def followed_keys(team):
+    follower = Follower(team)
+    idle, points, other = follower.idle, follower.points, follower.other
+    version, use_after_pause, notices_rotation = follower.version, follower.use_after_pause, follower.notices_rotation
+    for name in 'limited', 'recreated':
+        create(idle, name)
+    create(idle, 'derived', derived=True)
 
     use_after_pause('after their creation', checks_all=True)
     for name in 'rotated', 'limited', 'recreated', 'derived':
@@ -291,6 +314,61 @@ def followed_keys(team):
         use_after_pause('after ' + event, checks_all=True)
         version('rotated')
         ok('it still notices a rotation', notices_rotation('after the next pause'))
+
+
+def vault_folders(team):
+    return [f'{team.folder("ann")}/vault-{facts["number"]}' for facts in vaults().values()]
+
+
+def broken_feed(team):
+    """In each case, a vault's list since the agent's last poll would not show the change."""
+    follower = Follower(team)
+    other = follower.other
+
+    def create_keys(count):
+        for _ in range(count):
+            create(other, team.new_name('filler'), type='ecdsa-p256')
+
+    def notices(event, **steps):
+        follower.settle()
+        ok('it notices the rotation', follower.notices_rotation('after ' + event, checks_all=True, **steps))
+
+    notices('more than a page of changes', before=lambda: create_keys(70))
+
+    create(other, 'dropped')
+    other.put('keys/dropped/config', deletion_allowed=True)
+    ciphertext = other.put('encrypt/dropped', plaintext=TEXT)[1]['ciphertext']
+    follower.settle('dropped')
+    assert other.http('DELETE', '/v1/transit/keys/dropped')[0] == 204
+    for _ in range(2):
+        team.does('ann', 'repair', '--all')
+    follower.use_after_pause('after a record was dropped', checks_all=True)
+    status, response = follower.idle.put('decrypt/dropped', ciphertext=ciphertext)
+    ok('it notices the deletion', status == 400 and 'not found' in str(response), response)
+
+    notices('a vault was replaced', after=lambda: (replace(next(iter(vaults()))), team.does('ann', 'repair', '--all')))
+
+    def with_vaults_down(*command):
+        team.does('ann', 'dev', 'down')
+        subprocess.run(command, check=True)
+        team.does('ann', 'dev', 'up')
+
+    folders = vault_folders(team)
+    with_vaults_down('tar', '-cSPf', 'disks.tar', *folders)
+    create_keys(2)
+    # Each vault has then started as often as at the last poll, and its log has grown past the rotation again.
+    notices('all vaults were set back', after=lambda: create_keys(20),
+            before=lambda: with_vaults_down('tar', '--recursive-unlink', '-xpPf', 'disks.tar'))
+
+
+def older_feed(team):
+    follower, folder = Follower(team), vault_folders(team)[0]
+    write(folder + '/older', '')
+    follower.settle()
+    ok('it notices a rotation', follower.notices_rotation('beside a vault without features',
+                                                          before=lambda: put_secret(follower.other, 'unrelated')))
+    write(folder + '/older.routeless', '')
+    ok('it notices a rotation', follower.notices_rotation('beside a vault that refuses the poll', checks_all=True))
 
 
 # ---- Commands ----
@@ -431,7 +509,10 @@ def threads(team):
     ok('it ends cleanly', agent.stop())
 
 
-PARTS = {'listing': listing, 'idle_keys': idle_keys, 'followed_keys': followed_keys, 'commands': commands,
-         'repairs': repairs, 'threads': threads}
+def main(name):
+    parts = listing, idle_keys, followed_keys, broken_feed, older_feed, commands, repairs, threads
+    team = WithVaults(os.environ['OLDER_VAULTD']) if name == 'older_feed' else Reference()
+    {part.__name__: part for part in parts}[name](team)
 
-play(lambda: PARTS[sys.argv[1]](Reference()), end)
+
+play(lambda: main(sys.argv[1]), end)
