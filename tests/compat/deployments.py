@@ -9,8 +9,9 @@ The team's vaults witness each other. Ann and Ben administer it with a quorum of
 secret and created a Transit key. The reference deployment is such a team from `pleiad dev up --team`. It also has
 custodians and a backup, and its application has recorded the disk.
 
-The full deployment is a reference deployment that was once restored from a backup. It also has the formats that
-release 0.4.0 introduced, which full_deployment.py stores and uses.
+A full deployment is a reference deployment that also has the formats that its release introduced. For release 0.4.0,
+full_deployment.py stores and uses them, and that deployment was once restored from a backup. For release 0.5.0,
+formats_050.py does.
 """
 import glob
 import json
@@ -20,16 +21,20 @@ import subprocess
 import sys
 import time
 
+import formats_050
+import full_deployment
 from released import Commands, Folder, secret
-from full_deployment import FORMATS, check_archive, check_loss_report, restore_without_a_key
+from full_deployment import check_archive, check_loss_report, restore_without_a_key
 from harness.e2e_scene import ok, play, until, work
 from write_fixture import HEADER_BYTES, POLICY
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT, KIND = sys.argv[1:3]
-FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "3709ba69": "0.4.0", "05ffe1e8": "0.4.0"}
+FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "3709ba69": "0.4.0", "05ffe1e8": "0.4.0", "a4f3958b": "0.5.0"}
 ARCHIVE = os.path.join(HERE, FOLDERS[COMMIT], KIND + ".tar.gz")
 IS_TEAM, IS_REFERENCE, IS_FULL = KIND != "owner", KIND in ("reference", "full"), KIND == "full"
+FORMATS = {"05ffe1e8": full_deployment.FORMATS, "a4f3958b": formats_050.FORMATS}.get(COMMIT)
+WAS_RESTORED = COMMIT == "05ffe1e8"
 KEYS = {"signer": ("ed25519", "--replicas", "3"), "joint-signer": ("ed25519", "--threshold", "2"),
         "cipher": ("aes256_gcm", "--replicas", "3"), "joint-cipher": ("aes256_gcm", "--threshold", "2")}
 SIGNERS, CIPHERS = ("signer", "joint-signer"), ("cipher", "joint-cipher")
@@ -84,7 +89,7 @@ def write(c):
         found_team(c)
     else:
         c.must("dev", "up", *NO_MAINTAINER)
-    if IS_FULL:
+    if WAS_RESTORED:
         restore_without_a_key(c)
     for name, options in KEYS.items():
         c.must("key", "create", "--name", name, "--type", *options)
@@ -110,6 +115,8 @@ def write(c):
         c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
         c.must("team", "apply", "signed.json")
     pack_logs(c)
+    if FORMATS is formats_050.FORMATS:
+        formats_050.defer_pages(c)
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time()), **manifest}).encode())
     os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
@@ -165,14 +172,15 @@ def check_reference():
 
 
 def test():
-    if IS_FULL:
+    if WAS_RESTORED:
         check_archive(f)
     f.must("dev", "up", *NO_MAINTAINER, *QUORUM)  # the quorum accepts this build
     f.new_anchor()
     done = f.run("repair", "--all", "--json")
     ok("a repair finds nothing to do", done.returncode == 0 and not done.stdout, done)
-    if IS_FULL:
+    if WAS_RESTORED:
         check_loss_report(f)
+    if IS_FULL:
         for _, check in reversed(FORMATS):
             check(f)
     elif IS_REFERENCE:

@@ -23,6 +23,8 @@ compat_tests = {
                            'also': [pleiad_agent, pleiad_secret]},
   'compat_full_05ffe1e8': {'script': 'deployments.py', 'args': ['05ffe1e8', 'full'],
                            'also': [pleiad_agent, pleiad_secret]},
+  'compat_full_a4f3958b': {'script': 'deployments.py', 'args': ['a4f3958b', 'full'],
+                           'also': [pleiad_agent, pleiad_secret]},
   'compat_reference_b91f6dae': {'script': 'deployments.py', 'args': ['b91f6dae', 'reference'], 'direct': true,
                                 'also': [pleiad_agent, pleiad_secret]},
   'compat_reference_3709ba69': {'script': 'deployments.py', 'args': ['3709ba69', 'reference'], 'direct': true,

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Rounds for KV writes skip signatures and tiles, and still give what other rounds give."""
-import base64
 import glob
 import hashlib
 import itertools
@@ -8,11 +7,9 @@ import json
 import os
 import shutil
 
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
-
 from changing import main, restart
 from harness.reference import Failed, ok, run, until
+from harness.cosignatures import is_cosigned
 
 
 def write_secrets(team, agent):
@@ -20,17 +17,6 @@ def write_secrets(team, agent):
         status, response = agent.http('PUT', '/v1/secret/data/' + team.new_name('path'), json.dumps({'data': {'n': n}}))
         if status != 200:
             raise Failed(status, f'{response}\n{team.logs()}')
-
-
-def is_cosigned(page, witness_key):
-    text, lines = page.split('\n\n')
-    raw = base64.b64decode(lines.split()[-1])
-    key = Ed25519PublicKey.from_public_bytes(base64.b64decode(witness_key.split('+', 2)[2])[1:])
-    try:
-        key.verify(raw[12:], f'cosignature/v1\ntime {int.from_bytes(raw[4:12], "big")}\n{text}\n'.encode())
-    except InvalidSignature:
-        return False
-    return True
 
 
 def pages(team):
