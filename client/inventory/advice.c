@@ -269,9 +269,10 @@ static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
 static void advise_on_namesakes(struct advisor *a, const struct pl_health_entry *e,
                                 const struct pl_health_entry *next)
 {
+    if (!e->source || e->source != next->source || e->contest || next->contest)
+        return;
     const struct pl_tally one = pl_tally(e), other = pl_tally(next);
-    if (e->source && e->source == next->source && !e->contest && !next->contest &&
-        (one.active || one.suspended) && (other.active || other.suspended))
+    if ((one.active || one.suspended) && (other.active || other.suspended))
         advise(a, PL_HEALTH_DEGRADED, e->key.name,
                "the team's record gives this name to another key than the one in this folder, "
                "which still exists; find out who replaced it, and have the quorum delete the wrong "
