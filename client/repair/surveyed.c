@@ -77,8 +77,8 @@ static bool seems_healthy(const struct pl_health_entry *e)
     struct pl_problem problem;
     const bool is_typed = e->kind == PL_KIND_REPLICAS || e->key.threshold;
     return is_typed && e->key.holders && e->key.maker && !e->key.outside && !e->parts &&
-           !e->changing && !e->fresh && !e->unfinished && !e->key.repairable &&
-           !e->key.unpinned && !e->partly_pinned && !pl_problem_of(&problem, e);
+           !e->changing && !e->fresh && !e->unfinished && !e->key.repairable && !e->key.unpinned &&
+           !e->partly_pinned && !pl_problem_of(&problem, e);
 }
 
 static pl_err refuse_leftover(void *arg, const char *path, bool temporary)

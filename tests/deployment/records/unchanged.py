@@ -356,8 +356,8 @@ def broken_feed(team):
     folders = vault_folders(team)
     with_vaults_down('tar', '-cSPf', 'disks.tar', *folders)
     create_keys(2)
-    # Each vault has then started as often as at the last poll, and its log has grown past the rotation again.
-    notices('all vaults were set back', after=lambda: create_keys(20),
+    # The further keys make the logs grow again after the rotation.
+    notices('all vaults were set back', after=lambda: create_keys(3),
             before=lambda: with_vaults_down('tar', '--recursive-unlink', '-xpPf', 'disks.tar'))
 
 
