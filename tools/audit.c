@@ -179,6 +179,12 @@ static int run_receipt(struct tool *t)
     pl_err e = audit_open(&a, t);
     if (e == PL_OK)
         e = check_receipt(&a, &text, &r);
+    if (pl_err_code(e) == PL_E_TREE_PROOF && !tool_text(t, "salt")) {
+        tool_fail_as(t, a.what, e,
+                     "the receipt does not prove this entry without a salt; for a vault's entry, "
+                     "give --salt with the contents of its .salt file");
+        return tool_exit_for(e);
+    }
     if (e != PL_OK)
         return audit_fail(&a, e);
     const struct pl_checkpoint *k = &a.head.said;

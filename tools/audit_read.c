@@ -5,24 +5,22 @@
 #include "private/deletions.h"
 #include "tools/audit.h"
 #include "tools/audit/acts.h"
+#include "tools/audit/saved.h"
 #include "tools/audit_key.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracked.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum { COLUMNS = 8, JSON_MAX = 256 << 20 };
 
 struct reading {
     struct tool *t;
     struct audit_key *k;
-    char path[4096]; /* of --save, written last */
-    pl_err unsaved;  /* NULL: every file was written */
+    struct audit_saver saver;
     struct tool_table table;
     struct pl_wr json;
     bool any;                      /* an entry of this vault is in json */
@@ -66,65 +64,6 @@ static pl_err show(struct reading *r, const struct pl_audit_entry *m)
     return tool_table_flow(r->t, &r->table);
 }
 
-/* ---- --save ---------------------------------------------------------------------------------- */
-
-static pl_err save_one(struct reading *r, size_t vault, const char *name, struct pl_span bytes)
-{
-    int n = snprintf(r->path, sizeof(r->path), "%s/%.8s%s", tool_text(r->t, "save"),
-                     r->k->vault[vault].id, name);
-    const pl_err e = n > 0 && (size_t)n < sizeof(r->path)
-                         ? pl_file_write(r->path, bytes, 0600, PL_FILE_REPLACE)
-                         : PL_FAIL(FILE_SIZE);
-    r->unsaved = e == PL_OK ? NULL : e;
-    return e;
-}
-
-/* Creates the folder and its parents. */
-static pl_err make_folder(const char *folder)
-{
-    char path[4096];
-    struct stat st;
-    const size_t n = strlen(folder);
-    PL_REQUIRE(n < sizeof(path), FILE_SIZE);
-    for (size_t i = 1; i <= n; i++) {
-        if (folder[i] != '/' && folder[i] != '\0')
-            continue;
-        memcpy(path, folder, i);
-        path[i] = '\0';
-        if (stat(path, &st) != 0 && mkdir(path, 0700) != 0 && errno != EEXIST)
-            return pl_file_err(errno);
-    }
-    PL_REQUIRE(stat(folder, &st) == 0 && S_ISDIR(st.st_mode), FILE_KIND);
-    return PL_OK;
-}
-
-static pl_err save_policy(struct reading *r, size_t vault)
-{
-    uint8_t mem[512];
-    struct pl_wr w = pl_wr_fixed(mem, sizeof(mem));
-    pl_wr_str(&w, "log ");
-    pl_wr_str(&w, pl_audit_tell(r->k->reader, vault)->log_key);
-    pl_wr_str(&w, "\nquorum none\n");
-    return save_one(r, vault, ".policy", pl_wr_span(&w));
-}
-
-/* As `pleiad audit receipt` takes them. */
-static pl_err save(struct reading *r, const struct pl_audit_entry *m)
-{
-    char salt[2 * PL_SHA256_BYTES + 1], name[3][40];
-    static const char *const kind[] = {"entry", "salt", "tlog-proof"};
-    if (!tool_text(r->t, "save") || !m->receipt)
-        return PL_OK;
-    pl_hex(salt, pl_span(m->salt, PL_SHA256_BYTES));
-    const struct pl_span part[] = {tool_span(m->payload), pl_span_str(salt),
-                                   pl_span_str(m->receipt)};
-    for (size_t i = 0; i < 3; i++) {
-        snprintf(name[i], sizeof(name[i]), "-%" PRIu64 ".%s", m->index, kind[i]);
-        PL_TRY(save_one(r, m->vault, name[i], part[i]));
-    }
-    return save_policy(r, m->vault);
-}
-
 /* ---- all vaults ------------------------------------------------------------------------------ */
 
 static void put_member(struct pl_wr *w, const char *name, const char *text)
@@ -156,7 +95,9 @@ static void put_entry(struct pl_wr *w, const struct pl_audit_entry *m)
 static pl_err take(void *ctx, const struct pl_audit_entry *m)
 {
     struct reading *r = ctx;
-    PL_TRY(save(r, m));
+    const struct pl_audit_log log = {.vault_id = r->k->info->vault[m->vault].place.vault_id,
+                                     .key = pl_audit_tell(r->k->reader, m->vault)->log_key};
+    PL_TRY(audit_save(&r->saver, &log, m));
     if (!r->t->json)
         return tool_columns() ? keep(r, m) : show(r, m);
     pl_wr_str(&r->json, r->any ? "," : "");
@@ -185,8 +126,8 @@ static pl_err read_all(struct reading *r, struct audit_key *k)
             all = PL_FAIL(KEYS_SOME);
             r->events.silent_vaults += !has_left(&r->events, k->info->vault[i].place.vault_id);
         }
-        if (r->unsaved)
-            return r->unsaved;
+        if (r->saver.error)
+            return r->saver.error;
         pl_wr_str(&r->json, "]");
         const int64_t archived_s = pl_audit_tell(k->reader, i)->archived_s;
         if (archived_s) {
@@ -238,20 +179,23 @@ static int read_one(struct tool *t)
     static const char *const heads[COLUMNS] = {"VAULT", "INDEX", "WHEN",   "WHAT",
                                                "BY",    "RULE",  "PROVED", "REASON"};
     static struct audit_key k;
-    const char *folder = tool_text(t, "save");
+    const struct audit_saver saver = {.folder = tool_text(t, "save")};
     int code = audit_key_open(&k, t);
-    pl_err e = code < 0 && folder ? make_folder(folder) : PL_OK;
+    pl_err e = code < 0 ? audit_save_begin(&saver) : PL_OK;
     if (e != PL_OK)
-        code = tool_fail(t, folder, e);
+        code = tool_fail(t, saver.folder, e);
     if (code < 0) {
-        struct reading r = {
-            .t = t, .k = &k, .table = tool_table(COLUMNS, heads), .json = pl_wr_heap(JSON_MAX)};
+        struct reading r = {.t = t,
+                            .k = &k,
+                            .saver = saver,
+                            .table = tool_table(COLUMNS, heads),
+                            .json = pl_wr_heap(JSON_MAX)};
         e = read_all(&r, &k);
         if (k.info->generation)
             tool_note(t, "this history begins at the last reshare; --since or --all also reads the "
                          "shares that it retired");
-        code = r.unsaved ? tool_fail(t, r.path, e)
-                         : tool_job_done(t, &k.s.j, tool_text(t, "descriptor"), e);
+        code = r.saver.error ? tool_fail(t, r.saver.path, e)
+                             : tool_job_done(t, &k.s.j, tool_text(t, "descriptor"), e);
         pl_wr_free(&r.table.cells);
         pl_wr_free(&r.json);
         pl_audit_events_free(&r.events);

@@ -17,6 +17,7 @@ struct reading {
     const struct pl_archive_order *order;
     struct pl_place place;
     bool is_listed;
+    struct pl_audit_log log;             /* while a file is verified */
     struct pl_archive_segment_head last; /* of the last file that has verified; zeros: none has */
     struct pl_archive_segment_head removed; /* by the archive's retention; zeros: nothing was */
     int64_t shortened_s; /* when the vault's retention first removed a part of its log */
@@ -79,7 +80,7 @@ static bool take(void *arg, const struct pl_audit_entry *m)
     struct reading *r = arg;
     if (!r->shortened_s && strcmp(m->kind, "ARCHIVE") == 0)
         r->shortened_s = m->when_s;
-    r->fatal = r->order->each(r->order->arg, r->place.vault_id, m);
+    r->fatal = r->order->each(r->order->arg, &r->log, m);
     return r->fatal == PL_OK;
 }
 
@@ -91,6 +92,8 @@ static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_arch
         return PL_OK;
     PL_TRY(pl_audit_open_vault(&reader, r->hsm, &r->place, NULL));
     PL_TRY(pl_audit_seek(reader, 0, s->head.from, 0, NULL));
+    r->log = (struct pl_audit_log){r->place.vault_id, reader->vault->position.log_key,
+                                   reader->vault->key_list};
     const pl_err e = pl_audit_replay(
         out_line, reader, pl_span(s->head.key_list, s->head.key_list_n), s->lines, take, r);
     ++*out_line; /* the head */
@@ -126,9 +129,13 @@ static pl_err check_growth(const struct reading *r)
     PL_TRY(pl_audit_open_vault(&reader, r->hsm, &r->place, NULL));
     PL_TRY(pl_audit_seek(reader, 0, 0, r->last.checkpoint.size, r->last.checkpoint.root.v));
     const pl_err e = pl_audit_check_growth(reader, 0);
-    if (e == PL_OK)
+    const bool is_silent = pl_code_is_silence(pl_err_code(e));
+    const bool has_nothing = r->last.checkpoint.size == 0;
+    if (has_nothing && is_silent)
+        return report(r, "GAP", NULL, "it does not answer, and the archive has none of its events");
+    if (has_nothing || e == PL_OK)
         return PL_OK;
-    if (pl_code_is_silence(pl_err_code(e)))
+    if (is_silent)
         return report(r, "GAP", NULL,
                       "it does not answer, and the archive lacks its events from %s on",
                       date_of(r->last.until_s).text);
@@ -164,7 +171,7 @@ static pl_err read_vault(struct reading *r, bool is_known)
                    "from %s on, the archive may lack keys whose policies were older than its log",
                    date_of(r->shortened_s).text));
     if (r->is_listed)
-        return r->last.checkpoint.size ? check_growth(r) : PL_OK;
+        return r->order->folder ? check_growth(r) : PL_OK;
     if (r->last.until_s)
         return report(r, "LEFT", NULL,
                       "it has left, and this history lacks any events that it logged from %s on",

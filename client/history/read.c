@@ -1,7 +1,9 @@
 /* Reads the logs of a history's sources. */
 #include "client/history/history.h"
 #include "base/message.h"
+#include "client/admin/audit.h"
 #include "platform/platform.h"
+#include "private/archive.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -63,7 +65,7 @@ pl_err pl_history_report(const struct pl_history *h, const char *key, const uint
                    key || vault_id ? "its log is not read to the end" : "keys may be missing",
                    pl_error_text(why),
                    key && pl_err_code(why) == PL_E_DENIED
-                       ? "; vaults also deny the log of a destroyed key"
+                       ? "; vaults also deny the log of a key that they have destroyed or never had"
                        : "");
     return h->order.problem(
         h->order.arg, &(struct pl_history_problem){key, vault_id, pl_error_name(why), text, why});
@@ -85,6 +87,17 @@ static bool selects(const struct pl_history *h, const struct pl_audit_entry *m)
     return !h->order.selects || h->order.selects(h->order.arg, m);
 }
 
+static pl_err tell_added(const struct pl_history *h, const struct pl_audit_log *log,
+                         const struct pl_audit_entry *m)
+{
+    return h->order.added ? h->order.added(h->order.arg, log, m) : PL_OK;
+}
+
+static struct pl_audit_log log_of(const struct pl_audit_vault *v)
+{
+    return (struct pl_audit_log){.vault_id = v->place.vault_id, .key = v->position.log_key};
+}
+
 static bool take(void *arg, const struct pl_audit_entry *m)
 {
     struct reading *r = arg;
@@ -100,6 +113,9 @@ static bool take(void *arg, const struct pl_audit_entry *m)
         r->fatal = h->order.follows || h->ready.n + r->events.n < h->order.events_max
                        ? pl_audit_events_add(&r->events, m, r->name, pl_admin_key(r->admin))
                        : PL_FAIL(AUDIT_LONG);
+        const struct pl_audit_log log = log_of(&r->reader->vault[m->vault]);
+        if (r->fatal == PL_OK)
+            r->fatal = tell_added(h, &log, m);
     }
     if (m->receipt)
         r->at[m->vault].next = m->index + 1;
@@ -187,6 +203,17 @@ static bool is_gone(const struct reading *r, size_t i)
     return !is_listed(r->h, id) && r->at[i].error != PL_OK && is_former(r->source);
 }
 
+/* A successor denies the log of a copy that it never received. Nothing is missing if it has given
+ * its whole log, and another vault's whole log shows that the caller may audit this key. */
+static bool lacks_nothing(const struct reading *r, size_t i, const struct pl_history_vault *v)
+{
+    const struct pl_descriptor_info *key = pl_admin_key(r->admin);
+    bool is_shown = false;
+    for (size_t k = 0; k < key->vaults; k++)
+        is_shown |= pl_history_copies_shown(&r->h->copies, &key->vault[k]);
+    return r->reader->vault[i].successor && v->whole && is_shown;
+}
+
 static pl_err read_copy(struct reading *r, size_t i)
 {
     const struct pl_descriptor_place *copy = &pl_admin_key(r->admin)->vault[i];
@@ -202,6 +229,8 @@ static pl_err read_copy(struct reading *r, size_t i)
     r->taken = 0;
     const pl_err why = v->silent ? v->silent : pl_audit_read(r->reader, i, take, r);
     PL_TRY(r->fatal);
+    if (pl_err_code(why) == PL_E_DENIED && lacks_nothing(r, i, v))
+        return PL_OK;
     r->at[i].error = r->taken > BATCH ? PL_OK : why;
     if (pl_code_is_silence(pl_err_code(r->at[i].error))) {
         v->silent = why;
@@ -314,6 +343,7 @@ static pl_err report_reshares(struct pl_history *h)
 struct whole_log {
     struct pl_history *h;
     struct pl_descriptor_info key; /* of the current entry, with only this vault */
+    struct pl_audit_log log;
     struct pl_audit_events *named;
     pl_err fatal;
 };
@@ -333,6 +363,7 @@ static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *m,
     w->key.k = copy ? copy->k : !m->operation;
     w->key.vaults = copy ? copy->vaults : 0;
     PL_REQUIRE(w->named->n + h->unnamed.n < h->order.events_max, AUDIT_LONG);
+    PL_TRY(tell_added(h, &w->log, m));
     return pl_audit_events_add(copy ? w->named : &h->unnamed, m, copy ? copy->name : handle,
                                &w->key);
 }
@@ -351,15 +382,17 @@ static pl_err read_whole_log(struct pl_history *h, const struct pl_place *place)
     struct whole_log w = {.h = h, .key.vault[0].place = *place, .named = &h->ready, .fatal = PL_OK};
     struct pl_history_vault *v = vault_of(h, place->vault_id);
     const unsigned patience_s = h->order.patience_s;
-    int64_t archived_s;
-    const pl_err why = pl_audit_read_vault(
-        &archived_s, h->hsm, place, &PL_AUDIT_OPTIONS(.patience_s = patience_s), take_any, &w);
+    struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
+    PL_TRY(
+        pl_audit_open_vault(&reader, h->hsm, place, &PL_AUDIT_OPTIONS(.patience_s = patience_s)));
+    w.log = log_of(reader->vault);
+    const pl_err why = pl_audit_read(reader, 0, take_any, &w);
     PL_TRY(w.fatal);
     v->whole = why == PL_OK;
     h->whole &= v->whole;
     if (pl_code_is_silence(pl_err_code(why)))
         v->silent = why;
-    return report_archive(h, v, archived_s);
+    return report_archive(h, v, pl_audit_tell(reader, 0)->archived_s);
 }
 
 static pl_err name_copies(struct pl_history *h, struct pl_history_source *source)
@@ -392,14 +425,14 @@ static pl_err read_whole_logs(struct pl_history *h)
 }
 
 pl_err pl_history_add_archived(struct pl_audit_events *named, struct pl_history *h,
-                               const uint8_t vault_id[static PL_ID_BYTES],
-                               const struct pl_audit_entry *entry, bool any)
+                               const struct pl_audit_log *log, const struct pl_audit_entry *entry,
+                               bool any)
 {
-    struct whole_log w = {.h = h, .named = named};
-    const struct pl_history_copy *copy = pl_history_copies_match(&h->copies, vault_id, entry);
+    struct whole_log w = {.h = h, .log = *log, .named = named};
+    const struct pl_history_copy *copy = pl_history_copies_match(&h->copies, log->vault_id, entry);
     if (!copy)
         copy = pl_history_copies_with_handle(&h->copies, entry->handle);
-    memcpy(w.key.vault->place.vault_id, vault_id, PL_ID_BYTES);
+    memcpy(w.key.vault->place.vault_id, log->vault_id, PL_ID_BYTES);
     return copy || entry->of_vault || any ? add_any(&w, entry, copy) : PL_OK;
 }
 
@@ -411,7 +444,7 @@ pl_err pl_history_read(struct pl_history *h)
     h->has_more = false;
     if (h->order.whole_logs)
         PL_TRY(read_whole_logs(h));
-    if (h->sources.secrets && !h->whole)
+    if (h->sources.has_old_secrets && !h->whole)
         PL_TRY(report(h, NULL, NULL, "KV",
                       "the logs of KV secrets in the old format are not included"));
     for (size_t i = 0; i < h->sources.n; i++) {

@@ -3,6 +3,7 @@
 #include "client/store/store.h"
 #include "pleiad/mounts.h"
 #include "private/cleanup.h"
+#include "private/secrets.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
@@ -163,9 +164,8 @@ static pl_err add_tracked(struct pl_history_sources *s, struct pl_hsm *hsm)
 {
     const struct pl_key_health *item;
     PL_TRY(pl_inventory_take(&s->inventory, hsm, NULL));
-    s->secrets = 0;
+    s->has_old_secrets = pl_inventory_old_mount(s->inventory, &(size_t){0}).n > 0;
     for (size_t i = 0; (item = pl_health_key(s->inventory, i)); i++) {
-        s->secrets += item->is_path;
         if (!item->is_path && !item->outside && pl_kv_is_key_name(item->name))
             PL_TRY(add_named(s, hsm, item->name));
         if (item->descriptor.n)

@@ -46,11 +46,18 @@ struct pl_audit_gap {
     pl_err error; /* NULL unless something has failed to verify */
 };
 
+/* The log that an entry is in. */
+struct pl_audit_log {
+    const uint8_t *vault_id;
+    const char *key;      /* its verifier key (C2SP signed-note) */
+    const char *key_list; /* in which the vault has signed that key; NULL outside an archive */
+};
+
 struct pl_archive_order {
     const char *folder; /* NULL: there is no archive, and `each` is not called */
     int64_t since_s;    /* files and gaps that end before this are passed over */
     /* An error of either ends the reading. */
-    pl_err (*each)(void *arg, const uint8_t *vault_id, const struct pl_audit_entry *entry);
+    pl_err (*each)(void *arg, const struct pl_audit_log *log, const struct pl_audit_entry *entry);
     pl_err (*gap)(void *arg, const struct pl_audit_gap *gap);
     void *arg;
 };

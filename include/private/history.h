@@ -7,6 +7,7 @@
 #include "pleiad/inventory.h"
 #include "private/audit_events.h"
 
+struct pl_audit_log;
 struct pl_span;
 
 enum {
@@ -71,7 +72,7 @@ struct pl_history_sources {
     struct pl_history_files retired, set_aside;
     struct pl_history_source *source;
     size_t n;
-    size_t secrets;              /* KV secrets in the old format, which are no sources */
+    bool has_old_secrets;        /* KV secrets in the old format, which are no sources */
     struct pl_health *inventory; /* of the last listing of all keys; otherwise NULL */
 };
 
@@ -155,6 +156,8 @@ struct pl_history_order {
     /* These may be NULL. A follower's `flush` takes the events that are ready, if there are many.
      */
     bool (*selects)(void *arg, const struct pl_audit_entry *entry);
+    /* Receives each entry that is added to the history. Its errors end the reading. */
+    pl_err (*added)(void *arg, const struct pl_audit_log *log, const struct pl_audit_entry *entry);
     void (*progress)(void *arg, const char *task, size_t done, size_t total);
     pl_err (*flush)(void *arg);
     void *arg;
@@ -195,7 +198,7 @@ __attribute__((warn_unused_result)) pl_err pl_history_name_copies(struct pl_hist
 /* Adds such an entry to `named`, if it is selected. One whose copy has no name is left out unless
  * `any` is set, or it is about the whole vault. The copies must be sorted. */
 __attribute__((warn_unused_result)) pl_err pl_history_add_archived(
-    struct pl_audit_events *named, struct pl_history *h, const uint8_t vault_id[static PL_ID_BYTES],
+    struct pl_audit_events *named, struct pl_history *h, const struct pl_audit_log *log,
     const struct pl_audit_entry *entry, bool any);
 /* After a reading: completes `ready` and the paths. */
 __attribute__((warn_unused_result)) pl_err pl_history_finish(struct pl_history *h);

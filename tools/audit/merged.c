@@ -9,6 +9,7 @@
 #include "tools/audit/archived.h"
 #include "tools/audit/filter.h"
 #include "tools/audit/positions.h"
+#include "tools/audit/saved.h"
 #include "tools/audit/sources.h"
 #include "tools/audit_key.h"
 
@@ -25,6 +26,7 @@ struct history {
     struct tool_key_items items; /* none with --all */
     struct pl_history logs;
     struct pl_audit_events archived;
+    struct audit_saver saver;
     struct pl_wr problems, earlier; /* JSON lines, of this pass and of the last */
     bool unreachable, incomplete;
 };
@@ -101,10 +103,11 @@ static pl_err report_resolved(struct history *h)
 
 /* ---- The archive, and vaults that have left -------------------------------------------------- */
 
-static pl_err take_archived(void *arg, const uint8_t *vault_id, const struct pl_audit_entry *m)
+static pl_err take_archived(void *arg, const struct pl_audit_log *log,
+                            const struct pl_audit_entry *m)
 {
     struct history *h = arg;
-    return pl_history_add_archived(&h->archived, &h->logs, vault_id, m, tool_flag(h->t, "all"));
+    return pl_history_add_archived(&h->archived, &h->logs, log, m, tool_flag(h->t, "all"));
 }
 
 static pl_err report_gap(void *arg, const struct pl_audit_gap *gap)
@@ -143,8 +146,11 @@ static pl_err read_archive(struct history *h)
                                            .each = take_archived,
                                            .gap = report_gap,
                                            .arg = h};
-    PL_TRY(order.folder ? name_archived(h, order.folder) : PL_OK);
+    if (order.folder && tool_exists(order.folder)) /* the reading reports a missing folder */
+        PL_TRY(name_archived(h, order.folder));
     const pl_err e = pl_archive_read(h->logs.hsm, &order);
+    if (h->saver.error)
+        return h->saver.error;
     h->incomplete |= e != PL_OK;
     if (e != PL_OK)
         PL_TRY(report(h, NULL, NULL, pl_error_name(e), pl_error_message(e, pl_hsm_detail())));
@@ -177,6 +183,12 @@ static bool selects(void *arg, const struct pl_audit_entry *m)
 {
     struct history *h = arg;
     return audit_filter_selects(&h->filter, m);
+}
+
+static pl_err save_entry(void *arg, const struct pl_audit_log *log, const struct pl_audit_entry *m)
+{
+    struct history *h = arg;
+    return audit_save(&h->saver, log, m);
 }
 
 static void show_progress(void *arg, const char *task, size_t done, size_t total)
@@ -244,9 +256,10 @@ static int begin(struct history *h)
     const struct tool *t = h->t;
     if (tool_flag(t, "all") && tool_key_given(t))
         return tool_usage(t, "give either --key or --all");
-    if (tool_nth_if_taken(t, "save", 0))
-        return tool_usage(t, "--save takes one key, without --since, --by and --archive");
-    pl_err e = tool_flag(t, "all") ? PL_OK : tool_key_items_read(&h->items, t);
+    pl_err e = audit_save_begin(&h->saver);
+    if (e != PL_OK)
+        return tool_fail(t, h->saver.folder, e);
+    e = tool_flag(t, "all") ? PL_OK : tool_key_items_read(&h->items, t);
     if (e != PL_OK)
         return tool_fail(t, "--key", e);
     e = connect_again(h);
@@ -259,6 +272,7 @@ int audit_merged(struct tool *t, bool follows)
         .t = t,
         .follows = follows,
         .filter = {.t = t, .of_team = pl_team_is_folder(tool_home_name(t))},
+        .saver.folder = tool_nth_if_taken(t, "save", 0),
         .problems = pl_wr_heap(PROBLEMS_MAX)};
     h.logs.order =
         (struct pl_history_order){.follows = follows,
@@ -269,6 +283,7 @@ int audit_merged(struct tool *t, bool follows)
                                   .events_max = PL_HISTORY_EVENTS_MAX,
                                   .problem = report_problem,
                                   .selects = selects,
+                                  .added = save_entry,
                                   .progress = show_progress,
                                   .flush = print_ready,
                                   .arg = &h};
@@ -276,6 +291,8 @@ int audit_merged(struct tool *t, bool follows)
     if (code >= 0)
         return code;
     const pl_err e = follows ? follow(&h) : read_pass(&h);
+    if (h.saver.error)
+        return tool_fail(t, h.saver.path, e);
     if (e != PL_OK)
         return tool_fail(t, ferror(stdout) ? "standard output" : tool_nth_if_taken(t, "state", 0),
                          e);

@@ -1,1 +1,2 @@
-tool_sources += files('acts.c', 'archived.c', 'filter.c', 'merged.c', 'positions.c', 'sources.c', 'verify_key.c')
+tool_sources += files('acts.c', 'archived.c', 'filter.c', 'merged.c', 'positions.c', 'saved.c', 'sources.c',
+                      'verify_key.c')

@@ -23,6 +23,17 @@ static uint64_t unit_ms(const struct tool_opt *o)
     return has_meta(o, "DAYS") || strcmp(o->name, "days") == 0 ? 86400000 : 0;
 }
 
+static const char *advice_for(uint64_t unit)
+{
+    if (unit == 86400000)
+        return "write a whole number of days, such as 30, 30d or 2w";
+    if (unit == 3600000)
+        return "write a whole number of hours, such as 12, 12h or 2d";
+    if (unit == 60000)
+        return "write a whole number of minutes, such as 15, 15m or 2h";
+    return "write a whole number of seconds, such as 90, 90s or 1h30m";
+}
+
 static const char *spell_duration(struct pl_wr *out, uint64_t unit, struct pl_span text)
 {
     uint64_t ms = 0;
@@ -31,10 +42,10 @@ static const char *spell_duration(struct pl_wr *out, uint64_t unit, struct pl_sp
         return NULL;
     }
     const char *cause = pl_input_duration(&ms, text);
-    if (cause)
-        return cause;
+    if (cause) /* its examples suit only seconds and milliseconds */
+        return unit > 1000 ? advice_for(unit) : cause;
     pl_wr_decimal(out, ms / unit);
-    return ms % unit ? "the duration is not a whole number of this option's unit" : NULL;
+    return ms % unit ? advice_for(unit) : NULL;
 }
 
 /* A date alone is the start of that day in UTC. */

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import simulator_control as control
-from harness.constellation import vaults
+from harness.constellation import stop, vaults
 from harness.maintainer import Service, eventually
 from harness.reference import (APP, HOME, Host, Reference, WithVaults, end, ok, play, policy, refused, said, skip,
                                until, works, write)
@@ -93,7 +93,44 @@ def reading(team):
     ok('one key has only its own', uses(team, '--key=ca', '--archive=archive') == [u for u in before if u[0] == 'ca'])
     left, = history(team, '--key=ca', '--archive=archive')[1]
     ok('the time after the last pass is named', left['vault_id'] == holder and 'logged from 20' in left['state'], left)
+    proving(team, holder)
     damage(team, holder)
+    deleted_key(team)
+
+
+def deleted_key(team):
+    shutil.rmtree('archive')
+    team.does('agent1', 'key', 'create', '--type=aes256_gcm', '--name=deleted', '--policy', policy('transit'))
+    team.does('agent1', 'key', 'delete', '--key=deleted', '--yes')
+    archive(team)
+    team.does('ann', 'dev', 'up', '--replace', number_of(min(vaults())))
+    problems = history(team, '--all', '--archive=archive')[1]
+    ok('a new vault that never had a key is no gap', {line['problem'] for line in problems} == {'LEFT'}, problems)
+    refused('a log that all vaults deny still is', team.at('agent1', 'audit', 'read', '--all'),
+            'pleiad: db: its log is not read to the end')
+
+
+def proving(team, holder):
+    def verify(folder, vault, index, salted=True):
+        stem = f'{folder}/{vault[:8]}-{index}'
+        salt = ('--salt', Path(stem + '.salt').read_text()) if salted else ()
+        return team.at('stranger', 'audit', 'receipt', f'--policy={folder}/{vault[:8]}.policy',
+                       f'--entry={stem}.entry', *salt, stem + '.tlog-proof')
+
+    (_, _, vault, index), = uses(team, '--key=ca', '--archive=archive', '--save=proofs')
+    ok('anybody can verify a saved entry of a vault that has left',
+       holder in works('its receipt verifies', verify('proofs', vault, index)))
+    ok('its signed keys are saved too', Path(f'proofs/{holder[:8]}.key-list').read_bytes() ==
+       base64.urlsafe_b64decode(head(files(holder)[0])['key_list'] + '=='))
+    refused('a forgotten salt is named', verify('proofs', vault, index, salted=False), '--salt', 'TREE_PROOF')
+    for folder, selection in ('one', '--key=db'), ('all', '--all'):
+        saved = [use[2:] for use in uses(team, selection, '--since=2000-01-01', '--save', folder)]
+        ok(f'`{selection}` saves live entries too',
+           saved and all(verify(folder, *use).returncode == 0 for use in saved))
+    blocked = f'blocked/{holder[:8]}.policy'
+    os.makedirs(blocked)
+    done = team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive', '--save=blocked')
+    ok('a file that cannot be saved is named', done.returncode and blocked in done.stderr, said(done))
 
 
 def damage(team, holder):
@@ -136,6 +173,9 @@ def damage(team, holder):
     file.write_text('\ufeff' + changed(page).replace('\n', '\r\n') + '\r\n\r\n')
     ok('a BOM, CRLF and spaces do no harm', 'used: sign' in works('a reformatted file verifies', read()))
     refused('a folder that is no archive is refused', read(HOME), 'FILE_MISSING')
+    done = read('nowhere')
+    refused('so is one that does not exist', done, 'no such file or folder: nowhere;', 'FILE_MISSING')
+    ok('which is not called damaged', 'damaged' not in done.stderr, said(done))
 
     whole = other.read_text()
     other.write_text(changed(0, root='ab' * 32))
@@ -231,6 +271,9 @@ def retention(team):
 
     done = team.at('maintainer', 'maintain', '--keep-archive-days=1')
     ok('the option needs an archive', done.returncode == 2 and 'needs --archive' in done.stderr, said(done))
+    for value in '12h', 'abc':
+        done = expire(value)
+        ok(f'{value} is no number of days', done.returncode == 2 and 'number of days' in done.stderr, said(done))
     left = sign(team)
     archive(team)
     team.does('ann', 'dev', 'up', '--replace', number_of(left))
@@ -306,11 +349,20 @@ def gaps(team):
     team.does('ann', 'dev', 'up', '--drop=5')
     ok('a vault that came and left without a successor is named',
        added[:8] in team.at('cy', 'audit', 'read', '--key=ca').stderr)
+    stop(min(known))
+    done = team.at('ann', 'audit', 'read', '--all', '--archive=archive')
+    ok('a stopped vault brings no warning about the old KV format',
+       'NET_CONNECT' in done.stderr and 'old format' not in done.stderr, done.stderr)
     team.does('ann', 'dev', 'down')
     done = team.at('ann', 'audit', 'read', '--all', '--archive=archive')
     ok('the archive is readable without any vault',
        done.returncode == 3 and 'secret/db' in done.stdout and 'does not answer, and the archive lacks' in done.stderr,
        done.stderr)
+    lost = min(known)
+    shutil.rmtree('archive/' + lost)
+    done = team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive')
+    ok('a vault without a folder is named',
+       f'{lost[:8]}: it does not answer, and the archive has none of its events [GAP]' in done.stderr, done.stderr)
 
 
 def replacing(team):
