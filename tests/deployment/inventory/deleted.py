@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What the status says of keys that their creator has deleted, while a vault is down."""
-from harness.reference import Reference, constellation, end, ok, play, policy
+"""What the status and a repair say of keys that their creator has deleted, when a vault is down or replaced."""
+from harness.reference import Reference, constellation, end, ok, play, policy, works
 
 
 def verdicts(team):
@@ -26,6 +26,15 @@ def test():
     team.does('ann', 'dev', 'up')
     ok('and is reported once that vault shows its copy', is_called_partial(team) and
        verdicts(team)['missed'] != 'suspended', team.status())
+    team.at('agent1', 'key', 'delete', '--key', 'missed', '--yes')  # The vaults that have deleted it refuse.
+    ok('a repetition completes it', not is_called_partial(team), team.status())
+    constellation.replace(min(whole & missed))
+    works('a repair leaves the deleted keys alone after a replacement', team.at('ann', 'repair', '--all'))
+    ok('and the next one reports no work', works('it succeeds', team.at('ann', 'repair', '--all', '--json')) == '')
+    team.does('ann', 'key', 'restore', '--key', 'shared', *team.approval('ann', 'key', 'restore', '--key', 'shared'))
+    team.does('ann', 'key', 'unfreeze', '--key', 'shared', *team.approval('ann', 'key', 'unfreeze', '--key', 'shared'))
+    team.does('ann', 'repair', '--all')
+    ok('a key that the quorum restores is repaired', verdicts(team)['shared'] == 'ok', team.status())
 
 
 play(test, end)
