@@ -134,7 +134,7 @@ def replaced():
     refused('the former key still protects its secrets', team.remove('secret/db', '--policy', newer))
     team.by_quorum('unfreeze', former)
     for path in 'db', 'next':
-        team.remove('secret/' + path, '--policy', newer)
+        works(f'secret/{path} is removed after the unfreeze', team.remove('secret/' + path, '--policy', newer))
     works('the quorum deletes the former key', team.by_quorum('delete', former))
     works('which stops nothing', team.put('secret/db', '--policy', newer))
     team.remove('secret/db', '--policy', newer)
