@@ -103,6 +103,15 @@ static void warn_of_heirs(struct pl_wr *w, const struct pl_roster_request *r)
     }
 }
 
+/* ---- No administrator to spare --------------------------------------------------------------- */
+
+static void warn_of_no_spare(struct pl_wr *w, const struct pl_roster_request *r)
+{
+    const char *warning = pl_spare_admin_warning(&r->next->m);
+    if (warning && r->current && !pl_roster_same_admins(r->current, r->next))
+        pl_display_line(w, "WARNING: this leaves NO ADMINISTRATOR TO SPARE, so %s.", warning);
+}
+
 /* ---- Later holds ----------------------------------------------------------------------------- */
 
 bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *request)
@@ -186,6 +195,7 @@ void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, co
         pl_wr_bytes(out, pl_wr_span(&request->readmissions));
     }
     warn_of_heirs(out, &request->content->roster);
+    warn_of_no_spare(out, &request->content->roster);
     warn_of_later_holds(out, request);
     warn_of_absent(out, &request->content->roster, reader);
     tell_when_to_stop(out, &request->content->roster);

@@ -299,6 +299,13 @@ static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
     PL_TRY(pl_crypto_new(&q.inquiry.crypto));
     PL_TRY(pl_round_run(&round, key->hsm));
     const pl_err failure = pl_verdict_of(&q.inquiry.answers, round.need).error;
+    if (!q.inquiry.accepted && pl_err_code(failure) == PL_E_DENIED)
+        return pl_lost_explain_key(
+            pl_hsm_explain(failure,
+                           "you may not use the KV key %s, or it no longer exists; an agent that "
+                           "was added with --own-keys shares no secret with other agents",
+                           key->name),
+            key);
     if (!q.inquiry.accepted)
         return pl_lost_explain_key(pl_hsm_explain(failure != PL_OK ? failure : PL_FAIL(ANCHOR_KEY),
                                                   "too few vaults confirm that %s is a KV key",

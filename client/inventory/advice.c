@@ -11,6 +11,7 @@
 #include "platform/name.h"
 #include "policy/backup/backup.h"
 #include "private/holds.h"
+#include "private/roster_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -195,6 +196,17 @@ static void advise_on_protections(struct advisor *a, const struct pl_roster *ros
     add(a, NULL, p);
 }
 
+const char *pl_spare_admin_warning(const struct pl_api_roster *roster)
+{
+    size_t admins = 0;
+    for (size_t i = 0; i < roster->members.n; i++)
+        admins += roster->members.v[i].role == PL_API_ROLE_ADMIN;
+    if (admins > roster->quorum)
+        return NULL;
+    return "if one administrator's key is lost, nobody can change the team again; add another with "
+           "`pleiad team add --role admin NAME=KEY`";
+}
+
 static void advise_on_roster(struct advisor *a)
 {
     const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
@@ -207,6 +219,9 @@ static void advise_on_roster(struct advisor *a)
                "");
     else
         advise_on_protections(a, roster);
+    const char *no_spare = pl_spare_admin_warning(&roster->m);
+    if (no_spare)
+        add_warning(a, NULL, no_spare);
     for (size_t i = 0; i < roster->m.custodians.n; i++)
         if (!roster->m.custodians.v[i].has_signature)
             advise(a, PL_HEALTH_OK,

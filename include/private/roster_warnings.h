@@ -6,6 +6,7 @@
 
 #include "pleiad/approval.h"
 
+struct pl_api_roster;
 struct pl_wr;
 
 enum { PL_ROSTER_WARNINGS_BYTES = 1 << 20 };
@@ -14,6 +15,9 @@ enum { PL_ROSTER_WARNINGS_BYTES = 1 << 20 };
  * pl_team_check(). `reader` is the digest of the key of somebody who is about to sign, or NULL. */
 void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request,
                         const uint8_t *reader);
+
+/* The warning for a roster whose quorum needs every administrator, or NULL if one is to spare. */
+const char *pl_spare_admin_warning(const struct pl_api_roster *roster);
 
 /* A hold that the request ends or bypasses although its display does not say so. pl_team_check()
  * finds them, and the next such call ends the validity of these pointers. */

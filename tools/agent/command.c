@@ -61,7 +61,8 @@ static const struct tool_opt opts[] = {
     {.name = "listen-token",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "the file of that token, created if it is missing (default: token, by the sockets)"},
+     .help =
+         "the file of the token for --listen, created if missing (default: token, by the sockets)"},
     {.name = "listen-user",
      .arg = TOOL_TEXT,
      .meta = "USER",

@@ -404,7 +404,8 @@ static void advise_administrator(const struct command *c, pl_err e)
         tool_note(c->t,
                   "by default, only agents store and read KV secrets; on an agent's host, run this "
                   "command as the agent's user, with --dir /var/lib/pleiad-agent (on the "
-                  "simulator, --dir .pleiad/agent1)");
+                  "simulator, --dir .pleiad/agent1); for a secret of an agent that was added with "
+                  "--own-keys, use that agent's own host or folder");
 }
 
 int tool_kv_run(struct tool *t)

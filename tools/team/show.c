@@ -3,6 +3,7 @@
 #include "policy/team/annex.h"
 #include "private/builds.h"
 #include "private/holds.h"
+#include "private/roster_warnings.h"
 #include "private/team_state.h"
 #include "private/templates.h"
 #include "tools/cli/screen.h"
@@ -242,9 +243,9 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
         tool_custodians_warn(t, team->team);
     if (!info->confirmed && p.m.vaults.n)
         tool_note(t, "too few vaults answer to confirm that this is the newest roster");
-    if (info->quorum == count_admins(&p.m))
-        tool_note(t, "if one administrator's key is lost, nobody can change the team again; add "
-                     "another with `pleiad team add --role admin NAME=KEY`");
+    const char *no_spare = pl_spare_admin_warning(&p.m);
+    if (no_spare)
+        tool_note(t, "%s", no_spare);
     else if (info->quorum == 1)
         tool_note(t, "any one administrator can extract the team's keys; raise the quorum with "
                      "`pleiad team set --quorum 2`");

@@ -43,19 +43,18 @@ static size_t name_old_mounts(struct tool *t, const struct pl_health *inventory)
 
 static void say_consequences(const struct tool *t, const struct tool_team *team)
 {
-    tool_note(t, "after the upgrade, programs of release 0.3.0 go on using keys and secrets, but:");
-    if (!pl_team_takes_holds(team->team)) {
-        tool_note(t, "  they cannot request or sign a change of the team, or serve as its vaults;");
-        tool_note(t, "  their freezes still miss a vault that is down, and their status shows no "
-                     "suspension;");
-        tool_note(t, "  their audit shows no change of a KV secret, and their agents may still "
-                     "give a new KV mount the old format;");
-        tool_note(t,
-                  "  their backups lack the suspensions in force, so update the maintainer first;");
-    }
     tool_note(t,
-              "  like all others, they need the quorum to destroy a key before its seven days are "
-              "over, or to lower a minimum version;");
+              "after the upgrade, it takes the quorum to destroy a key before its seven days are "
+              "over, or to lower a minimum version");
+    if (pl_team_takes_holds(team->team)) /* as a team of release 0.4.0 does */
+        return;
+    tool_note(t, "programs of release 0.3.0 then go on using keys and secrets, but:");
+    tool_note(t, "  they cannot request or sign a change of the team, or serve as its vaults;");
+    tool_note(t, "  their freezes still miss a vault that is down, and their status shows no "
+                 "suspension;");
+    tool_note(t, "  their audit shows no change of a KV secret, and their agents may still give a "
+                 "new KV mount the old format;");
+    tool_note(t, "  their backups lack the suspensions in force, so update the maintainer first;");
     tool_note(t, "  under a policy that is no template, their applications reshare only to vaults "
                  "that have a share");
 }

@@ -12,6 +12,7 @@ from harness.waiting import approve, ask
 from harness.workloads import SECRET, Site
 
 LACKS = 'the team lacks protections'
+LOCKED = 'nobody can change the team again'
 FOLLOW_S = 6  # after which an agent has read the team's suspensions again
 
 
@@ -33,6 +34,17 @@ def new_team():
     team.at('ann', 'team', 'upgrade', *team.quorum())
     ok('and gains nothing by an upgrade', team.does('ann', 'team', 'show', '--json') == before)
 
+    team.does('cy', 'key', 'split', '--name', 'db', input='only for cy')
+    ok('it has an administrator to spare', not any(LOCKED in text for text in advice(team)), advice(team))
+    text = said(team.at('ann', 'team', 'remove', 'cy', '--out', 'removal.json'))
+    ok('whoever asks to remove that one is warned', 'NO ADMINISTRATOR TO SPARE' in text, text)
+    text = said(team.at('ben', 'approve', 'removal.json', '--yes'))
+    ok('and so is the signer', 'NO ADMINISTRATOR TO SPARE' in text, text)
+    ok('the status then has a note', team.status()['status'] == 'ok' and any(LOCKED in text for text in advice(team)),
+       advice(team))
+    approve(team, 'ben', ask(team, 'ann', 'key', 'allow', '--key', 'db', '--to', 'ann', '--op', 'export', '--yes'))
+    ok("the quorum gets the leaver's secret back", team.does('ann', 'key', 'recover', '--key', 'db') == 'only for cy')
+
 
 def older_team():
     team = TeamWithoutStrictRules()
@@ -40,7 +52,8 @@ def older_team():
        [text for text in advice(team) if LACKS in text] == [LACKS + ', so one agent can destroy a key at once'],
        advice(team))
     works('which is true', destroys(team))
-    team.upgrade()
+    text = said(team.at('ann', 'team', 'upgrade', *team.quorum()))
+    ok('its upgrade says what changes for such a team', 'it takes the quorum' in text and '0.3.0' not in text, text)
     ok('the upgrade ends that advice', not any(LACKS in text for text in advice(team)), advice(team))
 
 
@@ -96,6 +109,8 @@ def own_keys():
         ok('nor with commands', all(team.at(who, 'key', verb, '--key', 'orders').returncode == 1
                                     for verb in ('delete', 'freeze', 'rotate')))
     ok("it cannot read the other agents' secrets", web.http('GET', '/v1/secret/data/all')[0] == 403)
+    refused('another agent is told of a refusal', team.at('agent1', 'kv', 'get', 'secret/web'), 'you may not use')
+    refused('an administrator is sent to that agent', team.at('ann', 'kv', 'get', 'secret/web'), "that agent's own")
 
     def is_whole(agent):
         return (agent.put('decrypt/orders', ciphertext=sealed['ciphertext']) == (200, {'plaintext': b64(b'text')}) and
