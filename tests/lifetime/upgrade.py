@@ -17,7 +17,7 @@ OLD, NEW = map(os.path.realpath, sys.argv[2:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, read, refused, said, write  # noqa: E402
+from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, policy, read, refused, said, write  # noqa: E402
 
 from by_hand import ByHand  # noqa: E402
 from harness.founded import upgrade_steps  # noqa: E402
@@ -238,6 +238,7 @@ class From040(Upgrade):
     While one host is down, each of the other three needs both of its peers as witnesses. The KV writes of that time
     therefore show that old and new vaults witness each other."""
     vaults_take_upgrade = True
+    lasting_advice = (*Upgrade.lasting_advice, 'dropped: deleted, and to be destroyed')
     AUDITED = 'ben-joint'
 
     def __init__(self):
@@ -248,6 +249,8 @@ class From040(Upgrade):
         old.does('ann', 'team', 'suspend', 'eve')
         old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'lent')
         self.request = old.ask('ann', 'key', 'allow', '--key', 'lent', '--to', 'cy', '--op', 'sign')
+        old.does('agent1', 'key', 'create', '--type', 'ed25519', '--name', 'dropped', '--policy', policy('transit'))
+        old.does('agent1', 'key', 'delete', '--key', 'dropped', '--yes')
         self.maintainer = Service(old, *BACKUPS, *ARCHIVE)
         self.await_backup()
         self.await_archive(old)
@@ -297,6 +300,8 @@ class From040(Upgrade):
         assert approving == ['approve']
         self.phase.change(team.approve, colleague, team.ask(*asking))
         ok('and then no longer does', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
+        refused('an agent can no longer destroy a key', team.at('agent1', 'key', 'destroy', '--key', 'dropped', '--yes'),
+                'before its seven days are over')
 
     def finish(self):
         self.follow(6)
