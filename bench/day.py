@@ -58,7 +58,8 @@ def wait_for_archive(s: Servers, delay_s: int = ARCHIVE_DELAY_S) -> None:
     due_s = time.time() + (0 if s.b.quick else delay_s)
 
     def has_caught_up() -> bool:
-        values = dict(re.findall(r'^pleiad_maintain_(\S+) (\d+)$', metrics.read_text() if metrics.exists() else '', re.M))
+        text = metrics.read_text() if metrics.exists() else ''
+        values = dict(re.findall(r'^pleiad_maintain_(\S+) (\d+)$', text, re.M))
         return (int(values.get('pass_timestamp_seconds', 0)) >= due_s and
                 values.get('archive_behind') == values.get('failing{step="archive"}') == '0')
     wait_until(has_caught_up, 'an archive without a backlog', CATCH_UP_S)

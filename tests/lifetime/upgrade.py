@@ -17,7 +17,8 @@ OLD, NEW = map(os.path.realpath, sys.argv[2:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-from harness.reference import AGENTS, Build, Failed, Host, end, ok, play, policy, read, refused, said, write  # noqa: E402
+from harness.reference import (AGENTS, Build, Failed, Host, end, ok, play, policy, read, refused, said,  # noqa: E402
+                               write)
 
 from by_hand import ByHand  # noqa: E402
 from harness.founded import upgrade_steps  # noqa: E402
@@ -300,8 +301,8 @@ class From040(Upgrade):
         assert approving == ['approve']
         self.phase.change(team.approve, colleague, team.ask(*asking))
         ok('and then no longer does', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
-        refused('an agent can no longer destroy a key', team.at('agent1', 'key', 'destroy', '--key', 'dropped', '--yes'),
-                'before its seven days are over')
+        refused('an agent can no longer destroy a key',
+                team.at('agent1', 'key', 'destroy', '--key', 'dropped', '--yes'), 'before its seven days are over')
 
     def finish(self):
         self.follow(6)

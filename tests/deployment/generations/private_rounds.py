@@ -27,7 +27,8 @@ def pages(team):
         origin = hashlib.sha256(log['log_key'].partition('+')[0].encode()).hexdigest()
         page = run('curl', '--silent', '--insecure', '--http2',
                    f'https://{endpoints[witness["vault_id"]]}/witness/{origin}/checkpoint').stdout
-        ok('a witness shows its last checkpoint with a valid cosignature', is_cosigned(page, witness['witness_key']), page)
+        ok('a witness shows its last checkpoint with a valid cosignature',
+           is_cosigned(page, witness['witness_key']), page)
 
 
 def old_disk(team):
@@ -41,7 +42,8 @@ def old_disk(team):
     for witness in team.hosts[1:]:
         restart(witness)
     host.start()
-    ok('restarted witnesses stop a disk that lacks only KV writes', host.wait() and host.events('rolled-back'), team.logs())
+    ok('restarted witnesses stop a disk that lacks only KV writes',
+       host.wait() and host.events('rolled-back'), team.logs())
     shutil.rmtree(host.disk)
     os.rename('newer', host.disk)
     host.start()

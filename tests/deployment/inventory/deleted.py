@@ -22,7 +22,8 @@ def test():
     ok('a stopped vault does not make complete deletions look partial',
        verdicts(team) == {'shared': 'suspended', 'whole': 'suspended', 'missed': 'degraded'} and
        not is_called_partial(team), team.status())
-    ok('a deletion that misses the vault fails', team.at('agent1', 'key', 'delete', '--key', 'missed', '--yes').returncode)
+    ok('a deletion that misses the vault fails',
+       team.at('agent1', 'key', 'delete', '--key', 'missed', '--yes').returncode)
     team.does('ann', 'dev', 'up')
     ok('and is reported once that vault shows its copy', is_called_partial(team) and
        verdicts(team)['missed'] != 'suspended', team.status())
