@@ -40,9 +40,13 @@ static bool lags(const struct pl_copy *copy, bool is_deleted_elsewhere)
 }
 
 /* One vault's word that it is frozen must not stop the others. So a copy is frozen only if its own
- * vault says that it is held, or if most copies are frozen. */
-static void recall_state(struct pl_plan *p, const struct free_copies *f, bool most_are_frozen)
+ * vault says that it is held, or if most copies are frozen. A deletion that has reached every copy
+ * is recorded too, since the copies stop showing it as their vaults leave or destroy them. */
+static void recall_state(struct pl_plan *p, const struct free_copies *f,
+                         const struct pl_health_entry *item)
 {
+    const bool most_are_frozen =
+        pl_entry_is_mostly_frozen(item) && 2 * f->stopped > count_holders(p);
     const bool deleted = f->deleted == f->n && f->n >= pl_plan_witnesses(p);
     bool lagging = false, unfinished = false;
     PL_EACH_COPY(copy, p) {
@@ -50,7 +54,8 @@ static void recall_state(struct pl_plan *p, const struct free_copies *f, bool mo
         unfinished |= copy->state_due && !copy->gone;
     }
     const bool replaces_freeze = deleted && p->state == PL_HSM_FREEZE;
-    if (!lagging || pl_plan_is_being_removed(p) || (unfinished && !replaces_freeze))
+    const bool has_ended = deleted && item->ended && !p->is_value;
+    if (!(lagging || has_ended) || pl_plan_is_being_removed(p) || (unfinished && !replaces_freeze))
         return;
     p->state = deleted ? PL_HSM_DELETE : PL_HSM_FREEZE;
     PL_EACH_COPY(copy, p)
@@ -86,7 +91,7 @@ pl_err pl_custody_recall(struct pl_custody *c, const struct pl_health_entry *ite
     const struct free_copies f = count_free(p);
     if (!f.first)
         return PL_OK;
-    recall_state(p, &f, pl_entry_is_mostly_frozen(item) && 2 * f.stopped > count_holders(p));
+    recall_state(p, &f, item);
     if (f.n < p->needed || f.deleted)
         return PL_OK;
     if (f.same_min_version == f.n)

@@ -1,5 +1,6 @@
-/* Restrictions that a key's record lacks, because a creator has written over it, its command was
- * interrupted, or the key is only tracked. The copies that have made them show what they were. */
+/* Restrictions that a key's record lacks, because a creator has made them or written over it, its
+ * command was interrupted, or the key is only tracked. The copies that have made them show what
+ * they were. */
 #ifndef PL_CLIENT_CUSTODY_RECALL_H
 #define PL_CLIENT_CUSTODY_RECALL_H
 

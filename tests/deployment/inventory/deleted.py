@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """What the status and a repair say of keys that their creator has deleted, when a vault is down or replaced."""
-from harness.reference import Reference, constellation, end, ok, play, policy, works
+import os
+
+from harness.reference import Reference, constellation, end, ok, play, policy, said, works
 
 
 def verdicts(team):
@@ -32,6 +34,12 @@ def test():
     constellation.replace(min(whole & missed))
     works('a repair leaves the deleted keys alone after a replacement', team.at('ann', 'repair', '--all'))
     ok('and the next one reports no work', works('it succeeds', team.at('ann', 'repair', '--all', '--json')) == '')
+    silent = min(whole - {min(whole & missed)})
+    constellation.stop(silent)
+    told = said(team.at('ann', 'constellation', 'remove', '--yes', '--force', silent, '--out', 'removal.json'))
+    ok('the loss of a further vault loses no deleted key',
+       os.path.exists('removal.json') and 'LOSES' not in told, told)
+    team.does('ann', 'dev', 'up')
     team.does('ann', 'key', 'restore', '--key', 'shared', *team.approval('ann', 'key', 'restore', '--key', 'shared'))
     team.does('ann', 'key', 'unfreeze', '--key', 'shared', *team.approval('ann', 'key', 'unfreeze', '--key', 'shared'))
     team.does('ann', 'repair', '--all')
