@@ -4,6 +4,7 @@
 #include <string.h>
 
 struct search {
+    struct pl_list_watcher watcher; /* first */
     struct pl_kv_entry *reader;
     struct pl_listing listing;
     const char *key;
@@ -12,7 +13,7 @@ struct search {
 };
 
 struct need {
-    const struct pl_listed *record;
+    char record[PL_HSM_NAME_MAX + 1];
     struct pl_ballot ballot;
 };
 
@@ -23,10 +24,13 @@ static void search_free(struct search *s)
     pl_wr_free(&s->needs);
 }
 
-static void on_value(void *arg, const struct pl_value *v)
+static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api_record_slot *raw,
+                    const struct pl_slot_facts *facts)
 {
-    struct search *s = arg;
-    if (pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
+    (void)vault, (void)raw;
+    struct search *s = (struct search *)w;
+    const struct pl_value *v = facts->value;
+    if (!v || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
         pl_kv_entry_parse(s->reader, v) != PL_OK)
         return;
     bool needs_key = false;
@@ -34,12 +38,13 @@ static void on_value(void *arg, const struct pl_value *v)
         needs_key |= pl_span_is(slot->key, s->key) && slot->key_version < s->below;
     if (!needs_key)
         return;
-    const struct need need = {pl_listing_find(&s->listing, v->name), v->ballot};
+    struct need need = {.ballot = v->ballot};
+    memcpy(need.record, v->name, sizeof(need.record));
     pl_wr_bytes(&s->needs, pl_span(&need, sizeof(need)));
     pl_wr_vec(&s->needs, pl_span_str(s->reader->path));
 }
 
-/* A lagging vault's value counts too, unless a majority has replaced it. Returns the path of a
+/* A read may return any vault's value until a majority has replaced it. Returns the path of a
  * secret that needs the key, or nothing. */
 static struct pl_span find_needy(const struct search *s)
 {
@@ -47,9 +52,9 @@ static struct pl_span find_needy(const struct search *s)
         struct need need;
         pl_rd_copy(&r, (uint8_t *)&need, sizeof(need));
         const struct pl_span path = pl_rd_vec(&r, PL_KV_PATH_MAX);
-        const struct pl_listed *newest = need.record;
-        if (pl_ballot_compare(newest->ballot, need.ballot) <= 0 || newest->doubted ||
-            !pl_is_majority(newest->holders, s->reader->reg.n))
+        const struct pl_listed *newest = pl_listing_find(&s->listing, need.record);
+        if (!newest || pl_ballot_compare(newest->ballot, need.ballot) <= 0 || newest->doubted ||
+            newest->joint || !pl_is_majority(newest->holders, s->reader->reg.n))
             return path;
     }
     return pl_span(NULL, 0);
@@ -57,11 +62,11 @@ static struct pl_span find_needy(const struct search *s)
 
 pl_err pl_kv_require_unneeded(struct pl_hsm *hsm, const char *key, uint32_t below)
 {
-    struct search s PL_CLEANUP(search_free) = {
-        .listing = {.guarded = true, .newer = on_value, .arg = &s},
-        .key = key,
-        .below = below,
-        .needs = pl_wr_heap(SIZE_MAX / 2)};
+    struct search s PL_CLEANUP(search_free) = {.watcher.slot = on_slot,
+                                               .listing = {.guarded = true, .watcher = &s.watcher},
+                                               .key = key,
+                                               .below = below,
+                                               .needs = pl_wr_heap(SIZE_MAX / 2)};
     char path[PL_KV_PATH_MAX + 1] = "";
     if (!pl_kv_is_key_name(key) || below <= 1 || !pl_register_exists(hsm))
         return PL_OK;

@@ -288,7 +288,7 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
         *out_more = true;
         return PL_OK;
     }
-    if (l->watcher)
+    if (l->watcher && l->watcher->page)
         l->watcher->page(l->watcher, vault, *cursor, &m);
     PL_TRY(m.mark.n ? take_mark(l, reg, vault, m.mark.v) : PL_OK);
     for (size_t i = 0; i < m.slots.n; i++)

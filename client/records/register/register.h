@@ -218,7 +218,7 @@ struct pl_slot_facts {
 
 /* Hears what a listing takes; see kept.c. */
 struct pl_list_watcher {
-    /* Before the slots of a page that the vault has listed from the cursor `from`. */
+    /* Before the slots of a page that the vault has listed from the cursor `from`. May be NULL. */
     void (*page)(struct pl_list_watcher *w, size_t vault, uint64_t from,
                  const struct pl_api_record_page *m);
     void (*slot)(struct pl_list_watcher *w, size_t vault, const struct pl_api_record_slot *slot,

@@ -2,6 +2,7 @@
  * so on, with the policy from standard input. `get` fails unless each has TEXT; an empty TEXT
  * removes them. It prints the name of the first error, or else the room that is left. If
  * $PAUSE is set, `put` makes that folder after its prepare, and goes on once it is removed.
+ * $RECORD names another record to work on.
  * The action `declare` gives every vault the mark of completeness, without copying any record. */
 #include "client/records/guarded/guarded.h"
 #include "client/vault_list/team.h"
@@ -54,6 +55,8 @@ static pl_err act(struct pl_register *reg, size_t i)
 {
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     (void)snprintf(cell.name, sizeof(cell.name), "r%zu", i);
+    if (getenv("RECORD"))
+        (void)snprintf(cell.name, sizeof(cell.name), "%s", getenv("RECORD"));
     PL_TRY(pl_register_open(reg, hsm, 0));
     if (strcmp(action, "put") == 0)
         return pl_guarded_edit(reg, &cell, &(struct pl_edit){.writer = writer, .apply = set_text});

@@ -148,6 +148,29 @@ def replaced():
     works('the mount then moves to the other key', team.at(*migration))
 
 
+def partly_removed():
+    team = Team()
+    team.put('secret/db')
+    key, = team.kv_keys()
+    team.does('ann', 'approval', 'request', '--op', 'delete', '--key', key, '--out', 'deletion')
+    team.does('ben', 'approval', 'sign', 'deletion', '--yes', '--force', '--out', 'signed')
+    deletion = 'ann', 'key', 'delete', '--key', key, '--yes', '--approval', 'signed'
+    first, *others = vaults()
+    desk = team.desk('put', RECORD='kv-' + sha256(b'secret/db').hexdigest()[:40], PAUSE='paused')
+    until(lambda: os.path.exists('paused'))
+    for vault in others:
+        stop(vault)
+    os.rmdir('paused')
+    ok('a removal fails that reaches only the first vault', desk.wait() != 0, desk.stdout.read())
+    team.does('ann', 'dev', 'up')
+    refused("the other vaults' value still needs its key", team.at(*deletion), 'still needs')
+    team.put('secret/db')
+    stop(first)
+    works('a removal succeeds that misses only the first vault', team.remove('secret/db'))
+    team.does('ann', 'dev', 'up')
+    works("that vault's value no longer needs the key", team.at(*deletion))
+
+
 def held():
     team = Team()
     for path in 'first', 'second':
@@ -283,5 +306,5 @@ def declared():
     ok('and the secret is read', team.get('secret/db').stdout.strip() == 'a', team.status()['advice'])
 
 
-SCENARIOS = frozen, replaced, held, audited, new_mounts, upgrade, declared
+SCENARIOS = frozen, replaced, partly_removed, held, audited, new_mounts, upgrade, declared
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)
