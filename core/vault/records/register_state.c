@@ -317,6 +317,10 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
         note_drop(v, &cell, index);
     if (cell.converts)
         remove_converted(v, &cell, index);
+    /* A record is pinned once it is complete, and a key from HashiCorp Vault is incomplete without
+     * its record. */
+    if (cell.pin.value.n && !(old && old->pin.value.n))
+        v->milestones.material = index + 1;
     remove_cell(v->registers, old);
     cell.changed = cell.last = index;
     if (op != PL_REGISTER_DROP || pl_cell_has_pin(&cell))

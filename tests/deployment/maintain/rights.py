@@ -87,6 +87,21 @@ def missed_versions(team, courier):
     refused('the same proof gives no further version', ROLE, courier.call, *rotate, {**proof, 'version': 3})
 
 
+def new_record(team, courier):
+    """A key's record is completed after its creation. For a key from Vault, it then gets the older versions."""
+    def changes():
+        return [courier.call(vault, 'team/changes') for vault in courier.endpoints]
+
+    agent = team.agent()
+    agent.put('keys/recorded', type='aes256-gcm96')
+    created = changes()
+    ok("a key's complete record calls for a backup", all(c['material'] == c['changed'] for c in created), created)
+    agent.put('keys/recorded/config', deletion_allowed=True)
+    ok('a change of its settings does not', [c['material'] for c in changes()] == [c['material'] for c in created] and
+       changes() != created, changes())
+    agent.stop()
+
+
 def role(team, courier):
     team.does('ann', 'team', 'add', '--role', 'user', 'maintainer', *team.quorum())
     done = team.at('maintainer', 'maintain', '--once')
@@ -106,6 +121,7 @@ def test():
     commands(team)
     routes(courier)
     missed_versions(team, courier)
+    new_record(team, courier)
     role(team, courier)
 
 
