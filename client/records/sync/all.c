@@ -186,7 +186,13 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(pl_sync_keep(r));
-    s->work.done += pins;
+    if (!pins)
+        return PL_OK;
+    /* No vault takes a pin if a creator has deleted the key. */
+    struct pl_cell written PL_CLEANUP(pl_cell_free) = {0};
+    memcpy(written.name, r->cell.name, sizeof(written.name));
+    PL_TRY(pl_register_read(&r->reg, &written));
+    s->work.done += written.pins.state != PL_PINS_NONE;
     return PL_OK;
 }
 
