@@ -39,23 +39,29 @@ static bool lags(const struct pl_copy *copy, bool is_deleted_elsewhere)
                                (is_deleted_elsewhere && copy->state == PL_COPY_FROZEN));
 }
 
-/* One vault's word that it is frozen must not stop the others. So a copy is frozen only if its own
- * vault says that it is held, or if most copies are frozen. A deletion that has reached every copy
- * is recorded too, since the copies stop showing it as their vaults leave or destroy them. */
-static void recall_state(struct pl_plan *p, const struct free_copies *f,
-                         const struct pl_health_entry *item)
+/* Such a deletion is recorded because the copies stop showing it as their vaults leave or destroy
+ * them. Recording it changes no copy. */
+static bool is_deleted_everywhere(const struct pl_plan *p, const struct free_copies *f)
 {
-    const bool most_are_frozen =
-        pl_entry_is_mostly_frozen(item) && 2 * f->stopped > count_holders(p);
+    PL_EACH_COPY(copy, p)
+        if (pl_copy_is_live(copy) || (copy->role != PL_ROLE_UNRECORDED && !copy->gone &&
+                                      !pl_copy_has_state(copy, PL_HSM_DELETE)))
+            return false;
+    return f->deleted > 1 && !p->is_value;
+}
+
+/* One vault's word that it is frozen must not stop the others. So a copy is frozen only if its own
+ * vault says that it is held, or if most copies are frozen. */
+static void recall_state(struct pl_plan *p, const struct free_copies *f, bool most_are_frozen)
+{
     const bool deleted = f->deleted == f->n && f->n >= pl_plan_witnesses(p);
-    bool lagging = false, unfinished = false;
+    bool recalls = deleted && is_deleted_everywhere(p, f), unfinished = false;
     PL_EACH_COPY(copy, p) {
-        lagging |= lags(copy, deleted) && ((copy->held && f->stopped == f->n) || most_are_frozen);
+        recalls |= lags(copy, deleted) && ((copy->held && f->stopped == f->n) || most_are_frozen);
         unfinished |= copy->state_due && !copy->gone;
     }
     const bool replaces_freeze = deleted && p->state == PL_HSM_FREEZE;
-    const bool has_ended = deleted && item->ended && !p->is_value;
-    if (!(lagging || has_ended) || pl_plan_is_being_removed(p) || (unfinished && !replaces_freeze))
+    if (!recalls || pl_plan_is_being_removed(p) || (unfinished && !replaces_freeze))
         return;
     p->state = deleted ? PL_HSM_DELETE : PL_HSM_FREEZE;
     PL_EACH_COPY(copy, p)
@@ -91,7 +97,7 @@ pl_err pl_custody_recall(struct pl_custody *c, const struct pl_health_entry *ite
     const struct free_copies f = count_free(p);
     if (!f.first)
         return PL_OK;
-    recall_state(p, &f, item);
+    recall_state(p, &f, pl_entry_is_mostly_frozen(item) && 2 * f.stopped > count_holders(p));
     if (f.n < p->needed || f.deleted)
         return PL_OK;
     if (f.same_min_version == f.n)

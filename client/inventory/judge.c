@@ -46,8 +46,8 @@ static bool needs_change(const struct pl_health_entry *e)
     return e->unfinished || e->undone || (e->key.threshold && e->key.repairable);
 }
 
-/* A creator's deletion leaves no wanted state, so only the copies show it. A silent vault is no
- * sign that the deletion has missed it. The item has not ended, though, until that vault has
+/* Only the copies show a creator's deletion until a repair records it. A silent vault is no sign
+ * that the deletion has missed it. The item has not ended, though, until that vault has
  * answered. */
 static bool seems_deleted(const struct pl_health_entry *e)
 {

@@ -2,7 +2,7 @@
 """What the status and a repair say of keys that their creator has deleted, when a vault is down or replaced."""
 import os
 
-from harness.reference import Reference, constellation, end, ok, play, policy, said, works
+from harness.reference import Reference, constellation, end, ok, play, policy, read, said, works
 
 
 def verdicts(team):
@@ -11,6 +11,11 @@ def verdicts(team):
 
 def is_called_partial(team):
     return any('only some of its vaults' in piece['text'] for piece in team.status()['advice'])
+
+
+def is_recorded(name):
+    wanted = f'.pleiad/keys/{name}.key.wanted'
+    return os.path.exists(wanted) and 'deleted' in read(wanted)
 
 
 def test():
@@ -44,6 +49,10 @@ def test():
     team.does('ann', 'key', 'unfreeze', '--key', 'shared', *team.approval('ann', 'key', 'unfreeze', '--key', 'shared'))
     team.does('ann', 'repair', '--all')
     ok('a key that the quorum restores is repaired', verdicts(team)['shared'] == 'ok', team.status())
+    team.does('agent1', 'key', 'create', '--type=p256', '--name=single', '--replicas=1', '--policy', policy('transit'))
+    team.does('agent1', 'key', 'delete', '--key', 'single', '--yes')
+    team.at('ann', 'repair', '--all')
+    ok("a repair records no deletion on one vault's word", is_recorded('whole') and not is_recorded('single'))
 
 
 play(test, end)
