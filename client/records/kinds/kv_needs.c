@@ -24,13 +24,21 @@ static void search_free(struct search *s)
     pl_wr_free(&s->needs);
 }
 
+/* Most vaults have the same value. */
+static bool is_known(const struct search *s, const struct pl_slot_facts *facts)
+{
+    const struct pl_listed *newest = pl_listing_find(&s->listing, facts->value->name);
+    return newest && pl_ballot_compare(newest->ballot, facts->value->ballot) == 0 &&
+           memcmp(newest->descriptor, facts->digest, sizeof(facts->digest)) == 0;
+}
+
 static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api_record_slot *raw,
                     const struct pl_slot_facts *facts)
 {
     (void)vault, (void)raw;
     struct search *s = (struct search *)w;
     const struct pl_value *v = facts->value;
-    if (!v || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
+    if (!v || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY || is_known(s, facts) ||
         pl_kv_entry_parse(s->reader, v) != PL_OK)
         return;
     bool needs_key = false;

@@ -387,8 +387,9 @@ pl_err pl_registers_load(struct pl_vault *v, struct coder *k)
                    !pl_cell_listed(v, true, cell.changed) && !stored_as(v, &cell),
                SNAPSHOT_STATE);
     PL_TRY(reserve(v, &cell));
-    v->registers->guarded_dropped = v->applied - 1;                 /* snapshots do not have it */
-    if (cell.pin.value.n && cell.changed >= v->milestones.material) /* it may be the first pin */
+    v->registers->guarded_dropped = v->applied - 1; /* snapshots do not have it */
+    /* The cell's last change may have set its first pin. */
+    if (cell.pin.value.n && cell.changed >= v->milestones.material)
         v->milestones.material = cell.changed + 1;
     put_cell(v->registers, &cell);
     return PL_OK;
