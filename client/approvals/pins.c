@@ -156,27 +156,22 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
 }
 
 /* Nor can vaults see which secrets need a KV key, and a command of release 0.2.0 does not look. */
-static pl_err check_secret(const struct pl_approval *a, const struct pl_health_entry *item,
-                           uint32_t below)
+static pl_err check_needed_key(const struct pl_approval *a, const struct pl_needed_key *n,
+                               uint32_t below)
 {
     const bool retires = below != UINT32_MAX;
-    PL_EACH_PART(e, item) {
-        unsigned named = 0, left = 0;
-        if (!e->kv_key || e->kv_key_version >= below)
-            continue;
-        PL_EACH_HOLDER(c, e->kv_key) {
-            named += names_copy(a, c, true);
-            left += !names_copy(a, c, true) && c->presence == PL_HELD;
-        }
-        if (named && (retires || left < e->kv_key->need.to_use))
-            return pl_hsm_explain(
-                PL_FAIL(APPROVAL_REFUSED),
-                "the secret %.200s still needs %sthe key %s; first %sremove "
-                "the secret, or have a writer run `pleiad kv migrate`",
-                item->key.name, retires ? "one of those versions of " : "", e->kv_key->key.name,
-                e->kv_key->ended ? "restore and unfreeze the key, and then " : "");
+    unsigned named = 0, left = 0;
+    PL_EACH_HOLDER(c, n->key) {
+        named += names_copy(a, c, true);
+        left += !names_copy(a, c, true) && c->presence == PL_HELD;
     }
-    return PL_OK;
+    if (n->version >= below || !named || (!retires && left >= n->key->need.to_use))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
+                          "the secret %.200s still needs %sthe key %s; first %sremove the secret, "
+                          "or have a writer run `pleiad kv migrate`",
+                          n->path, retires ? "one of those versions of " : "", n->key->key.name,
+                          n->key->ended ? "restore and unfreeze the key, and then " : "");
 }
 
 bool pl_inventory_has_wrong_pin(const struct pl_health *inventory)
@@ -194,7 +189,7 @@ pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_healt
     const uint32_t below = a ? pl_approval_ends_versions_below(a) : 0;
     for (size_t i = 0; checks_names && i < inventory->entries; i++)
         PL_TRY(check_name(a, inventory, inventory->entry[i]));
-    for (size_t i = 0; below && i < inventory->entries; i++)
-        PL_TRY(check_secret(a, inventory->entry[i], below));
+    for (const struct pl_needed_key *n = inventory->needed_keys; below && n; n = n->next)
+        PL_TRY(check_needed_key(a, n, below));
     return PL_OK;
 }

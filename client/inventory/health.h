@@ -186,7 +186,6 @@ struct pl_health_entry {
     bool dated_ahead;                      /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
-    uint32_t kv_key_version;               /* the oldest version of kv_key that it needs */
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
@@ -222,6 +221,14 @@ struct pl_records_health {
     unsigned secrets_percent; /* of their room that is used */
 };
 
+/* A KV key that some secret needs. */
+struct pl_needed_key {
+    struct pl_needed_key *next;
+    const struct pl_health_entry *key;
+    uint32_t version; /* the oldest that is needed */
+    const char *path; /* of a secret that needs that version */
+};
+
 struct pl_health {
     struct pl_hsm *hsm;   /* only while the report is made */
     unsigned deadline_ms; /* of each request */
@@ -241,6 +248,7 @@ struct pl_health {
     struct pl_health_entry *splitting; /* names whose unfinished splits have live shares */
     struct pl_build_memo *memos;       /* builds.c */
     struct pl_deletion *deletions;     /* deletions.c */
+    struct pl_needed_key *needed_keys; /* secrets.c */
     struct pl_waiting_info *requests;  /* requests.c: one for each slot; NULL without any */
     struct {
         const struct pl_roster *roster; /* under which the records were read; may be NULL */

@@ -159,7 +159,6 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
     if (!key || key->ended) {
         PL_TRY(add_lost(s, item, slot, key ? "its key is deleted" : "its key is gone"));
         item->parts->kv_key = key;
-        item->parts->kv_key_version = slot->key_version;
         return PL_OK;
     }
     if (is_retired(key, slot))
@@ -168,16 +167,12 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
         return add_lost(s, item, slot, "its version of the key is gone");
     if (!holders_of_parts(s, path, slot))
         return add_lost(s, item, slot, "a part of its value is gone");
-    for (struct pl_health_entry *e = item->parts; e; e = e->next)
-        if (e->copy == key->copy) {
-            if (slot->key_version < e->kv_key_version)
-                e->kv_key_version = slot->key_version;
+    for (const struct pl_health_entry *e = item->parts; e; e = e->next)
+        if (e->copy == key->copy)
             return PL_OK;
-        }
     struct pl_health_entry *e = pl_health_copy(s->report, key, sizeof(*key));
     PL_REQUIRE(e, NO_MEMORY);
     e->kv_key = key;
-    e->kv_key_version = slot->key_version;
     /* What concerns the key's name or age is said once, about the key. */
     e->pins = PL_PINS_NONE;
     e->contest = e->forged_pin = NULL;
@@ -259,6 +254,41 @@ pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path)
         item->key.not_backed_up |= is_newer_than_backup(s->report, path);
     }
     return pl_health_add(s->report, item);
+}
+
+/* ---- The keys that secrets need -------------------------------------------------------------- */
+
+static pl_err note_need(struct pl_health *h, const struct pl_health_entry *key,
+                        const struct pl_kv_need *need)
+{
+    struct pl_needed_key *n = h->needed_keys;
+    while (n && n->key != key)
+        n = n->next;
+    if (!n) {
+        n = pl_health_alloc(h, sizeof(*n));
+        PL_REQUIRE(n, NO_MEMORY);
+        *n = (struct pl_needed_key){.next = h->needed_keys, .key = key, .version = UINT32_MAX};
+        h->needed_keys = n;
+    }
+    if (need->version < n->version) {
+        n->version = need->version;
+        n->path = pl_health_text(h, "%s", need->path);
+    }
+    return PL_OK;
+}
+
+pl_err pl_secrets_note_needs(struct pl_sources *s)
+{
+    struct pl_kv_need need;
+    if (!s->reader)
+        return PL_OK;
+    PL_TRY(pl_wr_end(&s->kv_needs));
+    struct pl_rd r = pl_rd(pl_wr_span(&s->kv_needs));
+    while (pl_kv_needs_next(&need, &r, &s->reader->reg)) {
+        const struct pl_named *key = pl_sources_find(s, need.key);
+        PL_TRY(key && key->recorded ? note_need(s->report, key->recorded, &need) : PL_OK);
+    }
+    return PL_OK;
 }
 
 /* ---- Mounts ---------------------------------------------------------------------------------- */

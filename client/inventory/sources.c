@@ -27,6 +27,7 @@ void pl_sources_free(struct pl_sources *s)
 {
     tdestroy(s->tree, keep_node);
     pl_wr_free(&s->mentions);
+    pl_wr_free(&s->kv_needs);
     pl_listing_free(&s->listing);
     pl_listing_free(&s->guarded);
     pl_kv_entry_free(s->reader);
@@ -437,6 +438,13 @@ static void on_newer_guarded(void *arg, const struct pl_value *v)
         on_newer(arg, v);
 }
 
+static void on_different_guarded(void *arg, const struct pl_listed *listed,
+                                 const struct pl_value *v)
+{
+    struct pl_sources *s = arg;
+    pl_kv_needs_note(&s->kv_needs, s->reader, listed, v);
+}
+
 /* A pull has left an administrator this file. */
 static const char *rival_text(const struct pl_sources *s, const struct pl_value *v)
 {
@@ -565,6 +573,7 @@ static pl_err list_records(struct pl_sources *s)
         return s->failure ? s->failure : PL_OK;
     s->guarded.guarded = true;
     s->guarded.newer = on_newer_guarded;
+    s->guarded.different = on_different_guarded;
     s->guarded.arg = s;
     if (e != PL_OK || list(s, &s->guarded) != PL_OK)
         s->guarded.vaults = 0;
@@ -576,6 +585,7 @@ pl_err pl_sources_read(struct pl_sources *s)
 {
     struct pl_hsm *hsm = s->report->hsm;
     s->mentions = pl_wr_heap(MENTIONS_BYTES);
+    s->kv_needs = pl_wr_heap(SIZE_MAX / 2);
     if (pl_register_exists(hsm) && pl_anchor_member(hsm->anchor, hsm->app) &&
         pl_anchor_roster(hsm->anchor)->m.vaults.n) {
         PL_TRY(pl_kv_entry_new(&s->reader, hsm, NULL, ""));

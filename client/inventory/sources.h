@@ -61,6 +61,7 @@ struct pl_sources {
     void *tree;
     struct pl_named *names;
     struct pl_wr mentions; /* of struct pl_mention */
+    struct pl_wr kv_needs; /* see pl_kv_needs_note() */
 };
 void pl_sources_free(struct pl_sources *s);
 
@@ -87,6 +88,8 @@ PL_CHECKED pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_hea
 /* Matches and judges the values and the record of a KV path, and adds them as one item. The keys
  * must have been added. */
 PL_CHECKED pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path);
+/* Gives the report its `needed_keys`. The keys must have been added. */
+PL_CHECKED pl_err pl_secrets_note_needs(struct pl_sources *s);
 PL_CHECKED pl_err pl_secrets_check_room(struct pl_sources *s);
 
 #endif

@@ -244,6 +244,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     PL_TRY(pl_sources_reread(&s));
     PL_TRY(pl_owners_add_items(h));
     PL_TRY(pl_sources_add_items(&s));
+    PL_TRY(pl_secrets_note_needs(&s));
     PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
     return only_keys ? PL_OK : pl_health_summarise(h);
 }

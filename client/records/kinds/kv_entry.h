@@ -93,6 +93,18 @@ bool pl_kv_entry_expire_parts(struct pl_kv_entry *e);
 
 /* ---- kv_needs.c ------------------------------------------------------------------------------ */
 
+/* A secret's need of a KV key. The texts borrow from the values that were noted. */
+struct pl_kv_need {
+    const char *key, *path;
+    uint32_t version;
+};
+
+/* For the `different` of a guarded listing: appends the keys that this value uses to `noted`. */
+void pl_kv_needs_note(struct pl_wr *noted, struct pl_kv_entry *reader,
+                      const struct pl_listed *listed, const struct pl_value *v);
+/* Takes the next need that still counts, once the listing is complete. False at the end. */
+bool pl_kv_needs_next(struct pl_kv_need *out, struct pl_rd *noted, const struct pl_register *reg);
+
 /* STATE if this is a KV key, and a secret has a value under one of its versions below this one. */
 PL_CHECKED pl_err pl_kv_require_unneeded(struct pl_hsm *hsm, const char *key, uint32_t below);
 

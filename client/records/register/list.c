@@ -192,9 +192,12 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, ui
     struct pl_cell cell = {.value = *v}; /* it only borrows the value */
     struct pl_listed *listed;
     PL_TRY(find_or_add(&listed, l, v->name));
+    const int order = pl_ballot_compare(v->ballot, listed->ballot);
+    if (l->different &&
+        (order != 0 || memcmp(facts->digest, listed->descriptor, sizeof(facts->digest)) != 0))
+        l->different(l->arg, listed, v);
     take_judgement(listed, vaults, facts);
     listed->promised = promised > listed->promised ? promised : listed->promised;
-    const int order = pl_ballot_compare(v->ballot, listed->ballot);
     if (order < 0)
         return PL_OK;
     listed->holders = (order > 0 ? 0 : listed->holders) | vaults;

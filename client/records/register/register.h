@@ -236,6 +236,8 @@ struct pl_listing {
     void (*agreed)(void *arg, struct pl_cell *cell);
     /* Hears of each value that is newer than all that its name has shown so far. May be NULL. */
     void (*newer)(void *arg, const struct pl_value *value);
+    /* Hears of each value that differs from the newest so far, also an older one. May be NULL. */
+    void (*different)(void *arg, const struct pl_listed *listed, const struct pl_value *value);
     void *arg;
     struct pl_steps *steps;          /* may be NULL */
     struct pl_list_watcher *watcher; /* likewise */

@@ -164,11 +164,14 @@ def partly_removed():
     ok('a removal fails that reaches only the first vault', desk.wait() != 0, desk.stdout.read())
     team.does('ann', 'dev', 'up')
     refused("the other vaults' value still needs its key", team.at(*deletion), 'still needs')
+    signing = 'cy', 'approval', 'sign', 'deletion', '--yes', '--out', 'signed.again'
+    refused('a signer refuses for the same reason', team.at(*signing), 'secret/db still needs')
     team.put('secret/db')
     stop(first)
     works('a removal succeeds that misses only the first vault', team.remove('secret/db'))
     team.does('ann', 'dev', 'up')
-    works("that vault's value no longer needs the key", team.at(*deletion))
+    works("that vault's value no longer keeps a signer from signing", team.at(*signing))
+    works('nor does it prevent the deletion', team.at(*deletion))
 
 
 def held():
