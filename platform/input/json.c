@@ -67,7 +67,7 @@ static const char *syntax_cause(struct pl_span text, size_t at)
 static pl_err check(struct pl_span text, const char *path, bool wide)
 {
     struct pl_json j;
-    char pointer[PL_JSON_POINTER_MAX], cause[PL_JSON_POINTER_MAX + 128];
+    char pointer[PL_JSON_POINTER_MAX], cause[PL_JSON_POINTER_MAX + 192];
     (wide ? pl_json_init_wide : pl_json_init)(&j, text);
     pl_json_skip(&j);
     const pl_err e = pl_json_end(&j);
