@@ -279,7 +279,7 @@ static pl_err note_need(struct pl_health *h, const struct pl_health_entry *key,
 
 pl_err pl_secrets_note_needs(struct pl_sources *s)
 {
-    struct pl_kv_need need;
+    struct pl_kv_need need = {.path = ""};
     if (!s->reader)
         return PL_OK;
     PL_TRY(pl_wr_end(&s->kv_needs));

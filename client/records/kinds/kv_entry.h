@@ -102,7 +102,7 @@ struct pl_kv_need {
 /* For the `different` of a guarded listing: appends the keys that this value uses to `noted`. */
 void pl_kv_needs_note(struct pl_wr *noted, struct pl_kv_entry *reader,
                       const struct pl_listed *listed, const struct pl_value *v);
-/* Takes the next need that still counts, once the listing is complete. False at the end. */
+/* Advances *out to the next need that still counts, after the listing. False at the end. */
 bool pl_kv_needs_next(struct pl_kv_need *out, struct pl_rd *noted, const struct pl_register *reg);
 
 /* STATE if this is a KV key, and a secret has a value under one of its versions below this one. */

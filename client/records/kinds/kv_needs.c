@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-/* The key's name and the path follow it, each with its terminator. */
+/* The key's name and the path follow it, each with its terminator. The path is empty after a
+ * value's first use, so the notes stay in proportion to the record. */
 struct use {
     const struct pl_listed *newest;
     struct pl_ballot ballot;
@@ -31,7 +32,7 @@ void pl_kv_needs_note(struct pl_wr *noted, struct pl_kv_entry *reader,
         const struct use use = {listed, v->ballot, slot->key_version};
         pl_wr_bytes(noted, pl_span(&use, sizeof(use)));
         put_text(noted, slot->key);
-        put_text(noted, pl_span_str(reader->path));
+        put_text(noted, pl_span_str(last ? "" : reader->path));
         last = slot;
     }
 }
@@ -51,8 +52,10 @@ bool pl_kv_needs_next(struct pl_kv_need *out, struct pl_rd *noted, const struct 
         pl_rd_copy(noted, (uint8_t *)&use, sizeof(use));
         out->version = use.version;
         out->key = (const char *)pl_rd_vec(noted, PL_HSM_NAME_MAX + 1).p;
-        out->path = (const char *)pl_rd_vec(noted, PL_KV_PATH_MAX + 1).p;
+        const char *path = (const char *)pl_rd_vec(noted, PL_KV_PATH_MAX + 1).p;
         PL_ASSERT(!noted->bad);
+        if (*path)
+            out->path = path;
         if (!is_replaced(&use, reg))
             return true;
     }
@@ -83,7 +86,7 @@ pl_err pl_kv_require_unneeded(struct pl_hsm *hsm, const char *key, uint32_t belo
     struct search s PL_CLEANUP(search_free) = {
         .listing = {.guarded = true, .different = on_different, .arg = &s},
         .noted = pl_wr_heap(SIZE_MAX / 2)};
-    struct pl_kv_need need;
+    struct pl_kv_need need = {.path = ""};
     if (!pl_kv_is_key_name(key) || below <= 1 || !pl_register_exists(hsm))
         return PL_OK;
     PL_TRY(pl_kv_entry_new(&s.reader, hsm, NULL, ""));
