@@ -488,7 +488,8 @@ static pl_err load_renewed(struct pl_vault *v, struct coder *k)
 {
     struct record *r;
     PL_REQUIRE(pl_order_newest(&v->order, &r, 1) == 1, SNAPSHOT_STATE);
-    pl_code_u64(k, &r->renewed);
+    r->renewed = pl_rd_be64(&k->r);
+    pl_milestones_note(&v->milestones, r);
     return PL_OK;
 }
 

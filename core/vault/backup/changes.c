@@ -51,7 +51,7 @@ static pl_err hold_keys(struct pl_held_changes *held, const struct order *all, u
     for (size_t c = 0; c < all->chunks; c++)
         for (unsigned i = 0; i < all->chunk[c]->n; i++) {
             struct record *r = all->chunk[c]->at[i];
-            if ((held->with_records ? r->last : r->renewed) < from)
+            if (r->last < from || (!held->with_records && r->renewed < from))
                 continue;
             pl_wr_bytes(&held->keys, pl_span((const void *)&r, sizeof(void *)));
             PL_TRY(pl_wr_end(&held->keys));

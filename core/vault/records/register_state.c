@@ -301,6 +301,16 @@ bool pl_change_is_guarded(const struct change *ch)
            cell.guarded && !cell.converts;
 }
 
+/* Whether this write pins the name to a copy to which it was not pinned before. The ballots are
+ * compared because a replay lacks `old` if the cell changed while the snapshot was written. */
+static bool pins_another_copy(const struct cell *cell, const struct cell *old)
+{
+    if (!cell->pin.value.n || pl_ballot_below(cell->pin.ballot, cell->accepted))
+        return false;
+    return !old || !old->pin.value.n ||
+           memcmp(old->pin.handle, cell->pin.handle, sizeof(cell->pin.handle)) != 0;
+}
+
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index)
 {
     enum pl_register_op op;
@@ -317,10 +327,8 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
         note_drop(v, &cell, index);
     if (cell.converts)
         remove_converted(v, &cell, index);
-    /* A record is pinned once it is complete, and a key from HashiCorp Vault is incomplete without
-     * its record. */
-    if (cell.pin.value.n && !(old && old->pin.value.n))
-        v->milestones.material = index + 1;
+    if (pins_another_copy(&cell, old))
+        pl_milestones_note_pin(v, cell.pin.handle, index);
     remove_cell(v->registers, old);
     cell.changed = cell.last = index;
     if (op != PL_REGISTER_DROP || pl_cell_has_pin(&cell))
@@ -388,9 +396,6 @@ pl_err pl_registers_load(struct pl_vault *v, struct coder *k)
                SNAPSHOT_STATE);
     PL_TRY(reserve(v, &cell));
     v->registers->guarded_dropped = v->applied - 1; /* snapshots do not have it */
-    /* The cell's last change may have set its first pin. */
-    if (cell.pin.value.n && cell.changed >= v->milestones.material)
-        v->milestones.material = cell.changed + 1;
     put_cell(v->registers, &cell);
     return PL_OK;
 }

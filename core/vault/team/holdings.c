@@ -42,8 +42,18 @@ static bool backups_take(const struct record *r)
 void pl_milestones_note(struct milestones *m, const struct record *r)
 {
     const bool may_be_saved = is_recoverable(r) || r->policy_version > 1;
-    if (may_be_saved && r->state != PL_STATE_PREPARED && r->last >= m->material)
-        m->material = r->last + 1;
+    const uint64_t last = r->renewed > r->last ? r->renewed : r->last;
+    if (may_be_saved && r->state != PL_STATE_PREPARED && last >= m->material)
+        m->material = last + 1;
+}
+
+void pl_milestones_note_pin(struct pl_vault *v, const uint8_t *handle, uint64_t index)
+{
+    struct record *r = pl_vault_find(v, handle);
+    if (!r || r->renewed >= index) /* a snapshot's record may be ahead of the replay */
+        return;
+    r->renewed = index;
+    pl_milestones_note(&v->milestones, r);
 }
 
 bool pl_change_outdates_backups(const struct change *ch, const struct record *old)

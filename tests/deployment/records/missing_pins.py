@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What one administrator can do where a holder has no pin of a name. TAP."""
+"""What one administrator can do, and what a backup lacks, where a holder has no pin of a name. TAP."""
 import json
 
 from naming import advice, new_folder, overwrite
@@ -38,8 +38,34 @@ def unpinned_name(team):
        done.returncode and 'gives this name to another key' in done.stdout, said(done))
 
 
+def backup_during_restore(team):
+    """The first backup has the key's material, but not yet its versions from Vault."""
+    def check(name, is_at_risk):
+        for moment in '', ', also after a restart':
+            if moment:
+                team.does('ann', 'dev', 'down')
+                team.does('ann', 'dev', 'up')
+            status = team.status()
+            ok(name + moment, status['not_backed_up'] == is_at_risk, status)
+
+    def write_record(version, settings, *options):
+        overwrite(team, 'moved', 'moved.key', *options, transit=json.dumps(settings), version=version, who='agent1')
+
+    team.does('agent1', 'key', 'create', '--type', 'p256', '--name', 'moved', '--policy', policy('transit'),
+              '--descriptor', 'moved.key')
+    write_record(1, {'unfinished': '00'})
+    team.does('ann', 'constellation', 'backup', 'backups')
+    complete = {'older': [{'key': 'moved.vault-v1-00'}]}
+    write_record(2, complete, '--pin')
+    check('a backup from before the end of the restore does not count', is_at_risk=True)
+    team.does('ann', 'constellation', 'backup', 'backups')
+    write_record(3, {**complete, 'deletion_allowed': True}, '--pin')
+    check("the next one counts, although the key's settings have changed since", is_at_risk=False)
+
+
 def test():
     team = Reference()
+    backup_during_restore(team)
     unpinned_name(team)
     missed_restore(team)
 
