@@ -67,7 +67,8 @@ int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests,
         e = take_inventory(&h, hsm, requests, n, tool_flag(t, "force"));
     pl_hsm_close(hsm);
     if (e != PL_OK || pl_inventory_summary(h)->records_unread) {
-        tool_note(t, "the pins of the team's names were not checked; see `pleiad status`");
+        tool_note(t, "the pins of the team's names were not checked, nor which keys its KV secrets "
+                     "need; see `pleiad status`");
         return -1;
     }
     if (!pl_approval_about(requests[0])->targets)

@@ -22,9 +22,14 @@ void pl_kv_needs_note(struct pl_wr *noted, struct pl_kv_entry *reader,
                       const struct pl_listed *listed, const struct pl_value *v)
 {
     const struct pl_kv_slot *last = NULL;
-    if (pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
-        pl_kv_entry_parse(reader, v) != PL_OK)
+    if (pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY)
         return;
+    const pl_err e = pl_kv_entry_parse(reader, v);
+    if (e != PL_OK) {
+        /* A malformed value needs no key. After any other failure, the notes are incomplete. */
+        noted->bad |= pl_err_code(e) != PL_E_RECORD_ALTERED;
+        return;
+    }
     PL_EACH_SLOT(slot, &reader->slots) {
         if (!slot->key.n ||
             (last && pl_span_eq(last->key, slot->key) && last->key_version <= slot->key_version))
