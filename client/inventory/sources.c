@@ -526,6 +526,22 @@ static void note_wrong_pin(const struct pl_named *named, const struct pl_copy_he
     named->recorded->repinner = vault & named->lifted ? named->pinner : NULL;
 }
 
+/* Whether only holders without the pin say that the key is backed up. Such a holder does not know
+ * that the key's record was completed after the backup. */
+static bool is_pinned_after_backup(const struct pl_register *reg, const struct pl_health_entry *e,
+                                   uint64_t pinned)
+{
+    uint64_t recoverable = 0, saved = 0;
+    PL_EACH_HOLDER(c, e) {
+        if (c->presence < PL_HIDDEN || !c->recoverable)
+            continue;
+        recoverable |= vault_of(reg, c);
+        if (c->backed_up)
+            saved |= vault_of(reg, c);
+    }
+    return saved && (recoverable & pinned) && !(saved & pinned);
+}
+
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named)
 {
     const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
@@ -541,6 +557,8 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
     e->restoring = listed->restoring && !e->ended;
     if (listed->restoring)
         return;
+    if (e->key.verdict != PL_VERDICT_LOST)
+        e->key.not_backed_up |= is_pinned_after_backup(&s->reader->reg, e, listed->pinned);
     PL_EACH_HOLDER(c, e) {
         const uint64_t own = vault_of(&s->reader->reg, c);
         const uint64_t vault = own & s->listing.vaults & ~listed->pinned;

@@ -379,8 +379,8 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
 
 /* ---- writing ---- */
 
-/* Without this item, a record counts as renewed by its last change. That never makes a backup seem
- * newer than it is, and it makes no difference in a vault that cannot take any. */
+/* Without this item, a record counts as renewed by its last change. That makes no difference in a
+ * vault that cannot take backups. */
 static void write_renewed(struct pl_frozen *f, const struct record *r)
 {
     const struct pl_roster *roster = pl_chain_head(&f->rosters);

@@ -327,7 +327,7 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
         note_drop(v, &cell, index);
     if (cell.converts)
         remove_converted(v, &cell, index);
-    if (pins_another_copy(&cell, old))
+    if (op != PL_REGISTER_DROP && pins_another_copy(&cell, old))
         pl_milestones_note_pin(v, cell.pin.handle, index);
     remove_cell(v->registers, old);
     cell.changed = cell.last = index;

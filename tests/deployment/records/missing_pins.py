@@ -56,10 +56,13 @@ def backup_during_restore(team):
     write_record(1, {'unfinished': '00'})
     team.does('ann', 'constellation', 'backup', 'backups')
     complete = {'older': [{'key': 'moved.vault-v1-00'}]}
-    write_record(2, complete, '--pin')
+    with paused([json.loads(read('moved.key'))['vaults'][0]['vault_id']]):
+        write_record(2, complete, '--pin')
+    check("a holder that has missed the restore's end does not make the backup count", is_at_risk=True)
+    write_record(3, complete, '--pin')
     check('a backup from before the end of the restore does not count', is_at_risk=True)
     team.does('ann', 'constellation', 'backup', 'backups')
-    write_record(3, {**complete, 'deletion_allowed': True}, '--pin')
+    write_record(4, {**complete, 'deletion_allowed': True}, '--pin')
     check("the next one counts, although the key's settings have changed since", is_at_risk=False)
 
 
