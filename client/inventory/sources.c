@@ -532,6 +532,8 @@ static bool is_pinned_after_backup(const struct pl_register *reg, const struct p
                                    uint64_t pinned)
 {
     uint64_t recoverable = 0, saved = 0;
+    if (e->key.verdict == PL_VERDICT_LOST)
+        return false;
     PL_EACH_HOLDER(c, e) {
         if (c->presence < PL_HIDDEN || !c->recoverable)
             continue;
@@ -557,8 +559,7 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
     e->restoring = listed->restoring && !e->ended;
     if (listed->restoring)
         return;
-    if (e->key.verdict != PL_VERDICT_LOST)
-        e->key.not_backed_up |= is_pinned_after_backup(&s->reader->reg, e, listed->pinned);
+    e->key.not_backed_up |= is_pinned_after_backup(&s->reader->reg, e, listed->pinned);
     PL_EACH_HOLDER(c, e) {
         const uint64_t own = vault_of(&s->reader->reg, c);
         const uint64_t vault = own & s->listing.vaults & ~listed->pinned;

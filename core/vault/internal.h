@@ -256,9 +256,7 @@ struct record {
     int64_t ends_s;    /* prepared and deleted: when that state lapses at the latest */
     uint64_t born;     /* index of the CREATE entry: order of lists */
     uint64_t last;     /* index of the last change */
-    /* Of the last one that outdated backups: pl_change_outdates_backups(). It may exceed `last`,
-     * because pl_milestones_note_pin() raises it in place. */
-    _Atomic uint64_t renewed;
+    _Atomic uint64_t renewed; /* of the last change, or later pin, that outdated backups */
     uint64_t accepted; /* of the last one by which its owners accepted whom the vault believes; 0:
                         * it came from a backup, and they did not yet */
     uint32_t sealed_n, staged_n, holders_n;
@@ -400,9 +398,6 @@ struct milestones {
 };
 /* Notes the last change of a record that has been stored. */
 void pl_milestones_note(struct milestones *m, const struct record *r);
-/* Notes that entry `index` has pinned a name to this copy. Earlier backups no longer count for the
- * copy: they may lack its complete record, which has a key's versions from HashiCorp Vault. */
-void pl_milestones_note_pin(struct pl_vault *v, const uint8_t *handle, uint64_t index);
 /* Notes a vault that leaves with the roster in entry `index`, and forgets the last backup if the
  * custodians change, since the new ones may be unable to open it. `now` may be NULL. */
 void pl_milestones_follow(struct milestones *m, const struct pl_roster *now,

@@ -311,6 +311,17 @@ static bool pins_another_copy(const struct cell *cell, const struct cell *old)
            memcmp(old->pin.handle, cell->pin.handle, sizeof(cell->pin.handle)) != 0;
 }
 
+/* Notes that entry `index` has pinned a name to this copy. Earlier backups no longer count for the
+ * copy: they may lack its complete record, which has a key's versions from HashiCorp Vault. */
+static void outdate_backups(struct pl_vault *v, const uint8_t *handle, uint64_t index)
+{
+    struct record *r = pl_vault_find(v, handle);
+    if (!r || r->renewed >= index) /* a snapshot's record may be ahead of the replay */
+        return;
+    r->renewed = index;
+    pl_milestones_note(&v->milestones, r);
+}
+
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index)
 {
     enum pl_register_op op;
@@ -328,7 +339,7 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
     if (cell.converts)
         remove_converted(v, &cell, index);
     if (op != PL_REGISTER_DROP && pins_another_copy(&cell, old))
-        pl_milestones_note_pin(v, cell.pin.handle, index);
+        outdate_backups(v, cell.pin.handle, index);
     remove_cell(v->registers, old);
     cell.changed = cell.last = index;
     if (op != PL_REGISTER_DROP || pl_cell_has_pin(&cell))

@@ -47,15 +47,6 @@ void pl_milestones_note(struct milestones *m, const struct record *r)
         m->material = last + 1;
 }
 
-void pl_milestones_note_pin(struct pl_vault *v, const uint8_t *handle, uint64_t index)
-{
-    struct record *r = pl_vault_find(v, handle);
-    if (!r || r->renewed >= index) /* a snapshot's record may be ahead of the replay */
-        return;
-    r->renewed = index;
-    pl_milestones_note(&v->milestones, r);
-}
-
 bool pl_change_outdates_backups(const struct change *ch, const struct record *old)
 {
     return !old || !backups_take(old) ||
