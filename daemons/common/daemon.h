@@ -103,8 +103,10 @@ bool pl_daemon_ends(int signals);
  * it, because it was set since. */
 enum {
     PL_LEAF_LIFE_S = 24 * 3600,
-    PL_LEAF_BACKDATE_S = 300, /* of not_before: the other side's clock may be behind */
-    PL_LEAF_LOOK_MS = 10000,  /* how often that is asked */
+    PL_LEAF_LOOK_MS = 10000, /* how often that is asked */
+    /* How far not_before lies in the past. A verifier requires five minutes, because it does not
+     * trust its own clock. The other five let that clock be behind the daemon's. */
+    PL_LEAF_BACKDATE_S = 600,
 };
 static inline bool pl_leaf_is_old(int64_t not_after_s, int64_t now_s)
 {

@@ -35,14 +35,6 @@ static pl_err when(const struct vaultd *vd, int64_t *out_s)
     return PL_OK;
 }
 
-/* Verifiers allow for their own clock's error, which uses up PL_LEAF_BACKDATE_S. Witnessed time
- * runs ahead, and at a new generation all vaults renew at once, so both need a further margin. */
-static int64_t backdating_s(const struct vaultd *vd)
-{
-    const bool has_generation = vd->opened && pl_generation_newest(vd->keys);
-    return PL_LEAF_BACKDATE_S + (vaultd_witnessed(vd) || has_generation ? PL_TIME_AHEAD_S : 0);
-}
-
 static pl_err make_key(struct vaultd *vd, struct pl_crypto *c, struct making *m)
 {
     uint8_t seed[PL_P256_SEED_BYTES];
@@ -54,8 +46,7 @@ static pl_err make_key(struct vaultd *vd, struct pl_crypto *c, struct making *m)
     PL_TRY(e);
     m->spki_n = pl_pub_to_spki(m->spki, &m->pub);
     PL_TRY(when(vd, &m->valid.from_s));
-    const int64_t back_s = backdating_s(vd);
-    m->valid.from_s -= m->valid.from_s < back_s ? m->valid.from_s : back_s;
+    m->valid.from_s -= m->valid.from_s < PL_LEAF_BACKDATE_S ? m->valid.from_s : PL_LEAF_BACKDATE_S;
     m->valid.to_s = m->valid.from_s + PL_LEAF_LIFE_S - 1;
     return pl_sha256_one(c, m->spki_sha256, pl_span(m->spki, m->spki_n));
 }
@@ -125,7 +116,7 @@ static pl_err make_leaf(struct vaultd *vd, struct pl_crypto *c, struct making *m
     struct pl_arena secrets = pl_arena(m->scratch, sizeof(m->scratch));
     const struct pl_env env = {.crypto = c, .keys = vd->keys, .secrets = &secrets};
     PL_TRY(pl_generation_claim(&m->generation, &out->offered, &env,
-                               m->valid.from_s + backdating_s(vd)));
+                               m->valid.from_s + PL_LEAF_BACKDATE_S));
     PL_TRY(put_claims(vd, m, &claims));
     PL_TRY(put_extensions(vd, c, m, pl_wr_span(&claims), &ext));
     PL_TRY(pl_entropy(n.serial, sizeof(n.serial)));

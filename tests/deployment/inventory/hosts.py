@@ -39,6 +39,10 @@ def who_is_told(team):
 def wrong_clocks(team):
     faketime = {'LD_PRELOAD': glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0],
                 'FAKETIME_DONT_FAKE_MONOTONIC': '1'}
+    for offset in '-280', '+280':
+        status = json.loads(team.at('ann', 'status', '--json', env={**faketime, 'FAKETIME': offset}).stdout)
+        ok(f'a clock that is off by {offset} seconds accepts vaults that have just started',
+           status['serving'] == 4, status)
     for offset, words in ('+20m', '20 minutes ahead of'), ('-2h', '2 hours behind'):
         text = advice(json.loads(team.at('ann', 'status', '--json', env={**faketime, 'FAKETIME': offset}).stdout))
         ok(f'a computer that is {words} the vaults is told so',
