@@ -537,9 +537,10 @@ static bool is_pinned_after_backup(const struct pl_register *reg, const struct p
     PL_EACH_HOLDER(c, e) {
         if (c->presence < PL_HIDDEN || !c->recoverable)
             continue;
-        recoverable |= vault_of(reg, c);
+        const uint64_t vault = vault_of(reg, c);
+        recoverable |= vault;
         if (c->backed_up)
-            saved |= vault_of(reg, c);
+            saved |= vault;
     }
     return saved && (recoverable & pinned) && !(saved & pinned);
 }
