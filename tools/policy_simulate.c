@@ -3,6 +3,8 @@
 #include "tools/policy_simulate.h"
 #include "api/api.h"
 #include "policy/change.h"
+#include "policy/rights.h"
+#include "policy/team/roster.h"
 #include "platform/platform.h"
 #include "tools/home.h"
 #include "tools/policy_set.h"
@@ -21,6 +23,9 @@ struct play {
     struct pl_policy *policy;
     struct pl_arena mem;
     const struct pl_api_scenario_case *at; /* the case */
+    const struct pl_roster *roster;        /* as in struct tool_question */
+    const char *member;
+    unsigned unnamed; /* how many members have signed for a group */
     unsigned differ;
     struct pl_jw *json; /* NULL: for people */
 };
@@ -101,6 +106,24 @@ static pl_err as_login(struct play *y, struct pl_signer *s)
     return pl_sha256_one(y->crypto, s->issuer, s->iss);
 }
 
+/* Signs as the member with this name. A name stands in for the member's keys, which a case lacks.
+ */
+static pl_err as_member(struct play *y, struct pl_span name, int64_t at_s, struct pl_signer *out)
+{
+    *out = (struct pl_signer){.form = PL_PROOF_JWS, .iat_s = at_s, .auth_time_s = at_s};
+    PL_TRY(pl_sha256_one(y->crypto, out->authenticator, name));
+    memcpy(out->issuer, out->authenticator, sizeof(out->issuer));
+    return PL_OK;
+}
+
+/* Each signature by a group of the team comes from another of its members. */
+static pl_err as_one_of_group(struct play *y, int64_t at_s, struct pl_signer *out)
+{
+    char name[16];
+    (void)snprintf(name, sizeof(name), "#%u", y->unnamed++);
+    return as_member(y, pl_span_str(name), at_s, out);
+}
+
 /* Somebody who can sign, as he signs. */
 static pl_err sign(struct play *y, size_t i, int64_t at_s, struct pl_signer *out)
 {
@@ -108,6 +131,10 @@ static pl_err sign(struct play *y, size_t i, int64_t at_s, struct pl_signer *out
     *out = (struct pl_signer){.form = PL_PROOF_JWS, .iat_s = at_s, .auth_time_s = at_s};
     memcpy(out->authenticator, who->spki_sha256, 32);
     memcpy(out->issuer, who->spki_sha256, 32);
+    if (who->kind == PL_KIND_MEMBER)
+        return as_member(y, pl_principal_team_name(y->policy, who), at_s, out);
+    if (who->kind == PL_KIND_TEAM_GROUP)
+        return as_one_of_group(y, at_s, out);
     if (who->kind == PL_KIND_PASSKEY)
         return as_passkey(y, who, out);
     if (who->kind != PL_KIND_OIDC && who->kind != PL_KIND_ROLES)
@@ -127,8 +154,9 @@ struct scene {
     struct pl_certified certified;
     struct pl_span san;
     struct pl_vault_facts vault;
-    uint32_t runs; /* profiles of the apps that the caller is */
+    uint32_t runs;    /* profiles of the apps that the caller is */
     uint64_t of_team; /* the team's principals that the caller is, since a case has no roster */
+    uint64_t approver_of_team[SIGNERS]; /* the same for each approver */
     struct pl_facts facts;
 };
 
@@ -168,15 +196,54 @@ static int play_caller(struct play *y, struct scene *s, int64_t at_s)
     return -1;
 }
 
+static int play_approver(struct play *y, struct scene *s, const char *name, int64_t at_s)
+{
+    const size_t i = s->who.approvals++, prefix_n = strlen(TOOL_MEMBER_PREFIX);
+    if (y->roster && strncmp(name, TOOL_MEMBER_PREFIX, prefix_n) == 0) {
+        const struct pl_span member = pl_span_str(name + prefix_n);
+        s->approver_of_team[i] =
+            pl_member_principals(y->policy, y->roster, pl_roster_named(y->roster, member));
+        if (as_member(y, member, at_s, &s->approval[i]) != PL_OK)
+            return wrong(y, "`%s` cannot sign", name);
+        return -1;
+    }
+    const size_t who = principal(y->policy, name);
+    if (who == 64 || !signs(pl_policy_principal(y->policy, who)) ||
+        sign(y, who, at_s, &s->approval[i]) != PL_OK)
+        return wrong(y, "the policy has no principal `%s` who could sign", name);
+    /* A log lists the approving members after their principals, and each must count only once. */
+    const enum pl_kind kind = pl_policy_principal(y->policy, who)->kind;
+    if (!y->roster && (kind == PL_KIND_MEMBER || kind == PL_KIND_TEAM_GROUP))
+        s->approver_of_team[i] = UINT64_C(1) << who;
+    return -1;
+}
+
+/* Adds what a vault learns from the roster: who the members are, and which approval is their own.
+ */
+static void play_team(const struct play *y, struct scene *s)
+{
+    struct pl_facts *f = &s->facts;
+    f->is |= s->of_team;
+    for (unsigned i = 0; i < f->approvals; i++) {
+        const char *name = y->at->approved.v[i].by;
+        f->approval[i].who |= s->approver_of_team[i];
+        if (y->member && s->approver_of_team[i])
+            f->approval[i].own |= strcmp(strchr(name, '/') + 1, y->member) == 0;
+    }
+    const bool confirmed = s->of_team && y->at->has_ago;
+    if (confirmed && f->steps < PL_POLICY_APPROVALS)
+        f->step[f->steps++] = (struct pl_step_fact){
+            .who = s->of_team, .fits = UINT32_MAX, .at_s = s->request[0].iat_s};
+}
+
 static int play_others(struct play *y, struct scene *s, int64_t at_s)
 {
     const struct pl_api_scenario_case *c = y->at;
     for (size_t i = 0; i < c->approved.n; i++) {
         const struct pl_api_scenario_signer *a = &c->approved.v[i];
-        size_t who = principal(y->policy, a->by);
-        if (who == 64 || !signs(pl_policy_principal(y->policy, who)) ||
-            sign(y, who, at_s - (int64_t)a->ago, &s->approval[s->who.approvals++]) != PL_OK)
-            return wrong(y, "the policy has no principal `%s` who could sign", a->by);
+        const int code = play_approver(y, s, a->by, at_s - (int64_t)a->ago);
+        if (code >= 0)
+            return code;
     }
     for (size_t i = 0; i < c->granted.n; i++) {
         size_t who = principal(y->policy, (const char *)c->granted.v[i].p);
@@ -274,7 +341,7 @@ static int set(struct play *y, struct scene *s, const struct pl_api_scenario *m)
         return code;
     pl_policy_facts(&s->facts, y->policy, &s->who);
     run_as(y->policy, &s->facts, s->runs);
-    s->facts.is |= s->of_team;
+    play_team(y, s);
     s->facts.op = op;
     bool waited = c->waited >= pl_policy_lifecycle(y->policy)->release.after_s;
     s->facts.released = c->has_waited && waited ? PL_TRUE : PL_FALSE;
@@ -370,10 +437,16 @@ bool tool_policy_names(const struct pl_policy *p, const char *name)
 }
 
 int tool_policy_ask(struct tool *t, struct pl_policy *p, struct pl_crypto *c, struct pl_arena mem,
-                    const struct pl_api_scenario_case *question, bool *out_allowed)
+                    const struct tool_question *question, bool *out_allowed)
 {
-    struct play y = {
-        .t = t, .file = "the log", .crypto = c, .policy = p, .mem = mem, .at = question};
+    struct play y = {.t = t,
+                     .file = "the log",
+                     .crypto = c,
+                     .policy = p,
+                     .mem = mem,
+                     .at = &question->request,
+                     .roster = question->roster,
+                     .member = question->member};
     struct scene *s = calloc(1, sizeof(*s));
     if (!s)
         return tool_fail(t, "memory", PL_FAIL(NO_MEMORY));

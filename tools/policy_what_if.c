@@ -1,5 +1,6 @@
 /* pleiad policy what-if: the requests that the logs of a key hold, put to another policy. */
 #include "api/api.h"
+#include "client/vault_list/team.h"
 #include "tools/audit_key.h"
 #include "tools/policy_set.h"
 #include "tools/policy_simulate.h"
@@ -33,6 +34,8 @@ struct asking {
     const struct audit_key *k;
     struct pl_crypto *c;
     struct pl_policy *p;
+    const struct pl_roster *roster;
+    uint64_t skipped; /* the set of logged operations that cannot be decided again */
     int64_t since;
     void *mem;
     struct group *group;
@@ -43,30 +46,37 @@ struct asking {
 
 /* ---- a request ------------------------------------------------------------------------------- */
 
-/* The principals of a list that the new policy has too; the others are nobody there. */
+static bool names_member(const struct asking *a, const char *name)
+{
+    return a->roster && strncmp(name, TOOL_MEMBER_PREFIX, strlen(TOOL_MEMBER_PREFIX)) == 0;
+}
+
+/* The members in a list, and those of its principals that the new policy has too. */
 static size_t names_of(const struct asking *a, char *list, struct pl_span *out, size_t max)
 {
     size_t n = 0;
     char *rest = NULL;
     for (char *name = strtok_r(list, ", ", &rest); name && n < max;
          name = strtok_r(NULL, ", ", &rest))
-        if (tool_policy_names(a->p, name))
+        if (names_member(a, name) || tool_policy_names(a->p, name))
             out[n++] = pl_span_str(name);
     return n;
 }
 
 /* Decided by rules or guards alone: what the log says is enough to ask it again. */
-static bool is_asked(const struct asking *a, const struct pl_audit_entry *m, bool *out_was)
+static bool can_be_asked(enum pl_op op)
 {
-    static const char *const ops[] = {"export", "describe", "list",    "read_policy", "audit",
-                                      "freeze", "unfreeze", "restore", "delete",      "destroy"};
-    *out_was = !m->error;
-    if (m->when_s < a->since || (m->error && strcmp(m->error, "DENIED") != 0))
-        return false;
-    for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
-        if (strcmp(m->op, ops[i]) == 0)
-            return true;
-    return false;
+    const enum pl_ruled ruled = pl_op_row(op)->ruled;
+    return ruled == PL_RULED_OPERATIONS || ruled == PL_RULED_LIFECYCLE || op == PL_OP_FREEZE ||
+           op == PL_OP_UNFREEZE;
+}
+
+/* Whether the entry is a decision in the period that a new policy could make too. */
+static bool is_relevant(const struct asking *a, const struct pl_audit_entry *m, enum pl_op op)
+{
+    const enum pl_ruled ruled = pl_op_row(op)->ruled;
+    return ruled != PL_RULED_NOBODY && ruled != PL_RULED_BIRTH && m->when_s >= a->since &&
+           (!m->error || strcmp(m->error, "DENIED") == 0);
 }
 
 static pl_err count(struct asking *a, size_t vault, const struct pl_audit_entry *m, bool allowed)
@@ -100,9 +110,14 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     char by[513], approvers[513];
     struct pl_span as[NAMES], from[APPROVERS];
     struct pl_api_scenario_signer signer[APPROVERS] = {0};
-    bool was, is;
-    if (!is_asked(a, m, &was) || a->code >= 0)
+    const enum pl_op op = pl_op_of(pl_span_str(m->op));
+    bool was = !m->error, is;
+    if (!is_relevant(a, m, op) || a->code >= 0)
         return PL_OK;
+    if (!can_be_asked(op)) {
+        a->skipped |= PL_OP_BIT(op);
+        return PL_OK;
+    }
     snprintf(by, sizeof(by), "%s", m->principals ? m->principals : "");
     snprintf(approvers, sizeof(approvers), "%s", m->approvers ? m->approvers : "");
     struct pl_api_scenario_case q = {
@@ -113,7 +128,8 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     q.approved.n = names_of(a, approvers, from, APPROVERS);
     for (size_t i = 0; i < q.approved.n; i++)
         signer[i].by = (const char *)from[i].p;
-    a->code = tool_policy_ask(a->t, a->p, a->c, pl_arena(a->mem, SCRATCH), &q, &is);
+    const struct tool_question question = {.request = q, .roster = a->roster, .member = m->member};
+    a->code = tool_policy_ask(a->t, a->p, a->c, pl_arena(a->mem, SCRATCH), &question, &is);
     a->asked++;
     return is == was ? PL_OK : count(a, m->vault, m, is);
 }
@@ -182,10 +198,21 @@ static pl_err tell(const struct asking *a)
     return e;
 }
 
+static void note_skipped(const struct asking *a)
+{
+    for (unsigned op = 0; op < PL_OP_COUNT; op++)
+        if (a->skipped & PL_OP_BIT(op))
+            tool_note(a->t,
+                      "the requests for `%s` were not compared, because the log lacks their "
+                      "details; test them with `pleiad policy simulate`",
+                      pl_op_row((enum pl_op)op)->word);
+}
+
 static int ask_all(struct asking *a, struct audit_key *k)
 {
     uint64_t days = tool_number(a->t, "days", 0);
     a->since = days ? (int64_t)time(NULL) - (int64_t)days * DAY_S : 0;
+    a->roster = pl_anchor_roster(k->s.j.anchor);
     a->mem = malloc(SCRATCH);
     pl_err e = a->mem ? pl_crypto_new(&a->c) : PL_FAIL(NO_MEMORY);
     if (e != PL_OK)
@@ -193,6 +220,7 @@ static int ask_all(struct asking *a, struct audit_key *k)
     e = audit_key_read_all(k, take, a);
     if (a->code >= 0)
         return a->code;
+    note_skipped(a);
     pl_err told = tell(a);
     int code =
         tool_job_done(a->t, &k->s.j, tool_text(a->t, "descriptor"), told == PL_OK ? e : told);

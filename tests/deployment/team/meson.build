@@ -31,7 +31,7 @@ test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e'
   protocol: 'tap', timeout: 300)
 test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e'],
   depends: pleiad, protocol: 'tap', timeout: 600)
-foreach name : ['certificates', 'offline_import']
+foreach name : ['certificates', 'offline_import', 'what_if']
   test('team_' + name, simulated, args: files(name + '.py'), env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
