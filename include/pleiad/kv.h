@@ -3,8 +3,8 @@
  *
  * A path has one entry in the team's records: metadata, which every member can read, and numbered
  * values, which no vault can. The caller defines the metadata and numbers the values. Reading an
- * entry needs a majority of the vaults, and so gives the newest one. Only the member who first
- * wrote a path, or an administrator, can change it. */
+ * entry needs a majority of the vaults, and so gives the newest one. In an old mount, only the
+ * member who first wrote a path, or an administrator, can change it; see pleiad/mounts.h. */
 #ifndef PLEIAD_KV_H
 #define PLEIAD_KV_H
 

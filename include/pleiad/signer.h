@@ -3,11 +3,11 @@
  *
  * A key's name, here and as `client_key` of struct pl_app_config, is one of these:
  *
- *     FILE                  a P-256 or Ed25519 private key in PEM, DER or OpenSSH's format, which
- * may be encrypted; or an OpenSSH public key, which means ssh-agent:FILE ssh-agent:FILE        the
- * key in the agent at SSH_AUTH_SOCK that has this public key ssh-agent:SHA256:...  the one with
- * this fingerprint, as `ssh-add -l` prints it pkcs11:...            a key in a token (RFC 7512),
- * with module-path and pin-source if needed
+ * - FILE: a P-256 or Ed25519 private key in PEM, DER or OpenSSH's format, which may be encrypted.
+ *   If the file is an OpenSSH public key, the name means ssh-agent:FILE.
+ * - ssh-agent:FILE: the key in the agent at SSH_AUTH_SOCK that has this public key.
+ * - ssh-agent:SHA256:...: the key in that agent with this fingerprint, as `ssh-add -l` prints it.
+ * - pkcs11:...: a key in a token (RFC 7512), with module-path and pin-source if needed.
  *
  * Passphrases and PINs come from pl_passphrase_source() of pleiad/import.h. */
 #ifndef PLEIAD_SIGNER_H
