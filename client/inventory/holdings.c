@@ -294,7 +294,7 @@ pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e)
     PL_EACH_HOLDER(c, e)
         PL_TRY(find_at_leavers(h, c));
     PL_EACH_HOLDER(c, e) {
-        struct pl_held *held;
+        struct pl_held *held = NULL;
         PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));
         if (held)
             take_held(e, c, held);
