@@ -12,4 +12,7 @@
 int proof_memcmp(const void *a, const void *b, size_t n);
 #define memcmp proof_memcmp
 
+int proof_ctzll(unsigned long long word);
+#define __builtin_ctzll proof_ctzll
+
 #endif

@@ -18,3 +18,11 @@ void pl_wipe(void *p, size_t n)
 }
 
 void pl_ct_declassify(const void *p, size_t n) { (void)p, (void)n; }
+
+/* Returns any count that a nonzero word can have, with a separate case for each byte. */
+int proof_ctzll(unsigned long long word)
+{
+    PROOF_CLAIM(word != 0);
+    const size_t byte = each(7);
+    return (int)(8 * byte + some(7));
+}
