@@ -1,6 +1,7 @@
 /* pleiad policy what-if: the requests that the logs of a key hold, put to another policy. */
 #include "api/api.h"
-#include "client/vault_list/team.h"
+#include "private/secrets.h"
+#include "private/team_state.h"
 #include "tools/audit_key.h"
 #include "tools/policy_set.h"
 #include "tools/policy_simulate.h"
@@ -35,6 +36,7 @@ struct asking {
     struct pl_crypto *c;
     struct pl_policy *p;
     const struct pl_roster *roster;
+    enum pl_key_type type;
     uint64_t skipped; /* the set of logged operations that cannot be decided again */
     int64_t since;
     void *mem;
@@ -63,10 +65,26 @@ static size_t names_of(const struct asking *a, char *list, struct pl_span *out, 
     return n;
 }
 
+/* The policy decides only the first step of a ceremony, which is the step that names a rule. */
+static enum pl_op decided_op(const struct pl_audit_entry *m)
+{
+    if (m->ceremony && m->rule && strcmp(m->ceremony, "rotate") == 0)
+        return PL_OP_ROTATE;
+    if (m->ceremony && strcmp(m->ceremony, "reshare") == 0)
+        return PL_OP_HAND_OVER;
+    return pl_op_of(pl_span_str(m->op));
+}
+
 /* Decided by rules or guards alone: what the log says is enough to ask it again. */
-static bool can_be_asked(enum pl_op op)
+static bool can_be_asked(const struct asking *a, enum pl_op op)
 {
     const enum pl_ruled ruled = pl_op_row(op)->ruled;
+    const bool is_kv_key =
+        strncmp(a->k->info->name, PL_KV_KEY_PREFIX, strlen(PL_KV_KEY_PREFIX)) == 0;
+    if (is_kv_key && (pl_op_is_use(op) || op == PL_OP_ROTATE))
+        return false; /* vaults decide these by rules of their own */
+    if (op == PL_OP_KEEP)
+        return false; /* the entry names the principals of the child's policy */
     return ruled == PL_RULED_OPERATIONS || ruled == PL_RULED_LIFECYCLE || op == PL_OP_FREEZE ||
            op == PL_OP_UNFREEZE;
 }
@@ -75,6 +93,8 @@ static bool can_be_asked(enum pl_op op)
 static bool is_relevant(const struct asking *a, const struct pl_audit_entry *m, enum pl_op op)
 {
     const enum pl_ruled ruled = pl_op_row(op)->ruled;
+    if (!m->principals)
+        return false; /* an unauthorised caller, or an act of the vault itself */
     return ruled != PL_RULED_NOBODY && ruled != PL_RULED_BIRTH && m->when_s >= a->since &&
            (!m->error || strcmp(m->error, "DENIED") == 0);
 }
@@ -82,7 +102,7 @@ static bool is_relevant(const struct asking *a, const struct pl_audit_entry *m, 
 static pl_err count(struct asking *a, size_t vault, const struct pl_audit_entry *m, bool allowed)
 {
     struct group g = {.allowed = allowed, .first = m->when_s};
-    snprintf(g.op, sizeof(g.op), "%s", m->op);
+    snprintf(g.op, sizeof(g.op), "%s", pl_op_row(decided_op(m))->word);
     snprintf(g.by, sizeof(g.by), "%s", m->principals ? m->principals : "");
     snprintf(g.approvers, sizeof(g.approvers), "%s", m->approvers ? m->approvers : "");
     size_t i = 0;
@@ -110,18 +130,20 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     char by[513], approvers[513];
     struct pl_span as[NAMES], from[APPROVERS];
     struct pl_api_scenario_signer signer[APPROVERS] = {0};
-    const enum pl_op op = pl_op_of(pl_span_str(m->op));
+    const enum pl_op op = decided_op(m);
     bool was = !m->error, is;
     if (!is_relevant(a, m, op) || a->code >= 0)
         return PL_OK;
-    if (!can_be_asked(op)) {
+    if (op == PL_OP_UNWRAP && pl_op_fits(PL_OP_UNWRAP_PKCS1, a->type))
+        a->skipped |= PL_OP_BIT(PL_OP_UNWRAP_PKCS1); /* the log does not name the padding */
+    if (!can_be_asked(a, op)) {
         a->skipped |= PL_OP_BIT(op);
         return PL_OK;
     }
     snprintf(by, sizeof(by), "%s", m->principals ? m->principals : "");
     snprintf(approvers, sizeof(approvers), "%s", m->approvers ? m->approvers : "");
     struct pl_api_scenario_case q = {
-        .name = m->op, .op = m->op, .has_at = m->when_s != 0, .at = m->when_s};
+        .name = m->op, .op = pl_op_row(op)->word, .has_at = m->when_s != 0, .at = m->when_s};
     q.as.v = as;
     q.as.n = names_of(a, by, as, NAMES);
     q.approved.v = signer;
@@ -203,16 +225,25 @@ static void note_skipped(const struct asking *a)
     for (unsigned op = 0; op < PL_OP_COUNT; op++)
         if (a->skipped & PL_OP_BIT(op))
             tool_note(a->t,
-                      "the requests for `%s` were not compared, because the log lacks their "
-                      "details; test them with `pleiad policy simulate`",
+                      "requests for `%s` were not compared, because the log lacks the details that "
+                      "decide them",
                       pl_op_row((enum pl_op)op)->word);
+}
+
+/* NONE for a split secret. */
+static enum pl_key_type type_of(struct pl_span descriptor)
+{
+    const struct pl_span quoted = pl_json_member(descriptor, "type");
+    return quoted.n < 2 ? PL_KEY_NONE : pl_key_type_of(pl_span_sub(quoted, 1, quoted.n - 2));
 }
 
 static int ask_all(struct asking *a, struct audit_key *k)
 {
     uint64_t days = tool_number(a->t, "days", 0);
     a->since = days ? (int64_t)time(NULL) - (int64_t)days * DAY_S : 0;
-    a->roster = pl_anchor_roster(k->s.j.anchor);
+    if (k->s.j.anchor) /* a data owner has none */
+        a->roster = pl_anchor_roster(k->s.j.anchor);
+    a->type = type_of(pl_wr_span(&k->s.descriptor));
     a->mem = malloc(SCRATCH);
     pl_err e = a->mem ? pl_crypto_new(&a->c) : PL_FAIL(NO_MEMORY);
     if (e != PL_OK)

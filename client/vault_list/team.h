@@ -5,6 +5,7 @@
 #include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
 #include "pleiad/team.h"
+#include "private/team_state.h"
 
 #define PL_TEAM_FILE "/team.json"
 enum { PL_CHAIN_BYTES = 32 << 20 };
@@ -39,8 +40,6 @@ PL_CHECKED pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, 
                                          const struct pl_vault_list_spec *spec,
                                          const struct pl_vault_list *previous);
 
-/* NULL unless the anchor is a team's. */
-const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a);
 /* The member whose key the app has, or NULL. */
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a,
                                                 const struct pl_app *app);

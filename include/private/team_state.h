@@ -61,4 +61,8 @@ pl_err pl_team_require_instance(const char *folder);
 pl_err pl_team_choose_p256(struct pl_team *team, bool threshold);
 bool pl_team_shares_p256(const struct pl_team *team);
 
+struct pl_roster;
+/* NULL unless the anchor is a team's. */
+const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a);
+
 #endif

@@ -426,6 +426,8 @@ def own_log():
     ok('and a use at a vault that the descriptor does not name', done.returncode == 0 and uses == [spare], said(done))
     done = ask('audit', 'verify')
     ok('the logs verify', done.returncode == 0, said(done))
+    done = ask('policy', 'what-if', write('other.json', team.does('ann', 'policy', 'new', 'signing')))
+    ok('another policy would refuse the use', re.search('REFUSED +unwrap', done.stdout), said(done))
     number = re.search(r'(?:request id |--refused[ =])([\w-]{22})', alice.read(V2).stderr)[1]
     explain = 'policy', 'explain', '--refused=' + number
     done = ask(*explain)

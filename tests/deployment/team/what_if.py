@@ -3,7 +3,7 @@
 import copy
 import json
 
-from harness.reference import Reference, end, ok, play, said, write
+from harness.reference import Reference, end, ok, play, policy, said, write
 
 ADMINS, ANN = 'managers/admins', 'clients/ann'
 
@@ -44,6 +44,27 @@ def what_if(team, base):
     ok('it names what it cannot compare', '`update_policy` were not compared' in done.stderr, said(done))
 
 
+def other_keys(team):
+    def ask(key, without=None):
+        document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+        for rule in document['operations']:
+            rule['allow'] = [op for op in rule['allow'] if op != without]
+        return team.at('ann', 'policy', 'what-if', '--json', '--key', key, write('other.json', json.dumps(document)))
+
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=threshold')
+    team.does('ann', 'key', 'rotate', '--key=threshold')
+    done = ask('threshold', without='rotate')
+    ok("it compares a threshold key's rotation", {g['op'] for g in json.loads(done.stdout)} == {'rotate'}, said(done))
+    team.does('ann', 'key', 'create', '--type=rsa2048', '--name=rsa', '--replicas=1')
+    team.does('ann', 'unwrap', '--key=rsa', input=team.does('ann', 'wrap', '--key=rsa', input='text'))
+    team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "text"}')
+    kv_key, = (item['name'] for item in team.status()['items'] if item['name'].startswith('pleiad.kv.'))
+    for key, skipped in ('rsa', 'unwrap_pkcs1'), (kv_key, 'wrap'):
+        done = ask(key)
+        ok(f'it does not guess the decision about {skipped}',
+           done.returncode == 0 and f'`{skipped}` were not compared' in done.stderr, said(done))
+
+
 def simulate(team, base):
     confirmed = {'step_up': {'fresh_for': '15m'}}
     for name, condition, facts, expected in (
@@ -66,6 +87,7 @@ def test():
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=release', '--replicas=1')
     base = json.loads(team.does('ann', 'policy', 'show', '--key=release', '--json'))[0]['policy']
     what_if(team, base)
+    other_keys(team)
     simulate(team, base)
 
 
