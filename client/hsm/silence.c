@@ -126,8 +126,11 @@ static void adjust_patience(struct pl_silence *s, int64_t begun_ms)
 void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
 {
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
-    const bool refused = code == PL_E_NET_CONNECT && pl_now_ms() - begun_ms < UNREACHABLE_MS;
-    const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
+    const bool is_late = pl_now_ms() - begun_ms >= UNREACHABLE_MS;
+    const bool refused = code == PL_E_NET_CONNECT && !is_late;
+    /* A vault that receives nothing closes the connection when its own time limit expires. */
+    const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME ||
+                           (code == PL_E_NET_CLOSED && is_late);
     if (!timed_out && code != PL_E_NET_CONNECT)
         s->failed_ms = 0;
     else if (!s->failed_ms)
