@@ -67,6 +67,7 @@ ok "and an unknown group's" warns group constellation init --dir group/home
 ok "unless the process was given that group, as a pod is" quiet group/home setpriv --groups 54321
 chmod 755 .
 chown -R daemon:daemon group
+# The capability lets that user enter a clone below /root, and the secure bit makes access(2) respect it.
 ok "a user's private group is accepted" quiet group/home setpriv --reuid daemon --regid daemon --clear-groups \
-    --inh-caps +dac_override --ambient-caps +dac_override
+    --inh-caps +dac_override --ambient-caps +dac_override --securebits +no_setuid_fixup
 finish

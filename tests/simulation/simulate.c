@@ -114,7 +114,8 @@ static void open_shared_descriptors(int world_fd)
             world->output[i] = (struct file_id){st.st_dev, st.st_ino};
 }
 
-/* The library is beside this program. */
+/* The library is beside this program. Call this before making a mount namespace: in a chroot, the
+ * kernel would afterwards give the program's path from outside that chroot. */
 static char *find_library(void)
 {
     static char path[sizeof(world->library)];
@@ -146,9 +147,9 @@ static _Noreturn void execute(char **words, const char *folder)
     fail(BROKEN, *words);
 }
 
-static int be_first_process(char **words)
+static int be_first_process(char **words, const char *library)
 {
-    const char *folder = getcwd(NULL, 0), *library = find_library();
+    const char *folder = getcwd(NULL, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setsid();
     mount_disk(bindings);
@@ -188,11 +189,12 @@ int main(int n, char **words)
         fail(BROKEN, "cannot map the world");
     read_options(n, words);
     if (fork() == 0) {
+        const char *library = find_library();
         open_shared_descriptors(world_fd);
         take_processor();
         make_namespaces();
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        _exit(fork() == 0 ? be_first_process(words + optind) : status_of_child());
+        _exit(fork() == 0 ? be_first_process(words + optind, library) : status_of_child());
     }
     const int status = status_of_child();
     if (status != NO_NAMESPACES || world->has_begun || !is_optional)

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import sys
+import tempfile
 from unittest import mock
 
 import keep_deployment
@@ -64,13 +65,16 @@ def test_repetition():
 
 
 def test_ordinary_user():
-    """The user inherits the programs' folder as a descriptor, since they may not be able to enter its parents."""
+    """The user gets a copy of the simulator, since they may not be able to enter the clone."""
     more = {'user': NOBODY, 'group': NOBODY, 'extra_groups': []} if os.geteuid() == 0 else {}
-    folder = os.open(path(), os.O_RDONLY)
-    built = f'/proc/self/fd/{folder}'
-    status, output, _ = launch.measured(
-        ['sh', '-c', f'cd -P {built} && exec ./simulate sh -c "id -u; date +%Y; echo \\$\\$"'], launch.ENVIRONMENT,
-        pass_fds=[folder], **more)
+    if launch.measured(['unshare', '--user', 'true'], launch.ENVIRONMENT, **more)[0]:
+        return ok('an ordinary user can run it # SKIP users cannot make namespaces here, as in a chroot', True)
+    with tempfile.TemporaryDirectory(dir='/tmp') as folder:
+        os.chmod(folder, 0o755)
+        for name in 'simulate', 'libsimulation.so':
+            os.chmod(shutil.copy(path(name), folder), 0o755)
+        status, output, _ = launch.measured([folder + '/simulate', 'sh', '-c', 'id -u; date +%Y; echo $$'],
+                                            launch.ENVIRONMENT, **more)
     wanted = [str(more.get('user', os.geteuid())), '2027', '2']
     ok('an ordinary user can run it', status == 0 and output.split()[:3] == wanted, output)
 
