@@ -1,6 +1,6 @@
 /* pleiad policy what-if: the requests that the logs of a key hold, put to another policy. */
 #include "api/api.h"
-#include "private/secrets.h"
+#include "pleiad/mounts.h"
 #include "private/team_state.h"
 #include "tools/audit_key.h"
 #include "tools/policy_set.h"
@@ -79,9 +79,7 @@ static enum pl_op decided_op(const struct pl_audit_entry *m)
 static bool can_be_asked(const struct asking *a, enum pl_op op)
 {
     const enum pl_ruled ruled = pl_op_row(op)->ruled;
-    const bool is_kv_key =
-        strncmp(a->k->info->name, PL_KV_KEY_PREFIX, strlen(PL_KV_KEY_PREFIX)) == 0;
-    if (is_kv_key && (pl_op_is_use(op) || op == PL_OP_ROTATE))
+    if (pl_kv_is_key_name(a->k->info->name) && (pl_op_is_use(op) || op == PL_OP_ROTATE))
         return false; /* vaults decide these by rules of their own */
     if (op == PL_OP_KEEP)
         return false; /* the entry names the principals of the child's policy */

@@ -6,7 +6,6 @@
 #include "client/base/common.h"
 #include "crypto/crypto.h"
 #include "pleiad/mounts.h"
-#include "private/secrets.h"
 
 enum { PL_KV_ID_BYTES = 8, PL_KV_ENTRY_NAME = 43 };
 
@@ -19,5 +18,9 @@ void pl_kv_part_name(char out[static PL_HSM_NAME_MAX + 1], const char *entry,
                      const uint8_t id[static PL_KV_ID_BYTES], unsigned part);
 /* The id in the name of a part. */
 PL_CHECKED pl_err pl_kv_part_id(uint8_t out[static PL_KV_ID_BYTES], const char *name);
+
+/* A KV key (vault/records/kv_key.h) has an ordinary record. Its name is this prefix, the roster's
+ * name for its policy, a dot, eight hex digits of that policy's digest, a hyphen and a number. */
+#define PL_KV_KEY_PREFIX "pleiad.kv."
 
 #endif

@@ -21,8 +21,4 @@ bool pl_kv_caller_is_administrator(const struct pl_kv *kv);
  * is 0 at first. The name borrows from the inventory. */
 struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t *cursor);
 
-/* A KV key (vault/records/kv_key.h) has an ordinary record. Its name is this prefix, the roster's
- * name for its policy, a dot, eight hex digits of that policy's digest, a hyphen and a number. */
-#define PL_KV_KEY_PREFIX "pleiad.kv."
-
 #endif
