@@ -182,7 +182,7 @@ def other_services():
 
 def environment_files():
     """In a network namespace of its own, because the default ports are fixed."""
-    alone = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    alone = ["unshare", "-rn" if os.geteuid() else "-n", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
     if desk.run(*alone, "true").returncode != 0:
         return ok("the default addresses # SKIP no network of its own can be made here", True)
 
