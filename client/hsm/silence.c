@@ -123,14 +123,20 @@ static void adjust_patience(struct pl_silence *s, int64_t begun_ms)
     s->patience_ms = larger(s->hsm->patience_ms, smaller(allowed_ms, 2 * s->patience_ms));
 }
 
+/* Whether an attempt to connect ran out of time. A vault that receives nothing closes the
+ * connection when its own time limit expires. */
+static bool is_timeout(enum pl_code code, bool is_late)
+{
+    return code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME ||
+           (code == PL_E_NET_CLOSED && is_late);
+}
+
 void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
 {
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
     const bool is_late = pl_now_ms() - begun_ms >= UNREACHABLE_MS;
     const bool refused = code == PL_E_NET_CONNECT && !is_late;
-    /* A vault that receives nothing closes the connection when its own time limit expires. */
-    const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME ||
-                           (code == PL_E_NET_CLOSED && is_late);
+    const bool timed_out = is_timeout(code, is_late);
     if (!timed_out && code != PL_E_NET_CONNECT)
         s->failed_ms = 0;
     else if (!s->failed_ms)
