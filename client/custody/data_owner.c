@@ -88,6 +88,16 @@ pl_err pl_owned_vaults_ask(struct pl_owned_vaults *out, struct pl_hsm *hsm,
 
 void pl_owned_vaults_free(struct pl_owned_vaults *v) { pl_round_free(&v->offers); }
 
+uint64_t pl_owned_take_vaults(uint64_t *untried, const struct pl_owned_vaults *v,
+                              const struct pl_owned_key *key, size_t n)
+{
+    uint64_t taken = 0;
+    for (size_t i = 0; i < v->places && (size_t)__builtin_popcountll(taken) < n; i++)
+        taken |= *untried & UINT64_C(1) << (i + key->id[0]) % v->places;
+    *untried &= ~taken;
+    return taken;
+}
+
 static pl_err seal(struct requests *q, const struct pl_owned_vaults *v, struct pl_replica source,
                    uint64_t targets)
 {

@@ -22,6 +22,10 @@ void pl_owned_vaults_free(struct pl_owned_vaults *v);
 /* The first failure among these vaults, explained; success if there is none. */
 PL_CHECKED pl_err pl_owned_first_error(const struct pl_round *r, uint64_t vaults);
 
+/* Removes up to n vaults from *untried, and returns them. The key's id decides their order, which
+ * spreads the keys. Creations and repairs that overlap therefore choose the same vaults. */
+uint64_t pl_owned_take_vaults(uint64_t *untried, const struct pl_owned_vaults *v,
+                              const struct pl_owned_key *key, size_t n);
 /* Copies the key from `source` to `targets`, all of which are ready, and adds each target that then
  * has it to *holders. The error is that of the first one that has not, explained; TRANSFER_PROFILE
  * means that the owner has not agreed to its build, or that it has another configuration. */

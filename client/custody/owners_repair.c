@@ -18,7 +18,6 @@ struct batch {
     pthread_t caller;
     pthread_mutex_t lock; /* guards what follows, and the order's numbers */
     size_t next, left, failures;
-    size_t load[PL_VAULTS_MAX]; /* data owners' copies in each vault */
     pl_err error;
     char detail[PL_DETAIL_SIZE];
 };
@@ -66,28 +65,15 @@ static pl_err relay(const struct pl_health *h, const struct pl_owned *k)
     return e;
 }
 
-/* A lost vault's successor starts empty, so it gets the copies until it has its share of them. */
-static uint64_t take_emptiest(struct batch *b, uint64_t vaults)
-{
-    size_t best = (size_t)__builtin_ctzll(vaults);
-    pthread_mutex_lock(&b->lock);
-    PL_EACH_IN_SET(i, vaults)
-        best = b->load[i] <= b->load[best] ? i : best;
-    b->load[best]++;
-    pthread_mutex_unlock(&b->lock);
-    return UINT64_C(1) << best;
-}
-
 /* Tries each source for each target. The handle decides which source is first. */
-static pl_err copy(struct batch *b, const struct pl_owned *k)
+static pl_err copy(const struct batch *b, const struct pl_owned *k)
 {
     const struct pl_cohort *c = k->cohort;
     const struct pl_owned_vaults *v = &b->vaults;
     uint64_t untried = c->targets & v->ready, made = 0;
     pl_err e = pl_owned_first_error(&v->offers, c->sources | c->targets);
     while (untried && pl_count_vaults(made) < c->lacking) {
-        const uint64_t target = take_emptiest(b, untried);
-        untried &= ~target;
+        const uint64_t target = pl_owned_take_vaults(&untried, v, &k->key, 1);
         for (size_t i = 0; i < v->places && !(made & target); i++) {
             const size_t source = (i + k->key.handle[0]) % v->places;
             const bool serves = (c->sources & v->ready) >> source & 1;
@@ -98,7 +84,7 @@ static pl_err copy(struct batch *b, const struct pl_owned *k)
     return pl_count_vaults(made) == c->lacking ? PL_OK : e;
 }
 
-static pl_err repair(struct batch *b, const struct pl_owned *k)
+static pl_err repair(const struct batch *b, const struct pl_owned *k)
 {
     pl_hsm_enter();
     const uint64_t doubted = may_have_destroyed(b, k);
@@ -178,11 +164,8 @@ pl_err pl_owners_repair(struct pl_owners_repair *order, const struct pl_health *
                                              .lock = PTHREAD_MUTEX_INITIALIZER,
                                              .error = PL_OK};
     pl_hsm_enter();
-    for (size_t n = 0; n < h->owned.keys; n++) {
+    for (size_t n = 0; n < h->owned.keys; n++)
         b.left += is_due(&b, h->owned.key[n]);
-        PL_EACH_IN_SET(i, h->owned.key[n]->is.current)
-            b.load[i]++;
-    }
     if (b.left && !order->dry_run)
         PL_TRY(ask_vaults(&b));
     pl_run_workers(order->jobs ? order->jobs : JOBS, b.left, work, &b);

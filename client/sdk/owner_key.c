@@ -24,14 +24,9 @@ static void creation_free(struct creation *c)
 
 static size_t count(uint64_t vaults) { return (size_t)__builtin_popcountll(vaults); }
 
-/* Takes up to n of the untried vaults. The key's id decides their order, which spreads the keys. */
 static uint64_t take_vaults(struct creation *c, size_t n)
 {
-    uint64_t taken = 0;
-    for (size_t i = 0; i < c->vaults.places && count(taken) < n; i++)
-        taken |= c->untried & UINT64_C(1) << (i + c->key.id[0]) % c->vaults.places;
-    c->untried &= ~taken;
-    return taken;
+    return pl_owned_take_vaults(&c->untried, &c->vaults, &c->key, n);
 }
 
 static pl_err ask_vaults(struct creation *c, struct pl_hsm *hsm)

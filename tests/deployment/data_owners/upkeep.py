@@ -7,12 +7,13 @@ import os
 import shutil
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.reference import (CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, skip, until,
                                vault_host, write)
 from harness.maintainer import Service
 from harness.parcel import copies
-from harness.simulator_control import IS_SIMULATED
+from harness.simulator_control import IS_SIMULATED, arm, fired
 from users import V1, PasskeyUser, Provider, User, use_fake_time
 
 
@@ -217,6 +218,24 @@ def limited_backups():
     team.lose(list(constellation.vaults()))
     team.restore()
     ok("the owner's key stays frozen", alice.readable() and is_refused_everywhere(team, bob, earlier, 'frozen'))
+
+
+def overlapping_creation():
+    if not IS_SIMULATED:
+        return skip('a repair during a creation', 'pausing the application needs the simulator')
+    team = Operated()
+    users = [User(team, f'user{number}') for number in range(6)]
+    for user in users:
+        pause = arm('pause on=app for=3000 at=send:*:POST:/v1/keys/*/replicate')
+        with ThreadPoolExecutor(1) as pool:
+            creation = pool.submit(user.enrol, env={'SIMULATION_NODE': 'app'})
+            until(lambda: fired(pause))
+            report = team.does('ann', 'repair', '--all')
+            assert 'replicas of 1 key' in report and not creation.done(), report
+            creation.result()
+    answers = [user.relay().stdout for user in users]
+    ok('a repair during a creation adds no fourth replica', all('all 3 copies' in text for text in answers), answers)
+    ok('and the keys work', all(user.readable() for user in users) and team.counts() == {'ok': len(users)})
 
 
 def restored_rival():

@@ -68,12 +68,12 @@ class User:
         team.does(name, 'identity', 'new')
         self.grant = team.file(team.does(name, 'grant', 'issue', '--policy', template or team.first, '--name', 'note'))
 
-    def create(self, build=V1, descriptor=None):
+    def create(self, build=V1, descriptor=None, env=None):
         return self.team.at(build, 'key', 'create', '--type', 'aes256_gcm', '--name', 'note', '--grant', self.grant,
-                            '--descriptor', descriptor or self.descriptor)
+                            '--descriptor', descriptor or self.descriptor, env=env)
 
-    def enrol(self):
-        done = self.create()
+    def enrol(self, env=None):
+        done = self.create(env=env)
         assert done.returncode == 0, done.stderr
         self.blob = self.team.does(V1, 'wrap', '--key', self.descriptor, '--anchor', self.grant, input=self.name)
         self.about = json.loads(read(self.descriptor))
