@@ -5,6 +5,7 @@
 #include "policy/change.h"
 #include "policy/rights.h"
 #include "policy/team/roster.h"
+#include "platform/input/input.h"
 #include "platform/platform.h"
 #include "tools/home.h"
 #include "tools/policy_set.h"
@@ -23,9 +24,7 @@ struct play {
     struct pl_policy *policy;
     struct pl_arena mem;
     const struct pl_api_scenario_case *at; /* the case */
-    const struct pl_roster *roster;        /* as in struct tool_question */
-    const char *member;
-    unsigned unnamed; /* how many members have signed for a group */
+    unsigned unnamed;                      /* how many members have signed for a group */
     unsigned differ;
     struct pl_jw *json; /* NULL: for people */
 };
@@ -198,38 +197,24 @@ static int play_caller(struct play *y, struct scene *s, int64_t at_s)
 
 static int play_approver(struct play *y, struct scene *s, const char *name, int64_t at_s)
 {
-    const size_t i = s->who.approvals++, prefix_n = strlen(TOOL_MEMBER_PREFIX);
-    if (y->roster && strncmp(name, TOOL_MEMBER_PREFIX, prefix_n) == 0) {
-        const struct pl_span member = pl_span_str(name + prefix_n);
-        s->approver_of_team[i] =
-            pl_member_principals(y->policy, y->roster, pl_roster_named(y->roster, member));
-        if (as_member(y, member, at_s, &s->approval[i]) != PL_OK)
-            return wrong(y, "`%s` cannot sign", name);
-        return -1;
-    }
+    const size_t i = s->who.approvals++;
     const size_t who = principal(y->policy, name);
     if (who == 64 || !signs(pl_policy_principal(y->policy, who)) ||
         sign(y, who, at_s, &s->approval[i]) != PL_OK)
         return wrong(y, "the policy has no principal `%s` who could sign", name);
-    /* A log lists the approving members after their principals, and each must count only once. */
     const enum pl_kind kind = pl_policy_principal(y->policy, who)->kind;
-    if (!y->roster && (kind == PL_KIND_MEMBER || kind == PL_KIND_TEAM_GROUP))
+    if (kind == PL_KIND_MEMBER || kind == PL_KIND_TEAM_GROUP)
         s->approver_of_team[i] = UINT64_C(1) << who;
     return -1;
 }
 
-/* Adds what a vault learns from the roster: who the members are, and which approval is their own.
- */
+/* Adds the team's principals, which a vault finds in the roster. */
 static void play_team(const struct play *y, struct scene *s)
 {
     struct pl_facts *f = &s->facts;
     f->is |= s->of_team;
-    for (unsigned i = 0; i < f->approvals; i++) {
-        const char *name = y->at->approved.v[i].by;
+    for (unsigned i = 0; i < f->approvals; i++)
         f->approval[i].who |= s->approver_of_team[i];
-        if (y->member && s->approver_of_team[i])
-            f->approval[i].own |= strcmp(strchr(name, '/') + 1, y->member) == 0;
-    }
     const bool confirmed = s->of_team && y->at->has_ago;
     if (confirmed && f->steps < PL_POLICY_APPROVALS)
         f->step[f->steps++] = (struct pl_step_fact){
@@ -431,27 +416,54 @@ static pl_err answer(struct play *y, const struct scene *s)
                                                       : PL_OK;
 }
 
-bool tool_policy_names(const struct pl_policy *p, const char *name)
+const struct pl_principal *tool_policy_principal(const struct pl_policy *p, const char *name)
 {
-    return principal(p, name) < 64;
+    const size_t i = principal(p, name);
+    return i < 64 ? pl_policy_principal(p, i) : NULL;
+}
+
+/* Adds what the roster says about the members whom a log's entry names. */
+static void add_members(struct pl_facts *f, const struct pl_policy *p,
+                        const struct tool_question *q)
+{
+    const char *rest = q->approved_by;
+    if (q->member)
+        f->maintainer = pl_member_maintains(pl_roster_named(q->roster, pl_span_str(q->member)));
+    for (struct pl_span name;
+         f->approvals < PL_POLICY_APPROVALS && pl_text_item(&name, &rest, ","); f->approvals++)
+        f->approval[f->approvals] = (struct pl_approval_fact){
+            .who = pl_member_principals(p, q->roster, pl_roster_named(q->roster, name)),
+            .own = q->member && pl_span_is(name, q->member),
+            .authenticator = (uint8_t)f->approvals,
+            .issuer = (uint8_t)f->approvals,
+            .iat_s = q->request.at};
+}
+
+/* A log does not show whether the caller confirmed the request, or whether a maintainer only
+ * restored a copy. Both facts can only allow more, so it is enough to decide without and with them.
+ */
+static enum pl_tri decide_logged(const struct pl_policy *p, struct pl_facts *f, int64_t at_s)
+{
+    const enum pl_tri without = pl_policy_evaluate(p, f, NULL).value;
+    f->restores = true;
+    f->step[0] = (struct pl_step_fact){.who = f->is, .fits = UINT32_MAX, .at_s = at_s};
+    f->steps = 1;
+    return pl_policy_evaluate(p, f, NULL).value == without ? without : PL_UNKNOWN;
 }
 
 int tool_policy_ask(struct tool *t, struct pl_policy *p, struct pl_crypto *c, struct pl_arena mem,
-                    const struct tool_question *question, bool *out_allowed)
+                    const struct tool_question *question, enum pl_tri *out_allowed)
 {
-    struct play y = {.t = t,
-                     .file = "the log",
-                     .crypto = c,
-                     .policy = p,
-                     .mem = mem,
-                     .at = &question->request,
-                     .roster = question->roster,
-                     .member = question->member};
+    struct play y = {
+        .t = t, .file = "the log", .crypto = c, .policy = p, .mem = mem, .at = &question->request};
     struct scene *s = calloc(1, sizeof(*s));
     if (!s)
         return tool_fail(t, "memory", PL_FAIL(NO_MEMORY));
     int code = set(&y, s, &(struct pl_api_scenario){.has_at = false});
-    *out_allowed = code < 0 && pl_policy_evaluate(p, &s->facts, NULL).verdict == PL_ALLOW;
+    if (code < 0) {
+        add_members(&s->facts, p, question);
+        *out_allowed = decide_logged(p, &s->facts, question->request.at);
+    }
     free(s);
     return code;
 }

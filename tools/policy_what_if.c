@@ -48,20 +48,18 @@ struct asking {
 
 /* ---- a request ------------------------------------------------------------------------------- */
 
-static bool names_member(const struct asking *a, const char *name)
-{
-    return a->roster && strncmp(name, TOOL_MEMBER_PREFIX, strlen(TOOL_MEMBER_PREFIX)) == 0;
-}
-
-/* The members in a list, and those of its principals that the new policy has too. */
-static size_t names_of(const struct asking *a, char *list, struct pl_span *out, size_t max)
+/* Those principals of a list that the new policy has too. */
+static size_t names_of(const struct asking *a, char *list, struct pl_span *out, size_t max,
+                       bool with_teams)
 {
     size_t n = 0;
     char *rest = NULL;
     for (char *name = strtok_r(list, ", ", &rest); name && n < max;
-         name = strtok_r(NULL, ", ", &rest))
-        if (names_member(a, name) || tool_policy_names(a->p, name))
+         name = strtok_r(NULL, ", ", &rest)) {
+        const struct pl_principal *who = tool_policy_principal(a->p, name);
+        if (who && (with_teams || !pl_is_of_team(who)))
             out[n++] = pl_span_str(name);
+    }
     return n;
 }
 
@@ -122,36 +120,56 @@ static pl_err count(struct asking *a, size_t vault, const struct pl_audit_entry 
     return PL_OK;
 }
 
-static pl_err take(void *ctx, const struct pl_audit_entry *m)
+/* Whether the new policy allows `op` to the entry's caller. A failure sets a->code. */
+static enum pl_tri ask(struct asking *a, const struct pl_audit_entry *m, enum pl_op op)
 {
-    struct asking *a = ctx;
     char by[513], approvers[513];
     struct pl_span as[NAMES], from[APPROVERS];
     struct pl_api_scenario_signer signer[APPROVERS] = {0};
-    const enum pl_op op = decided_op(m);
-    bool was = !m->error, is;
-    if (!is_relevant(a, m, op) || a->code >= 0)
-        return PL_OK;
-    if (op == PL_OP_UNWRAP && pl_op_fits(PL_OP_UNWRAP_PKCS1, a->type))
-        a->skipped |= PL_OP_BIT(PL_OP_UNWRAP_PKCS1); /* the log does not name the padding */
-    if (!can_be_asked(a, op)) {
-        a->skipped |= PL_OP_BIT(op);
-        return PL_OK;
-    }
+    enum pl_tri is = PL_UNKNOWN;
     snprintf(by, sizeof(by), "%s", m->principals ? m->principals : "");
     snprintf(approvers, sizeof(approvers), "%s", m->approvers ? m->approvers : "");
     struct pl_api_scenario_case q = {
         .name = m->op, .op = pl_op_row(op)->word, .has_at = m->when_s != 0, .at = m->when_s};
     q.as.v = as;
-    q.as.n = names_of(a, by, as, NAMES);
+    q.as.n = names_of(a, by, as, NAMES, true);
     q.approved.v = signer;
-    q.approved.n = names_of(a, approvers, from, APPROVERS);
+    /* With a roster, members approve by name, and must not count again as their principals. */
+    q.approved.n = names_of(a, approvers, from, APPROVERS, !a->roster);
     for (size_t i = 0; i < q.approved.n; i++)
         signer[i].by = (const char *)from[i].p;
-    const struct tool_question question = {.request = q, .roster = a->roster, .member = m->member};
+    const struct tool_question question = {q, a->roster, m->member, m->approved_by};
     a->code = tool_policy_ask(a->t, a->p, a->c, pl_arena(a->mem, SCRATCH), &question, &is);
+    return is;
+}
+
+/* The second operation that a request may have needed, although its entry names only `op`. */
+static enum pl_op further_op(const struct asking *a, enum pl_op op)
+{
+    if (op == PL_OP_UNWRAP && pl_op_fits(PL_OP_UNWRAP_PKCS1, a->type))
+        return PL_OP_UNWRAP_PKCS1;
+    return op == PL_OP_DERIVE ? PL_OP_KEEP : PL_OP_NONE;
+}
+
+static pl_err take(void *ctx, const struct pl_audit_entry *m)
+{
+    struct asking *a = ctx;
+    const enum pl_op op = decided_op(m), further = further_op(a, op);
+    const enum pl_tri was = m->error ? PL_FALSE : PL_TRUE;
+    if (!is_relevant(a, m, op) || a->code >= 0)
+        return PL_OK;
+    if (further == PL_OP_UNWRAP_PKCS1)
+        a->skipped |= PL_OP_BIT(further); /* the log does not name the padding */
+    enum pl_tri is = can_be_asked(a, op) ? ask(a, m, op) : PL_UNKNOWN;
+    const bool is_newly_allowed = was == PL_FALSE && is == PL_TRUE;
+    if (is_newly_allowed && further != PL_OP_NONE && ask(a, m, further) != PL_TRUE)
+        is = PL_UNKNOWN; /* the vault may have refused only that operation */
+    if (is == PL_UNKNOWN) {
+        a->skipped |= PL_OP_BIT(op);
+        return PL_OK;
+    }
     a->asked++;
-    return is == was ? PL_OK : count(a, m->vault, m, is);
+    return is == was ? PL_OK : count(a, m->vault, m, is == PL_TRUE);
 }
 
 /* ---- answers --------------------------------------------------------------------------------- */
@@ -223,8 +241,8 @@ static void note_skipped(const struct asking *a)
     for (unsigned op = 0; op < PL_OP_COUNT; op++)
         if (a->skipped & PL_OP_BIT(op))
             tool_note(a->t,
-                      "requests for `%s` were not compared, because the log lacks the details that "
-                      "decide them",
+                      "some requests for `%s` were not compared, because the log lacks the details "
+                      "that decide them",
                       pl_op_row((enum pl_op)op)->word);
 }
 

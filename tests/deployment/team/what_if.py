@@ -42,6 +42,10 @@ def what_if(team, base):
         found = {(group['op'], group['now']) for group in json.loads(done.stdout)}
         ok(f'what-if judges {what}', found == expected and done.returncode == len(expected), said(done))
     ok('it names what it cannot compare', '`update_policy` were not compared' in done.stderr, said(done))
+    for what, condition in (('a confirmation', {'step_up': {'fresh_for': '15m'}}),
+                            ('a vendor', {'vault': {'vendor': 'amd'}})):
+        done = team.at('ann', 'policy', 'what-if', '--key=release', signing_when(base, condition))
+        ok(f'it does not guess {what}', done.returncode == 0 and '`sign` were not compared' in done.stderr, said(done))
 
 
 def other_keys(team):
@@ -55,8 +59,13 @@ def other_keys(team):
     team.does('ann', 'key', 'rotate', '--key=threshold')
     done = ask('threshold', without='rotate')
     ok("it compares a threshold key's rotation", {g['op'] for g in json.loads(done.stdout)} == {'rotate'}, said(done))
+    assert team.at('maintainer', 'key', 'freeze', '--key=threshold').returncode
+    done = ask('threshold')
+    ok("a maintainer's refusal stays one", done.returncode == 0, said(done))
     team.does('ann', 'key', 'create', '--type=rsa2048', '--name=rsa', '--replicas=1')
-    team.does('ann', 'unwrap', '--key=rsa', input=team.does('ann', 'wrap', '--key=rsa', input='text'))
+    blob = team.does('ann', 'wrap', '--key=rsa', input='text')
+    team.does('ann', 'unwrap', '--key=rsa', input=blob)
+    assert 'DENIED' in team.at('ann', 'unwrap', '--key=rsa', '--scheme=pkcs1', '--key-version=1', input=blob).stderr
     team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "text"}')
     kv_key, = (item['name'] for item in team.status()['items'] if item['name'].startswith('pleiad.kv.'))
     for key, skipped in ('rsa', 'unwrap_pkcs1'), (kv_key, 'wrap'):
