@@ -427,7 +427,8 @@ static void add_members(struct pl_facts *f, const struct pl_policy *p,
                         const struct tool_question *q)
 {
     const char *rest = q->approved_by;
-    if (q->member)
+    /* A request that a vault has allowed was within its caller's role at that time. */
+    if (q->member && q->was_refused && pl_policy_names_team(p))
         f->maintainer = pl_member_maintains(pl_roster_named(q->roster, pl_span_str(q->member)));
     for (struct pl_span name;
          f->approvals < PL_POLICY_APPROVALS && pl_text_item(&name, &rest, ","); f->approvals++)
@@ -439,6 +440,17 @@ static void add_members(struct pl_facts *f, const struct pl_policy *p,
             .iat_s = q->request.at};
 }
 
+/* The principals who can have a passkey or a login. */
+static uint64_t able_to_confirm(const struct pl_policy *p)
+{
+    uint64_t set = 0;
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        set |= (uint64_t)(signs(who) && who->kind != PL_KIND_KEY) << i;
+    }
+    return set;
+}
+
 /* A log does not show whether the caller confirmed the request, or whether a maintainer only
  * restored a copy. Both facts can only allow more, so it is enough to decide without and with them.
  */
@@ -446,7 +458,8 @@ static enum pl_tri decide_logged(const struct pl_policy *p, struct pl_facts *f, 
 {
     const enum pl_tri without = pl_policy_evaluate(p, f, NULL).value;
     f->restores = true;
-    f->step[0] = (struct pl_step_fact){.who = f->is, .fits = UINT32_MAX, .at_s = at_s};
+    f->step[0] =
+        (struct pl_step_fact){.who = f->is & able_to_confirm(p), .fits = UINT32_MAX, .at_s = at_s};
     f->steps = 1;
     return pl_policy_evaluate(p, f, NULL).value == without ? without : PL_UNKNOWN;
 }

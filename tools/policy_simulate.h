@@ -18,6 +18,7 @@ struct tool_question {
     const struct pl_roster *roster; /* NULL for a sole owner or a data owner */
     /* The caller and the approvers who are members, as in struct pl_audit_entry. */
     const char *member, *approved_by;
+    bool was_refused;
 };
 /* One question, as a case of a scenario asks it: does the policy allow it? UNKNOWN if that depends
  * on facts that no log has. `mem` is used meanwhile. -1, or an exit code. */

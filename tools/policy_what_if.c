@@ -42,7 +42,7 @@ struct asking {
     void *mem;
     struct group *group;
     size_t groups, part[PL_VAULTS_MAX]; /* what a vault brought: it leaves room for the others */
-    uint64_t asked;
+    uint64_t asked, undecided;
     int code; /* of a question that could not be put; -1 */
 };
 
@@ -138,7 +138,11 @@ static enum pl_tri ask(struct asking *a, const struct pl_audit_entry *m, enum pl
     q.approved.n = names_of(a, approvers, from, APPROVERS, !a->roster);
     for (size_t i = 0; i < q.approved.n; i++)
         signer[i].by = (const char *)from[i].p;
-    const struct tool_question question = {q, a->roster, m->member, m->approved_by};
+    const struct tool_question question = {.request = q,
+                                           .roster = a->roster,
+                                           .member = m->member,
+                                           .approved_by = m->approved_by,
+                                           .was_refused = m->error != NULL};
     a->code = tool_policy_ask(a->t, a->p, a->c, pl_arena(a->mem, SCRATCH), &question, &is);
     return is;
 }
@@ -166,6 +170,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
         is = PL_UNKNOWN; /* the vault may have refused only that operation */
     if (is == PL_UNKNOWN) {
         a->skipped |= PL_OP_BIT(op);
+        a->undecided++;
         return PL_OK;
     }
     a->asked++;
@@ -230,6 +235,10 @@ static pl_err tell(const struct asking *a)
         e = tool_json(a->t, pl_wr_span(&w));
     else if (e == PL_OK && a->groups)
         e = tool_table_print(a->t, &table);
+    else if (e == PL_OK && a->undecided)
+        printf("all %" PRIu64 " requests would have the same result, but %" PRIu64
+               " more could not be compared\n",
+               a->asked, a->undecided);
     else if (e == PL_OK)
         printf("all %" PRIu64 " requests would have the same result\n", a->asked);
     pl_wr_free(&table.cells);

@@ -166,6 +166,12 @@ def asks_again():
     other = asked("policy what-if --json --as owner", "whole", os.path.join(SOURCE, "tests", "e2e", "disk.json"))
     now = [(g["now"], g["op"], g["principals"]) for g in json.loads(other[1] or "[]")]
     ok("another policy says whom it would refuse", other[0] == 1 and now == [("deny", "export", "owner/me")], other)
+    policy = json.load(open(path("own.json")))
+    for rule in policy["operations"]:
+        rule["when"] = {"step_up": {"fresh_for": "15m"}}
+    json.dump(policy, open(path("confirmed.json"), "w"))
+    other = asked("policy what-if confirmed.json --as owner", "whole")
+    ok("a plain key cannot confirm a request", other[0] == 1 and re.search("REFUSED +export", other[1]), other)
 
 
 def relays():

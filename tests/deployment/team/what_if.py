@@ -45,7 +45,8 @@ def what_if(team, base):
     for what, condition in (('a confirmation', {'step_up': {'fresh_for': '15m'}}),
                             ('a vendor', {'vault': {'vendor': 'amd'}})):
         done = team.at('ann', 'policy', 'what-if', '--key=release', signing_when(base, condition))
-        ok(f'it does not guess {what}', done.returncode == 0 and '`sign` were not compared' in done.stderr, said(done))
+        ok(f'it does not guess {what}', done.returncode == 0 and '`sign` were not compared' in done.stderr
+           and 'more could not be compared' in done.stdout, said(done))
 
 
 def other_keys(team):
