@@ -393,8 +393,10 @@ static void step_attempt(struct pl_channel *ch)
     if (!pl_fan_settled(&ch->attempt->fan))
         return;
     const struct pl_report_vault seen = ch->attempt->report.vault[0];
+    /* A busy vault makes the attempt connect again, and only the last connection has failed. */
+    const int64_t born_ms = ch->attempt->fan.vc[0].born_ms, begun_ms = ch->attempt->begun_ms;
     if (seen.why)
-        pl_silence_connected(ch->silence, ch->attempt->begun_ms, seen.why);
+        pl_silence_connected(ch->silence, born_ms > begun_ms ? born_ms : begun_ms, seen.why);
     ch->watches |= seen.why != NULL;
     end_attempt(ch);
     if (seen.why)

@@ -10,6 +10,7 @@ enum {
     PROBE_MS = 10 * 1000,          /* at least */
     UNREACHABLE_MS = 1000,         /* a connection that fails this late was not refused */
     SLOWDOWN = 4,                  /* a vault may take this many times its usual time */
+    UNHEARD_MS = PL_NET_HANDSHAKE_MS * 4 / 5, /* a close this late was the vault's time limit */
 };
 
 static int64_t larger(int64_t a, int64_t b) { return a > b ? a : b; }
@@ -123,29 +124,31 @@ static void adjust_patience(struct pl_silence *s, int64_t begun_ms)
     s->patience_ms = larger(s->hsm->patience_ms, smaller(allowed_ms, 2 * s->patience_ms));
 }
 
-/* Whether an attempt to connect ran out of time. A vault that receives nothing closes the
- * connection when its own time limit expires. */
-static bool is_timeout(enum pl_code code, bool is_late)
+/* Whether a failed connection shows that the vault is silent. A vault that receives nothing closes
+ * the connection when its own time limit expires, whereas a busy one closes it at once. */
+static bool shows_silence(enum pl_code code, int64_t lasted_ms)
 {
-    return code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME ||
-           (code == PL_E_NET_CLOSED && is_late);
+    if (code == PL_E_NET_CLOSED)
+        return lasted_ms >= UNHEARD_MS;
+    if (code == PL_E_NET_CONNECT)
+        return lasted_ms >= UNREACHABLE_MS;
+    return code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
 }
 
 void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
 {
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
-    const bool is_late = pl_now_ms() - begun_ms >= UNREACHABLE_MS;
-    const bool refused = code == PL_E_NET_CONNECT && !is_late;
-    const bool timed_out = is_timeout(code, is_late);
-    if (!timed_out && code != PL_E_NET_CONNECT)
+    const bool is_unreached =
+        code == PL_E_NET_CONNECT || code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
+    if (!is_unreached)
         s->failed_ms = 0;
     else if (!s->failed_ms)
         s->failed_ms = begun_ms;
     if (!why)
         adjust_patience(s, begun_ms);
-    if (refused || (!timed_out && code != PL_E_NET_CONNECT)) {
+    if (!shows_silence(code, pl_now_ms() - begun_ms)) {
         s->since_ms = 0;
-        s->down = refused && s->hsm->patience_ms ? why : NULL;
+        s->down = code == PL_E_NET_CONNECT && s->hsm->patience_ms ? why : NULL;
     } else if (s->since_ms) {
         s->down = PL_FAIL(NET_DEADLINE);
     }

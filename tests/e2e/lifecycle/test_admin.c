@@ -409,4 +409,12 @@ TEST(a_vault_stays_silent_when_its_probe_times_out)
     CHECK(pl_silence_too_long(&s, 5000));
 }
 
+TEST(a_vault_that_closes_a_connection_before_its_time_limit_is_not_silent)
+{
+    static const struct pl_hsm hsm;
+    struct pl_silence s = {.hsm = &hsm, .since_ms = pl_now_ms() - 5000};
+    pl_silence_connected(&s, pl_now_ms() - 1500, PL_FAIL(NET_CLOSED));
+    CHECK(!pl_silence_too_long(&s, 5000));
+}
+
 TEST_MAIN()
