@@ -19,6 +19,7 @@ class Tap:
         self.n = self.failures = 0
 
     def ok(self, good, name, why=""):
+        assert isinstance(name, str) and name, "the condition comes first"
         self.n += 1
         self.failures += not good
         print(f"{'ok' if good else 'not ok'} {self.n} - {name}{'' if good else ': ' + str(why)[:1500]}", flush=True)
@@ -39,6 +40,7 @@ class Group:
         return self
 
     def ok(self, good, name, why=""):
+        assert isinstance(name, str) and name, "the condition comes first"
         self.passed += bool(good)
         self.failed += [] if good else [(name, why)]
         return good

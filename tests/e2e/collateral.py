@@ -28,6 +28,7 @@ checks = failures = 0
 
 def check(ok, name, why=""):
     global checks, failures
+    assert isinstance(name, str) and name, "the condition comes first"
     checks += 1
     failures += not ok
     print(f"{'ok' if ok else 'not ok'} {checks} - {name}{'' if ok else ': ' + repr(why)}")

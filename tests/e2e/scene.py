@@ -9,6 +9,7 @@ ports = itertools.count(random.randrange(10000, 19900))
 
 def ok(name, good, *why):
     global checks, failures
+    assert isinstance(name, str) and name, "the name comes first"
     checks += 1
     failures += not good
     print("%s %d - %s" % ("ok" if good else "not ok", checks, name), flush=True)

@@ -13,6 +13,7 @@ children = []
 
 
 def ok(good, name, detail=''):
+    assert isinstance(name, str) and name, 'the condition comes first'
     results.append(bool(good))
     print(f'{"ok" if good else "not ok"} {len(results)} - {name}', flush=True)
     if not good:

@@ -9,7 +9,10 @@ const jwks = JSON.parse(readFileSync(jwksFile, 'utf8'));
 const keys = createLocalJWKSet(jwks);
 const wanted = { issuer: `urn:pleiad:vault:${vault}`, audience, typ: 'pleiad-approved-1', algorithms: ['ES256'] };
 let n = 0, failed = 0;
-const ok = (good, name) => { n++; failed += !good; console.log(`${good ? 'ok' : 'not ok'} ${n} - ${name}`); };
+const ok = (good, name) => {
+  if (typeof name !== 'string' || !name) throw new TypeError('the condition comes first');
+  n++; failed += !good; console.log(`${good ? 'ok' : 'not ok'} ${n} - ${name}`);
+};
 const holds = async (text, how = wanted, set = keys) => {
   try { return (await jwtVerify(text, set, how)).payload; } catch { return null; }
 };

@@ -6,6 +6,7 @@ class Tap:
         self.count = self.failed = 0
 
     def check(self, good, what, why=''):
+        assert isinstance(what, str) and what, "the condition comes first"
         self.count += 1
         self.failed += not good
         print(f'{"ok" if good else "not ok"} {self.count} - {what}' + (f'\n# {why}' if why and not good else ''), flush=True)

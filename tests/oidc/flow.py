@@ -19,6 +19,7 @@ count = bad = 0
 
 def ok(good, what):
     global count, bad
+    assert isinstance(what, str) and what, 'the condition comes first'
     count, bad = count + 1, bad + (not good)
     print(('ok' if good else 'not ok') + f' {count} - {what}', flush=True)
 

@@ -248,6 +248,7 @@ def main():
     number = failed = 0
     def say(good, text):
         nonlocal number, failed
+        assert isinstance(text, str) and text, "the condition comes first"
         number, failed = number + 1, failed + (not good)
         print(f"{'ok' if good else 'not ok'} {number} - {text}")
     for text, name in tests:

@@ -29,6 +29,7 @@ class Tap:
         self.n = self.failures = 0
 
     def ok(self, good, name, *why):
+        assert isinstance(name, str) and name, "the condition comes first"
         self.n += 1
         self.failures += not good
         print(f"{'ok' if good else 'not ok'} {self.n} - {name}", flush=True)

@@ -55,6 +55,7 @@ def use_suites(*rows):
 
 
 def ok(what, condition, detail):
+    assert isinstance(what, str) and what, 'the name comes first'
     results.append(bool(condition))
     print(f'{"ok" if condition else "not ok"} - {what}')
     if not condition:

@@ -101,5 +101,6 @@ fido2 = executable('test_fido2', 'test_fido2.c', '../../tools/fido2.c', '../../t
 test('fido2', fido2, suite: 'unit', protocol: 'tap')
 test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root())
+test('argument_order', find_program('argument_order.py'), suite: ['unit', 'plain'], protocol: 'tap')
 test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain'], protocol: 'tap', timeout: 120)
 test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain', 'manual'], protocol: 'tap')

@@ -5,7 +5,10 @@ import { ed25519, ed25519_FROST as frost } from '@noble/curves/ed25519.js';
 const bytes = (hex) => Uint8Array.from(Buffer.from(hex, 'hex'));
 const points = (hex) => hex.match(/.{64}/g).map(bytes);
 let count = 0;
-const check = (name, ok) => console.log(`${ok ? 'ok' : 'not ok'} ${++count} - ${name}`);
+const check = (name, ok) => {
+  if (typeof name !== 'string' || !name) throw new TypeError('the name comes first');
+  console.log(`${ok ? 'ok' : 'not ok'} ${++count} - ${name}`);
+};
 
 console.log('1..9');
 for (const line of readFileSync(0, 'utf8').trim().split('\n')) {
