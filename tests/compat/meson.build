@@ -29,6 +29,8 @@ compat_tests = {
                                 'also': [pleiad_agent, pleiad_secret]},
   'compat_reference_3709ba69': {'script': 'deployments.py', 'args': ['3709ba69', 'reference'], 'direct': true,
                                 'also': [pleiad_agent, pleiad_secret]},
+  'compat_reference_91459db2': {'script': 'deployments.py', 'args': ['91459db2', 'reference'],
+                                'also': [pleiad_agent, pleiad_secret]},
 
   # Keys and secrets
   'compat_typed_c95443a': {'script': 'typed.py', 'args': ['c95443a'], 'suite': 'e2e'},
