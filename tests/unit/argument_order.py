@@ -31,7 +31,7 @@ def reporters():
 def refuses_swap(function, condition):
     """Calls the function without its module, since importing a test would run it."""
     scope = {}
-    exec(ast.unparse(function), scope)
+    exec(ast.unparse(function).replace('nonlocal ', 'global '), scope)
     try:
         scope[function.name](**{each: condition if each in NAMES else 'a name' for each in parameters(function)})
     except Exception as error:
