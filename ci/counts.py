@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-TIERS = 'check', 'long', 'release', 'full'
+TIERS = 'check', 'long', 'release'
 PARALLEL = 'parallel'  # in ci/suites.tsv, the second lane of the first tier
 PROGRESS = 'Building: '  # begins the lines in which a build counts its steps
 

@@ -5,7 +5,7 @@
     ci/meson.py product CONFIG           the same for all but tests and benchmarks
     ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; warnings do not fail it
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
-    ci/meson.py tier TIER sanitize|gcc   build, run this configuration's share of a tier: check, long, release or full
+    ci/meson.py tier TIER sanitize|gcc   build, run this configuration's share of a tier: check, long or release
     ci/meson.py promises                 build, run the tests of both compatibility promises
 
 ci/tiers.py says which tier has a test, and which of the two builds runs it.
@@ -198,9 +198,8 @@ def test(config, names, wrapper=''):
 
 
 def spare_malloc():
-    """Filling every allocation adds a quarter to a scenario's time, so only CHECK_FULL=1 does it there."""
-    if not os.environ.get('CHECK_FULL'):
-        os.environ['MALLOC_PERTURB_'] = '0'
+    """Filling every allocation adds a quarter to a scenario's time."""
+    os.environ['MALLOC_PERTURB_'] = '0'
 
 
 def promises():

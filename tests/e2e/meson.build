@@ -18,7 +18,8 @@ foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examp
     depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
-test('luks', simulated, args: files('luks.py'), env: e2e_env + {'LIBPLEIAD': libpleiad.full_path()},
+test('luks', simulated, args: [files('luks.py'), full_size ? ['all'] : []],
+  env: e2e_env + {'LIBPLEIAD': libpleiad.full_path()},
   depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e'], protocol: 'tap', timeout: 240,
   priority: 1)
 story_suites = {'own': ['story'], 'policy_set': ['story', 'plain'], 'profile': ['story']}
@@ -42,9 +43,10 @@ foreach name : ['history', 'hostile', 'tokens']
     env: e2e_env + {'KIT': client_kit.full_path(), 'SOURCE': meson.project_source_root()},
     suite: 'story', protocol: 'tap', timeout: 120)
 endforeach
-test('liar', find_program('liar.py'), depends: [pleiad, simd, vaultd_sim, vaultd_lying, registryd, client_kit],
+test('liar', find_program('liar.py'), args: full_size ? ['--all'] : [],
+  depends: [pleiad, simd, vaultd_sim, vaultd_lying, registryd, client_kit],
   env: e2e_env + {'KIT': client_kit.full_path(), 'LYING': vaultd_lying.full_path(), 'SOURCE': meson.project_source_root()},
-  suite: ['story'], protocol: 'tap', timeout: 240, priority: 1)
+  suite: ['story'], protocol: 'tap', timeout: full_size ? 3600 : 240, priority: 1)
 test('units', bash, args: [files('units.sh'), meson.project_source_root() / 'packaging/systemd',
   vaultd, registryd, witnessd], suite: 'e2e', protocol: 'tap')
 test('audit_cli', find_program('../ledger/audit_cli.py'), depends: [pleiad, make_log, serve_log],

@@ -9,13 +9,10 @@ kat_tests = {
   'webauthn': [],
   'x509': [fixture_dep],
 }
+every_byte_env = full_size ? {'PL_EVERY_BYTE': '1'} : {}
 foreach name, deps : kat_tests
   exe = executable('kat_' + name, 'test_' + name + '.c',
     c_args: test_args, include_directories: test_inc, link_with: [lib_test] + core_libs,
     dependencies: deps + crypto_deps)
-  test('kat_' + name, exe, suite: 'kat', protocol: 'tap', timeout: 300)
-  if name == 'one_byte'
-    test('kat_intel_every_byte', exe, suite: ['kat'], protocol: 'tap', timeout: 1800,
-      env: {'PL_EVERY_BYTE': '1'})
-  endif
+  test('kat_' + name, exe, suite: 'kat', protocol: 'tap', timeout: full_size ? 1800 : 300, env: every_byte_env)
 endforeach

@@ -56,3 +56,8 @@ PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
 ci/meson.py build gcc tests/client/pleiad-vaultd-witness > /dev/null
 PLEIAD=$PWD/build/gcc/tools/pleiad WITNESS_VAULT=$PWD/build/gcc/tests/client/pleiad-vaultd-witness PYTHONDONTWRITEBYTECODE=1 \
     tests/deployment/rebuild/unlinkable.py released "$(tests/lifetime/build_release.sh 05ffe1e8)/tools/pleiad"
+
+# The commands and agents of 0.3.0 keep the invariants that block a release. These seeds are among those that get them.
+older=(--search --repeat 0 --released "$(tests/lifetime/build_release.sh 56b98f55)")
+tests/lifetime/lifetime.py "${older[@]}" --full --seeds 1010
+tests/lifetime/lifetime.py "${older[@]}" --restrictions --seeds 2005

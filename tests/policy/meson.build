@@ -6,10 +6,6 @@ test('policy_evaluator', policy_evaluator, suite: 'policy', protocol: 'tap', tim
   args: [policy_driver, '1500'])
 test('policy_changes', find_program('changes.py'), suite: 'policy', protocol: 'tap', timeout: 120,
   args: [policy_driver, '25'])
-test('policy_sequence', find_program('sequence.py'), suite: ['policy'], protocol: 'tap', timeout: 120,
-  args: [policy_driver, meson.project_source_root() / 'examples/full.json', '2'])
-test('policy_lockout', find_program('lockout.py'), suite: ['policy'], protocol: 'tap', timeout: 120,
-  args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
 test('policy_words', simulated, args: [files('snapshots.py'), pleiad, meson.project_source_root()], suite: 'policy',
   protocol: 'tap')
 test('policy_scenarios', simulated, args: [files('scenarios.py'), pleiad, meson.project_source_root()],

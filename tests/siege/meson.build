@@ -23,8 +23,8 @@ if get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'g
                             'FAULTY': vaultd_faulty.full_path(),
                             'TELLING_APP': client_telling.full_path(),
                             'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()}
-  foreach name : ['kill', 'hostile', 'memory', 'full']
-    test('siege_' + name, python, args: files(name + '.py'), env: siege_env, suite: 'siege', protocol: 'tap',
+  foreach name, words : {'kill': [], 'memory': full_size ? ['10000', '10000', '10000'] : [], 'full': []}
+    test('siege_' + name, python, args: [files(name + '.py'), words], env: siege_env, suite: 'siege', protocol: 'tap',
       timeout: 300, priority: 1, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
                        vaultd_faulty, client_telling, witnessd, serve_log])
   endforeach

@@ -85,7 +85,7 @@ def interruption():
 
 
 def tiers():
-    use_suites(('first', 'check'), ('second', 'long'), ('third', 'release'), ('fourth', 'full'))
+    use_suites(('first', 'check'), ('second', 'long'), ('third', 'release'))
     expect('outside a checkout, every test runs', ['first', 'second'], says='not a git checkout')
     expect('and nothing is recorded', ['first', 'second'])
     subprocess.run(['git', 'init', '-q'], env=ENV, check=True)
@@ -96,7 +96,7 @@ def tiers():
     expect('a named suite runs again', ['third'], command='./check third')
     expect('except with --resume', [], command='./check --resume third')
     expect('--long accepts --resume', [], command='./check --long --resume')
-    expect('CHECK_FULL=1 adds the rest to a release', ['first', 'second', 'third', 'fourth'],
+    expect('CHECK_FULL=1 runs the same suites', ['first', 'second', 'third'],
            command='./check --release', env={'CHECK_FULL': '1'})
 
 
@@ -112,7 +112,7 @@ def subjects():
         subprocess.run(['git', *command.split()], env=ENV, check=True)
     release('it is left out while its subject is as in that release', [], says='Left out, .*: machine\n')
     expect('but runs when it is named', ['machine'], command='./check machine')
-    release('and with CHECK_FULL=1', ['machine'], env={'CHECK_FULL': '1'})
+    release('CHECK_FULL=1 does not add it', [], env={'CHECK_FULL': '1'})
     Path('docs/new').touch()
     release('a new file changes its subject', ['machine'])
     os.remove('docs/new')
@@ -177,10 +177,10 @@ def single_tests():
 def tiers_of_tests():
     Path('ci/suites.tsv').write_text('tests\tcheck\t9000\tnone\tci/meson.py tier long gcc\teach\n')
     for what, table, steps, says in [
-            ('a tier has the tests that ci/tiers.txt gives it', 'long one guide\nfull two', ['one', 'guide'], ''),
+            ('a tier has the tests that ci/tiers.txt gives it', 'long one guide\nrelease two', ['one', 'guide'], ''),
             ('a test that does not exist is refused', 'long one three', [], 'does not define: three'),
-            ('so is a test in two tiers', 'long one\nfull one', [], 'one is in two tiers'),
-            ('and an unknown tier', 'longer one', [], 'begins with "longer"')]:
+            ('so is a test in two tiers', 'long one\nrelease one', [], 'one is in two tiers'),
+            ('and a tier that no release runs', 'full one', [], 'begins with "full"')]:
         Path('ci/tiers.txt').write_text(table)
         expect(what, steps, int(not steps), says, './check')
     Path('ci/tiers.txt').write_text('')
@@ -214,9 +214,9 @@ def processor_time():
 
 
 def continuous_integration():
-    every = ['first', 'rules', 'lint', 'promises']
-    use_suites(('first', 'check'), *((name, 'long') for name in [*every[1:], 'other']))
-    expect('.ci/run ends with the total of its parts', every, 0, r'\n4 passed, 0 failed, 0 skipped\n\Z', '.ci/run')
+    every = ['first', 'rules', 'lint', 'other']
+    use_suites(('first', 'check'), *((name, 'long') for name in every[1:]), ('later', 'release'))
+    expect('.ci/run runs two whole tiers, and adds them up', every, 0, r'\n4 passed, 0 failed, 0 skipped\n\Z', '.ci/run')
     expect('it goes on after a failure, and fails', every, 1, r'\n3 passed, 1 failed, 0 skipped\n\Z', '.ci/run',
            first='echo "not ok"')
     use_suites(('first', 'check'), ('vectors', 'check'), *((name, 'long') for name in every[1:]))
@@ -226,9 +226,8 @@ def continuous_integration():
     expect('a failure without the vectors counts', [*every, 'vectors', 'vectors'], 1,
            r'\n5 passed, 1 failed, 0 skipped\n\Z', '.ci/run', {'PL_SHARED': os.getcwd()},
            vectors='if [ -d "$PL_SHARED" ]; then echo ok; else echo "not ok"; fi')
-    use_suites(('first', 'check'), ('promises', 'long'))
-    expect('a part that cannot start is a failure', ['first', 'promises'], 1, r'\n2 passed, 1 failed, 0 skipped\n\Z',
-           '.ci/run')
+    Path('ci/suites.tsv').write_text('first\tcheck\t9\tnone\t./step first\nbroken\tlong\n')
+    expect('a part that cannot start is a failure', ['first'], 1, r'\n1 passed, 1 failed, 0 skipped\n\Z', '.ci/run')
 
 
 with tempfile.TemporaryDirectory() as work:

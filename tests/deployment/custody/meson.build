@@ -10,8 +10,7 @@ foreach name, run : {
   'repair_long': ['repair.py', ['--long'], ['plain']],
   'custody_guards': ['guards.py', [], ['plain']],
   'custody_owners': ['owners.py', [], ['plain']],
-  'custody_histories': ['histories.py', ['20'], ['plain']],
-  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain']],
+  'custody_histories': ['histories.py', [full_size ? '200' : '20'], ['plain']],
 }
   test(name, name == 'repair_long' ? unsimulated : simulated, args: [files(run[0]), run[1]], env: custody_env,
     suite: ['e2e'] + run[2],

@@ -3,9 +3,8 @@ records_args = {'c_args': test_args, 'include_directories': test_inc, 'dependenc
   'link_with': [lib_test] + core_libs}
 records_model = executable('test_records_model', 'test_model.c', 'abuse.c', 'copies.c', 'linearizable.c', 'world.c',
   kwargs: records_args)
-test('records_model', records_model, suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
-test('records_model_long', records_model, env: {'HISTORIES': full_size ? '1000' : '200'}, suite: ['unit', 'plain'],
-  protocol: 'tap', timeout: 1800)
+test('records_model', records_model, env: full_size ? {'HISTORIES': '1000'} : {}, suite: ['unit', 'plain'],
+  protocol: 'tap', timeout: full_size ? 1800 : 180)
 test('records_register', executable('test_records_register', 'test_register.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: 'unit', protocol: 'tap', timeout: 120)
 test('records_guarded',

@@ -21,11 +21,9 @@ cross_root() {
 }
 
 build_packages() {
-    local options=noopt
-    [[ -z ${CHECK_FULL-} ]] || options=''
     rm -rf "${root:?}/srv" && mkdir -p "$root/srv/source"
     git ls-files -z -co --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$root/srv/source"
-    in_root "$root" env -C /srv/source "DEB_BUILD_OPTIONS=$options" \
+    in_root "$root" env -C /srv/source "DEB_BUILD_OPTIONS=${DEB_BUILD_OPTIONS-noopt}" \
         dpkg-buildpackage --build=any --host-arch arm64 --no-sign > "$root/srv/log" 2>&1 ||
         { tail -n 40 "$root/srv/log" | sed 's/^/# /' && return 1; }
 }

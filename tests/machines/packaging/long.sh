@@ -138,7 +138,6 @@ boot() {
 # The clone is built on this machine, which has the compiler, and then removed.
 source_install() {
     local clone=$work/clone libraries quickly='-Doptimization=0 -Ddebug=false'
-    [[ -z ${CHECK_FULL-} ]] || quickly=''
     ok "a clean root is made" new_root
     snapshot
     git clone -q "$work/repository" "$clone"
