@@ -46,3 +46,17 @@ test('agent_own_trouble', find_program('own_trouble.py'), env: reference_env, su
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_errors', executable('test_agent_errors', 'test_errors.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs, dependencies: agent_dep), protocol: 'tap')
+links = []
+foreach name : agent_doubles + ['clock_gettime', 'pl_anchor_roster', 'pl_hold_describe', 'pl_hold_set_suspension',
+    'pl_http_get', 'pl_roster_by_key', 'pl_roster_in_group', 'pl_roster_logins', 'pl_team_close', 'pl_team_open',
+    'pl_team_read_holds', 'time']
+  links += '-Wl,--wrap=' + name
+endforeach
+test('agent_decisions', executable('test_agent_decisions', 'decisions/boxes.c', 'decisions/entries.c',
+  'decisions/leftovers.c', 'decisions/logins.c', 'decisions/rights.c', 'decisions/rows.c', 'decisions/secrets.c',
+  'decisions/tokens.c', '../../fuzz/agent_doubles.c', c_args: test_args, include_directories: test_inc,
+  link_with: [lib_test] + core_libs, link_args: links, dependencies: agent_dep), protocol: 'tap')
+foreach name : ['client_rights', 'delays']
+  test('agent_' + name, simulated, args: files(name + '.py'), env: reference_env + {'LATER': agent_later.full_path()},
+    suite: ['e2e', 'plain'], depends: reference_programs + [agent_later], protocol: 'tap', timeout: 600)
+endforeach

@@ -3,7 +3,7 @@ test('console', simulated, args: files('guards.py'), env: e2e_env, depends: type
   suite: 'e2e', protocol: 'tap', timeout: 180)
 test('console_owners', simulated, args: files('owners.py'), env: e2e_env, depends: typed_programs + [pleiad_console],
   suite: ['e2e', 'sweep'], protocol: 'tap', timeout: 180)
-foreach name : ['outages', 'roster', 'team']
+foreach name : ['outages', 'roster', 'routes', 'team']
   test('console_' + name, simulated, args: files(name + '.py'), env: e2e_env,
     depends: typed_programs + [pleiad_console], suite: ['e2e'], protocol: 'tap', timeout: 900)
 endforeach

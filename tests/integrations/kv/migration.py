@@ -148,6 +148,13 @@ def other_policies(team):
     team.does('ann', 'team', 'add', '--policy', write('ends.json', json.dumps(document)), 'ends', *team.quorum())
     team.refuses('a policy with an expiry keeps its mount old', 'an expiry', 'agent1', 'kv', 'migrate', 'other',
                  '--policy', 'ends.json')
+    counted, approved = json.loads(read(policy('kv'))), json.loads(read(policy('kv')))
+    counted['quotas'] = [{'id': 'reads', 'ops': ['export'], 'max': 1000, 'per': '1h', 'by': 'key'}]
+    approved['operations'][0]['when'] = {'approvals': {'of': ['auditors/admins'], 'at_least': 1, 'fresh_for': '1h'}}
+    for term, document in ('quotas', counted), ('approvals', approved):
+        team.does('ann', 'team', 'add', '--policy', write('ends.json', json.dumps(document)), 'ends', *team.quorum())
+        team.refuses(f'so does one with {term}', 'has ' + term, 'agent1', 'kv', 'migrate', 'other',
+                     '--policy', 'ends.json')
     write('second.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
     shown = team.at('ann', 'team', 'add', '--policy', 'second.json', 'second', '--out', 'second.request').stderr
     ok('signers read who deletes a KV key', 'only its owner deletes it' in shown, shown)

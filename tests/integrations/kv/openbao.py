@@ -8,6 +8,7 @@ import http.server
 import json
 import os
 import threading
+from unittest.mock import patch
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from harness.reference import PLEIAD, Agent, Reference, b64, end, ok, play, policy, read, run, write
@@ -30,6 +31,11 @@ KEYS = {name: {'name': name, 'latest_version': 1, 'min_decryption_version': 1, '
         for name, about in {**MOVABLE, **{name: about for name, (about, _) in UNMOVABLE.items()}}.items()}
 MATERIAL = {name: {'key': os.urandom(32), 'hmac_key': os.urandom(32)} for name in KEYS}
 MATERIAL['mac']['hmac_key'] = MATERIAL['mac']['key']
+MOUNTS = {'kv/': {'type': 'kv', 'options': {'version': '2'}}, 'transit/': {'type': 'transit'}}
+# The mounts `history` and `flat` have one secret each.
+HISTORY = {**SETTINGS, 'created_time': TIME, 'updated_time': TIME, 'current_version': 3, 'oldest_version': 0,
+           'versions': {'1': {**VERSION, 'deletion_time': TIME}, '2': {**VERSION}, '3': {**VERSION}}}
+VALUES = {'1': 'first', '2': 'second', '3': 'third'}
 
 
 def encrypt(name, plaintext, context='', associated_data=''):
@@ -58,7 +64,8 @@ def listing(path):
     if path.startswith('kv/metadata/'):
         folder = path.removeprefix('kv/metadata/')
         return {''.join(name.removeprefix(folder).partition('/')[:2]) for name in SECRETS if name.startswith(folder)}
-    return {'transit/keys': KEYS, 'sys/policies/acl': POLICIES}.get(path, [])
+    return {'transit/keys': KEYS, 'sys/policies/acl': POLICIES, 'history/metadata/': ['db'],
+            'flat/': ['db']}.get(path, [])
 
 
 def transit(route, name, body):
@@ -70,6 +77,17 @@ def transit(route, name, body):
     if route == 'encrypt':
         return {'ciphertext': encrypt(name, body['plaintext'], body.get('context'))}
     return {'hmac': tag(name, body['input'])} if route == 'hmac' else {}
+
+
+def history(route, query, body):
+    for number in body.get('versions', ()):
+        Double.changes.append((route, number))
+        HISTORY['versions'][str(number)]['deletion_time'] = TIME if route == 'delete' else ''
+    if route != 'data':
+        return SETTINGS if route == 'config' else HISTORY
+    number = query['version']
+    is_readable = VALUES[number] and HISTORY['versions'][number]['deletion_time'] != TIME
+    return is_readable and {'data': {'value': VALUES[number]}, 'metadata': {**VERSION, 'version': int(number)}}
 
 
 def answer(path, query, body):
@@ -84,14 +102,16 @@ def answer(path, query, body):
     if path.startswith('kv/metadata/'):
         return {**SETTINGS, 'metadata_cas_required': path.endswith('strict'), 'created_time': TIME,
                 'updated_time': TIME, 'current_version': 1, 'oldest_version': 0, 'versions': {'1': VERSION}}
+    if path.startswith('history/'):
+        return history(path.split('/')[1], query, body)
     if path.startswith('kv/data/'):
         return {'data': {'value': path}, 'metadata': {**VERSION, 'version': 1}}
-    return {'kv/config': SETTINGS, 'sys/seal-status': {'type': 'shamir'}, 'sys/mounts': {
-        'kv/': {'type': 'kv', 'options': {'version': '2'}}, 'transit/': {'type': 'transit'}}}.get(path, {})
+    return {'kv/config': SETTINGS, 'sys/seal-status': {'type': 'shamir'}, 'sys/mounts': MOUNTS,
+            'flat/db': VALUES}.get(path, {})
 
 
 class Double(http.server.BaseHTTPRequestHandler):
-    refused_after, damages_backups = '', False
+    refused_after, damages_backups, changes = '', False, []
 
     def do_GET(self):
         url, body = urlsplit(self.path), self.rfile.read(int(self.headers['Content-Length'] or 0))
@@ -112,7 +132,7 @@ def move(agent, port, *more):
                write('token', 'unused'), '--json', *more)
     found = {word: {} for word in ('same', 'moved', 'differs', 'left', 'note')}
     for item in json.loads(done.stdout)['items']:
-        found[item['outcome']][item['path']] = item.get('reason')
+        found.setdefault(item['outcome'], {})[item['path']] = item.get('reason')
     return {'status': done.returncode, **found}
 
 
@@ -120,16 +140,73 @@ def unlocked():
     return {name for name, key in KEYS.items() if key['exportable']}
 
 
+def differing_keys(agent, port):
+    def differing():
+        found = move(agent, port, 'transit')
+        return {path.split('/')[-1] for path in found['differs']}
+    for setting in ({'latest_version': 2}, {'min_encryption_version': 1}, {'deletion_allowed': True},
+                    {'auto_rotate_period': 3600}):
+        with patch.dict(KEYS['mac'], setting):
+            ok(f'a key differs with {setting}', differing() == {'mac'})
+    with patch.dict(MATERIAL['long-nonce'], key=bytes(32)), patch.dict(MATERIAL['derived'], hmac_key=bytes(32)):
+        ok('and with another key or HMAC key', differing() == {'long-nonce', 'derived'})
+    agent.put('keys/derived/config', min_decryption_version=2)
+    ok('and with a retired version', differing() == {'derived'})
+
+
+def deleted_versions(agent, port):
+    MOUNTS.update({'history/': MOUNTS['kv/'], 'flat/': {'type': 'kv', 'options': {'version': '1'}}})
+    with patch.dict(SETTINGS, max_versions=5):
+        move(agent, port, '--dry-run', '--undelete', 'history', 'flat')
+    ok('a dry run writes nothing', not Double.changes
+       and agent.http('GET', '/v1/history/metadata/db')[0] == agent.http('GET', '/v1/flat/db')[0] == 404
+       and agent.http('GET', '/v1/history/config')[1]['data']['max_versions'] == 0)
+    found = move(agent, port, '--yes', 'history', 'flat')
+    ok('a deleted version is named, and stays behind without --undelete', not Double.changes and found['status'] == 1
+       and set(found['left']) == {'history/db'} and not found['differs'], found)
+    with patch.dict(VALUES, {'1': False}):
+        found = move(agent, port, '--undelete', 'history')
+    ok('it is deleted again even if it cannot be read', found['status'] == 1
+       and Double.changes == [('delete', 1), ('undelete', 1), ('delete', 1)], found, Double.changes)
+    found = move(agent, port, '--undelete', 'history')
+    ok('once it has moved, it is deleted on both sides', found['status'] == 0 and Double.changes[-1] == ('delete', 1)
+       and agent.http('GET', '/v1/history/data/db?version=1')[0] == 404, found)
+
+
+def differing_secrets(agent, port):
+    for number in '23':
+        with patch.dict(VALUES, {number: 'other'}):
+            found = move(agent, port, 'history', 'flat')
+        ok(f'another value of version {number} is reported, and replaces nothing', found['status'] == 1
+           and set(found['differs']) == {'history/db', 'flat/db'}
+           and agent.http('GET', '/v1/flat/db')[1]['data'] == VALUES, found)
+    for part, change in ((HISTORY, {'cas_required': True}), (HISTORY, {'delete_version_after': '1h'}),
+                         (HISTORY, {'max_versions': 5}), (HISTORY, {'custom_metadata': {'a': 'b'}}),
+                         (HISTORY['versions']['3'], {'deletion_time': '2999-01-01T00:00:00Z'}),
+                         (HISTORY['versions']['2'], {'deletion_time': TIME}),
+                         (HISTORY['versions']['2'], {'destroyed': True})):
+        part.update(change)
+        ok(f'a repeated move follows {change}', 'history/db' in move(agent, port, 'history')['moved'])
+    agent.http('DELETE', '/v1/history/data/db')
+    agent.http('PUT', '/v1/history/config', '{"max_versions": 7}')
+    ok('it undoes no change at the agent', set(move(agent, port, 'history')['differs'])
+       == {'history/db', 'history/config'} and agent.http('GET', '/v1/history/data/db')[0] == 404)
+
+
 def test():
     server = http.server.HTTPServer(('127.0.0.1', 0), Double)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     team = Reference()
-    agent, port = team.agent('agent1', '--kv', 'kv'), server.server_port
+    agent, port = team.agent('agent1', '--kv', 'kv', '--kv', 'history', '--kv-v1', 'flat'), server.server_port
 
     Double.refused_after = 's07'
     found = move(agent, port, 'kv')
     ok('a folder is left behind if one of its pages is refused', found['status'] == 1 and 'kv/' in found['left'], found)
     Double.refused_after = ''
+
+    for options in (), ('--yes', '--dry-run'):
+        found = move(agent, port, *options, 'transit')
+        ok(f'no key becomes exportable with the options {options}', not unlocked() and not found['moved'], found)
 
     unapproved = json.loads(read(policy('transit')))
     unapproved['quotas'] = [{'id': 'reads', 'ops': ['audit'], 'max': 1000, 'per': '1h', 'by': 'key'}]
@@ -169,6 +246,8 @@ def test():
     managed['policy']['type'] = 10
     ok("Vault's managed key, which has the number of OpenBao's HMAC key, is refused",
        'managed_key' in str(agent.put('restore/managed', backup=b64(json.dumps(managed).encode()))))
+    for check in differing_keys, deleted_versions, differing_secrets:
+        check(agent, port)
     ok('the agent ends cleanly', agent.stop())
 
 

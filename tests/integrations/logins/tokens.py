@@ -21,6 +21,7 @@ POD = 'system:serviceaccount:prod:shop'
 NAMES = 'प्रिया', 'Zoe\u0308', '𑄌𑄋𑄴', 'DOMAIN\\ursula'
 MISTAKES = [  # a place in the document, its value, and a part of the message
     ('agents', 'admins', 'each administrator alone'),
+    ('agents', 'creators', 'each administrator alone'),
     ('agents', 'agnets', 'no such group'),
     ('mounts/jwt/roles/deploy/claims', {'aud': ['pleiad']}, "all of the issuer's users"),
     ('mounts/jwt/roles/deploy/claims/repository', ['*'], 'a longer value'),

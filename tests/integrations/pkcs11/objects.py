@@ -168,10 +168,34 @@ def restrictions(s, agent, team):
     for attribute, expected in (((P.CKA_ALWAYS_AUTHENTICATE, True), 'CKR_ATTRIBUTE_VALUE_INVALID'),
                                 ((P.CKA_WRAP_WITH_TRUSTED, True), 'CKR_ATTRIBUTE_VALUE_INVALID'),
                                 ((P.CKA_END_DATE, b'20300101'), 'CKR_ATTRIBUTE_VALUE_INVALID'),
+                                ((P.CKA_START_DATE, b'20300101'), 'CKR_ATTRIBUTE_VALUE_INVALID'),
+                                ((P.CKA_LOCAL, True), 'CKR_ATTRIBUTE_READ_ONLY'),
+                                ((P.CKA_ALWAYS_SENSITIVE, True), 'CKR_ATTRIBUTE_READ_ONLY'),
+                                ((P.CKA_TOKEN, False), 'CKR_TEMPLATE_INCONSISTENT'),
                                 ((P.CKA_NEVER_EXTRACTABLE, True), 'CKR_ATTRIBUTE_READ_ONLY'),
                                 ((0x80001234, b'\1'), 'CKR_ATTRIBUTE_TYPE_INVALID')):
         ok(f'attribute {attribute[0]:#x} is refused', error(pair, s, TOKEN, attribute) == expected
            and names() == before)
+
+
+def single_restrictions(s):
+    """Each attribute reaches the agent as its own restriction, and the module refuses nothing else for it."""
+    for word, attribute in (('encrypt', (P.CKA_ENCRYPT, False)), ('decrypt', (P.CKA_DECRYPT, False)),
+                            ('modify', (P.CKA_MODIFIABLE, False)), ('copy', (P.CKA_COPYABLE, b'\0')),
+                            ('destroy', (P.CKA_DESTROYABLE, b'\0'))):
+        s.generateKey([TOKEN, (P.CKA_LABEL, word), attribute])
+        ok(f'a token key forbids only to {word}', json.loads(read(f'{KEYS}/{word}.labels'))['forbidden'] == [word])
+        key, gcm = s.generateKey([attribute]), P.AES_GCM_Mechanism(bytes(12), b'head', 128)
+        errors = {'encrypt': error(s.encrypt, key, b'text', gcm), 'decrypt': error(s.decrypt, key, bytes(20), gcm),
+                  'modify': error(s.setAttributeValue, key, [(P.CKA_LABEL, 'other')]),
+                  'destroy': error(s.destroyObject, key)}
+        ok('and so does a session key', {use for use, name in errors.items() if name in (
+            'CKR_KEY_FUNCTION_NOT_PERMITTED', 'CKR_ACTION_PROHIBITED')} == {word} - {'copy'}, errors)
+    public, private = pair(s, TOKEN, (P.CKA_LABEL, 'lasting'), public=[(P.CKA_EXTRACTABLE, True)])
+    ok("the public key's template makes no private key extractable", get(s, private, P.CKA_EXTRACTABLE) == [False])
+    s.destroyObject(public)
+    ok("neither a read-only session nor the public key's destruction deletes a key",
+       error(session(flags=0).destroyObject, private) == 'CKR_SESSION_READ_ONLY' and 'lasting' in names())
 
 
 def session_objects(s, agent, team):
@@ -217,6 +241,7 @@ def test():
     origins(s, team)
     imports(s)
     restrictions(s, agent, team)
+    single_restrictions(s)
     session_objects(s, agent, team)
 
 
