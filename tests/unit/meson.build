@@ -104,3 +104,4 @@ test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
 test('argument_order', find_program('argument_order.py'), suite: ['unit', 'plain'], protocol: 'tap')
 test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain'], protocol: 'tap', timeout: 120)
 test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain', 'manual'], protocol: 'tap')
+subdir('rules')

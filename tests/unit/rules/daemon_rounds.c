@@ -1,0 +1,54 @@
+/* When the daemon asks for a round of cosignatures before it decides a request about a key. */
+#include "daemons/vaultd/serve.c" // NOLINT(bugprone-suspicious-include)
+
+#include "daemon_world.h"
+
+static void rotate(void)
+{
+    start_daemon();
+    asks(PL_OP_ROTATE);
+}
+
+static void after_answer(bool witnessed, uint64_t entries_ahead)
+{
+    const struct parked p = {.on = {.size = w.entries + entries_ahead, .witnessed = witnessed}};
+    note_round(&worker, &client, &p);
+    vd.witnesses.size++;
+}
+
+static bool waits_for_round(void) { return needs_round(&worker, &client); }
+static bool is_refused(void) { return lacks_round(&worker); }
+
+TEST(a_connections_last_round_serves_one_harmless_change_for_five_seconds)
+{
+    answers_of(rotate, waits_for_round);
+    YES(UNCHANGED);
+    NO(worker.proved = &env.now);
+    NO(vd.witnesses.running = false);
+    NO(after_answer(true, 1), worker_ms += 4999);
+    CHECK(waits_for_round());
+    YES(after_answer(true, 1), worker_ms += 5000);
+    YES(after_answer(false, 1));
+    YES(after_answer(true, 0));
+    YES(after_answer(true, 2));
+    YES(after_answer(true, 1), asks(PL_OP_DELETE));
+    CHECK(vd.witnesses.looks.suspended_until == w.entries + 1);
+    NO(as(APP), asks(PL_OP_DESCRIBE));
+    YES(as(APP), asks(PL_OP_DESCRIBE), config.time = PL_TIME_WITNESSED);
+}
+
+TEST(a_locked_log_takes_no_change_by_the_rosters_authority)
+{
+    answers_of(rotate, is_refused);
+    NO(asks(PL_OP_FREEZE));
+    YES(asks(PL_OP_FREEZE), disk.state = PL_STORE_LOCKED);
+    NO(asks(PL_OP_FREEZE), disk.state = PL_STORE_LOCKED, t.roster = NULL);
+}
+
+TEST(uses_wait_for_a_round_after_a_full_disk)
+{
+    rows_of(start_daemon, NULL);
+    GIVEN(disk.resumed = w.entries + 1, vd.witnesses.away = true);
+    struct parked p = {.on = {.size = w.entries + 2, .looks = true}};
+    CHECK_ERR(show(&worker, &p), WITNESSES_AWAY);
+}

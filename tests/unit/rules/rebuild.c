@@ -1,0 +1,254 @@
+/* What a holder and the target check in a rebuild; see docs/review/protocols/rebuild.md. */
+#include "vault/rebuild/target.c" // NOLINT(bugprone-suspicious-include)
+
+#include "team_world.h"
+
+/* Two of the shares at SELF, PEER, THIRD and UNLISTED suffice. FOURTH succeeds the last. */
+enum { LOST = 3, SHARES = 4 };
+
+static struct rebuild run;
+static struct cards stored;
+static struct pl_span offers[SHARES], offered_keys[SHARES];
+static struct pl_claims claims_of[SHARES];
+
+/* offer_of() writes the vault's id in place of a certificate. */
+static pl_err find_claims(void *arg, struct pl_claims *out, struct pl_span certificate)
+{
+    (void)arg;
+    for (size_t i = 0; i < SHARES; i++)
+        if (pl_span_eq(certificate, PL_ARR(ID_OF(i))))
+            *out = claims_of[i];
+    return PL_OK;
+}
+
+static void open_rebuild(void)
+{
+    struct pl_wr split = row_buffer();
+    stored = (struct cards){.split = {.k = 2, .n = SHARES}};
+    for (enum vault_name i = SELF; i <= FOURTH; i++) {
+        SET(stored.split.origin[i], ID_OF(i == FOURTH ? UNLISTED : i));
+        stored.card[i].x = (uint8_t)(i + 1);
+        offered_keys[i] = offer_of(i);
+        offers[i] = PL_LIT("{}");
+        claims_of[i] = evidence;
+        claims_of[i].platform_id[0] = (uint8_t)i;
+    }
+    SET(stored.holder, stored.split.origin);
+    succeeds(UNLISTED, FOURTH);
+    config.vaults = 0;
+    peer_line.followed = false;
+    env.vault_claims = find_claims;
+    make_share(PL_LIT("\1share"));
+    CHECK_OK(pl_split_commitment(w.c, copy->birth.commitment, &stored.split, SELF));
+    pl_split_terms_write(&split, &stored.split);
+    run = (struct rebuild){.m = {.step = PL_API_STEP_OPEN,
+                                 .has_lost = true,
+                                 .lost = LOST,
+                                 .helpers = 3,
+                                 .split = pl_wr_span(&split),
+                                 .evidence = {offered_keys, SHARES},
+                                 .offers = {offers, SHARES}}};
+    t.rebuild = &run;
+    as(ADMIN);
+    asks(PL_OP_HAND_OVER);
+}
+
+static pl_err step_without_cards(void) { return pl_prepare_rebuild(&t, &env); }
+
+static pl_err step(void)
+{
+    SET(t.handle, copy->handle);
+    CHECK_OK(pl_cards_seal(&t, &env, &stored, PL_LIT("\1share")));
+    memcpy(copy->sealed, t.sealed.p, t.sealed.n);
+    copy->sealed_n = (uint32_t)t.sealed.n;
+    t.sealed.n = 0;
+    return step_without_cards();
+}
+
+static void targets_machine_had(unsigned position)
+{
+    CHECK_OK(pl_sha256_one(w.c, t.transfer.machine, pl_span(claims_of[FOURTH].platform_id, 16)));
+    CHECK_OK(pl_cards_add_line(&stored, position, t.transfer.machine));
+}
+
+TEST(a_holder_rebuilds_only_a_lost_share_for_its_successor)
+{
+    rows_of(open_rebuild, step);
+    ROW(OK, UNCHANGED);
+    CHECK(!run.frozen && !t.facts.beyond_transfer);
+    ROW(OK, copy->state = PL_STATE_FROZEN, as(CREATOR));
+    CHECK(run.frozen && t.facts.beyond_transfer);
+    ROW(STATE, copy->state = PL_STATE_DELETED);
+    ROW(STATE, copy->state = PL_STATE_HANDED_OVER);
+    ROW(STATE, copy->state = PL_STATE_PREPARED, t.creator = true);
+    ROW(STATE, copy->birth.awaits_confirmation = true);
+    ROW(SHARE_CARDS, jointly_owned());
+    ROW(SHARE_CARDS, copy->birth.consents = 0);
+    ROW(SHARE_CARDS, without_annex());
+    ROW(SHARE_CARDS, unlist(SELF), succeeds(SELF, PEER));
+    ROW(SHARE_CARDS, roster->m.successors.n = 0);
+    ROW(SHARE_CARDS, run.m.lost = THIRD, CLEAR(stored.holder[THIRD]));
+    ROW(SHARE_CARDS, SET(stored.holder[LOST], ID_OF(FOURTH)));
+    ROW(CEREMONY_TERMS, ALTER(copy->birth.commitment));
+    ROW(CEREMONY_TERMS, run.m.lost = SHARES);
+    ROW(CEREMONY_TERMS, run.m.helpers = 1);
+    ROW(CEREMONY_TERMS, run.m.helpers = 7);
+    ROW(CEREMONY_TERMS, run.m.helpers = 1 | 1 << LOST);
+    ROW(CEREMONY_TERMS, run.m.helpers = 1 | 1 << SHARES);
+    ROW(CEREMONY_TERMS, run.m.evidence.n--);
+    ROW(TRANSFER_TARGET, offered_keys[THIRD] = offered_keys[PEER]);
+    ROW(TRANSFER_PROFILE, ALTER(claims_of[PEER].pleiad.config_root));
+    ROW(GENERATION_STALE, claims_of[FOURTH].pleiad.generation.number = 0);
+    ROW(PLATFORM_TWICE, claims_of[FOURTH].platform_id[0] = THIRD);
+    ROW(PLATFORM_TWICE, claims_of[FOURTH].platform_id[0] = SELF);
+    ROW(PLATFORM_TWICE, targets_machine_had(PEER));
+    CHECK_ERR(pl_cards_check_hand_over(&t), PLATFORM_TWICE);
+    ROW(OK, targets_machine_had(LOST));
+}
+
+static void at_successor(void)
+{
+    run.m.has_lost = false;
+    unlist(SELF);
+    succeeds(SELF, PEER);
+    env.self = &self_of[PEER];
+}
+
+TEST(only_a_genuine_share_gets_a_card)
+{
+    rows_of(open_rebuild, step_without_cards);
+    ROW(SHARE_CARDS, UNCHANGED);
+    ROW(OK, run.m.has_lost = false, copy->creator[0] = 1);
+    ROW(SHARE_CARDS, run.m.has_lost = false, t.imitation = true);
+    ROW(OK, at_successor());
+    ROW(SHARE_CARDS, at_successor(), copy->creator[0] = 1);
+}
+
+static void offers_share(enum vault_name holder, bool frozen)
+{
+    const struct pl_env there = env_of(holder);
+    struct rebuild theirs = {.m = run.m, .cards = stored, .frozen = frozen};
+    struct pl_wr answer = row_buffer();
+    theirs.m.step = PL_API_STEP_OPEN;
+    theirs.cards.own = (uint8_t)holder;
+    t.rebuild = &theirs;
+    CHECK_OK(pl_share_terms_digest(&t, &there));
+    CHECK_OK(pl_finish_rebuild(&t, &there, &t.permit, &answer));
+    t.rebuild = &run;
+    offers[holder] = pl_wr_span(&answer);
+}
+
+static void states_absence(enum vault_name holder)
+{
+    SET(t.call.handle, stored.card[holder].handle);
+    t.record = NULL;
+    offers_share(holder, false);
+    t.record = copy;
+    SET(t.call.handle, copy->handle);
+}
+
+static void deal(void)
+{
+    open_rebuild();
+    for (enum vault_name holder = SELF; holder <= THIRD; holder++)
+        offers_share(holder, false);
+    run.m.step = PL_API_STEP_DEAL;
+}
+
+static void never_had_share(enum vault_name holder)
+{
+    CLEAR(stored.holder[holder]);
+    states_absence(holder);
+}
+
+TEST(a_helper_needs_every_holders_current_offer_for_the_same_terms)
+{
+    rows_of(deal, step);
+    ROW(OK, env.now.earliest_s = env.now.latest_s = LATEST + 600);
+    ROW(CEREMONY_CLOSED, env.now.earliest_s = env.now.latest_s = LATEST + 601);
+    ROW(OK, offers_share(PEER, true));
+    CHECK(run.frozen);
+    ROW(CEREMONY_SIGNATURE, offers[THIRD] = PL_LIT("{}"));
+    ROW(CEREMONY_SIGNATURE, offers[THIRD] = PL_LIT("{}"), CLEAR(stored.holder[THIRD]));
+    ROW(CEREMONY_SIGNATURE, offers[THIRD] = offers[PEER]);
+    ROW(CEREMONY_SIGNATURE, never_had_share(PEER), offers[THIRD] = offers[PEER],
+        offers_share(PEER, false));
+    ROW(CEREMONY_TERMS, run.m.offers.n--);
+    ROW(CEREMONY_TERMS, run.m.helpers = 5);
+    ROW(CEREMONY_TERMS, roster->m.serial++);
+    ROW(CEREMONY_TERMS, set_policy(narrower_policy()));
+    ROW(CEREMONY_TERMS, stored.card[LOST].x++);
+    ROW(SHARE_SPLIT, ALTER(stored.card[SELF].tag));
+    ROW(SHARE_POINT, stored.card[LOST].x = stored.card[SELF].x);
+    ROW(SHARE_POINT, stored.card[SELF].x = 0, offers_share(SELF, false));
+    ROW(OK, never_had_share(THIRD));
+    ROW(CEREMONY_TERMS, states_absence(THIRD));
+    ROW(CEREMONY_TERMS, never_had_share(PEER));
+    ROW(CEREMONY_TERMS, roster->m.serial--, never_had_share(THIRD), roster->m.serial++);
+    ROW(CEREMONY_TERMS, ALTER(stored.card[THIRD].handle), never_had_share(THIRD),
+        ALTER(stored.card[THIRD].handle));
+    ROW(CEREMONY_CLOSED, env.now.latest_s = EARLIEST - 601, never_had_share(THIRD));
+    GIVEN(run.cards = stored, claims_of[PEER].pleiad.generation.number = 0);
+    CHECK_ERR(pl_share_offer_write(&output, &t, &env), GENERATION_STALE);
+}
+
+static void receive_offers(void)
+{
+    run = (struct rebuild){.holders = 3,
+                           .created = {{1, 2}, {1 + HOUR, 2 + HOUR}, {EARLIEST, LATEST}}};
+    set_policy(policy_with("'replicas':3", "'expires':'2099-01-01T00:00:00Z'"));
+}
+
+static pl_err take_share_state(void)
+{
+    PL_TRY(check_salt(&t, &run));
+    return take_creation(&t, &run);
+}
+
+TEST(one_holder_chooses_neither_the_age_nor_the_provenance_of_a_share)
+{
+    rows_of(receive_offers, take_share_state);
+    ROW(OK, run.provenance[0].by = BY_MEMBER);
+    CHECK(t.change.created.earliest_s == 1 + HOUR && t.change.created.latest_s == 2 + HOUR);
+    ROW(PARCEL, run.provenance[0].by = t.change.birth.provenance.by = BY_QUORUM);
+    ROW(PARCEL, run.created[0].earliest_s = 3);
+    ROW(PARCEL, run.session[0] = 1);
+    ROW(OK, run.holders = 2);
+    CHECK(t.change.created.earliest_s == 1);
+    ROW(PARCEL, run.holders = 2, run.created[1].earliest_s++);
+    ROW(PARCEL, run.holders = 2, run.created[1].latest_s++);
+    ROW(PARCEL, run.holders = 2, run.created[0] = run.created[2]);
+}
+
+static void receive_share(void)
+{
+    stored = (struct cards){.split = {.k = 2, .n = SHARES}};
+    CHECK_OK(pl_share_tag(w.c, stored.card[0].tag, PL_ARR(stored.split.link_secret),
+                          &(struct pl_share_place){0}, (struct pl_share){1, PL_LIT("share")}));
+}
+
+static void has_sibling(bool received)
+{
+    copy->birth.type = PL_KEY_RAW_SHARE;
+    copy->birth.received_share = received;
+    CHECK_OK(pl_split_commitment(w.c, copy->birth.commitment, &stored.split, LOST));
+    add_copy();
+}
+
+static pl_err keep_share(void)
+{
+    CHECK_OK(pl_cards_put(&output, &stored));
+    struct pl_rd in = pl_rd(pl_wr_span(&output));
+    PL_TRY(pl_receive_with_cards(&t, &env, PL_LIT("\1share"), &in, PL_LIT("")));
+    return pl_check_siblings(v, &t);
+}
+
+TEST(a_target_keeps_one_share_that_matches_its_card)
+{
+    rows_of(receive_share, keep_share);
+    ROW(OK, has_sibling(false));
+    ROW(PLATFORM_TWICE, has_sibling(true));
+    ROW(SHARE_TAG, ALTER(stored.card[0].tag));
+    ROW(PARCEL, t.change.birth.generation++);
+    ROW(PARCEL, stored.own = SHARES);
+}
