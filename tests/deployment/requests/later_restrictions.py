@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Every kind of request meets every kind of restriction that Cy makes while it waits.
+"""Requests meet restrictions that Cy makes while they wait. The argument names a scenario.
 
-usage: later_restrictions.py waiting|files REQUEST
-       later_restrictions.py choices
+Each kind of request and of restriction passes through the real commands here. Their combinations are rows of
+later_holds.c and later_key_changes.c in tests/deployment/team/rules.
 """
 import json
 import re
@@ -17,20 +17,6 @@ DONE = 'D'  # The request is carried out, and does not concern the restriction.
 KEPT = 'K'  # It is carried out, after its signer has signed the restriction again.
 OUTLASTED = 'O'  # It ends only Ben's earlier restriction of the same thing.
 REFUSED = 'R'
-IMPOSSIBLE = '-'  # The versions of a frozen key cannot be retired.
-RESTRICTIONS = 'suspension', 'emergency', 'retirement', 'freeze', 'narrowing', 'min_version', 'missed_freeze'
-OUTCOMES = {
-    'new_agent_key': 'R D D D D D D',
-    'new_admin_key': 'K K K D D D K',
-    'removal':       'K K K D D D K',
-    'new_member':    'D D D D D D D',
-    'resumption':    'O D D D D D D',
-    'promotion':     'D D O D D D D',
-    'unfreeze':      'D D D R R - R',
-    'undeletion':    'D D D D D D D',
-    'widening':      'D D D R R D R',
-    'lowering':      'D D D R R R R',
-}
 
 
 class Case:
@@ -98,10 +84,6 @@ class Case:
         self.laptop = self.team.new_name('./laptop')
         self.team.join(self.laptop)
         return self.of_roster('team', 'remove', 'cy')
-
-    def new_member(self):
-        name = self.team.new_name('user')
-        return self.of_roster('team', 'add', f'{name}={self.team.join(name)}')
 
     def resumption(self):
         self.team.does('ben', 'team', 'suspend', 'agent1')
@@ -227,18 +209,34 @@ def meet(team, route, request, restriction, expected):
         outcome = REFUSED if re.search(r'\bcy\b.*CHANGE_OVERTAKEN', text) else 'a failure that names nobody'
     else:
         outcome = KEPT if 'stays in force' in text else DONE if is_done() else OUTLASTED
-    ok(f'{request} meets a later {restriction}', outcome == expected and holds() and
+    ok(f'{request} meets a later {restriction} ({route.__name__})', outcome == expected and holds() and
        is_done() == (outcome in (DONE, KEPT)), outcome, text)
     case.reset()
 
 
-def row(route, request):
+def keys():
+    team = Reference()
+    meet(team, waiting, 'unfreeze', 'freeze', REFUSED)
+    meet(team, files, 'unfreeze', 'missed_freeze', REFUSED)
+    meet(team, waiting, 'widening', 'narrowing', REFUSED)
+    meet(team, files, 'widening', 'freeze', REFUSED)
+    meet(team, waiting, 'lowering', 'min_version', REFUSED)
+    meet(team, files, 'lowering', 'min_version', REFUSED)
+    meet(team, waiting, 'lowering', 'suspension', DONE)
+    meet(team, files, 'unfreeze', 'emergency', DONE)
+    meet(team, waiting, 'undeletion', 'freeze', DONE)
+
+
+def rosters():
     team = Reference()
     first = Case(team)
     first.signed(*first.on_build('promote', '--name', first.build, first.build))
-    for restriction, expected in zip(RESTRICTIONS, OUTCOMES[request].split()):
-        if expected != IMPOSSIBLE:
-            meet(team, route, request, restriction, expected)
+    meet(team, files, 'new_agent_key', 'suspension', REFUSED)
+    meet(team, files, 'new_admin_key', 'emergency', KEPT)
+    meet(team, waiting, 'removal', 'retirement', KEPT)
+    meet(team, waiting, 'resumption', 'suspension', OUTLASTED)
+    meet(team, waiting, 'promotion', 'retirement', OUTLASTED)
+    meet(team, waiting, 'removal', 'missed_freeze', KEPT)
 
 
 def choices():
@@ -285,5 +283,4 @@ def choices():
            case.is_frozen() and not case.admits('agent2'), text)
 
 
-ROUTES = {'waiting': waiting, 'files': files}
-play(choices if sys.argv[1] == 'choices' else lambda: row(ROUTES[sys.argv[1]], sys.argv[2]), end)
+play({test.__name__: test for test in (keys, rosters, choices)}[sys.argv[1]], end)

@@ -21,13 +21,11 @@ foreach name : ['giving', 'refusals', 'planting', 'replacing',
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
 
-# The table of every kind of request against every kind of later restriction, by rows.
-foreach route : ['waiting', 'files']
-  foreach name : ['new_agent_key', 'new_admin_key', 'removal', 'new_member', 'resumption', 'promotion', 'unfreeze',
-      'undeletion', 'widening', 'lowering']
-    test('later_@0@_@1@'.format(route, name), simulated, args: [files('later_restrictions.py'), route, name],
-      env: reference_env, depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
-  endforeach
+foreach name : ['keys', 'rosters', 'choices']
+  test('later_' + name, simulated, args: [files('later_restrictions.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
-test('later_choices', simulated, args: [files('later_restrictions.py'), 'choices'], env: reference_env,
-  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+foreach name : ['suspension', 'maintainer', 'removal', 'enrolment']
+  test('refusals_' + name, simulated, args: [files('refusals.py'), name], env: reference_env,
+    depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endforeach

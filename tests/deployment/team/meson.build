@@ -80,3 +80,4 @@ foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys', 'reused
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+subdir('rules')

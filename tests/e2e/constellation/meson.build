@@ -37,7 +37,4 @@ foreach name : ['guards', 'late', 'owner', 'owner_witnessed']
     suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 300)
 endforeach
-test('constellation_narrowing', executable('test_narrowing', 'test_narrowing.c', c_args: test_args,
-  include_directories: test_inc, objects: pleiad.extract_all_objects(recursive: false), dependencies: tool_deps,
-  link_with: [lib_test] + core_libs + [lib_platform], link_args: '-Wl,--wrap=main'),
-  suite: ['e2e', 'plain'], protocol: 'tap')
+subdir('guards')

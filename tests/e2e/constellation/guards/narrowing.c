@@ -1,5 +1,4 @@
-/* Withdrawing departed machines from a roster's profiles. This is linked with all of `pleiad`, and
- * takes the place of its main(). */
+/* Withdrawing departed machines from a roster's profiles. */
 #include "test.h"
 #include "tools/constellation/terms.h"
 
@@ -23,8 +22,3 @@ TEST(a_profile_without_a_machine_is_left_out_unless_none_would_remain)
     CHECK_OK(terms_narrow_each(&out, &c, &given));
     CHECK(out.n == 1 && pl_span_is(pl_span_str(out.text[0]), staying));
 }
-
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name. */
-int __wrap_main(int argc, char **argv);
-int __wrap_main(int argc, char **argv) { return test_main(argc, argv); }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
