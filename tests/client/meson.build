@@ -41,3 +41,18 @@ test('boundary', find_program('bash'), args: files('../simd/boundary.sh'), suite
         'VAULTD_SIM': vaultd_sim.full_path(), 'HARDWARE_APP': hardware_app.full_path(),
         'APP': client_probe.full_path(), 'PROVIDER': provider.full_path()},
   depends: [pleiad, simd, vaultd, vaultd_sim, hardware_app, client_probe, provider])
+# Tests that call the client's decisions directly; see rows.h. Each MOCK() needs its name in `link_args`.
+rows_dep = declare_dependency(dependencies: client_sim_dep,
+  link_whole: static_library('pl_rows', 'rows.c', c_args: test_args, include_directories: test_inc),
+  link_args: ',--wrap='.join('-Wl', 'pl_clock_about', 'pl_clock_mono_ms', 'pl_hsm_exchange', 'pl_round_get',
+    'pl_round_run', 'pl_round_run_as', 'time'))
+rows_args = {'c_args': test_args, 'include_directories': test_inc, 'dependencies': rows_dep,
+  'link_with': [lib_test] + core_libs}
+test('client_rules', executable('test_client_rules',
+  'test_connections.c', 'test_creating.c', 'test_descriptors.c', 'test_provenance.c', 'test_recovering.c',
+    'test_resharing.c', 'test_splitting.c', 'test_vault_lists.c',
+  link_args: ',--wrap='.join('-Wl', 'pl_anchor_follow', 'pl_app_renew', 'pl_custody_keep_descriptor',
+    'pl_custody_verify', 'pl_hsm_key_close', 'pl_hsm_key_open', 'pl_hsm_place', 'pl_hsm_refresh_start',
+    'pl_keys_status', 'pl_link_hand_over', 'pl_recover', 'pl_session_match', 'pl_sync_has_pins', 'pl_update_owner',
+    'pl_update_read'),
+  kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)

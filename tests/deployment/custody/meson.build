@@ -30,3 +30,9 @@ endforeach
 test('converge_patience', simulated, args: files('patience.py'),
   env: reference_env,
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+test('custody_rules', executable('test_custody_rules',
+  'test_absence_rules.c', 'test_ceremony_rules.c', 'test_change_rules.c', 'test_member_rules.c', 'test_plan_rules.c',
+  link_args: ',--wrap='.join('-Wl', 'pl_custody_close', 'pl_custody_hold', 'pl_custody_open', 'pl_custody_perform',
+    'pl_custody_record', 'pl_custody_settle', 'pl_custody_survey', 'pl_custody_want_policy', 'pl_hold_issue',
+    'pl_policy_data_owner', 'pl_policy_text'),
+  kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)

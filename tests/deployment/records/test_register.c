@@ -187,7 +187,7 @@ TEST(nobody_uses_up_the_rounds_for_ever)
 }
 
 static struct {
-    enum { FLIP, SWAP, PROMOTE, ADMIN_FLAG } how;
+    enum { FLIP, SWAP, PROMOTE, SERIAL, MAKER, CLAIM, ADMIN_FLAG } how;
     uint64_t vaults;
     uint8_t bytes[PL_LIMIT_RECORD_BYTES];
     struct pl_api_record_slot other;
@@ -207,6 +207,9 @@ static void tamper(size_t vault, struct pl_api_record_page *page)
     fault.other = *slot;
     fault.bytes[40] ^= fault.how == FLIP;
     slot->round += fault.how == PROMOTE;
+    slot->serial += fault.how == SERIAL;
+    slot->maker[PL_RECORD_MAKER - 1] ^= fault.how == MAKER;
+    slot->claim |= fault.how == CLAIM;
     slot->admin &= fault.how != ADMIN_FLAG;
 }
 
@@ -356,6 +359,106 @@ TEST(only_a_witnessed_claim_confirms_the_roster_for_its_next_write)
     CHECK(confirms_second_write(ann, "new", 0));
     CHECK(!confirms_second_write(ann, "new", 1));
     CHECK(!confirms_second_write(desk(ADMIN, 'b'), "new", 0));
+    end();
+}
+
+TEST(a_new_vault_gets_the_records_of_every_page)
+{
+    static uint8_t text[PL_LIMIT_RECORD_BYTES - 200];
+    static const struct {
+        size_t records, bytes;
+    } pages[] = {{5, sizeof(text)}, {PL_RECORD_PAGE + 1, 1}};
+    char name[32];
+    for (size_t row = 0; row < sizeof(pages) / sizeof(*pages); row++) {
+        begin(1);
+        for (size_t i = 0; i < pages[row].records; i++) {
+            snprintf(name, sizeof(name), "key%zu", i);
+            CHECK_OK(put_for(ann, name, pl_span(text, pages[row].bytes), PL_HOLD_FOREVER));
+        }
+        world_publish(3, true);
+        ann = desk(ADMIN, 'a');
+        CHECK_OK(fill(&filled, &ann, PL_FOUND_NEVER));
+        CHECK(filled.copied == pages[row].records);
+        set_down(1);
+        CHECK(get(ann, name) == PL_OK && got.value.payload.n == pages[row].bytes);
+        end();
+    }
+}
+
+/* As an administrator's requests pass the refusal of vaults that await a restore. */
+static pl_err despite_restore(const struct pl_register *reg, struct pl_asked *x)
+{
+    const struct pl_register admin = desk(ADMIN, (char)reg->by.maker[0]);
+    return admin.exchange(&admin, x);
+}
+
+TEST(a_removal_is_dropped_only_when_every_vault_has_it_and_no_restore_is_awaited)
+{
+    begin(7);
+    CHECK_OK(put(ann, "key", "old"));
+    set_down(4);
+    CHECK_OK(put(ann, "key", ""));
+    CHECK(fill(&filled, &ann, PL_FOUND_NEVER) == PL_OK && !filled.dropped);
+    set_down(0);
+    CHECK(fill(&filled, &ann, PL_FOUND_NEVER) == PL_OK && !filled.dropped && filled.copied == 1);
+    ann.by.awaiting = true;
+    ann.exchange = despite_restore;
+    CHECK(fill(&filled, &ann, PL_FOUND_NEVER) == PL_OK && !filled.dropped);
+    ann.by.awaiting = false;
+    CHECK(fill(&filled, &ann, PL_FOUND_NEVER) == PL_OK && filled.dropped == 1);
+    end();
+}
+
+TEST(an_unreadable_record_is_dropped_only_as_an_accepted_loss)
+{
+    begin(1);
+    CHECK_OK(put(ann, "key", "value"));
+    fault.how = FLIP;
+    fault.vaults = 1;
+    for (unsigned row = 0; row < 3; row++) {
+        ann.accept_loss = row > 0;
+        ann.keeps_unreadable = row == 1;
+        world.tamper = tamper;
+        CHECK_OK(fill(&filled, &ann, PL_FOUND_NEVER));
+        world.tamper = NULL;
+        CHECK(has(ann, "key", "value") == (row < 2));
+    }
+    end();
+}
+
+static void make_pending(size_t vault, struct pl_api_record_page *page)
+{
+    page->pending = vault < 2;
+}
+
+TEST(half_of_the_vaults_are_no_majority_and_pending_answers_do_not_count)
+{
+    begin(15);
+    CHECK_OK(put(ann, "key", "value"));
+    set_down(3);
+    CHECK(has(ann, "key", "value") && !got.newest && !got.committed);
+    CHECK_ERR(put(ann, "key", "other"), RECORD_FEW);
+    CHECK_ERR(fill(&filled, &ann, PL_FOUND_NEVER), RECORD_FEW);
+    set_down(0);
+    world.tamper = make_pending;
+    CHECK(has(ann, "key", "value") && !got.committed);
+    CHECK_ERR(fill(&filled, &ann, PL_FOUND_NEVER), RECORD_FEW);
+    end();
+}
+
+TEST(an_application_writes_only_its_own_names_and_tracked_keys)
+{
+    uint8_t shop[PL_RECORD_MAKER];
+    begin(1);
+    CHECK_OK(pl_application_maker(shop, world.crypto, PL_LIT("shop")));
+    CHECK_OK(pl_register_check_maker(&ann, "app.shop..db", shop));
+    CHECK_OK(pl_register_check_maker(&ann, "tracked-00", shop));
+    CHECK_ERR(pl_register_check_maker(&ann, "app.shop2..db", shop), RECORD_ALTERED);
+    CHECK_ERR(pl_register_check_maker(&ann, "tracked", shop), RECORD_ALTERED);
+    struct pl_register application = desk(CREATOR, 0);
+    memcpy(application.by.maker, shop, sizeof(shop));
+    CHECK_OK(put(application, "db", "planted"));
+    CHECK_ERR(get(ann, "db"), RECORD_ALTERED);
     end();
 }
 

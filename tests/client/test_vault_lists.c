@@ -1,0 +1,90 @@
+/* When a client takes a vault list for the current one. */
+#include "client/vault_list/obtain.c" /* NOLINT(bugprone-suspicious-include) */
+#include "tests/client/rows.h"
+
+enum { OWNER = 20 };
+
+static struct search found;
+static struct pl_api_vault_list *const ours = &client.list.m;
+static uint64_t followed;
+
+MOCK(pl_err, pl_anchor_follow,
+     (struct pl_anchor * a, struct pl_app *app, struct pl_vault_list *list))
+{
+    (void)a, (void)app;
+    followed = list->m.serial;
+    pl_vault_list_free(&list);
+    return PL_OK;
+}
+
+static void shows(size_t vault, uint64_t serial, uint8_t signer)
+{
+    const struct pl_span profile = PL_LIT("{}");
+    struct pl_api_vault_list m = *ours;
+    struct pl_wr *text = client_buffer();
+    m.serial = serial;
+    m.vault_profiles = (struct pl_spans){&profile, 1};
+    CHECK_OK(pl_api_write_vault_list(text, &m));
+    client.answer[vault] =
+        (struct canned){PL_OK, .body = client_sign(signer, PL_VAULT_LIST_TYP, pl_wr_span(text))};
+}
+
+/* A sole owner's list with the serial 5, which just enough vaults confirm. */
+static void begin(void)
+{
+    const struct pl_priv owner = numbered_key(OWNER);
+    client_reset();
+    client.anchor.team = false;
+    CHECK_OK(pl_priv_public(client.app.crypto, &client.anchor.owner, &owner));
+    ours->serial = 5;
+    ours->quorum = 3;
+    AT(B | C | D, shows(i, 5, OWNER));
+    found = (struct search){.anchor = &client.anchor, .app = &client.app};
+    followed = 0;
+}
+
+static pl_err confirmed(void)
+{
+    PL_TRY(confirm(&found));
+    return found.why;
+}
+
+static void expires_in(int64_t seconds)
+{
+    ours->has_not_after = true;
+    ours->not_after = NOW_S + PL_CLOCK_SKEW_S + seconds;
+}
+
+TEST(a_list_is_current_if_its_quorum_knows_no_newer_one)
+{
+    static const uint8_t other_roster[32] = {[31] = 1};
+    ROW(begin(), confirmed() == PL_OK);
+    ROW(begin(), client.answer[3] = client.answer[0], FAILS(confirmed(), VAULT_LIST_UNCONFIRMED));
+    ROW(begin(), shows(3, 4, OWNER), confirmed() == PL_OK && !followed);
+    ROW(begin(), shows(3, 6, OWNER), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && followed == 6);
+    ROW(begin(), shows(3, 6, OWNER + 1), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && !followed);
+    ROW(begin(), AT(A | B | C, client.answer[i].error = PL_FAIL(VAULT_LIST_NONE)),
+        client.anchor.team = true, FAILS(confirmed(), ROSTER_UNCONFIRMED));
+    ROW(begin(), found.terms.min_serial = 5, confirmed() == PL_OK);
+    ROW(begin(), found.terms.min_serial = 6, FAILS(confirmed(), VAULT_LIST_OLD));
+    ROW(begin(), expires_in(1), confirmed() == PL_OK);
+    ROW(begin(), expires_in(-1), FAILS(confirmed(), VAULT_LIST_OLD));
+    ROW(begin(), found.terms.roster = client.roster.sha256, confirmed() == PL_OK);
+    ROW(begin(), found.terms.roster = other_roster, FAILS(confirmed(), ROSTER_FORK));
+}
+
+static pl_err offer(uint64_t serial)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    shows(0, serial, OWNER);
+    PL_TRY(pl_anchor_read_list(&list, client.app.crypto, &client.anchor, client.answer[0].body));
+    return consider(&found, &list);
+}
+
+TEST(a_file_gives_only_a_newer_list_whose_quorum_is_of_distinct_vaults)
+{
+    ROW(begin(), ours->quorum = 4, offer(6) == PL_OK && followed == 6);
+    ROW(begin(), offer(5) == PL_OK && offer(4) == PL_OK && !followed);
+    ROW(begin(), ours->quorum = 5, FAILS(offer(6), VAULT_LIST_FORM));
+    ROW(begin(), client.listed[3] = client.listed[0], FAILS(offer(6), VAULT_LIST_FORM));
+}
