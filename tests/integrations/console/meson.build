@@ -3,7 +3,7 @@ test('console', simulated, args: files('guards.py'), env: e2e_env, depends: type
   suite: 'e2e', protocol: 'tap', timeout: 180)
 test('console_owners', simulated, args: files('owners.py'), env: e2e_env, depends: typed_programs + [pleiad_console],
   suite: ['e2e', 'sweep'], protocol: 'tap', timeout: 180)
-foreach name : ['outages', 'roster', 'routes', 'team']
+foreach name : ['grants', 'outages', 'roster', 'routes', 'team']
   test('console_' + name, simulated, args: files(name + '.py'), env: e2e_env,
     depends: typed_programs + [pleiad_console], suite: ['e2e'], protocol: 'tap', timeout: 900)
 endforeach
@@ -23,3 +23,11 @@ foreach name : ['promotion', 'retirement', 'own_key', 'creator', 'literal']
   test('console_builds_' + name, simulated, args: [files('application_builds.py'), name], env: reference_env,
     depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
+links = []
+foreach name : ['pl_admin_key', 'pl_admin_report', 'pl_admin_status', 'pl_admin_vault_at', 'pl_approval_about',
+    'pl_later_hold_next', 'pl_later_holds', 'policy_plan']
+  links += '-Wl,--wrap=' + name
+endforeach
+test('console_decisions', executable('test_console_decisions', 'test_decisions.c', c_args: test_args,
+  include_directories: test_inc, link_with: [lib_test] + core_libs, link_args: links, dependencies: console_dep),
+  protocol: 'tap')

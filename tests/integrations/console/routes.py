@@ -88,6 +88,9 @@ def check_all():
     check_lifetimes(c)
     check_guards(c)
     c.stop()
+    for mode in 0o720, 0o702, 0o700:
+        Path('home/console/sessions').chmod(mode)
+        ok(bool(invite()) == (mode == 0o700), f'only its user may write to the sessions: mode {mode:o}')
     Path('home/console/token').write_text('a' * 31)
     done = pleiad('console', '--listen', '127.0.0.1:0')
     ok('remove it' in done.stderr, 'a short token for requesters is refused', done.stderr)
