@@ -1,6 +1,5 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see tests/harness/disaster.py.
-foreach name : ['restore', 'survivor', 'guards',
-    'unrecorded', 'twice', 'newest', 'threshold']
+foreach name : ['restore', 'survivor', 'guards', 'unrecorded', 'threshold']
   test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,
     args: files(name + '.py'), env: custody_env + reference_env,
     suite: ['e2e', 'plain'],
@@ -35,7 +34,7 @@ test('backup_one_secret', simulated, args: files('one_secret.py'), env: referenc
   depends: reference_programs, protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
-foreach part : ['vanished', 'ages', 'hours', 'rate', 'full_disk', 'restrictions', 'off_site']
+foreach part : ['vanished', 'full_disk', 'off_site']
   test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain'],
     protocol: 'tap', env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
@@ -53,3 +52,17 @@ foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['-
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach
+shelf_wraps = []
+foreach name : ['team_list_read', 'chains_agree', 'parts_load', 'page_load', 'round_run', 'clock_wall', 'hsm_borrow',
+    'hsm_close', 'register_exists', 'engine_is_current']
+  shelf_wraps += '-Wl,--wrap=pl_' + name
+endforeach
+test('backup_rules', executable('test_backup_rules', 'shelf.c', 'test_fetching.c', 'test_instance.c', 'test_ledger.c',
+  'test_losses.c', 'test_reading.c', 'test_restoring.c', 'test_retention.c', 'test_review.c', 'test_review_disks.c',
+  'test_review_holds.c', 'test_review_unrecorded.c', 'test_taking.c',
+  kwargs: rows_program, link_args: shelf_wraps), protocol: 'tap', timeout: 120)
+# These files include sources of `pleiad`, and take the rest of it from an archive.
+pleiad_archive = static_library('pleiad_objects', objects: pleiad.extract_all_objects(recursive: false))
+test('restore_rules', executable('test_restore_rules', 'test_confirming.c', 'test_leading.c',
+  c_args: rows_program['c_args'], include_directories: test_inc, dependencies: tool_deps,
+  link_with: [lib_test, pleiad_archive] + core_libs, link_args: '-Wl,--wrap=main'), suite: 'plain', protocol: 'tap')

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Nothing vanishes from a folder of backups, and the maintainer takes one when it must. The argument names a part."""
+"""Nothing vanishes from a folder of backups. The argument names a part."""
 import glob
 import os
 import shutil
@@ -10,7 +10,6 @@ from pathlib import Path
 
 from harness import simulator_control as control
 from harness.constellation import vaults
-from harness.maintainer import Service
 from harness.reference import Reference, end, ok, play, policy, refused, said, skip, works
 from harness.simulator_control import IS_SIMULATED
 from stepped import take
@@ -104,71 +103,6 @@ def vanished(team):
     agent.process.kill()
 
 
-def ages(team):
-    create(team, 'orders')
-    last = take(keep=1, days_ago=50).good
-    team.does('agent1', 'key', 'delete', '--key=orders')
-    for days_ago in 40, 11:
-        take(keep=1, days_ago=days_ago)
-    ok('a needed backup stays for 30 days from the first one that lacked the key', kept()[:-1] == [last], kept())
-    take(keep=1, days_ago=9)
-    ok('and then goes', len(kept()) == 1, kept())
-
-    create(team, 'recent')
-    last = take('ahead', keep=1).good
-    team.does('agent1', 'key', 'delete', '--key=recent')
-    for days_ago in 0, -40:
-        take('ahead', keep=1, days_ago=days_ago)
-    ok('a clock that is far ahead ends no need', last in kept('ahead'), kept('ahead'))
-
-    create(team, 'invoices')
-    intact = take('damaged').good
-    damaged = take('damaged').good
-    damage(glob.glob(damaged + '/*.backup')[0], -5000)
-    team.does('agent1', 'key', 'delete', '--key=invoices')
-    take('damaged', keep=1)
-    ok('a damaged backup does not displace an intact one with the same key', intact in kept('damaged'), kept('damaged'))
-
-    create(team, 'brief')
-    take('failed', stored=lambda: 'fail')
-    team.does('agent1', 'key', 'delete', '--key=brief')
-    take('failed', stored=lambda: 'fail')
-    ok("a key's last backup stays even if it was never uploaded", len(kept('failed')) == 2, kept('failed'))
-
-
-def hours(team):
-    if not IS_SIMULATED:
-        return skip('hourly backups', 'waiting for hours needs the simulator')
-
-    def maintain():
-        create(team, team.new_name('key'))
-        team.does('maintainer', 'maintain', '--once', '--backup=hours', '--keep=1')
-        return kept('hours')[-1]
-
-    time.sleep(HOUR_S - time.time() % HOUR_S + 1)
-    earlier = [maintain() for _ in range(2)]
-    time.sleep(HOUR_S)
-    later = [maintain() for _ in range(2)]
-    ok("the maintainer keeps each hour's last backup", kept('hours') == [earlier[-1], later[-1]], kept('hours'))
-
-
-def rate(team):
-    if not IS_SIMULATED:
-        return skip('the rate of backups', 'waiting for hours needs the simulator')
-    create(team, 'busy')
-    service = Service(team, '--backup=backups', '--after=echo >> taken')
-    for _ in range(40):
-        team.does('agent1', 'key', 'rotate', '--key=busy')
-        time.sleep(15)
-    taken = Path('taken').read_text().count('\n')
-    ok('40 rotations in ten minutes cause a burst of 20 backups, and then one in two minutes', 20 < taken <= 26, taken)
-    ok('the maintainer says so', 'backups are now 120 s apart' in Path(service.file + '.log').read_text())
-    time.sleep(130)
-    shown = team.does('ann', 'constellation', 'backup', '--verify', '--verbose', kept()[-1])
-    ok('the last rotation reaches a backup', 'busy  version 41\n' in shown, shown)
-    service.kill()
-
-
 def full_disk(team):
     if not IS_SIMULATED:
         return skip('a full disk and a wrong clock', 'waiting for hours needs the simulator')
@@ -195,20 +129,6 @@ def full_disk(team):
     control.end_faults()
 
 
-def restrictions(team):
-    def takes_backup():
-        return 'complete and rehearsed' in said(team.at('maintainer', 'maintain', '--once', '--backup=backups'))
-
-    team.does('ann', 'key', 'create', '--type=ed25519', '--name=release')
-    takes_backup()
-    for what, *command in (('a derived version', 'key', 'rotate', '--key=release'),
-                           ('a withdrawn right', 'key', 'disallow', '--key=release', '--to=ann', '--op=sign'),
-                           ('a freeze', 'key', 'freeze', '--key=release'),
-                           ('a suspension', 'team', 'suspend', 'agent2')):
-        team.does('ann', *command)
-        ok(f'{what} causes one backup', takes_backup() and not takes_backup())
-
-
 def off_site(team):
     def upload():
         team.at('maintainer', 'maintain', '--once', '--backup=backups', '--after=cp -r "$PLEIAD_BACKUP" off-site')
@@ -228,5 +148,5 @@ def off_site(team):
     refused('but not a file that it once had', verify(), 'BACKUP_PARTIAL', '1 of 2 backups')
 
 
-PARTS = vanished, ages, hours, rate, full_disk, restrictions, off_site
+PARTS = vanished, full_disk, off_site
 play(lambda: {part.__name__: part for part in PARTS}[sys.argv[1]](Reference()), end)

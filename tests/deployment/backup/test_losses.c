@@ -1,0 +1,114 @@
+/* What the report of a restore calls lost, and which backup brings a lost item back. */
+#include "shelf.h"
+#include "client/backup/restore_report.h"
+
+/* The key has the versions up to 3, and can derive those up to 5. */
+#define pl_entry_reach(e) ((struct pl_reach){.held = 3, .derivable = 5})
+#include "client/backup/lost_items.c"     // NOLINT(bugprone-suspicious-include)
+#include "client/backup/restore_report.c" // NOLINT(bugprone-suspicious-include)
+
+struct item {
+    enum pl_item_verdict verdict;
+    const char *wanted_state;
+    uint32_t wanted_version, lost_value;
+    bool is_path, ended, has_no_record;
+    /* In a backup's index. */
+    uint32_t indexed_version;
+    enum pl_backup_lack lack;
+    bool index_is_newer;
+};
+
+static void reports(const char *expected, struct item item)
+{
+    struct pl_loss_list list PL_CLEANUP(pl_loss_list_free) = {0};
+    struct pl_health_entry lost = {.key.verdict = PL_VERDICT_LOST,
+                                   .value_version = item.lost_value};
+    struct pl_health_entry kept = {.value_version = 1, .next = &lost};
+    struct pl_health_entry e = {
+        .key = {.name = "item", .verdict = item.verdict, .is_path = item.is_path},
+        .wanted_state = item.wanted_state,
+        .wanted_version = item.wanted_version,
+        .ended = item.ended,
+        .last_value = item.is_path ? 3 : 0,
+        .parts = item.lost_value ? &kept : NULL};
+    const struct pl_health h = {.entry = (struct pl_health_entry *[]){&e},
+                                .entries = !item.has_no_record};
+    const struct pl_backup_item saved = {.name = "item",
+                                         .is_path = item.is_path,
+                                         .version = item.indexed_version,
+                                         .lack = item.lack},
+                                *at = &saved;
+    char text[128] = "";
+    CHECK_OK(add_inventory(&list, &h));
+    CHECK_OK(add_index(&list, &h, &(struct pl_backup_index){.item = &at, .items = 1},
+                       !item.index_is_newer));
+    condense(&list);
+    for (size_t i = 0; i < list.n; i++)
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s %d-%d;",
+                       list.item[i].kind, (int)list.item[i].first, (int)list.item[i].last);
+    if (!CHECK(strcmp(text, expected) == 0))
+        printf("# \"%s\" instead of \"%s\"\n", text, expected);
+}
+#define REPORTS(text, ...) reports(text, (struct item){__VA_ARGS__})
+
+TEST(the_report_names_each_lost_item_and_version)
+{
+    REPORTS("", .wanted_version = 3, .indexed_version = 3);
+    REPORTS("behind 4-4;", .wanted_version = 4);
+    REPORTS("behind 4-5;lost 6-6;", .wanted_version = 6);
+    REPORTS("behind 4-5;lost 6-8;", .wanted_version = 6, .indexed_version = 8);
+    REPORTS("lost 0-0;", .verdict = PL_VERDICT_LOST);
+    REPORTS("lost 0-0;", .verdict = PL_VERDICT_LOST, .wanted_state = "frozen");
+    REPORTS("", .verdict = PL_VERDICT_LOST, .wanted_state = "deleted");
+    REPORTS("", .verdict = PL_VERDICT_LOST, .ended = true);
+    REPORTS("removed 0-0;", .has_no_record = true);
+    REPORTS("lost 0-0;", .has_no_record = true, .index_is_newer = true);
+    REPORTS("lost 0-0;", .has_no_record = true, .lack = PL_LACK_UNRECOVERABLE);
+    REPORTS("lost 0-3;", .is_path = true, .verdict = PL_VERDICT_LOST);
+    REPORTS("lost 2-2;", .is_path = true, .verdict = PL_VERDICT_LOST, .lost_value = 2);
+    REPORTS("lost 2-2;lost 4-4;", .is_path = true, .lost_value = 2, .indexed_version = 4,
+            .index_is_newer = true);
+    REPORTS("lost 3-4;", .is_path = true, .lost_value = 3, .indexed_version = 4,
+            .index_is_newer = true);
+}
+
+/* Version 2 of the items 1 and 2 was lost with vault 1. Returns the chosen backup, '-' if there is
+ * none, and '?' if a person must choose. */
+static int backup_for_lost(void)
+{
+    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
+    struct pl_copy_health copy = {.holder.frozen_by = "",
+                                  .vault = &(struct pl_health_vault){.place.vault_id = {11}}};
+    struct pl_health_entry e[2], *entry[] = {e, e + 1};
+    char path[PL_HSM_PATH_SIZE] = "";
+    for (uint8_t n = 1; n <= 2; n++)
+        e[n - 1] = (struct pl_health_entry){
+            .key = {.name = "key", .holders = 1, .verdict = PL_VERDICT_LOST},
+            .copy = &copy,
+            .lineage.id = {[15] = n},
+            .value_version = 2};
+    shelf_lose(2);
+    CHECK_OK(pl_backup_list(&list, "backups"));
+    if (choose(path, &list, &(struct pl_health){.hsm = &shelf.hsm, .entry = entry, .entries = 2}) !=
+        PL_OK)
+        return '?';
+    if (!*path)
+        return '-';
+    return strcmp(path, shelf_path('a')) == 0 ? 'a' : 'b';
+}
+#define TAKES(backup, ...) (SHELF(__VA_ARGS__), CHECK(backup_for_lost() == (backup)))
+#define BOTH               .has = {{1, 1, 2, 0}, {2, 1, 2, 0}}
+
+TEST(the_only_restore_goes_to_a_backup_with_the_lost_items)
+{
+    TAKES('a', {BOTH}, {BOTH});
+    shelf_confirm('a', 1);
+    CHECK(backup_for_lost() == '-');
+    TAKES('b', {.has = {{3, 1, 2, 0}}}, {BOTH});
+    TAKES('b', {.has = {{1, 1, 1, 0}}}, {BOTH});
+    TAKES('?', {.has = {{1, 1, 2, 0}}}, {BOTH});
+    TAKES('b', {BOTH, .down = 1}, {BOTH});
+    TAKES('b', {.no_ledger = true}, {BOTH});
+    TAKES('b', {0}, {.no_ledger = true});
+    TAKES('-', {0}, {0});
+}

@@ -1,0 +1,245 @@
+/* Which restored copies of a recorded key stay frozen, and when the review refuses to go on. */
+#include "shelf.h"
+#include "client/backup/unrecorded.h"
+#include "client/custody/custody.h"
+#include "client/records/sync/internal.h"
+#include "client/shares/tracking.h"
+
+#define COPY(vault, ...) {.vault_id = {vault}, .role = PL_ROLE_HOLDER, .policy = {1}, __VA_ARGS__}
+
+/* Vaults 11 and 12 have restored a copy with the minimum version 2. Vault 3 has survived with the
+ * same copy, and the row describes the copy in vault 4 and the team's record. */
+struct later {
+    enum pl_copy_state survivor;
+    enum pl_hsm_change wanted;
+    uint8_t survivors_policy, wanted_policy;
+    uint32_t survivors_minimum, wanted_minimum;
+    bool silent, gone, former, hidden, freeze_fails;
+    /* If the record has another descriptor than the backup, that names two further copies. */
+    bool has_other_descriptor, is_name_free, is_reshared, is_pinned, is_older, in_restored_vault;
+    enum pl_copy_state other[2];
+};
+
+static struct later given;
+static unsigned frozen;
+static bool has_name_again;
+
+static void describe_other(struct pl_plan *plan)
+{
+    static struct pl_copy copy[2];
+    for (size_t i = 0; i < 2; i++)
+        copy[i] = (struct pl_copy)COPY(given.in_restored_vault ? 11 : 4, .state = given.other[i],
+                                       .gone = !given.other[i]);
+    plan->copy = copy;
+    plan->n = plan->needed = 2;
+}
+
+static pl_err open_described(struct pl_custody *c, struct pl_run *run,
+                             const struct pl_custody_order *order)
+{
+    static struct pl_copy copy[4];
+    static struct pl_location location[4];
+    const enum pl_copy_state restored = given.hidden ? PL_COPY_HIDDEN : PL_COPY_FROZEN;
+    copy[0] = (struct pl_copy)COPY(11, .state = restored, .min_version = 2);
+    copy[1] = (struct pl_copy)COPY(12, .state = restored, .min_version = 2);
+    copy[2] = (struct pl_copy)COPY(3, .state = PL_COPY_ACTIVE, .min_version = 2);
+    copy[3] = (struct pl_copy)COPY(4, .min_version = given.survivors_minimum, .gone = given.gone);
+    if (!given.silent)
+        copy[3].state = given.survivor ? given.survivor : PL_COPY_ACTIVE;
+    if (given.former)
+        copy[3].role = PL_ROLE_FORMER;
+    copy[3].policy[0] = given.survivors_policy;
+    location[3].seen.error = PL_FAIL(NET_DEADLINE);
+    *c = (struct pl_custody){
+        .run = run,
+        .location = location,
+        .plan = {.state = given.wanted, .copy = copy, .n = 4},
+        .wanted.m = {.policy = {given.wanted_policy}, .min_version = given.wanted_minimum}};
+    c->plan.kind = PL_KIND_SPLIT;
+    if (given.has_other_descriptor && !pl_span_is(order->text, "saved"))
+        describe_other(&c->plan);
+    return PL_OK;
+}
+
+static void leave_open(void *unowned) { (void)unowned; }
+
+static struct pl_sync opened_record;
+
+static struct pl_bundled *saved_file(void)
+{
+    static uint8_t text[] = "saved";
+    static struct pl_bundled file = {.bytes = {.p = text, .n = sizeof(text) - 1}};
+    return &file;
+}
+
+#define pl_custody_open       open_described
+#define pl_custody_close      leave_open
+#define pl_custody_survey(c)  PL_OK
+#define pl_review_freeze(...) (frozen++, FAILS_IF(given.freeze_fails, DENIED))
+#define pl_kinship_of(...) (given.is_reshared ? PL_KIN_LATER : PL_KIN_NONE)
+#define pl_was_created_before(known, than) (pl_span_is(than, "saved") && given.is_older)
+#define pl_bundle_file(...) saved_file()
+#define pl_file_write(...) PL_OK
+#define pl_sync_open(out, ...) (*(out) = &opened_record, PL_OK)
+#define pl_sync_close leave_open
+#define pl_sync_take(...) PL_OK
+#define pl_sync_keep(...) (has_name_again = true, PL_OK)
+#define pl_files_read(...) PL_OK
+#define pl_files_replace(...) PL_OK
+#define pl_inventory_track(...) PL_OK
+#define pl_tracked_verify(...) PL_OK
+#define pl_tracking_record(...) PL_OK
+#define pl_tracking_end(...) PL_OK
+#include "client/backup/review.c" // NOLINT(bugprone-suspicious-include)
+
+enum outcome { SERVES, STAYS_FROZEN = 2, UNCHECKED = 9 };
+
+static enum outcome review_after(struct later facts)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct review r = {.lock = PTHREAD_MUTEX_INITIALIZER, .order = {.vault = vault, .vaults = 2}};
+    given = facts;
+    frozen = 0;
+    CHECK_OK(review_key(&(struct pl_each_key){.arg = &r}, "key"));
+    return r.failed ? UNCHECKED : (enum outcome)frozen;
+}
+#define KEY(outcome, ...) CHECK(review_after((struct later){__VA_ARGS__}) == (outcome))
+
+TEST(a_restriction_in_a_surviving_vault_outlasts_the_restore)
+{
+    KEY(SERVES, .survivors_policy = 1, .survivors_minimum = 2);
+    KEY(SERVES, .survivors_minimum = 1);
+    KEY(STAYS_FROZEN, .survivors_minimum = 3);
+    KEY(STAYS_FROZEN, .survivors_policy = 2);
+    KEY(STAYS_FROZEN, .survivor = PL_COPY_FROZEN);
+    KEY(STAYS_FROZEN, .survivor = PL_COPY_FROZEN, .hidden = true);
+    KEY(STAYS_FROZEN, .survivor = PL_COPY_DELETED);
+    KEY(STAYS_FROZEN, .survivor = PL_COPY_ABSENT);
+    KEY(SERVES, .survivor = PL_COPY_HANDED_OVER);
+    KEY(SERVES, .survivor = PL_COPY_DELETED, .former = true);
+    KEY(UNCHECKED, .survivor = PL_COPY_FROZEN, .freeze_fails = true);
+    KEY(UNCHECKED, .silent = true);
+    KEY(SERVES, .silent = true, .gone = true);
+    KEY(SERVES, .silent = true, .former = true);
+}
+
+TEST(a_restriction_in_the_record_outlasts_the_restore)
+{
+    KEY(SERVES, .wanted = PL_HSM_UNFREEZE, .wanted_policy = 1, .wanted_minimum = 2);
+    KEY(STAYS_FROZEN, .wanted_minimum = 3);
+    KEY(STAYS_FROZEN, .wanted_policy = 2);
+    KEY(STAYS_FROZEN, .wanted = PL_HSM_FREEZE);
+    KEY(STAYS_FROZEN, .wanted = PL_HSM_DELETE);
+    KEY(STAYS_FROZEN, .wanted = PL_HSM_RESTORE);
+    KEY(STAYS_FROZEN, .wanted = PL_HSM_DESTROY);
+}
+
+static enum outcome review_name(struct later facts)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct review r = {.run.hsm = &shelf.hsm,
+                       .lock = PTHREAD_MUTEX_INITIALIZER,
+                       .order = {.vault = vault, .vaults = 2}};
+    const struct difference d = {.name = "key",
+                                 .known = pl_span_str(facts.is_name_free ? "" : "other"),
+                                 .maker = ID(0),
+                                 .cell.pins.state = facts.is_pinned ? PL_PINS_AGREE : PL_PINS_NONE};
+    given = facts;
+    frozen = 0;
+    has_name_again = false;
+    shelf_await_restore(&shelf.roster);
+    const pl_err e = review_earlier(&r, &d);
+    pl_loss_list_free(&r.losses);
+    return e == PL_OK ? (enum outcome)frozen : UNCHECKED;
+}
+#define NAME(outcome, regained, ...)                                                               \
+    (CHECK(review_name((struct later){.has_other_descriptor = true, __VA_ARGS__}) == (outcome)),   \
+     CHECK(has_name_again == (regained)))
+
+TEST(a_key_that_may_have_given_up_its_name_stays_frozen)
+{
+    SHELF({0});
+    NAME(STAYS_FROZEN, false, .is_name_free = true);
+    NAME(STAYS_FROZEN, false, .other = {PL_COPY_ACTIVE}, .is_pinned = true);
+    NAME(STAYS_FROZEN, true, .other = {PL_COPY_ACTIVE}, .is_older = true);
+    NAME(STAYS_FROZEN, true, .other = {PL_COPY_HIDDEN}, .is_older = true);
+    NAME(STAYS_FROZEN, true, .other = {PL_COPY_ABSENT}, .in_restored_vault = true);
+    NAME(SERVES, true, .is_older = true);
+    NAME(SERVES, true, .other = {PL_COPY_ACTIVE}, .in_restored_vault = true);
+    NAME(SERVES, true, .other = {PL_COPY_DELETED}, .in_restored_vault = true);
+    NAME(UNCHECKED, false, .other = {PL_COPY_ACTIVE}, .in_restored_vault = true, .is_pinned = true);
+}
+
+TEST(earlier_shares_return_only_if_the_later_ones_are_lost)
+{
+    SHELF({0});
+    NAME(STAYS_FROZEN, false, .is_reshared = true, .other = {PL_COPY_ACTIVE, PL_COPY_ACTIVE});
+    NAME(SERVES, true, .is_reshared = true, .other = {PL_COPY_ACTIVE});
+    NAME(SERVES, false, .is_reshared = true, .other = {PL_COPY_ACTIVE, PL_COPY_HIDDEN});
+    NAME(STAYS_FROZEN, false, .is_reshared = true, .other = {PL_COPY_FROZEN});
+    NAME(STAYS_FROZEN, false, .is_reshared = true, .survivor = PL_COPY_FROZEN);
+    NAME(STAYS_FROZEN, false, .is_reshared = true, .wanted = PL_HSM_FREEZE);
+}
+
+static const struct pl_api_restore_status *last_status; /* NULL: that vault is silent */
+
+static pl_err respond(struct pl_wr *out, struct pl_round *round, size_t i)
+{
+    (void)round;
+    const struct pl_api_restore_status done = {.complete = true, .has_parts = true};
+    const struct pl_api_restore_status *status = i == SHELF_VAULTS - 1 ? last_status : &done;
+    PL_REQUIRE(status, NET_DEADLINE);
+    return pl_api_write_restore_status(out, status);
+}
+
+TEST(a_confirmation_waits_for_every_vault)
+{
+    struct pl_restored vault[PL_VAULTS_MAX];
+    static struct pl_api_restore_status status;
+    size_t n;
+    SHELF({0});
+    shelf.answer = respond;
+    CHECK_ERR(pl_backup_restored(&shelf.hsm, false, vault, &n), NET_DEADLINE);
+    last_status = &status;
+    CHECK(pl_backup_restored(&shelf.hsm, false, vault, &n) == PL_OK && n == 3);
+    status.has_parts = true;
+    CHECK_ERR(pl_backup_restored(&shelf.hsm, false, vault, &n), BACKUP_UNRESTORED);
+    status.opened = true;
+    CHECK_ERR(pl_backup_restored(&shelf.hsm, false, vault, &n), BACKUP_UNRESTORED);
+    CHECK(pl_backup_restored(&shelf.hsm, true, vault, &n) == PL_OK && n == 3);
+    status.complete = true;
+    CHECK(pl_backup_restored(&shelf.hsm, false, vault, &n) == PL_OK && n == 4);
+}
+
+static bool is_signed_with(struct pl_restored second)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}, .date_s = NOW, .log_size = 1000},
+                                        second};
+    return is_signed(
+        &(struct review){.run.hsm = &shelf.hsm, .order = {.vault = vault, .vaults = 2}});
+}
+
+TEST(only_the_confirmation_of_this_backup_spares_a_signer_the_review)
+{
+    SHELF({0});
+    shelf_confirm('a', 2);
+    CHECK(is_signed_with((struct pl_restored){.vault_id = {12}, .date_s = NOW, .log_size = 1000}));
+    CHECK(!is_signed_with((struct pl_restored){.vault_id = {13}, .date_s = NOW, .log_size = 1000}));
+    CHECK(!is_signed_with((struct pl_restored){.vault_id = {12}, .date_s = 1, .log_size = 1000}));
+    CHECK(!is_signed_with((struct pl_restored){.vault_id = {12}, .date_s = NOW, .log_size = 1}));
+    shelf_await_restore(&shelf.roster);
+    CHECK(!is_signed_with((struct pl_restored){.vault_id = {12}, .date_s = NOW, .log_size = 1000}));
+}
+
+TEST(a_confirmation_needs_the_holds_in_every_restored_vault)
+{
+    static struct pl_health h;
+    const struct pl_restored vault[] = {{.vault_id = {1}}, {.vault_id = {2}}};
+    SHELF({0});
+    for (size_t lacking = 0; lacking < 3; lacking++) {
+        h.holds = (struct pl_hold_set){.roster = &shelf.roster, .n = 1};
+        h.holds.undelivered[lacking] = PL_FAIL(DISK_FULL);
+        CHECK((pl_review_delivery(&h, &PL_REVIEW_ORDER(.vault = vault, .vaults = 2)) == PL_OK) ==
+              (lacking == 2));
+    }
+}

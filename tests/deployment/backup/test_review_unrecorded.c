@@ -1,0 +1,104 @@
+/* Which restored copies without a record stay frozen because of a surviving vault's list. */
+#include "shelf.h"
+#include "client/backup/unrecorded.c" // NOLINT(bugprone-suspicious-include)
+
+/* How the survivor's copy differs from the restored one. */
+struct survivor {
+    const char *state, *frozen_by;
+    int later_policy, later_minimum, later_generation;
+    int64_t created_later_s;
+    bool share, other_handle, other_policy, unreadable_policy;
+    bool has_unchanged_twin, freeze_is_pending;
+};
+
+static bool is_pending, is_frozen;
+
+static pl_err respond(struct pl_wr *out, struct pl_round *round, size_t i)
+{
+    (void)i;
+    is_frozen = strcmp(round->path, "/freeze") == 0 && round->replica->place.vault_id[0] == 11;
+    pl_wr_str(out, is_pending ? "{\"pending\":true}" : "{\"pending\":false}");
+    return PL_OK;
+}
+
+static void ignore(void *arg, const char *key, const char *text, pl_err e)
+{
+    (void)arg, (void)key, (void)text, (void)e;
+}
+
+static pl_err review_beside(struct survivor s)
+{
+    const struct pl_replica restored = {.place.vault_id = {11}},
+                            surviving = {.place.vault_id = {4}};
+    const struct pl_review_order order = {
+        .vault = &(struct pl_restored){.vault_id = {11}}, .vaults = 1, .report = ignore};
+    struct lists l PL_CLEANUP(lists_free) = {
+        .order = &order, .recorded = &(struct pl_wr){0}, .memory = pl_wr_heap(4096)};
+    const struct pl_api_key_item own = {.handle = {5},
+                                        .type = s.share ? "raw_share" : "ed25519",
+                                        .state = "frozen",
+                                        .has_frozen_by = true,
+                                        .frozen_by = "restore",
+                                        .has_policy_common = true,
+                                        .policy_common = {1},
+                                        .policy_version = 2,
+                                        .min_version = 2};
+    struct pl_api_key_item other = own, twin = own;
+    other.handle[0] = s.share || s.other_handle ? 4 : 5;
+    other.state = s.state ? s.state : "active";
+    other.frozen_by = s.frozen_by;
+    other.has_policy_common = !s.unreadable_policy;
+    other.policy_common[31] = s.other_policy;
+    other.policy_version += (uint64_t)s.later_policy;
+    other.min_version += (uint64_t)s.later_minimum;
+    twin.handle[0]++;
+    twin.state = "active";
+    add_copy(&l, &surviving, &other);
+    add_copy(&l, &restored, &own);
+    add_copy(&l, &surviving, &twin);
+    l.copy = (void *)l.memory.p;
+    l.copies = 2u + s.has_unchanged_twin;
+    l.copy[0].described = l.copy[1].described = l.copy[2].described = true;
+    l.copy[0].generation = (uint64_t)s.later_generation;
+    l.copy[0].earliest_s = l.copy[0].latest_s = s.created_later_s;
+    shelf.answer = respond;
+    is_pending = s.freeze_is_pending;
+    is_frozen = false;
+    CHECK(l.copy[1].awaits && !l.copy[0].awaits);
+    return review_copy(&l, &l.copy[1], "key");
+}
+#define REVIEW(...)       review_beside((struct survivor){__VA_ARGS__})
+#define STAYS_FROZEN(...) CHECK(REVIEW(__VA_ARGS__) == PL_OK && is_frozen)
+#define SERVES(...)       CHECK(REVIEW(__VA_ARGS__) == PL_OK && !is_frozen)
+
+TEST(an_unrecorded_replica_follows_the_survivor)
+{
+    SERVES(.state = "active");
+    STAYS_FROZEN(.state = "deleted");
+    STAYS_FROZEN(.state = "frozen");
+    STAYS_FROZEN(.state = "frozen", .frozen_by = "request");
+    SERVES(.state = "frozen", .frozen_by = "restore");
+    SERVES(.state = "frozen", .other_handle = true);
+    STAYS_FROZEN(.other_policy = true);
+    STAYS_FROZEN(.unreadable_policy = true, .later_policy = 1);
+    SERVES(.unreadable_policy = true);
+    STAYS_FROZEN(.later_minimum = 1);
+    SERVES(.later_minimum = -1);
+    CHECK_ERR(REVIEW(.state = "frozen", .freeze_is_pending = true), WITNESSES_AWAY);
+}
+
+#define FROZEN_SHARE .share = true, .state = "frozen"
+
+TEST(an_unrecorded_share_follows_those_that_are_alike)
+{
+    SERVES(.share = true);
+    STAYS_FROZEN(FROZEN_SHARE, .created_later_s = 120);
+    STAYS_FROZEN(FROZEN_SHARE, .created_later_s = -120);
+    SERVES(FROZEN_SHARE, .created_later_s = 121);
+    SERVES(FROZEN_SHARE, .created_later_s = -121);
+    SERVES(FROZEN_SHARE, .later_generation = 1);
+    SERVES(FROZEN_SHARE, .other_policy = true);
+    STAYS_FROZEN(.share = true, .other_policy = true, .later_policy = 1);
+    SERVES(.share = true, .other_policy = true, .later_policy = -1);
+    CHECK_ERR(REVIEW(FROZEN_SHARE, .has_unchanged_twin = true), KEYS_SOME);
+}
