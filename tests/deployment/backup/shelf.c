@@ -12,6 +12,7 @@ static struct pl_vault_list list;
 static struct pl_roster saved_roster[SHELF_BACKUPS];
 static struct pl_api_team_vault vault[SHELF_BACKUPS + 1][SHELF_VAULTS]; /* the team's are last */
 static struct pl_api_listed_vault listed[SHELF_VAULTS];
+static struct pl_span lost[SHELF_VAULTS];
 
 static uint64_t log_size_of(size_t at, size_t i)
 {
@@ -37,7 +38,6 @@ static struct pl_roster roster_of(size_t at, int first_vault, int serial)
 void shelf_lose(size_t n)
 {
     static struct pl_api_succession succession[2 * SHELF_VAULTS];
-    static struct pl_span lost[SHELF_VAULTS];
     for (size_t i = 0; i < n; i++) {
         const uint8_t next = (uint8_t)(11 + i);
         succession[i] = (struct pl_api_succession){.from = {(uint8_t)(1 + i)}, .to = {next}};
@@ -218,6 +218,7 @@ void shelf_fill(const struct backup *backup, size_t n)
         const struct backup *b = &shelf.backup[at];
         saved_roster[at] = roster_of(at, b->first_vault, SHELF_SERIAL + b->later_roster);
         saved_roster[at].sha256[0] = b->forked;
+        saved_roster[at].m.lost = (struct pl_spans){lost, b->unrestored};
         if (b->after_loss)
             shelf_await_restore(&saved_roster[at]);
         if (at < n)

@@ -26,6 +26,7 @@ struct backup {
         uint32_t oldest, newest;
         uint8_t values;
     } has[3];
+    size_t unrestored; /* lost vaults in its roster */
     enum pl_backup_lack lack;
     int first_vault, more_keys, later_roster;
     int longer_log[SHELF_VAULTS], later_serial[SHELF_VAULTS];

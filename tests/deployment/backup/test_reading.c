@@ -153,6 +153,8 @@ TEST(a_restore_takes_the_newest_backup_with_lost_keys)
     CHECK_ERR(CHOOSES('a', {LATER_LOST, .lack = PL_LACK_LOST}, {.more_keys = 1}), CALL_ARGUMENT);
     CHECK_ERR(CHOOSES('a', {LATER_LOST, .no_index = true}, {.more_keys = 1}), CALL_ARGUMENT);
     CHECK_ERR(CHOOSES('a', {LATER_LOST, .after_loss = true}, {.more_keys = 1}), CALL_ARGUMENT);
+    CHECK_OK(CHOOSES('a', {LATER_LOST, .unrestored = 2}, {.more_keys = 1}));
+    CHECK_ERR(CHOOSES('a', {LATER_LOST, .unrestored = 3}, {.more_keys = 1}), CALL_ARGUMENT);
     CHECK_ERR(CHOOSES('a', {.first_vault = 10}), BACKUP_SUCCESSOR);
 }
 
@@ -170,5 +172,8 @@ TEST(a_restore_is_due_while_a_third_of_the_vaults_lack_theirs)
     CHECK(pl_restore_has_passed_over(&shelf.team, shelf_path('a')));
     CHECK(!pl_restore_has_passed_over(&shelf.team, shelf_path('b')));
     shelf.roster.m.vaults.n = 3;
+    CHECK(pl_restore_is_due(&shelf.team));
+    shelf_confirm('b', 4);
+    shelf_await_restore(&shelf.roster);
     CHECK(pl_restore_is_due(&shelf.team));
 }

@@ -11,7 +11,8 @@ enum { LAST = SHELF_VAULTS - 1 };
 
 static struct disaster {
     struct backup backup;
-    bool force, declines, no_part, wrong_passphrase, no_annex, unknown_basis;
+    bool force, declines, no_part, wrong_passphrase, no_annex, unknown_basis, has_instance;
+    bool confirmed; /* the backups that the successors have opened */
     size_t survivors;
     /* Of the last successor. */
     bool silent, bad_build, bad_generation, other_signer, other_vault, hybrid_only, lacks_holds;
@@ -86,6 +87,7 @@ static pl_err respond(struct pl_wr *out, struct pl_round *round, size_t only)
     const bool opened = given.opened[i];
     return pl_api_write_restore_status(
         out, &(struct pl_api_restore_status){.complete = given.pages[i] == 2,
+                                             .confirmed = given.confirmed,
                                              .has_date = opened,
                                              .opened = opened,
                                              .pages = given.pages[i],
@@ -103,6 +105,7 @@ static struct pl_backup_order set_up(struct disaster facts)
 {
     given = facts;
     shelf.answer = respond;
+    shelf.anchor.has_instance = facts.has_instance;
     shelf_lose(SHELF_VAULTS - facts.survivors);
     shelf.roster.basis[0] = facts.unknown_basis;
     return PL_BACKUP_ORDER(.folder = "backups", .force = facts.force, .agrees = agrees);
@@ -200,6 +203,9 @@ TEST(the_leader_sends_the_pages_of_the_backup_that_the_custodians_have_opened)
     UPLOADS(0, BACKUP_PARTIAL, .opened = "aaa", .backup.missing = 8);
     UPLOADS(0, BACKUP_PARTIAL, .backup = {.more_keys = -1, .no_ledger = true});
     UPLOADS(0, BACKUP_RESTORED, .opened = "b");
+    UPLOADS(0, OK, .backup = {.more_keys = -1, .no_ledger = true}, .force = true);
+    UPLOADS(0, OK, .backup = {.more_keys = -1, .no_ledger = true}, .has_instance = true);
+    UPLOADS(0, BACKUP_RESTORED, .opened = "bb", .confirmed = true);
     UPLOADS(4, OK, .opened = "bb");
 }
 

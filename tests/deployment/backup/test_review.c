@@ -90,6 +90,8 @@ static struct pl_bundled *saved_file(void)
 #define pl_tracked_verify(...) PL_OK
 #define pl_tracking_record(...) PL_OK
 #define pl_tracking_end(...) PL_OK
+#define pl_bundle_parse(...) PL_OK
+#define pl_bundle_wanted(out, bundle) ((out)->m.min_version = given.wanted_minimum, true)
 #include "client/backup/review.c" // NOLINT(bugprone-suspicious-include)
 
 enum outcome { SERVES, STAYS_FROZEN = 2, UNCHECKED = 9 };
@@ -179,6 +181,31 @@ TEST(earlier_shares_return_only_if_the_later_ones_are_lost)
     NAME(STAYS_FROZEN, false, .is_reshared = true, .other = {PL_COPY_FROZEN});
     NAME(STAYS_FROZEN, false, .is_reshared = true, .survivor = PL_COPY_FROZEN);
     NAME(STAYS_FROZEN, false, .is_reshared = true, .wanted = PL_HSM_FREEZE);
+}
+
+TEST(a_retirement_by_the_creator_outlasts_the_restore)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct review r = {.lock = PTHREAD_MUTEX_INITIALIZER, .order = {.vault = vault, .vaults = 2}};
+    for (uint32_t minimum = 2; minimum <= 3; minimum++) {
+        given = (struct later){.wanted_minimum = minimum};
+        frozen = 0;
+        CHECK_OK(review_claim(&r, &(struct difference){.name = "key", .known = PL_LIT("saved")}));
+        CHECK(frozen == (minimum == 3 ? STAYS_FROZEN : SERVES));
+    }
+}
+
+TEST(the_backup_overwrites_no_later_record_and_none_of_another_key)
+{
+    struct difference d = {.known = PL_LIT("other"),
+                           .cell.value.payload = test_hex("0000000000000005"),
+                           .backup.version = 5};
+    given = (struct later){0};
+    CHECK(!is_outdated(&d));
+    given.is_reshared = true;
+    CHECK(is_outdated(&d));
+    d.backup.version--;
+    CHECK(!is_outdated(&d));
 }
 
 static const struct pl_api_restore_status *last_status; /* NULL: that vault is silent */

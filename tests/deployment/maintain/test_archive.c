@@ -164,6 +164,23 @@ TEST(a_file_is_dated_by_the_later_clock_and_ends_with_its_day)
     CHECK(archive_up_to(3, 3) == PL_OK && newest_head().from == 2);
 }
 
+TEST(neither_a_misdated_entry_nor_a_later_page_hides_an_entry)
+{
+    struct extension x PL_CLEANUP(extension_free) = {.progress = &reached,
+                                                     .lines = pl_wr_heap(4096),
+                                                     .vault =
+                                                         &(struct pl_audit_vault){.logged = 0}};
+    struct pl_audit_chain page = {
+        .checkpoint = "note", .entries = PL_LIT("x"), .next = 1, .latest_s = NOW};
+    CHECK(take_chain(&x, &page));
+    page.latest_s = 1;
+    CHECK(take_chain(&x, &page));
+    CHECK(take_entry(&x, &(struct pl_audit_entry){.index = 1, .when_s = 1, .receipt = ""}));
+    CHECK(take_entry(&x, &(struct pl_audit_entry){.index = 2}));
+    page.next = 9;
+    CHECK(take_chain(&x, &page) && x.head.next == 2 && x.latest_s == NOW);
+}
+
 /* Adds a file with one entry, and with these ages of that entry and of the file. */
 static void add_file(int64_t ended_s, int64_t written_s)
 {

@@ -33,7 +33,7 @@ static struct world {
     struct pl_archive_progress progress;
     uint64_t restrictions, room;
     int upload_status;
-    bool has_request;
+    bool has_request, loses_vaults_in_repair;
     void (*during_backup)(void);
     /* What the maintainer has done in the last pass, and with which arguments. */
     unsigned runs[STEPS], pruned_days, kept_names;
@@ -65,6 +65,7 @@ static uint64_t option_number(const char *name, uint64_t absent)
 static pl_err perform(enum step step)
 {
     world.runs[step]++;
+    world.team.awaiting_restore |= step == STEP_REPAIR && world.loses_vaults_in_repair;
     world.now_ms += world.takes_ms[step];
     return world.fails[step] ? world.fails[step] : PL_OK;
 }
@@ -341,6 +342,9 @@ TEST(nothing_changes_during_a_restore_or_without_the_role)
                   !world.runs[STEP_REQUESTS] && !world.kept_names);
         CHECK(exit_status(&service) == TOOL_REFUSED);
     }
+    start();
+    world.loses_vaults_in_repair = true;
+    CHECK(after(DAY, STEP_REPAIR) && !world.runs[STEP_BACKUP]);
 }
 
 /* ---- Pauses ---------------------------------------------------------------------------------- */
@@ -383,6 +387,10 @@ TEST(a_task_rests_in_proportion_to_its_work)
     world.fails[STEP_REPAIR] = PL_FAIL(KEYS_SOME);
     CHECK(after(DAY, STEP_REPAIR) && is_next_in(5, STEP_REPAIR) && is_next_in(10, STEP_REPAIR));
     CHECK(is_next_in(20, STEP_REPAIR) && is_next_in(900, STEP_REPAIR));
+    start();
+    world.takes_ms[STEP_BACKUP] = 10000;
+    world.upload_status = 1;
+    CHECK(after(DAY, STEP_BACKUP) && is_next_in(90, STEP_BACKUP));
 }
 
 static unsigned backups_after(unsigned changes, bool restricts)
