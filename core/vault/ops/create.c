@@ -152,6 +152,7 @@ pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t)
     }
     const struct record *parent = pl_vault_find(v, t->parent);
     PL_REQUIRE(parent && pl_record_state(parent, t->since) == PL_STATE_ACTIVE, TICKET_PARENT);
+    PL_REQUIRE(!pl_copy_lags(v, parent), TICKET_PARENT); /* no hold names the child */
     PL_REQUIRE(b->type == PL_KEY_WRAPPED_BLOB ||
                    memcmp(pl_policy_sha256(parent->policy->policy),
                           pl_policy_sha256(t->policy->policy), 32) == 0,
