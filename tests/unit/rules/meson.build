@@ -5,7 +5,8 @@ foreach name : ['pl_store_state', 'pl_store_durable', 'pl_store_resumed', 'pl_co
   stand_ins += '-Wl,--wrap=' + name
 endforeach
 test('vault_rules', executable('vault_rules', 'team_world.c', 'backups.c', 'data_owners.c', 'generations.c', 'hold_exchange.c',
-  'holds.c', 'parcels.c', 'rebuild.c', 'records.c', 'roles.c', 'unlock.c', 'waiting.c', 'daemon_world.c', 'daemon_generations.c',
-  'daemon_parts.c', 'daemon_rounds.c', 'daemon_routes.c', c_args: test_args, include_directories: test_inc,
+  'holds.c', 'members.c', 'parcels.c', 'rebuild.c', 'records.c', 'requests.c', 'roles.c', 'unlock.c', 'waiting.c',
+  'daemon_world.c', 'daemon_delivery.c', 'daemon_generations.c', 'daemon_parts.c', 'daemon_rounds.c', 'daemon_routes.c',
+  c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + vaultd_libs, link_args: stand_ins, dependencies: vaultd_deps + [tee_hardware_dep]),
   suite: ['unit', 'plain'], protocol: 'tap', timeout: 120)

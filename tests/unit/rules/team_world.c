@@ -71,7 +71,7 @@ const char *edited(const char *text, const char *was, const char *is)
     return out;
 }
 
-static struct pl_span with_quotes(const char *text)
+struct pl_span with_quotes(const char *text)
 {
     char *out = memcpy(row_memory(strlen(text) + 1), text, strlen(text) + 1);
     for (char *at = out; (at = strchr(at, '\''));)

@@ -92,6 +92,7 @@ struct pl_wr row_buffer(void);
 /* The team's policy. These texts are JSON with apostrophes in place of quotation marks. */
 extern const char team_policy[];
 const char *edited(const char *text, const char *was, const char *is);
+struct pl_span with_quotes(const char *text);
 struct policy_ref *policy_from(const char *text);
 struct policy_ref *policy_with(const char *was, const char *is);
 /* Gives the policy to the copy and the turn, with the consent of all its owners. */
