@@ -37,11 +37,11 @@ static void refresh(void)
                                      .participants = {participants, 4},
                                      .absent = {absent, 0}}};
     present->format = pl_terms_format(asked);
-    for (uint8_t i = 0; i < UNLISTED; i++) {
-        participants[i] = (struct pl_api_participant){.dealer = i + 1U, .member = i + 1U};
+    for (unsigned i = 0; i < UNLISTED; i++) {
+        participants[i] = (struct pl_api_participant){.dealer = i + 1, .member = i + 1};
         SET(participants[i].vault_id, ID_OF(i));
         SET(member_ids[i], ID_OF(i));
-        asked->member_at[i] = asked->dealer_at[i] = i;
+        asked->member_at[i] = asked->dealer_at[i] = (uint8_t)i;
     }
     ceremony.old = *present;
     t.ceremony = &ceremony;

@@ -61,7 +61,7 @@ static pl_err step(void)
     CHECK_OK(pl_cards_seal(&t, &env, &stored, PL_LIT("\1share")));
     memcpy(copy->sealed, t.sealed.p, t.sealed.n);
     copy->sealed_n = (uint32_t)t.sealed.n;
-    t.sealed.n = 0;
+    pl_wr_free(&t.sealed);
     return step_without_cards();
 }
 

@@ -102,7 +102,8 @@ static void copies(void) { call.rights = (struct pl_guarded_rights){.copies = tr
 static void removes(void)
 {
     header.removed = true;
-    encode();
+    if (call.m.has_id)
+        encode();
 }
 
 static void under_other_policy(void)
