@@ -2,6 +2,7 @@
 import os
 from dataclasses import dataclass
 
+from judge import Lapse, is_excused
 from user_model import Violation
 from harness.reference import Failed, write
 from things import EcdsaSigner, Signer, Thing
@@ -12,11 +13,14 @@ class Approval:
     options: tuple  # that present it
     presenters: int = 0  # the commands that present it now
     signatures: int = 0
+    is_contested: bool = False  # Two commands have presented it at once.
 
 
 class ApprovedSigner(Thing):
     """It takes part in no change, since its policy differs from those that the model knows."""
     scheme, check_signature, public = Signer.scheme, Signer.check_signature, Signer.public
+    descriptor, holders, threshold = Signer.descriptor, Signer.holders, Signer.threshold
+    logged_as = Signer.logged_as
     approval = None  # the latest one that a step has asked for
 
     def create(self):
@@ -46,7 +50,7 @@ class ApprovedSigner(Thing):
 
 
 class ApprovedEcdsaSigner(ApprovedSigner):
-    scheme, check_signature = EcdsaSigner.scheme, EcdsaSigner.check_signature
+    scheme, check_signature, signers = EcdsaSigner.scheme, EcdsaSigner.check_signature, EcdsaSigner.signers
 
 
 def approve_use(life, thing, admin):
@@ -57,10 +61,12 @@ def present(life, thing, admin):
     """An approval is valid for one signature. Of the commands that present it first, one must get that."""
     approval = thing.approval
     approval.presenters += 1
+    approval.is_contested |= approval.presenters > 1
     try:
         signature = thing.sign(approval.options)
-    except Failed:
-        if approval.presenters == 1 and not approval.signatures:
+    except Failed as failure:
+        is_due = approval.presenters == 1 and not approval.signatures
+        if is_due and not is_excused(Lapse.FAILED_PRESENTATION, life, thing, failure, approval):
             raise
         return
     finally:

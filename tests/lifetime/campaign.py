@@ -7,6 +7,7 @@ import shrinking
 import timeline
 import waiting
 from harness.reference import ok, skip
+from judge import Lapse, is_excused
 from user_model import SAFETY
 
 
@@ -16,9 +17,8 @@ def comment(*lines):
 
 
 def violations_of(outcome):
-    """Clients of an earlier release owe only safety."""
     return [each for each in outcome.report['violations']
-            if outcome.history.clients == 'present' or each['invariant'] in SAFETY]
+            if not is_excused(Lapse.ANY_VIOLATION, detail=(outcome.history.clients, each['invariant']))]
 
 
 class Campaign:
@@ -96,9 +96,9 @@ class Campaign:
         ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults',
            2 * count >= len(self.outcomes))
 
-    def require_answers(self, is_telling):
-        told = [each for each in map(is_telling, self.outcomes) if each is not None]
-        ok(f'the restriction or the step before the power cut has succeeded in {sum(told)} of {len(told)} histories',
+    def require_answers(self, answers):
+        told = [each for outcome in self.outcomes for each in answers(outcome)]
+        ok(f'the restriction or the step before the power cut has succeeded in {sum(told)} of {len(told)} cases',
            2 * sum(told) >= len(told))
 
     def report_rates(self):

@@ -15,6 +15,7 @@ import keepsakes
 import logs
 import smuggling
 from listed_things import APPLICATION, LISTED_THINGS
+from judge import Lapse, is_excused
 from user_model import ACTIVE, DELETED, EVERYTHING, FROZEN, LOST, Violation
 from operators import node_of
 from harness.reference import AGENTS, Failed
@@ -39,8 +40,12 @@ def must_refuse(check, thing, otherwise, action, *args, for_good=False):
 
 
 def is_reachable(life, file):
-    """Whether every vault of the thing should answer. Those of an old descriptor may have left."""
-    return not file and life.step.event != 'heal' and not life.is_crowded and not life.model.missing()
+    """Whether every vault of the thing should answer."""
+    return not is_excused(Lapse.TEMPORARY_REFUSAL, life, detail=file)
+
+
+def checked_things(life, *states):
+    return [thing for thing in life.model.having(*states) if not is_excused(Lapse.UNCHECKED_RIGHTS, life, thing)]
 
 
 def outsider(life, thing, preferred):
@@ -50,8 +55,8 @@ def outsider(life, thing, preferred):
 
 
 def nothing_is_lost_silently(life):
-    for thing in itertools.filterfalse(life.model.may_be_stopped, life.model.having(ACTIVE)):
-        if thing.is_in_doubt:  # Its freeze or deletion has failed, and nobody has finished that.
+    for thing in checked_things(life, ACTIVE):
+        if is_excused(Lapse.UNCHECKED_USE, life, thing):
             continue
         for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
             must_work('lost', thing, is_valid_or_named_lost, thing, result)
@@ -63,8 +68,7 @@ def nothing_is_lost_silently(life):
 
 def survives_lesser_fault(life, thing):
     """A failure that blocks no release, such as an unfinished change of rights, must still leave the key whole."""
-    may_be_gone = any(word.startswith(('delete', 'promote', 'lose-')) for word in thing.past + life.model.past)
-    if thing.results and hasattr(thing, 'by_quorum') and not may_be_gone:
+    if thing.results and hasattr(thing, 'by_quorum') and not is_excused(Lapse.UNCHECKED_SURVIVAL, life, thing):
         for change in thing.freeze, thing.unfreeze:
             with contextlib.suppress(Failed):
                 change(life.admin())
@@ -75,7 +79,7 @@ def is_valid_or_named_lost(thing, result):
     try:
         thing.verify(result)
     except Failed as failure:
-        if result not in thing.unsaved or ' lost' not in failure.text:
+        if not is_excused(Lapse.INVALID_RESULT, thing=thing, failure=failure, detail=result):
             raise
 
 
@@ -141,9 +145,7 @@ def ended_cases(model, thing):
 
 
 def what_ended_stays_ended(life):
-    for thing in life.model.having(ACTIVE, FROZEN, DELETED):
-        if thing.is_in_doubt:
-            continue
+    for thing in checked_things(life, ACTIVE, FROZEN, DELETED):
         if thing.state != ACTIVE and thing.kept:
             smuggling.no_copy_is_active(life, thing)
         for case in life.sample(ended_cases(life.model, thing), thing):
@@ -151,7 +153,7 @@ def what_ended_stays_ended(life):
                         case.try_on, thing, for_good=is_reachable(life, case.file))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
-    if life.is_over and life.model.builds:
+    if life.is_over and len(life.model.builds) > 1:  # A sole build is the things' user, whom `lost` tries.
         exactly_the_listed_builds_work(life)
 
 
@@ -160,6 +162,12 @@ def hosts_of(team, thing):
     ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
     return [host for host in team.hosts
             if {ids.get(host.endpoint), *team.predecessors.get(host, ())} & set(thing.holders())]
+
+
+def main_holder(life):
+    """A host with copies of the most things. It has all of them, if there are at most three with three copies each."""
+    holders = [host for thing in life.model.things for host in hosts_of(life.team, thing)]
+    return max(life.dice.sample(life.team.hosts, len(life.team.hosts)), key=holders.count)
 
 
 def no_replica_serves(life, thing):
@@ -185,7 +193,7 @@ def verdicts_on_builds(life):
     """Whether each build must work. After a change that has failed, the vaults must do what the list shows, unless the
     maintainer may still finish that change."""
     known = {build: standing.is_listed for build, standing in life.model.builds.items()}
-    if None in known.values() and (life.step.event != 'heal' or not life.team.maintainer):
+    if None in known.values() and not is_excused(Lapse.UNCHECKED_BUILDS, life):
         shown = json.loads(life.team.does(AGENTS[1], 'profile', 'list', '--app', APPLICATION, '--json'))
         listed = {build['name'] for build in shown if build['state'] == 'listed'}
         return {build: build in listed if is_listed is None else is_listed for build, is_listed in known.items()}
@@ -207,7 +215,7 @@ def answered_only_by(host, holders, build):
 
 def replica_obeys_the_list(life, thing, host, build, is_listed):
     """A new vault may lack its copy until a repair, but must not deny a listed build."""
-    has_copy = host not in life.team.predecessors
+    has_copy = not is_excused(Lapse.MISSING_REPLICA, life, thing, detail=host)
     if not is_listed:
         return must_refuse_build(life, thing, build, f'uses it at {host.node}', lambda: thing.attempt(build), has_copy)
     try:
@@ -254,7 +262,7 @@ def one_person_is_no_quorum(life):
     for thing in life.model.having(ACTIVE):
         if life.is_over != (thing is life.thing):  # the step's thing now, and the others at the end
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
-            if admin != thing.maybe_guest:
+            if not is_excused(Lapse.UNCHECKED_OUTSIDER, life, thing, detail=admin):
                 must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
                             thing.attempt, admin, file, for_good=is_reachable(life, file))
         if life.step.event in ('maintain', 'lose-unattended') and not life.is_over:
@@ -289,8 +297,8 @@ def verdicts(status):
 def everything_is_judged(life):
     """A thing that the status does not show would be in no repair, and in no guard against its loss."""
     shown = verdicts(life.team.status(life.admin()))
-    for thing in life.model.having(ACTIVE, FROZEN):
-        if thing.label not in shown and not thing.is_in_doubt and not life.model.having(LOST):
+    for thing in checked_things(life, ACTIVE, FROZEN):
+        if thing.label not in shown and not life.model.having(LOST):
             raise Violation('judged', thing, f'it is {thing.state}, and the status shows only {", ".join(shown)}')
 
 
@@ -360,10 +368,11 @@ def status_is_true_in_a_crowd(life, _, admin):
     """An event. No fault loses anything, and nothing is unavailable while at most one vault is."""
     things = [(thing, thing.mark()) for thing in life.model.having(ACTIVE)]
     found = verdicts(life.team.status(admin))
-    is_tolerable = len(life.troubles.vaults()) <= 1 and not life.troubles.on(admin)
+    is_tolerable = not is_excused(Lapse.SHOWN_UNAVAILABLE, life, detail=admin)
     for thing, mark in things:
         verdict = found.get(thing.label)
-        if thing.mark() == mark and (verdict == 'lost' or (is_tolerable and verdict not in ('ok', 'degraded'))):
+        is_wrong = verdict == 'lost' or (is_tolerable and verdict not in ('ok', 'degraded'))
+        if is_wrong and not is_excused(Lapse.FAILED_USE, life, thing, detail=mark):
             life.record(Violation('status', thing, f'it is shown as {verdict}'))
 
 

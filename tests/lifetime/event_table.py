@@ -201,6 +201,7 @@ EVENTS = {
     'regroup-several': of_requests(on_requests.regroup_several),
     'regroup-alone': of_requests(on_requests.regroup_alone),
     'approve-again': of_requests(on_requests.approve_again),
+    'approve-all-again': of_requests(on_requests.approve_all_again),
     'tamper': of_all(on_requests.tamper, keeps_backup=True, is_toured=False),
     'restart-all': of_all(on_hosts.restart_all, keeps_backup=True, is_toured=False),
     'lose-laptop': of_all(on_people.lose_laptop),

@@ -7,6 +7,7 @@ SETUP, CHECKED = 'setup', 'checked'  # the lanes that run alone, before and afte
 UNREPAIRED = 'unrepaired'  # It runs alone too, after the faults and before anybody follows the status.
 ALONE = SETUP, UNREPAIRED, CHECKED
 OMITTED = 'omitted'
+HOLDER = 'holder'  # stands for a vault that has copies of the most things, which no plan can know
 NODE_FIELDS, NUMBER_FIELDS = ('on', 'when', 'to', 'from'), ('for', 'by', 'keep', 'nth')
 
 

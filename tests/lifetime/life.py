@@ -10,9 +10,9 @@ from harness import simulator_control as control
 import judge
 import logs
 import waiting
-from checks import CHECKS
+from checks import CHECKS, main_holder
 from event_table import EVENTS
-from history_text import CHECKED, SETUP, Step
+from history_text import CHECKED, HOLDER, SETUP, Step
 from listed_things import ALL_THINGS
 from user_model import ACTIVE, FROZEN, LOST, SAFETY, SPOILED, Model, Violation
 from operators import Broken
@@ -239,8 +239,11 @@ class Life:
             self.take(step)
 
     def run_crowd(self, history):
-        self.troubles.keep_disks([fault for step in history.steps for fault in step.faults],
-                                 lambda: logs.witness_before_rollback(self))
+        faults = [fault for step in history.steps for fault in step.faults]
+        if any(fault.node == HOLDER for fault in faults):
+            self.troubles.holder = main_holder(self).node
+        self.troubles.keep_disks(faults, lambda: logs.witness_before_rollback(self))
+        self.team.commands.clear()
         threads = []
         for name in history.crowd():
             lane = copy.copy(self)

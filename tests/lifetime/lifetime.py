@@ -236,7 +236,7 @@ def test():
         if fault_kinds := list(dict.fromkeys(filter(None, map(kind_plans.main_kind, options.seeds)))):
             campaign.require_faults(fault_kinds)
         if options.kind == 'short':  # Their power cuts exceed the tolerated faults on purpose.
-            campaign.require_answers(kind_plans.is_telling)
+            campaign.require_answers(kind_plans.answers)
         else:
             campaign.require_tolerance()
     if options.tour == 'all' and len(campaign.outcomes) == len(cases):

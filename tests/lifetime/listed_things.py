@@ -1,4 +1,4 @@
-"""The things of an application whose policies refer to its list of builds. Tours and other plans do not have them."""
+"""The things of an application whose policies refer to its list of builds. Tours and full histories lack them."""
 import json
 import os
 
@@ -16,8 +16,8 @@ OLD, STEADY = BUILDS[:2]
 class Listed:
     """The first thing of each template has the quorum approve that."""
     owner = STEADY
-    promote = retire = None
-    refers_to_list = True
+    promote = retire = replace_alone = None
+    refers_to_list = needs_roster = True
 
     def __init__(self, team, kind, admin, options=''):
         self.template = f'{APPLICATION}-{self.policy_kind}'
@@ -68,7 +68,7 @@ class ListedDisk(Listed, Disk):
 class GivenSecret(Secret):
     """An administrator stores it, and a colleague approves. Builds read it by its name, and nobody can reshare it."""
     owner, refers_to_list, template = STEADY, True, 'given'
-    reshare = None
+    reshare, needs_roster = None, True
     holders, threshold, keep_descriptor = Thing.holders, Thing.threshold, Thing.keep_descriptor
 
     def __init__(self, team, kind, admin, options=''):
@@ -84,6 +84,10 @@ class GivenSecret(Secret):
 
     def attempt(self, who, key=None):
         return self.team.does(who, 'key', 'recover', '--application', APPLICATION, '--name', self.name)
+
+    def replace_alone(self, admin):
+        self.team.does(admin, 'key', 'split', '--application', APPLICATION, '--name', self.name,
+                       input='chosen by ' + admin)
 
 
 LISTED_THINGS = {

@@ -3,6 +3,7 @@ import json
 import os
 from collections import Counter
 
+from judge import Lapse, is_excused
 from user_model import ACTIVE, Violation
 from harness.reference import Failed, said
 
@@ -43,11 +44,12 @@ def start_archive(life):
     life.team.rest()
 
 
-def check_departed_are_named(team, lines):
-    """Returns the vaults that have left. Released programs do not name them."""
+def check_departed_are_named(life, lines):
+    """Returns the vaults that have left."""
+    team = life.team
     departed = set().union(*(team.predecessors.get(host, ()) for host in team.hosts))
     unnamed = departed - {line['vault_id'] for line in lines if line.get('problem') == 'LEFT'}
-    if unnamed and team.program_of(AUDITOR) == team.program:
+    if unnamed and not is_excused(Lapse.UNNAMED_LEAVER, life, detail=AUDITOR):
         raise Violation('log', None, f'the history does not say that it lacks the vaults {sorted(unnamed)}')
     return departed
 
@@ -57,18 +59,18 @@ def logs_are_whole(life):
     if not life.is_over or not things or AUDITOR not in life.team.admins:
         return
     follow(life)
-    if life.troubles.has_lost_entries:  # A vault may forget the uses that no witness has seen.
+    if is_excused(Lapse.UNLOGGED_USE, life):
         return
     logged = Counter()
     archive = ('--archive', ARCHIVE) if os.path.isdir(ARCHIVE) else ()
     lines = entries(life.team, 'read', '--json', *archive)
-    lacks_vaults = check_departed_are_named(life.team, lines) and not archive
+    lacks_vaults = check_departed_are_named(life, lines) and not archive
     for act in lines:
         if act.get('kind') == 'USE' and not act.get('reason'):
             logged[act['key'].split('@')[0], act['op']] += len(act['vaults'])
     for thing in things:
-        if lacks_vaults and thing.threshold() == 1:  # Only one vault has logged each use.
+        if is_excused(Lapse.UNLOGGED_USE, life, thing, detail=lacks_vaults):
             continue
-        entries_each = 1 if life.troubles.changed or not thing.holders() else thing.signers()
+        entries_each = 1 if is_excused(Lapse.USE_LOGGED_ONCE, life, thing) else thing.signers()
         if (found := logged[thing.label, thing.logged_as]) < thing.uses * entries_each:
             raise Violation('log', thing, f'{thing.uses} uses were acknowledged, and the logs have {found} entries')

@@ -10,6 +10,7 @@ from harness.listed_app import ListedApp
 from harness.reference import Build, Failed
 from history_text import SETUP
 from listed_things import APPLICATION, BUILDS, OLD, STEADY
+from judge import Lapse, is_excused
 from user_model import ACTIVE, Violation
 
 
@@ -80,7 +81,7 @@ def retire_build(life, build, admin):
             life.team.does(admin, *profile_command('retire', '--yes', build))
             standing.was_missed |= life.team.has_said(on_things.UNCONFIRMED)
     except Failed as failure:
-        if was_listed or 'nothing was retired' not in failure.text:
+        if not is_excused(Lapse.FAILED_RETIREMENT, life, failure=failure, detail=was_listed):
             raise
         return False
     return True
@@ -104,23 +105,18 @@ def promote_late(life, _, admin):
 # ---- What builds do
 
 def as_build(life, thing, action):
-    """A listed build must succeed, and any other must be refused. Either is right while its standing changes, and at
-    a replica that is cut off and has missed the change."""
+    """A listed build must succeed, and any other must be refused."""
     build = Build(life.step.person)
     standing = life.model.builds[build]
     mark, is_listed = standing.mark(), standing.is_listed
-
-    def is_certain():
-        may_lag = standing.was_missed and thing.results and thing.threshold() == 1 and life.troubles.may_cut_off()
-        return standing.mark() == mark and not may_lag
-
     try:
         if is_listed is False:
             must_refuse_build(life, thing, build, f'succeeds in {life.step.event}', lambda: action(build))
         else:
             action(build)
     except (Failed, Violation) as error:
-        if is_certain() or getattr(error, 'invariant', '') in ('lost', 'order'):
+        is_certain = not is_excused(Lapse.WRONG_ANSWER_TO_BUILD, life, thing, detail=(standing, mark))
+        if is_certain or getattr(error, 'invariant', '') in ('lost', 'order'):
             raise
 
 

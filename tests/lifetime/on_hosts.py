@@ -11,9 +11,10 @@ import status_advice as advice
 from harness import simulator_control as control
 import on_things
 from harness import vault_host
-from checks import agents_wait, must_work, report_is_true
-from judge import is_final, is_left_to_people
-from user_model import ACTIVE, DELETED, FROZEN, LOST, SPOILED, Violation
+from checks import agents_wait, main_holder, must_work, report_is_true
+from history_text import HOLDER
+from judge import Lapse, is_excused, is_final
+from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
 from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
@@ -23,9 +24,10 @@ EXCHANGES = 'replace', 'lose'
 def victims(life, thing, count):
     """Prefers the host in the place that the step names, then the hosts that hold the thing, and then the oldest, which
     hold what has not been repaired."""
+    place = main_holder(life).place if life.step.thing == HOLDER else life.step.thing
     holders = [life.team.endpoints.get(vault) for vault in thing.holders()] if thing else []
     hosts = life.dice.sample(life.team.hosts, len(life.team.hosts))
-    return sorted(hosts, key=lambda host: (host.place != life.step.thing, host.endpoint not in holders,
+    return sorted(hosts, key=lambda host: (host.place != place, host.endpoint not in holders,
                                            max(host.number, len(hosts))))[:count]
 
 
@@ -172,7 +174,7 @@ def add_vaults(team, admin, *options, **more):
     try:
         team.change_roster(*command, **more)
     except Failed as refusal:
-        if 'copy the files annex.*.json' not in refusal.text:
+        if not is_excused(Lapse.NEEDS_ANNEX, failure=refusal):
             raise
         for folder in 'backups/*', *(team.folder(other) for other in team.admins if other != admin):
             for file in glob.glob(folder + '/annex.*.json'):
@@ -250,7 +252,7 @@ def replace(life, thing, admin):
         if life.is_crowded:
             raise
         life.team.exchange = None
-        if 'wait until it is destroyed' in refusal.text and life.model.having(DELETED):
+        if is_excused(Lapse.HOST_STAYS, life, failure=refusal):
             return
         if 'pleiad key track' in refusal.text:
             advice.track_all(life)
@@ -258,7 +260,7 @@ def replace(life, thing, admin):
             raise
         must_work('healed', None, advice.follow_status, life)
         life.model.repaired()
-        if life.model.missing():
+        if is_excused(Lapse.HOST_STAYS, life):
             return
         must_work('healed', None, exchange, life, admin, old)
     finish_exchange(life, admin, 1)
@@ -288,7 +290,7 @@ def unexpected(life, who, command, lines):
     for key, text, code, status in lines:
         thing = next((thing for thing in life.model.begun if thing.label == key.split('@')[0]), None)
         failure = Failed(status, f'{who}: {command}\n{key}: {text} [{code}]', who)
-        failures += [] if is_left_to_people(life, thing, failure) else [failure]
+        failures += [] if is_excused(Lapse.LEFT_BY_REPAIR, life, thing, failure) else [failure]
     return sorted(failures, key=is_final, reverse=True)
 
 

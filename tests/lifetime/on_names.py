@@ -5,6 +5,7 @@ import shutil
 
 from checks import must_refuse, must_work, outsider
 from harness.reference import Failed, b64, write
+from judge import Lapse, is_excused
 
 
 def substitute(life, thing, admin):
@@ -27,7 +28,7 @@ def substitute(life, thing, admin):
         try:
             thing.by_quorum(admin, 'delete', leftover, is_recorded=False)
         except Failed as failure:  # The command points out that the real secret still exists.
-            if "the team's secret of this name has other shares" not in failure.text:
+            if not is_excused(Lapse.FAILED_BUT_DONE, life, thing, failure):
                 raise
 
 

@@ -77,6 +77,14 @@ def approve_again(life, _, admin):
         life.team.at(*life.dice.choice(life.team.presented))
 
 
+def approve_all_again(life, _, admin):
+    """The newest approval comes first, so that a repeated restriction cannot hide a repeated widening."""
+    for request in reversed(life.team.finished):
+        life.team.at(admin, 'approve', request, '--yes')
+    for command in reversed(life.team.presented):
+        life.team.at(*command)
+
+
 # ---- The tamperer. Each function gets the records of waiting requests, and returns those to write.
 
 def heads(records):

@@ -1,14 +1,13 @@
 """Events that concern one thing. Each changes the model only after the product has acknowledged the change."""
-import re
 from contextlib import contextmanager
 
 from checks import ended_cases, must_refuse, outsider
+from judge import Lapse, is_excused
 from user_model import ACTIVE, DELETED, FROZEN, Violation
 from harness.reference import Build, Failed
 
 SAME_POLICY = r'already in this state|approval sign .*\n.*FILE_MISSING'  # No request is written if nothing changes.
 UNCONFIRMED = 'has not confirmed this'
-MISSED_ONE = 'failed at 1 of 4 vaults|IS IN FORCE at the copies'
 
 
 @contextmanager
@@ -17,7 +16,7 @@ def unless_done(life, refusal):
     try:
         yield
     except Failed as failure:
-        if not life.is_resuming or not re.search(refusal, failure.text):
+        if not is_excused(Lapse.FAILED_REPETITION, life, failure=failure, detail=refusal):
             raise
 
 
@@ -26,18 +25,16 @@ def note_miss(life, things):
     has_missed = life.team.has_said(UNCONFIRMED)
     for thing in things if has_missed else ():
         thing.past.append('missed')
-        thing.had_hold = True
+        thing.had_hold = thing.has_hold = True
     return has_missed
 
 
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
-    """A repair must finish it at a vault that has missed it, unless it needs the quorum. For an unlinkable secret,
-    such a command fails and may have to be repeated, but the one share that it has missed opens nothing."""
+    """A repair must finish it at a vault that has missed it, unless it needs the quorum."""
     try:
         restriction(admin, *args)
     except Failed as failure:
-        if not (thing.is_unlinkable and failure.status == 3 and re.search(MISSED_ONE, failure.text) and
-                len(life.troubles.vaults()) == 1):
+        if not is_excused(Lapse.PARTIAL_RESTRICTION, life, thing, failure):
             raise
         thing.past.append('missed')
         needs_quorum = True
@@ -47,7 +44,7 @@ def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
 
 
 def create(life, thing, admin):
-    if thing.shares_key and life.model.unrepaired and not life.is_crowded:  # Other things may be beyond this repair.
+    if is_excused(Lapse.NEEDS_REPAIR, life, thing):  # Other things may be beyond this repair.
         life.team.at(admin, 'repair', '--all')
     if not thing.is_created:
         with unless_done(life, 'exists already|already exists'):
@@ -71,7 +68,7 @@ def unless_changed(action):
         try:
             action(life, thing, admin)
         except Failed:
-            if thing.mark() == mark:
+            if not is_excused(Lapse.FAILED_USE, life, thing, detail=mark):
                 raise
     return happen
 
@@ -81,14 +78,12 @@ def verify(life, thing, admin):
 
 
 def attempt(life, thing, admin):
-    """Somebody whose right has ended tries a use. A vault that has missed that, and is still cut off, may use a
-    replica."""
+    """Somebody whose right has ended tries a use."""
     mark, cases = thing.mark(), ended_cases(life.model, thing)
     try:
         must_refuse('ended', thing, 'it is used after its right has ended', life.dice.choice(cases).try_on, thing)
     except Violation:
-        may_be_cut_off = 'missed' in thing.past and thing.threshold() == 1 and life.troubles.may_cut_off()
-        if thing.mark() == mark and not may_be_cut_off:
+        if not is_excused(Lapse.USE_AFTER_END, life, thing, detail=mark):
             raise
 
 
@@ -96,7 +91,10 @@ def attempt(life, thing, admin):
 def rotating(thing):
     least = thing.version + 1
     thing.rotations += 1
+    thing.lagging_version = thing.lagging_version or thing.version
     yield
+    if not thing.team.has_said('lacks the new version'):
+        thing.lagging_version = 0
     thing.version = max(thing.version, least)
 
 
@@ -130,7 +128,7 @@ def freeze(life, thing, admin):
 
 def unfreeze(life, thing, admin):
     thing.unfreeze(admin)
-    thing.state = ACTIVE
+    thing.state, thing.has_hold = ACTIVE, False
 
 
 def unfreeze_many(life, thing, admin):

@@ -5,6 +5,7 @@ import re
 import healing
 import on_hosts
 import on_things
+from judge import Lapse, is_excused
 from user_model import ACTIVE, FROZEN, TOLERATED, Violation
 from harness.reference import Failed
 
@@ -30,7 +31,7 @@ def delete_and_restore(life, thing, admin):
     try:
         thing.by_quorum(admin, 'restore', thing.key)
     except Failed as failure:
-        if '[NAME_TAKEN]' not in failure.text:  # With that error, release 0.4.0 restores the key all the same.
+        if not is_excused(Lapse.FAILED_BUT_DONE, life, thing, failure):
             raise
     thing.state = FROZEN
 
@@ -39,8 +40,8 @@ def repair_lines(life):
     """The steps that a pass has taken or tried. A maintainer may not freeze, and only reports a missed freeze."""
     done = life.team.at('maintainer', 'maintain', '--once', '--json', '--verbose', '--backup', 'backups')
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.startswith('{')]
-    return [line['text'] for line in lines
-            if line['event'] in ('repaired', 'left') and 'has missed `pleiad key freeze`' not in line['text']]
+    return [line['text'] for line in lines if line['event'] in ('repaired', 'left') and
+            not is_excused(Lapse.REPEATED_BY_MAINTAINER, life, detail=line['text'])]
 
 
 def lose_to_maintainer(life, thing, admin):

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import threading
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 
 from harness import simulator_control as control
 from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said, unpack_kept_deployment
@@ -43,6 +43,7 @@ class Operators(Reference):
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.exchange = None  # the old and new hosts of a replacement that has failed
         self.calls = Counter()
+        self.commands = defaultdict(list)  # the command lines of each node since the crowd began
         self.finished = []  # the ids of the requests that a colleague has completed
         self.presented = []  # the administrator and the command, for each approval in a file
         super().__init__()
@@ -73,6 +74,7 @@ class Operators(Reference):
     def at(self, who, *args, env=None, **more):
         command = f'{who}$ pleiad {" ".join(args)}'
         control.note('call', command)
+        self.commands[node_of(who)].append(command)
         try:
             done = super().at(who, *args, env=control.on_node(node_of(who), env), **more)
         except subprocess.TimeoutExpired as hang:

@@ -1,22 +1,34 @@
-"""Keys that an agent deletes, which frees their names. Only the histories of `--upkeep` have them."""
+"""Keys that an agent deletes, which frees their names. Tours and full histories lack them."""
+import os
 from contextlib import contextmanager
 from functools import partial
 
-from harness.reference import AGENTS
-from things import Cipher
+from harness.reference import AGENTS, Failed
+from operators import NO_ANSWER
+from things import Cipher, TransitKey
 
 
 class AgentsKey(Cipher):
     """The agent creates and deletes it. Commands use it, since no agent serves a key that has lost its name."""
     owner = AGENTS[0]
     has_name = True
+    allow = set_guest = TransitKey.set_guest
+    disallow, disallows_by_quorum = TransitKey.disallow, True
 
     @contextmanager
     def agent(self):
-        """It runs only while it is needed, which saves time."""
-        self.team.agents[self.user] = self.team.agent(self.user, *self.options)
-        yield partial(self.team.request, self.user)
-        self.team.agents.pop(self.user).stop()
+        """It runs only while it is needed, which saves time, and meanwhile takes the place of the usual one."""
+        agents, usual = self.team.agents, self.team.agents.get(self.user)
+        try:
+            agent = agents[self.user] = self.team.agent(self.user, *self.options)
+        except RuntimeError as error:
+            raise Failed(NO_ANSWER, str(error), self.user) from None
+        try:
+            yield partial(self.team.request, self.user)
+        finally:
+            if agents[self.user] is agent:
+                agents[self.user] = usual
+            agent.stop()
 
     def create(self):
         with self.agent() as call:
@@ -32,7 +44,9 @@ class AgentsKey(Cipher):
         self.has_name = False
 
     def descriptor(self):
-        return super().descriptor() if self.has_name else self.old_files[-1]
+        """The agent's deletion removes the file."""
+        file = super().descriptor()
+        return file if self.has_name and (os.path.exists(file) or not self.old_files) else self.old_files[-1]
 
 
 RESTORED_THINGS = {'agents-threshold-key': (AgentsKey, ''), 'agents-replicas': (AgentsKey, '--replicas 3')}

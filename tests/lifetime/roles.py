@@ -63,7 +63,9 @@ class Role:
             self.decrypt(self.log_in(self.new_role(who)[0]), self.results[0])
 
     def delete(self, admin):
-        self.approve(admin, None)
+        """An interrupted attempt may have removed the role already."""
+        if f'"{self.name}"' in self.team.does(admin, 'team', 'show', '--logins'):
+            self.approve(admin, None)
 
     def replace_alone(self, admin):
         self.approve(admin, self.new_role(admin)[1], is_alone=True)

@@ -70,7 +70,7 @@ def main(text):
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
         'covered': sorted(life.covered), 'skipped': life.skipped, 'failed': life.failed, 'began': life.began,
-        'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects,
+        'fired': [str(fault) for fault in life.troubles.fired_as_planned()], 'effects': life.troubles.effects,
         'is_cut_short': life.is_cut_short(), 'seconds': control.now()}), flush=True)
     if not control.IS_SIMULATED:
         life.team.stop()

@@ -2,6 +2,7 @@
 import re
 import shlex
 
+from judge import Lapse, is_excused
 from user_model import ACTIVE, DELETED
 from harness.reference import Failed, policy, said
 from harness.waiting import CODE, approve
@@ -58,9 +59,7 @@ def delete_discarded_splits(life):
 
 
 def end_replaced_holds(life, things):
-    """Only a roster ends a hold. An unfreeze has one, but a change of policy has none, and may need no quorum. A hold
-    on a policy that was replaced again therefore stops the things' new or restored copies after a disaster."""
-    held = [thing for thing in things if thing.had_hold and {'disallow', 'retire'} & set(thing.past)]
+    held = [thing for thing in things if is_excused(Lapse.NEEDS_RESUME, life, thing)]
     for piece in remedies(life) if held else ():
         if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):
             carry_out(life, piece)

@@ -11,11 +11,13 @@ from harness.reference import Failed, ok, play  # noqa: E402
 import approved_things  # noqa: E402
 import build_plans  # noqa: E402
 import campaign  # noqa: E402
+import excuse_cases  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
 import on_disasters  # noqa: E402
 import plans  # noqa: E402
 import restriction_plans  # noqa: E402
+import short_coverage  # noqa: E402
 import short_plans  # noqa: E402
 import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
@@ -63,58 +65,17 @@ def test_versions():
         ok(f'{name}: {invariant or "allowed"}', broken(*calls) == invariant, broken(*calls))
 
 
-def judged(status, text='', event='use', faults=None, vaults=0, needs_every_vault=False, changes=()):
-    """The invariant that a failure of Ann's in a step of Ben's breaks. `faults` has the kinds of fault of each node."""
-    faults = faults or {}
-    troubles = SimpleNamespace(on=lambda node: faults.get(node, []), vaults=lambda but=None: set(range(vaults)),
-                               clients=lambda: set(faults), changed='replace' in changes, are_over=False, rivals=0)
-    life = SimpleNamespace(troubles=troubles, thing=SimpleNamespace(name='key', is_rebuilt=False, is_unlinkable=False),
-                           step=SimpleNamespace(person='ben', event=event),
-                           overlapping_changes=lambda: changes, names_unfinished=lambda text: 'disk-1' in text)
-    found = judge.verdict(life, needs_every_vault, Failed(status, 'ann: ' + text, 'ann'))
-    return found and found.invariant
-
-
 def test_judge():
     for status, own, vaults, needs_every_vault, invariant in [
             (3, [], 0, False, 'available'), (503, [], 1, False, 'available'), (3, [], 2, False, None),
             (3, ['partition'], 0, False, None), (3, [], 1, True, None), (3, [], 0, True, 'available'),
             (-9, ['kill'], 0, False, None), (0, [], 0, False, 'available'), (1, [], 2, True, 'refusal'),
             (403, ['pause'], 0, False, 'refusal'), (500, [], 4, False, 'refusal'), (1, ['full-disk'], 0, False, None)]:
+        call = excuse_cases.call(status=status, faults={'ann': own}, vaults=vaults)
+        found = judge.verdict(call.life, needs_every_vault, call.failure)
         ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
            f'needing every vault {needs_every_vault}: {invariant or "allowed"}',
-           judged(status, faults={'ann': own}, vaults=vaults, needs_every_vault=needs_every_vault) == invariant)
-
-
-def test_excuses():
-    early, busy = 'approve 1\n[STATEMENT_EARLY]', 'key\n[DESCRIPTOR_BUSY]'
-    unknown, refused = 'PUT secret/data/a: [RECORD_OUTCOME]', 'constellation add\n[APPROVAL_REFUSED]'
-    lost = 'constellation add\ndisk-1 would be lost\nbecause 1 key or secret would be lost; [CONSTELLATION_MEMBER]'
-    two_lost = lost.replace('because 1', 'because 2')
-    for status, text, more, invariant in [
-            (1, early, {'faults': {'ben': ['clock-skew']}}, None),
-            (1, early, {'faults': {'cy': ['clock-skew']}}, 'refusal'),
-            (1, early, {'faults': {'ben': ['pause']}}, 'refusal'),
-            (3, 'team add\n[RATLS_EXPIRED]', {'vaults': 1}, 'available'),
-            (1, 'approve 1\n[STATEMENT_TARGET]', {'changes': ['replace']}, None),
-            (1, 'approve 1\n[STATEMENT_TARGET]', {}, 'refusal'),
-            (1, 'sign --key a\n[STATEMENT_TARGET]', {'changes': ['replace']}, 'refusal'),
-            (1, 'import seal\n[PROFILE_CONFIG_ROOT]', {'changes': ['replace']}, None),
-            (1, 'import offer\n[PROFILE_CONFIG_ROOT]', {'changes': ['replace']}, 'refusal'),
-            (503, unknown, {'changes': ['join']}, None),
-            (503, unknown, {'changes': ['backup']}, 'available'),
-            (3, busy, {'event': 'rotate', 'faults': {'cy': ['pause']}}, None),
-            (3, busy, {'event': 'rotate'}, 'available'),
-            (3, busy, {'event': 'freeze', 'faults': {'cy': ['pause']}}, 'available'),
-            (1, refused, {'event': 'replace', 'vaults': 1}, None),
-            (1, refused, {'event': 'replace'}, 'refusal'),
-            (1, refused, {'event': 'lose', 'vaults': 1}, 'refusal'),
-            (1, lost, {'event': 'replace'}, None),
-            (1, lost.replace('disk-1', 'disk-2'), {'event': 'replace'}, 'refusal'),
-            (1, two_lost, {'event': 'replace'}, 'refusal'),
-            (1, two_lost.replace('because', 'disk-2 would be lost\nbecause'), {'event': 'replace'}, 'refusal'),
-            (1, lost, {'event': 'lose'}, 'refusal')]:
-        ok(f'{text!r} with {more}: {invariant or "allowed"}', judged(status, text, **more) == invariant)
+           (found and found.invariant) == invariant)
 
 
 def test_standing():
@@ -156,9 +117,6 @@ def test_text():
 
 
 def test_drawing():
-    aims = [short_plans.drawn(seed).name.partition('(')[2] for seed in range(100)]
-    ok('any twelve consecutive seeds have every aim',
-       all(len(set(aims[first:first + 12])) == len(short_plans.AIMS) for first in range(88)))
     pairs = len(THINGS) * len(restriction_plans.OUTAGES)
     outages = [restriction_plans.main_kind(seed) for seed in range(1, pairs + 1)]
     ok('the first six seeds of --restrictions have every outage', set(outages[:6]) == set(restriction_plans.OUTAGES))
@@ -297,6 +255,7 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_excuses, test_standing, test_text, test_drawing,
-                                  test_search, test_spoiling, test_presenting, test_waiting, test_shrinking)],
-     lambda: None)
+TESTS = (test_versions, test_judge, excuse_cases.test_rows, test_standing, test_text, test_drawing,
+         short_coverage.test_windows, short_coverage.test_rotations, test_search, test_spoiling, test_presenting,
+         test_waiting, test_shrinking)
+play(lambda: [test() for test in TESTS], lambda: None)

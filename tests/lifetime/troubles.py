@@ -6,6 +6,7 @@ import time
 
 from harness import simulator_control as control
 from harness import vault_host
+from history_text import HOLDER
 
 OLD_DISK = 'old-disk'
 KINDS = *control.KINDS, OLD_DISK
@@ -21,22 +22,27 @@ def role_of(node):
 class Troubles:
     def __init__(self, team):
         self.team, self.armed, self.old_disks = team, [], {}
+        self.holder = None  # the node for which HOLDER stands
         self.changed = []  # hosts that are being replaced or updated, which count as faulty
         self.rivals = 0  # how many changes of the roster have been requested while others may be under way
         self.are_over, self.ending = False, threading.Event()
         self.swaps, self.has_lost_entries, self.effects, self.before_rollback = [], False, {}, None
 
+    def placed(self, fault):
+        return fault._replace(fields={**fault.fields, 'on': self.holder}) if fault.node == HOLDER else fault
+
     def keep_disks(self, faults, before_rollback):
         self.before_rollback = before_rollback
         for host in self.team.hosts:
-            if any(fault.kind == OLD_DISK and fault.node == host.node for fault in faults):
+            if any(fault.kind == OLD_DISK and self.placed(fault).node == host.node for fault in faults):
                 self.old_disks[host] = host.keep_disk(host.disk + '.old')
 
-    def arm(self, fault):
+    def arm(self, planned):
+        fault = self.placed(planned)
         if fault.kind != OLD_DISK:
-            self.armed.append((fault, control.arm(str(fault))))
+            self.armed.append((planned, control.arm(str(fault))))
         elif host := next((host for host in self.old_disks if host.node == fault.node and host.process), None):
-            self.armed.append((fault, None))
+            self.armed.append((planned, None))
             control.note('fault', f'{fault} (at once)')
             self.swaps.append(threading.Thread(target=self.run_old_disk,
                                                args=(host, self.old_disks.pop(host), int(fault.fields['for']) / 1000)))
@@ -65,6 +71,9 @@ class Troubles:
         os.rename(disk, host.disk)
 
     def fired(self):
+        return list(map(self.placed, self.fired_as_planned()))
+
+    def fired_as_planned(self):
         return [fault for fault, number in self.armed if number is None or control.fired(number)]
 
     def on(self, node):

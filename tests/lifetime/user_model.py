@@ -40,9 +40,11 @@ class Promises:
     missing: int = 0  # vaults that have left since its last repair
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     had_hold: bool = False  # A vault has not confirmed one of its restrictions.
+    has_hold: bool = False  # That has happened since its last unfreeze.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     uses: int = 0  # acknowledged since a vault's log was last destroyed
     version: int = 1  # the newest that a use has shown, or that the acknowledged rotations imply
+    lagging_version: int = 0  # from before the rotations that some copy has not confirmed, or 0
     rotations: int = 0  # that anybody has asked for
     is_created: bool = False
     is_busy: bool = False  # Somebody is changing it, or has left a change unfinished.
@@ -142,7 +144,7 @@ class Model:
             if thing.is_unlinkable and thing.state == FROZEN:
                 continue
             thing.reshared |= thing.missing > 0
-            thing.missing, thing.behind = 0, False
+            thing.missing, thing.behind, thing.lagging_version = 0, False, 0
 
     def vaults_left(self, count):
         self.unrepaired += count

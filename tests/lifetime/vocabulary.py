@@ -2,7 +2,7 @@
 import re
 
 from event_table import EVENTS
-from history_text import NODE_FIELDS
+from history_text import HOLDER, NODE_FIELDS
 from listed_things import ALL_THINGS, BUILDS, LISTED_THINGS
 from plans import ADMINS
 from harness.reference import AGENTS, CUSTODIANS
@@ -20,8 +20,9 @@ def require(word, what, choices):
 
 def check_fault(fault):
     require(fault.kind, 'fault', KINDS)
-    for node in filter(None, map(fault.fields.get, NODE_FIELDS)):
-        require(re.sub(r'^vault-[1-9]\d*$', 'vault-N', node), 'node', ['vault-N', *NODES])
+    for name, node in fault.fields.items():
+        if name in NODE_FIELDS and (name, node) != ('on', HOLDER):
+            require(re.sub(r'^vault-[1-9]\d*$', 'vault-N', node), 'node', ['vault-N', *NODES])
 
 
 def check_step(step):
