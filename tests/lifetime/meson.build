@@ -3,8 +3,8 @@
 lifetime_programs = reference_programs + [enrold, request_records] + simulator_parts
 alias_target('lifetime', lifetime_programs)
 lifetime_runs = {
-  'lifetime': ['--seeds', '1-7'],
-  'lifetime_long': ['--seeds', '8-24', '--repeat', '0'],
+  'lifetime': ['--seeds', '1-4'],
+  'lifetime_long': ['--seeds', '5-32', '--repeat', '0'],
   'lifetime_full': ['--full', '--seeds', '2', '--repeat', '0'],
   'lifetime_restrictions': ['--restrictions', '--seeds', '1-4', '--repeat', '0'],
   'lifetime_requests': ['--requests', '--seeds', '2', '--repeat', '0'],

@@ -75,9 +75,11 @@ class ShortDrawing(Drawing):
         self.answered.append(self.steps[-1])
 
     def cut_power_after_each(self, person):
-        """Slow disks keep a step's writes from becoming durable by chance before the power fails."""
+        """Slow disks keep a step's writes from becoming durable by chance before the power fails. In some schedules,
+        the answer to a KV overwrite waits for them anyway, so that is made three times."""
         self.pace, self.main_kind = self.dice.choice([50, 200]), 'slow-write'
-        for number, case in enumerate(self.cases):
+        overwrites = [case for case in self.cases if (case.kind, case.event) == ('kv-secret', 'use')]
+        for number, case in enumerate(2 * overwrites + self.cases):
             if number:
                 self.steps.append(Step(person, 'idle', delay=RESTART_S))
             self.act(person, case, person)
@@ -245,10 +247,10 @@ def can_be_resumed(thing, event):
 
 
 AIMS = (
-    Aim(ShortDrawing.power_cut_after_use, 2, ('use',), is_logged),
+    Aim(ShortDrawing.collision_on_path, 2),
     Aim(ShortDrawing.missed_restriction, 4, ('retire-versions', 'freeze', 'disallow', 'delete', 'retire')),
     Aim(ShortDrawing.power_cut_after_write, 3, WRITES, writes),
-    Aim(ShortDrawing.collision_on_path, 2),
+    Aim(ShortDrawing.power_cut_after_use, 2, ('use',), is_logged),
     Aim(ShortDrawing.reused_approval_of_use, 1, ('present',)),
     Aim(ShortDrawing.repair_after_restriction, 3, tuple(RESTRICTIONS)),
     Aim(ShortDrawing.power_cut_after_restriction, 3, tuple(RESTRICTIONS)),
