@@ -40,6 +40,23 @@ void pl_note_approved_export(struct pl_vault *v, const struct change *ch)
     r->exporter_until_s = pl_ends_after(ch->now, RESHARE_S);
 }
 
+/* Whether a hold says that the copy has missed a restriction of this kind. */
+static bool has_missed(const struct pl_vault *v, const struct record *r,
+                       enum pl_api_hold_subject restriction)
+{
+    const struct holds *h = &v->holds;
+    for (size_t i = 0; pl_holds_may_name(h, r) && i < h->n; i++)
+        if (h->at[i]->hold->m.subject == restriction && pl_obeyed_applies(h->at[i], r))
+            return true;
+    return false;
+}
+
+static bool counts_as_active(const struct pl_vault *v, const struct record *r)
+{
+    return r->state == PL_STATE_ACTIVE && !has_missed(v, r, PL_API_HOLD_FROZEN) &&
+           !has_missed(v, r, PL_API_HOLD_DELETED);
+}
+
 /* The reshare may have used up a quota or an approval, so neither is demanded again. */
 static bool may_export(const struct pl_vault *v, const struct record *r,
                        const struct pl_register_call *call)
@@ -54,6 +71,9 @@ static bool may_export(const struct pl_vault *v, const struct record *r,
     if (call->now.latest_s < r->exporter_until_s &&
         memcmp(r->exporter, peer->spki_sha256, sizeof(r->exporter)) == 0)
         return true;
+    /* A hold has only the digest of the narrower policy, so the remaining readers are unknown. */
+    if (has_missed(v, r, PL_API_HOLD_POLICY))
+        return false;
     pl_policy_facts(&facts, r->policy->policy,
                     &(struct pl_caller){.client_spki_sha256 = peer->spki_sha256,
                                         .certified = peer->certified,
@@ -105,7 +125,7 @@ void pl_pin_follow(struct cell *next, uint8_t storage[static PL_LIFTS_BYTES],
     if (pinned && (!(unaware || m->lifts) || !may_export(v, pinned, call)))
         return;
     /* A frozen share may be a former one, whose policy still names former readers. */
-    if (pinned && pinned != named && pinned->state == PL_STATE_ACTIVE)
+    if (pinned && pinned != named && counts_as_active(v, pinned))
         note_lift(&next->pin, storage, next->accepted);
     set_pin(next, unaware && !named ? pinned : named, call);
 }
