@@ -61,6 +61,18 @@ TEST(a_spent_statement_stays_spent_when_the_clock_goes_back)
     world_close(&w);
 }
 
+TEST(a_creation_takes_only_one_grant)
+{
+    static char both[2 * PL_STATEMENT_BYTES + 32];
+    world_open(&w);
+    struct pl_peer app = world_peer(&w, &w.app, &w.app_claims);
+    const size_t end = (size_t)snprintf(both, sizeof(both), "%s", world_grant(&w, 3, 1)) - 1;
+    snprintf(both + end, sizeof(both) - end, ",%s", world_grant(&w, 3, 2) + 1);
+    const char *body = world_create_body(&w, 3, 40, both);
+    CHECK_ERR(world_call(&w, &app, "POST", "/v1/keys", body, NULL), GRANT_TWO);
+    world_close(&w);
+}
+
 TEST(a_used_grant_stays_used_when_the_clock_goes_back)
 {
     world_open(&w);

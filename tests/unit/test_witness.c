@@ -222,6 +222,25 @@ TEST(a_deferred_page_is_not_cosigned_without_a_valid_signature_of_a_listed_log)
     CHECK_ERR(judge(&x, &by, PL_LIT(""), pl_wr_span(&w.w), &answer), NOTE_FORM); /* two lines */
 }
 
+TEST(a_checkpoint_without_a_line_of_its_log_is_not_cosigned)
+{
+    static struct pl_config config = {.gone = 1};
+    struct pl_cosigner by = {.key = &witness_key, .seed = seed, .knows = true, .now_s = 1000};
+    struct pl_wr answer PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    struct pl_cosign x;
+    struct world w;
+    NEED(begin());
+    know(&w);
+    config.retired[0] = log_key;
+    const struct pl_span request = ask(&w.w, &g, 0, 5), line = pl_witness_answer(request);
+    w.mem[request.n - line.n + strlen("\u2014 ")] = 'X'; /* the signer's name */
+    CHECK_ERR(judge(&x, &by, PL_LIT(""), request, &answer), NOTE_SIGNATURE);
+    by.defers = true;
+    NEED(CHECK_OK(judge(&x, &by, PL_LIT(""), request, &answer)));
+    CHECK_OK(pl_cosign_complete(&x.after, &config, &by));
+    CHECK_BYTES(pl_witness_answer(pl_wr_span(&x.after)), line);
+}
+
 TEST(a_page_is_what_was_answered)
 {
     struct world w;

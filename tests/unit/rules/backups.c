@@ -214,6 +214,30 @@ TEST(only_the_successor_of_a_removed_vault_restores_one_backup_of_it)
     ROW(HYBRID_REQUIRED, config.post_quantum = true);
 }
 
+static struct pl_api_unlock_part share;
+
+static void send_share(void)
+{
+    succeed_lost_vault();
+    share = (struct pl_api_unlock_part){.has_not_after = true, .not_after = LATEST};
+}
+
+static pl_err take_share(void)
+{
+    struct pl_restoring r = {.secrets = row_memory(sizeof(*r.secrets))};
+    return pl_restore_share(&r, &env, &parts, &share);
+}
+
+/* The share is empty, so it fails later if it is in time. */
+TEST(a_custodians_share_expires_with_the_key_that_it_is_sealed_to)
+{
+    rows_of(send_share, take_share);
+    ROW(UNLOCK_PART, UNCHANGED);
+    ROW(IMPORT_EXPIRED, share.not_after--);
+    ROW(IMPORT_EXPIRED, env.now = PL_TIME_UNKNOWN);
+    ROW(UNLOCK_PART, share = (struct pl_api_unlock_part){0});
+}
+
 static struct pl_api_backup_header header;
 static struct pl_page_chain chain;
 

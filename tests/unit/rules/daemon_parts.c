@@ -30,6 +30,28 @@ TEST(no_parts_are_dealt_under_an_older_or_forked_roster)
     NO(is_sealed());
 }
 
+static struct renewal renewal;
+
+static void choose_holders(void)
+{
+    run_generation();
+    renewal = (struct renewal){.vd = &vd, .generation = pl_generation_newest(vd.keys)};
+    CHECK(sem_init(&vd.files, 0, 1) == 0);
+}
+
+static pl_err write_parts(void) { return write_unless_outdated(&renewal); }
+
+/* The renewal has no arena, so a write that is allowed fails before it touches a file. */
+TEST(the_holders_of_one_generation_get_no_parts_of_the_next)
+{
+    rows_of(choose_holders, write_parts);
+    ROW(NO_MEMORY, UNCHANGED);
+    ROW(GENERATION_AWAITED, begin_generations(SELF, ++vd.root->generation.number));
+    ROW(GENERATION_AWAITED, vd.root->generation.number++);
+    ROW(GENERATION_AWAITED, ALTER(roster->basis));
+    CHECK(sem_trywait(&vd.files) == 0);
+}
+
 static bool renews_at_once(void)
 {
     struct pl_store_renewal how = {0};

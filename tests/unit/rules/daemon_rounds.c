@@ -52,3 +52,37 @@ TEST(uses_wait_for_a_round_after_a_full_disk)
     struct parked p = {.on = {.size = w.entries + 2, .looks = true}};
     CHECK_ERR(show(&worker, &p), WITNESSES_AWAY);
 }
+
+/* The disk has not yet flushed the export's entry, so the answer waits. */
+static void export_share(void)
+{
+    static struct pl_generation order;
+    struct pl_call call = {.op = PL_OP_EXPORT, .has_handle = true};
+    start_daemon();
+    make_share(PL_LIT("\1share"));
+    SET(call.handle, copy->handle);
+    client.peer = t.peer;
+    worker.turn = w.turn;
+    worker.env.order = &order;
+    worker.witnessed.last = &worker.witnessed.first;
+    run_turn(NULL, 1, &call, &(struct follow_up){0});
+}
+
+static bool leaves_after_round(void)
+{
+    PL_ASSERT(worker.witnessed.first);
+    const struct pl_wait on = worker.witnessed.first->on;
+    unpark(&worker, &worker.witnessed);
+    team_start(&vd);
+    settle_log();
+    const struct pl_known known = vaultd_known(&vd);
+    return pl_wait_over(&on, &known) == PL_LEAVES;
+}
+
+TEST(a_waiting_export_is_withheld_after_a_new_hold_or_roster)
+{
+    answers_of(export_share, leaves_after_round);
+    YES(UNCHANGED);
+    NO(add_hold(PL_API_HOLD_FROZEN));
+    NO(roster->m.serial++);
+}

@@ -6,12 +6,6 @@ struct client client;
 struct disk disk;
 uint64_t worker_ms;
 
-/* The linker's option --wrap puts these in place of the store, the network and the clock. */
-#define STAND_IN(type, name, result, ...)                                                          \
-    type __wrap_##name(__VA_ARGS__);                                                               \
-    type __wrap_##name(__VA_ARGS__) { return result; }
-#define UNUSED __attribute__((unused))
-
 static const struct pl_tee_self hardware = {.tee = "sim-sgx"};
 
 /* clang-format off */
@@ -19,6 +13,10 @@ STAND_IN(enum pl_store_state, pl_store_state, disk.state, UNUSED const struct pl
 STAND_IN(uint64_t, pl_store_durable, disk.durable, UNUSED const struct pl_store *s)
 STAND_IN(uint64_t, pl_store_resumed, disk.resumed, UNUSED const struct pl_store *s)
 STAND_IN(void *, pl_conn_user, &client, UNUSED const struct pl_conn *c)
+STAND_IN(struct pl_worker *, pl_conn_worker, NULL, UNUSED const struct pl_conn *c)
+STAND_IN(pl_conn_id, pl_conn_id_of, 0, UNUSED const struct pl_conn *c)
+STAND_IN(void *, pl_worker_arg, &worker, UNUSED const struct pl_worker *of)
+STAND_IN(void, pl_worker_timer, , UNUSED struct pl_worker *of, UNUSED uint64_t at_ms)
 STAND_IN(bool, pl_conn_budget, true, UNUSED struct pl_conn *c, UNUSED unsigned cost)
 STAND_IN(void, pl_conn_allowed, , UNUSED struct pl_conn *c)
 STAND_IN(unsigned, pl_conn_address, 0, UNUSED const struct pl_conn *c)

@@ -178,3 +178,20 @@ TEST(only_its_owners_later_grant_changes_a_key)
         if (pl_op_row(op)->changes)
             CHECK((pl_record_fits(copy, op) == PL_OK) == is_among(op, "activate replicate"));
 }
+
+static pl_err update_to(const struct policy_ref *next)
+{
+    t.record = copy;
+    t.call.if_match = PL_LIT("1");
+    const pl_err e = pl_prepare_update(&t, &env, pl_policy_text(next->policy));
+    pl_policy_put(t.next);
+    return e;
+}
+
+TEST(an_ordinary_update_neither_adds_nor_removes_a_grant)
+{
+    rows_of(create, NULL);
+    GIVEN(CHECK_ERR(update_to(narrower_policy()), GRANT_REQUIRED));
+    GIVEN(privately_owned(), CHECK_ERR(update_to(sign_grant()), GRANT_REQUIRED));
+    GIVEN(privately_owned(), CHECK_OK(update_to(narrower_policy())));
+}

@@ -60,6 +60,47 @@ TEST(a_hold_needs_an_administrator_and_a_recent_roster)
     ROW(HOLD_FORM, draft_hold(PL_API_HOLD_BUILD), draft.build = "a b");
 }
 
+static struct passkey passkey;
+static const char *page;
+
+static void tapped_by(enum person who)
+{
+    passkey = passkey_of[who];
+    CHECK_OK(pl_cose_spki(w.c, draft.signer, pl_span(passkey.cose, passkey.cose_n)));
+}
+
+static void retire_at_console(void)
+{
+    draft_hold(PL_API_HOLD_BUILD);
+    tapped_by(ADMIN);
+    page = CONSOLE;
+}
+
+static pl_err adopt_tapped(void)
+{
+    struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+    CHECK_OK(pl_api_write_hold(&output, &draft));
+    const char *text = assertion_of(w.c, &passkey, page, (const char *)output.p, 1);
+    PL_TRY(pl_hold_load(&hold, w.c, pl_span_str(text)));
+    return pl_vault_adopt_hold(v, &w.log, &hold, PL_HOLD_FROM_SIGNER, env.now);
+}
+
+TEST(an_administrators_passkey_only_retires_a_build)
+{
+    rows_of(retire_at_console, adopt_tapped);
+    ROW(OK, UNCHANGED);
+    ROW(HOLD_FORGED, draft_hold(PL_API_HOLD_EVERYTHING), tapped_by(ADMIN));
+    ROW(HOLD_FORGED, draft_hold(PL_API_HOLD_MEMBER), tapped_by(ADMIN));
+    ROW(HOLD_FORGED, draft_hold(PL_API_HOLD_DELETED), tapped_by(ADMIN));
+    ROW(HOLD_FORGED, tapped_by(USER));
+    ROW(HOLD_FORGED, tapped_by(OUTSIDER));
+    ROW(HOLD_FORGED, ALTER(draft.signer));
+    ROW(HOLD_FORGED, passkey.priv = passkey_of[USER].priv);
+    ROW(HOLD_FORGED, ALTER(passkey.credential_id));
+    ROW(HOLD_FORGED, passkey.rp_id = "invalid");
+    ROW(HOLD_FORGED, page = "https://other.console.invalid");
+}
+
 TEST(too_many_holds_of_one_administrator_stop_everything)
 {
     rows_of(draft_freeze, adopt);

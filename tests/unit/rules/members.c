@@ -89,6 +89,40 @@ TEST(a_dealer_compares_the_terms_with_its_own_state)
     ROW(CEREMONY_TERMS, present->encrypts = true, participants[FOURTH].member = 1);
 }
 
+static void lag(unsigned dealers)
+{
+    for (unsigned i = 0; i < dealers; i++)
+        participants[FOURTH - i].has_policy = true;
+}
+
+TEST(new_members_get_only_a_policy_that_enough_dealers_have)
+{
+    rows_of(refresh, deal);
+    ROW(OK, lag(2));
+    ROW(CEREMONY_POLICY, lag(3));
+    ROW(CEREMONY_POLICY, lag(2), replaces(PEER));
+    ROW(OK, asked->k--);
+    ROW(CEREMONY_POLICY, lag(1), asked->k--);
+}
+
+static pl_err check_ceremony(void) { return pl_check_ceremony(v, &t); }
+
+static void skips_versions(void)
+{
+    asks(PL_OP_ROTATE);
+    asked->m.has_first = true;
+}
+
+TEST(only_the_owners_force_a_reshare_or_skip_counted_versions)
+{
+    rows_of(refresh, check_ceremony);
+    ROW(RESHARE_OWNERS, ceremony.forced = true);
+    ROW(OK, ceremony.forced = true, as_quorum());
+    ROW(OK, skips_versions());
+    ROW(RESHARE_OWNERS, skips_versions(), t.counted = 1);
+    ROW(OK, skips_versions(), t.counted = 1, as_quorum());
+}
+
 static bool needs_quorum(void) { return CHECK_OK(deal()) && t.facts.beyond_transfer; }
 
 TEST(one_administrator_only_refreshes_or_follows_the_roster)
@@ -202,4 +236,29 @@ TEST(only_a_teams_confirmed_frozen_key_is_reshared)
     ROW(STATE, jointly_owned());
     ROW(STATE, asked->m.kind = PL_API_CEREMONY_ROTATE);
     ROW(STATE, asked->m.frozen = false, ceremony.m.step = PL_API_STEP_DEAL);
+    ROW(STATE, asked->k--);
+    ROW(STATE, asked->n++);
+    ROW(OK, copy->state = PL_STATE_ACTIVE);
+    ROW(STATE, copy->state = PL_STATE_ACTIVE, replaces(SELF));
+    ROW(OK, replaces(SELF), ceremony.m.step = PL_API_STEP_VOTE);
+    copy->state = PL_STATE_ACTIVE;
+    CHECK_ERR(check_freeze(), CEREMONY_CLOSED);
+}
+
+static void freeze_after_dealing(void)
+{
+    refresh();
+    copy->state = PL_STATE_FROZEN;
+}
+
+static pl_err check_members(void) { return pl_ceremony_check_members_frozen(&t, &env); }
+
+TEST(a_frozen_dealer_does_not_vote_for_usable_new_shares)
+{
+    rows_of(freeze_after_dealing, check_members);
+    ROW(OK, UNCHANGED);
+    ROW(STATE, asked->k--);
+    ROW(STATE, replaces(FOURTH));
+    ROW(OK, replaces(FOURTH), asked->m.frozen = true);
+    ROW(OK, replaces(FOURTH), copy->state = PL_STATE_ACTIVE);
 }

@@ -3,7 +3,7 @@
 #include "vault/ops/parcel.h"
 #include "vault/team/team.h"
 
-#include "team_world.h"
+#include "lagging.h"
 
 static void add_holder(enum vault_name vault)
 {
@@ -75,6 +75,30 @@ TEST(a_key_goes_only_to_the_verified_generation_of_the_present_basis)
         SET(evidence.pleiad.unlock, config.unlock_id));
 }
 
+TEST(a_parcel_is_hybrid_if_the_configuration_says_so)
+{
+    rows_of(replicate, send);
+    ROW(OK, t.transfer.offer = offer_with(PEER, PL_OFFER_X25519));
+    if (!pl_has_post_quantum(w.c))
+        return;
+    ROW(OK, config.post_quantum = true);
+    ROW(TRANSFER_DOWNGRADE, config.post_quantum = true,
+        t.transfer.offer = offer_with(PEER, PL_OFFER_X25519));
+}
+
+TEST(a_key_is_not_handed_over_unless_its_parcel_fits_a_request)
+{
+    rows_of(replicate, send);
+    ROW(OK, make_share(PL_LIT("\1share")), asks(PL_OP_HAND_OVER));
+    copy->sealed_n =
+        (uint32_t)(PARCEL_BYTES - PARCEL_HEAD_BYTES - CHARGES_BYTES - t.document.n -
+                   pl_hpke_overhead(t.transfer.public_key.kem) + pl_hpke_overhead(PL_HPKE_X25519));
+    CHECK_OK(pl_check_transfer(v, &t));
+    copy->sealed_n++;
+    CHECK_ERR(pl_check_transfer(v, &t), TRANSFER_SIZE);
+    copy->sealed_n = 0;
+}
+
 static bool needs_quorum(void) { return CHECK_OK(send()) && t.facts.beyond_transfer; }
 
 static void hands_over_share(void)
@@ -139,7 +163,7 @@ static void stamp(void)
     pl_confirm_ask(&question, &t.arrival.result, v, &t);
 }
 
-static void seal_replica(void)
+void seal_replica(void)
 {
     add_holder(PEER);
     SET(t.handle, copy->handle);
@@ -155,11 +179,20 @@ static pl_err confirm(void)
     return pl_check_arrival(v, &t);
 }
 
+/* A lagging source confirms, because repairs need that. The hold then stops the new copy. */
+bool arrives_usable(void)
+{
+    const bool arrives = confirm() == PL_OK;
+    copy->born++;
+    return arrives && pl_holds_check(v, &t) == PL_OK;
+}
+
 TEST(a_source_confirms_only_an_unchanged_key_within_the_hour)
 {
     rows_of(seal_replica, confirm);
     ROW(OK, env.now.latest_s = LATEST + HOUR);
     ROW(PARCEL, env.now.latest_s = LATEST + HOUR + 1);
+    ROW(OK, add_hold(PL_API_HOLD_FROZEN));
     ROW(OK, copy->birth.typed.versions++, add_holder(THIRD));
     ROW(PARCEL, copy->state = PL_STATE_FROZEN);
     CHECK(pl_span_zero(pl_span(output.p + 1, 32)));

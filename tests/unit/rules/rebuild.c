@@ -192,6 +192,95 @@ TEST(a_helper_needs_every_holders_current_offer_for_the_same_terms)
     CHECK_ERR(pl_share_offer_write(&output, &t, &env), GENERATION_STALE);
 }
 
+/* The turn becomes the creation at FOURTH, under the policy that the helpers have salted. */
+static void go_to_target(void)
+{
+    t.policy = policy_from(memcpy(row_memory(t.document.n + 1), t.document.p, t.document.n));
+    t.rebuild = NULL;
+    t.record = NULL;
+    env = env_of(FOURTH);
+    stored.own = LOST;
+    asks(PL_OP_CREATE);
+}
+
+static void deliver_run(void)
+{
+    deal();
+    offers_share(THIRD, true);
+    CHECK_OK(step());
+    go_to_target();
+    run.m.has_helpers = true;
+}
+
+static pl_err check_run(void)
+{
+    struct rebuild arrived = {.had_cards = true, .cards = stored};
+    CHECK_OK(pl_api_write_rebuild(&output, &run.m));
+    return take_run(&t, &env, &arrived, pl_wr_span(&output));
+}
+
+TEST(a_target_compares_the_parcel_with_the_holders_offers)
+{
+    rows_of(deliver_run, check_run);
+    ROW(OK, t.change.copies.holders = PL_ARR(ID_OF(PEER)));
+    CHECK(t.change.frozen && t.change.copies.holders.n == 0);
+    ROW(PARCEL, without_annex());
+    ROW(PARCEL, run.m.has_lost = false);
+    ROW(PARCEL, stored.own = THIRD);
+    ROW(PARCEL, stored.card[LOST].x++);
+    ROW(PARCEL, roster->m.serial++);
+    ROW(PARCEL, t.policy = copy->policy);
+    ROW(PARCEL, t.policy = narrower_policy());
+    ROW(PARCEL, t.change.birth.provenance.by = BY_QUORUM);
+    ROW(CEREMONY_SIGNATURE, offers[THIRD] = PL_LIT("{}"));
+    ROW(CEREMONY_CLOSED, env.now.earliest_s = env.now.latest_s = LATEST + 601);
+}
+
+static void add_note(bool frozen, int64_t at_s)
+{
+    struct pl_wr answer = row_buffer();
+    struct pl_env then = env;
+    struct pl_api_contribution m;
+    then.now.latest_s = at_s;
+    run.frozen = frozen;
+    CHECK_OK(pl_rebuild_deal(&t, &then, &(struct permit){.record = copy}, &answer));
+    struct pl_arena scratch = pl_arena(row_memory(1 << 20), 1 << 20);
+    NEED(CHECK_OK(pl_api_read_contribution(
+        &m, &(struct pl_api_in){.body = pl_wr_span(&answer), .scratch = &scratch})));
+    struct pl_rd in = pl_rd(m.data);
+    pl_wr_vec(&output, pl_rd_vec(&in, m.data.n));
+}
+
+/* One vault writes the notes of both helpers. The second note is the older one. */
+static void deliver_notes(void)
+{
+    deal();
+    CHECK_OK(step());
+    add_note(true, LATEST + 1);
+    add_note(false, LATEST);
+    go_to_target();
+}
+
+static pl_err open_notes(void)
+{
+    struct pl_span share = PL_LIT("\4share");
+    struct pl_rd in = pl_rd(pl_wr_span(&output));
+    return pl_rebuild_unmask(&share, &stored, &t, &env, &in);
+}
+
+TEST(a_helpers_note_serves_one_share_and_policy_for_ten_minutes)
+{
+    rows_of(deliver_notes, open_notes);
+    ROW(OK, env.now.earliest_s = env.now.latest_s = LATEST + 600);
+    CHECK(t.change.frozen && stored.lines_n == PL_LINE_BYTES);
+    ROW(PARCEL, env.now.earliest_s = env.now.latest_s = LATEST + 601);
+    ROW(SHARE_TAG, stored.own = THIRD);
+    ROW(SHARE_TAG, ALTER(stored.card[LOST].handle));
+    ROW(SHARE_TAG, t.policy = copy->policy);
+    ROW(SHARE_TAG, output.n /= 2);
+    ROW(SHARE_TAG, output.n++);
+}
+
 static void receive_offers(void)
 {
     run = (struct rebuild){.holders = 3,

@@ -2,7 +2,7 @@
 #include "vault/records/kv_key.h"
 #include "vault/records/register_state.h"
 
-#include "team_world.h"
+#include "lagging.h"
 
 enum { ROUND = 10 };
 
@@ -245,7 +245,7 @@ TEST(a_vault_keeps_its_promises)
     NO(write_plain(), mark(), done(), by(ADMIN), does(PL_REGISTER_DROP), call.by.serial++);
 }
 
-static void pin_share(void)
+void pin_share(void)
 {
     write_plain();
     make_share(PL_LIT("\1share"));
@@ -255,7 +255,7 @@ static void pin_share(void)
     SET(call.m.pin, add_copy()->handle);
 }
 
-static bool moves_pin(void)
+bool moves_pin(void)
 {
     done();
     return memcmp(pl_cell_at(v, call.m.address)->pin.handle, copy->handle, PL_HANDLE_BYTES) != 0;
@@ -271,6 +271,14 @@ static void exported(enum person who, unsigned approvals, int64_t ago_s)
     SET(ch.handle, copy->handle);
     SET(ch.caller, spki_of[who]);
     pl_note_approved_export(v, &ch);
+}
+
+bool reports_lift(void) { return moves_pin() && pl_cell_at(v, call.m.address)->pin.lifted.n > 0; }
+
+void pin_share_after_approved_export(void)
+{
+    pin_share();
+    exported(CREATOR, 1, 0);
 }
 
 static void by_build(void) { t.peer.claims = &w.app_claims; }

@@ -1,7 +1,8 @@
 /* Whole requests to a team's vault, which show that each of them passes through the rules. */
-#include "team_world.h"
+#include "lagging.h"
 
 static const char *method, *path, *body;
+static struct pl_span idempotency_key;
 static void (*meanwhile)(void); /* runs between the preparation and the decision */
 
 static void posts(const char *tail, const char *json)
@@ -45,7 +46,8 @@ static pl_err run_turn(void)
 /* Afterwards, `copy` is the vault's newest key. */
 static pl_err send(void)
 {
-    struct pl_call call = {.body = with_quotes(body), .if_match = PL_LIT("1")};
+    struct pl_call call = {
+        .body = with_quotes(body), .if_match = PL_LIT("1"), .idempotency_key = idempotency_key};
     test_fill(env.entropy, sizeof(env.entropy), ++w.seed << 32);
     PL_TRY(pl_call_route(&call, pl_span_str(method), pl_span_str(path)));
     pl_turn_begin(v, w.turn, &call, &t.peer);
@@ -55,6 +57,7 @@ static pl_err send(void)
     return e;
 }
 
+bool is_answered(void) { return send() == PL_OK; }
 static void done(void) { CHECK_OK(send()); }
 
 static const char *usable_policy(void)
@@ -74,6 +77,7 @@ static void creates_under(const char *policy)
 static void create_key(void)
 {
     meanwhile = NULL;
+    idempotency_key = PL_LIT("");
     roster->m.quorum = 1;
     as(CREATOR);
     creates_under(usable_policy());
@@ -110,6 +114,13 @@ static void use_key(void)
     posts("/activate", "");
     done();
     wraps();
+}
+
+void repeat_use(void)
+{
+    use_key();
+    idempotency_key = PL_LIT("once");
+    done();
 }
 
 static void after(enum person who, const char *tail, const char *json)
@@ -208,7 +219,7 @@ TEST(a_teams_vault_adopts_only_the_configuration_that_its_roster_names)
 }
 
 /* The creator has derived a child from a new seed, and now asks the vault to keep it. */
-static void redeem_ticket(void)
+void redeem_ticket(void)
 {
     create_key();
     creates_under(edited(team_policy, "'mac'", "'derive','keep'"));
@@ -229,6 +240,9 @@ TEST(a_ticket_ends_with_any_restriction_of_its_parent)
     ROW(TICKET_PARENT, copy->state = PL_STATE_FROZEN);
     ROW(TICKET_PARENT, copy->accepted = 0);
     ROW(TICKET_PARENT, add_hold(PL_API_HOLD_FROZEN));
-    ROW(TICKET_PARENT, add_hold(PL_API_HOLD_DELETED));
-    ROW(TICKET_PARENT, add_hold(PL_API_HOLD_POLICY));
+    v->holds.at[0]->freed[0] = copy->born;
+    CHECK_OK(send());
+    ROW(SUSPENDED, add_hold(PL_API_HOLD_EVERYTHING));
+    ROW(SUSPENDED, suspend(CREATOR));
+    ROW(REPLICA_LAGS, v->holds.incomplete = true);
 }

@@ -85,6 +85,12 @@ static void widen_frozen_key(void)
     t.next = t.policy;
 }
 
+static void as_admin_who_unfreezes(void)
+{
+    set_policy(policy_with("'lifecycle':{'by':['owner/*']}", "'profiles':{'by':['managers/*']}"));
+    as(ADMIN);
+}
+
 static pl_err check_update(void) { return pl_check_update(v, &t); }
 
 TEST(a_frozen_policy_is_widened_only_by_those_who_could_unfreeze_it)
@@ -98,6 +104,27 @@ TEST(a_frozen_policy_is_widened_only_by_those_who_could_unfreeze_it)
     ROW(STATE, as(CREATOR), t.facts.narrows = true);
     ROW(STATE, as(MAINTAINER), t.facts.narrows = true);
     ROW(OK, as(MAINTAINER), t.facts.narrows = t.facts.restores = true);
+    ROW(OK, as_admin_who_unfreezes());
+    ROW(STATE, as_admin_who_unfreezes(), copy->accepted = 0);
+    ROW(OK, copy->accepted = 0);
+}
+
+/* The new owner already owns one key. */
+static void give_key_away(void)
+{
+    privately_owned();
+    t.next = add_copy()->policy;
+    t.agreed = copy->birth.consents;
+    set_policy(policy_from(team_policy));
+}
+
+TEST(a_new_owner_must_agree_and_have_room)
+{
+    rows_of(give_key_away, check_update);
+    ROW(OK, config.keys_per_owner = 2);
+    ROW(OWNER_KEYS, config.keys_per_owner = 1);
+    ROW(OK, config.keys_per_owner = 1, set_policy(t.next));
+    ROW(OWNER_CONSENT, t.agreed = 0);
 }
 
 /* ---- Creation -------------------------------------------------------------------------------- */

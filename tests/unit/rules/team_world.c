@@ -19,6 +19,7 @@ struct pl_wr output;
 struct pl_api_team_vault listed_vaults[VAULTS];
 struct pl_api_team_policy approved_policies[2];
 struct pl_priv key_of[PEOPLE];
+struct passkey passkey_of[PEOPLE];
 uint8_t spki_of[PEOPLE][32];
 struct pl_vault_keys keys_of[VAULTS];
 struct pl_vault_self self_of[VAULTS];
@@ -233,7 +234,9 @@ struct pl_span signed_text(const struct pl_priv *key, const char *typ, struct pl
     return pl_wr_span(&text);
 }
 
-struct pl_span offer_of(enum vault_name vault)
+struct pl_span offer_of(enum vault_name vault) { return offer_with(vault, PL_OFFER_HYBRID); }
+
+struct pl_span offer_with(enum vault_name vault, enum pl_offer kind)
 {
     const struct pl_env other = env_of(vault);
     struct pl_wr key = row_buffer(), offer = row_buffer();
@@ -241,7 +244,7 @@ struct pl_span offer_of(enum vault_name vault)
     SET(peer_line.key, begin_generations(vault, 1)->claim.key);
     SET(evidence.pleiad.vault_id, ID_OF(vault));
     CHECK_OK(pl_generation_claim(&evidence.pleiad.generation, &offered, &other, EARLIEST));
-    CHECK_OK(pl_import_key_of(&key, &other, PL_OFFER_HYBRID, offered));
+    CHECK_OK(pl_import_key_of(&key, &other, kind, offered));
     const struct pl_api_import_offer m = {PL_ARR(ID_OF(vault)), pl_wr_span(&key),
                                           key_list_of(vault)};
     CHECK_OK(pl_api_write_import_offer(&offer, &m));
@@ -335,7 +338,8 @@ struct obeyed *suspend(enum person who)
 static const char roster_text[] =
     "{'proofs':[],'roster':{'typ':'pleiad-roster-1','name':'t','serial':1,'new_basis':true,"
     "'date':'2026-01-01T00:00:00Z','previous':[],'quorum':2,'replicas':3,'successors':[],"
-    "'policies':[{'name':'pleiad.annex','sha256':'" DIGEST("22") "'}],'vaults':[],'passkeys':[],"
+    "'policies':[{'name':'pleiad.annex','sha256':'" DIGEST("22") "'}],'vaults':[],"
+    "'passkeys':[{'member':'admin',@,{'member':'user',@],"
     "'vault_profiles':[{" PROGRAM("ab") ",'config_root':['" DIGEST("cc") "']}],"
     "'groups':[{'name':'pleiad.maintainers','members':['maintainer']}],'members':["
     "{'name':'admin','role':'admin','key':'$'},{'name':'other','role':'admin','key':'$'},"
@@ -358,6 +362,11 @@ static void load_team(void)
         pl_b64u(encoded, spki);
         if (who < OUTSIDER)
             text = edited(text, "$", encoded);
+        struct passkey *passkey = &passkey_of[who];
+        CHECK_OK(passkey_make(w.c, passkey, PL_SIG_ED25519, "console.invalid", UINT64_C(10) * who));
+        if (who == ADMIN || who == USER) /* the fields after a principal's kind */
+            text =
+                edited(text, "@", strchr(passkey_principal(passkey, "'" CONSOLE "'", ""), ',') + 1);
     }
     need_loaded(pl_roster_load(&loaded_roster, w.c, with_quotes(text), &why), &why);
     for (unsigned i = 0; i < VAULTS; i++)

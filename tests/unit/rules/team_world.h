@@ -13,6 +13,7 @@
 #ifndef PL_TESTS_TEAM_WORLD_H
 #define PL_TESTS_TEAM_WORLD_H
 
+#include "fixture/authenticator.h"
 #include "unit/vault_world.h"
 #include "vault/holds/holds.h"
 #include "vault/internal.h"
@@ -45,6 +46,12 @@ bool row_answer(void);
 /* Alters the last byte, so that a comparison which is too short fails the row too. */
 #define ALTER(array) ((array)[sizeof(array) - 1] ^= 1)
 
+/* Defines a function that the linker's option --wrap puts in place of the product's. */
+#define STAND_IN(type, name, result, ...)                                                          \
+    type __wrap_##name(__VA_ARGS__);                                                               \
+    type __wrap_##name(__VA_ARGS__) { return result; }
+#define UNUSED __attribute__((unused))
+
 /* ---- The state at the start of a row --------------------------------------------------------- */
 
 /* The time is known to lie between EARLIEST and LATEST. */
@@ -69,6 +76,8 @@ extern struct pl_api_team_vault listed_vaults[VAULTS];
 extern struct pl_api_team_policy approved_policies[2];
 
 extern struct pl_priv key_of[PEOPLE];
+#define CONSOLE "https://console.invalid"
+extern struct passkey passkey_of[PEOPLE]; /* the roster lists ADMIN's and USER's for CONSOLE */
 extern uint8_t spki_of[PEOPLE][32];
 extern struct pl_vault_keys keys_of[VAULTS];
 extern struct pl_vault_self self_of[VAULTS];
@@ -123,6 +132,7 @@ struct pl_span key_list_of(enum vault_name vault);
 struct pl_span signed_text(const struct pl_priv *key, const char *typ, struct pl_span statement);
 /* An import_offer of a vault's first generation, to which it sets `evidence` and `peer_line`. */
 struct pl_span offer_of(enum vault_name vault);
+struct pl_span offer_with(enum vault_name vault, enum pl_offer kind);
 
 /* ADMIN's hold, dated an hour ago. It names USER, `copy` or the policy's build, and asks for the
  * minimum version 3 or for narrower_policy(). */

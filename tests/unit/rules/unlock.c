@@ -1,4 +1,5 @@
 /* Who gets a part of a vault's root; see docs/review/protocols/unlock.md. */
+#include "attest/ratls.h"
 #include "vault/backup/unlock.h"
 
 #include "team_world.h"
@@ -25,9 +26,11 @@ TEST(only_an_accepted_generation_of_a_listed_vault_gets_a_part)
     ROW(TRANSFER_PROFILE, ALTER(evidence.pleiad.config_root));
     ROW(GENERATION_STALE, ALTER(roster->basis));
     ROW(GENERATION_AWAITED, peer_line.verified = false);
+    if (pl_has_post_quantum(w.c))
+        ROW(TRANSFER_DOWNGRADE, offer = offer_with(SELF, PL_OFFER_X25519));
 }
 
-static void ask_for_part(void)
+static void deal_parts(bool for_machine)
 {
     struct pl_wr text = row_buffer();
     uint8_t machine[32];
@@ -40,7 +43,7 @@ static void ask_for_part(void)
                                          .key_list = key_list_of(PEER),
                                          .roster = roster,
                                          .config_root = config.root,
-                                         .machine = machine,
+                                         .machine = for_machine ? machine : NULL,
                                          .peer = &holder,
                                          .peers = 1,
                                          .key = spki_of[ADMIN],
@@ -52,6 +55,7 @@ static void ask_for_part(void)
     request.key = one_time.x25519_public;
 }
 
+static void ask_for_part(void) { deal_parts(true); }
 static pl_err release(void) { return pl_peer_release(&output, &env, roster, &request); }
 
 TEST(a_peer_opens_only_a_listed_vault_on_its_machine_with_an_accepted_build)
@@ -69,6 +73,67 @@ TEST(a_peer_opens_only_a_listed_vault_on_its_machine_with_an_accepted_build)
     ROW(UNLOCK_HOLDER, env = env_of(THIRD));
     ROW(GENERATION_ORIGIN, peer_line.known = false);
     ROW(UNLOCK_PART, ALTER(request.parts.m.salt));
+}
+
+static pl_err evidence_result;
+static enum person key_signer;
+static const char *key_typ;
+
+/* A certificate here is only its public key, and proves `request.claims`. */
+/* clang-format off */
+STAND_IN(pl_err, pl_ratls_parse, (CHECK(mode == PL_RATLS_CHANNEL), out->spki = der, PL_OK),
+         UNUSED struct pl_crypto *c, struct pl_ratls *out, struct pl_span der, enum pl_ratls_mode mode)
+STAND_IN(pl_err, pl_ratls_verify, (*out = request.claims, evidence_result),
+         UNUSED const struct pl_verifier *by, struct pl_claims *out, UNUSED const struct pl_ratls *cert)
+/* clang-format on */
+
+static void start_locked(void)
+{
+    ask_for_part();
+    request.claims.pleiad.epoch = 0;
+    evidence_result = PL_OK;
+    key_signer = APP;
+    key_typ = PL_UNLOCK_KEY_TYP;
+}
+
+static void shows_parts_without_machine(void)
+{
+    const struct pl_claims locked = request.claims;
+    deal_parts(false);
+    request.claims = locked;
+}
+
+static pl_err read_request(void)
+{
+    struct pl_unlock_request *read = row_memory(sizeof(*read));
+    struct pl_wr key = row_buffer();
+    uint8_t spki[PL_SPKI_MAX];
+    struct pl_pub certified;
+    CHECK_OK(pl_priv_public(w.c, &certified, &key_of[APP]));
+    CHECK_OK(pl_api_write_unlock_key(&key, &(struct pl_api_unlock_key){.public_key = {9}}));
+    const struct pl_api_unlock_request m = {
+        .certificate = pl_span(spki, pl_pub_to_spki(spki, &certified)),
+        .key = signed_text(&key_of[key_signer], key_typ, pl_wr_span(&key)),
+        .parts = request.parts.text};
+    CHECK_OK(pl_api_write_unlock_request(&output, &m));
+    const pl_err e =
+        pl_unlock_request_read(read, &(struct pl_verifier){.crypto = w.c}, pl_wr_span(&output));
+    pl_parts_free(&read->parts);
+    return e;
+}
+
+TEST(a_request_binds_its_key_and_its_parts_to_a_locked_vaults_evidence)
+{
+    rows_of(start_locked, read_request);
+    ROW(OK, UNCHANGED);
+    ROW(UNTRUSTED_ROOT, evidence_result = PL_FAIL(UNTRUSTED_ROOT));
+    ROW(UNLOCK_REQUEST, key_signer = OUTSIDER);
+    ROW(UNLOCK_REQUEST, key_typ = PL_DRILL_TYP);
+    ROW(UNLOCK_REQUEST, shows_parts_without_machine());
+    ROW(UNLOCK_REQUEST, request.claims.has_pleiad = false);
+    ROW(UNLOCK_REQUEST, request.claims.pleiad.epoch = 1);
+    ROW(UNLOCK_REQUEST, ALTER(request.claims.pleiad.vault_id));
+    ROW(UNLOCK_REQUEST, ALTER(request.claims.pleiad.config_root));
 }
 
 static pl_err load_signed_by(enum vault_name signer)
