@@ -336,6 +336,24 @@ TEST(a_restored_key_replaces_only_an_untouched_copy_from_the_same_backup)
     NO(copy->version = 2);
 }
 
+static pl_err restore_another_key(void)
+{
+    struct returning item = {.kind = ITEM_KEY, .change = pl_change_returning(copy, env.now)};
+    bool more;
+    ALTER(item.change.handle);
+    item.change.sealed = PL_LIT(DIGEST("s"));
+    item.fresh = pl_record_new(&item.change, copy->policy, 0);
+    return pl_restore_commit(&more, &(struct pl_restoring){.item = &item}, v, &w.log, env.now);
+}
+
+TEST(a_restore_fails_rather_than_leave_out_a_key_for_lack_of_room)
+{
+    rows_of(restore_copy, restore_another_key);
+    ROW(OK, config.keys_max = 2);
+    CHECK(v->records.n == 2);
+    ROW(VAULT_FULL, config.keys_max = 1);
+}
+
 static bool takes_restored_secret(uint64_t round)
 {
     const struct cell c = {.address = {1},

@@ -190,6 +190,10 @@ TEST(a_helper_needs_every_holders_current_offer_for_the_same_terms)
     ROW(CEREMONY_CLOSED, env.now.latest_s = EARLIEST - 601, never_had_share(THIRD));
     GIVEN(run.cards = stored, claims_of[PEER].pleiad.generation.number = 0);
     CHECK_ERR(pl_share_offer_write(&output, &t, &env), GENERATION_STALE);
+    GIVEN(run.cards = stored, offered_keys[PEER] = offer_with(PEER, PL_OFFER_X25519));
+    CHECK_OK(pl_share_offer_write(&output, &t, &env));
+    config.post_quantum = true;
+    CHECK_ERR(pl_share_offer_write(&output, &t, &env), HYBRID_REQUIRED);
 }
 
 /* The turn becomes the creation at FOURTH, under the policy that the helpers have salted. */
