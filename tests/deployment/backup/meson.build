@@ -59,10 +59,11 @@ foreach name : ['team_list_read', 'chains_agree', 'parts_load', 'page_load', 'ro
 endforeach
 test('backup_rules', executable('test_backup_rules', 'shelf.c', 'test_fetching.c', 'test_instance.c', 'test_ledger.c',
   'test_losses.c', 'test_reading.c', 'test_restoring.c', 'test_retention.c', 'test_review.c', 'test_review_disks.c',
-  'test_review_entries.c', 'test_review_holds.c', 'test_review_unrecorded.c', 'test_taking.c',
+  'test_review_entries.c', 'test_review_holds.c', 'test_review_unrecorded.c', 'test_secrets.c', 'test_taking.c',
   kwargs: rows_program, link_args: shelf_wraps), protocol: 'tap', timeout: 120)
 # These files include sources of `pleiad`, and take the rest of it from an archive.
 pleiad_archive = static_library('pleiad_objects', objects: pleiad.extract_all_objects(recursive: false))
 test('restore_rules', executable('test_restore_rules', 'test_confirming.c', 'test_leading.c',
+  'test_participating.c', '../maintain/test_names.c', '../requests/test_choices.c',
   c_args: rows_program['c_args'], include_directories: test_inc, dependencies: tool_deps,
   link_with: [lib_test, pleiad_archive] + core_libs, link_args: '-Wl,--wrap=main'), suite: 'plain', protocol: 'tap')

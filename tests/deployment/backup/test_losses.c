@@ -1,7 +1,14 @@
 /* What the report of a restore calls lost, and which backup brings a lost item back. */
 #include "shelf.h"
 #include "client/backup/restore_report.h"
+#include "private/cleanup.h"
 
+static struct pl_health signers_inventory;
+
+static void leave_inventory(struct pl_health **unowned) { (void)unowned; }
+
+#define pl_inventory_take(out, ...) (*(out) = &signers_inventory, PL_OK)
+#define pl_health_cleanup leave_inventory
 /* The key has the versions up to 3, and can derive those up to 5. */
 #define pl_entry_reach(e) ((struct pl_reach){.held = 3, .derivable = 5})
 #include "client/backup/lost_items.c"     // NOLINT(bugprone-suspicious-include)
@@ -111,4 +118,12 @@ TEST(the_only_restore_goes_to_a_backup_with_the_lost_items)
     TAKES('b', {.no_ledger = true}, {BOTH});
     TAKES('b', {0}, {.no_ledger = true});
     TAKES('-', {0}, {0});
+}
+
+TEST(a_signer_who_cannot_read_the_records_does_not_vouch_for_the_report)
+{
+    struct pl_wr lines = {0};
+    CHECK_OK(add_own_losses(&lines, &shelf.hsm, &(struct pl_api_loss_report){0}));
+    signers_inventory.summary.records_unread = true;
+    CHECK_ERR(add_own_losses(&lines, &shelf.hsm, &(struct pl_api_loss_report){0}), RECORD_FEW);
 }

@@ -1,5 +1,6 @@
 /* Which backups verify, which is the newest, and which one a restore chooses. */
 #include "shelf.h"
+#include "client/backup/file.c" // NOLINT(bugprone-suspicious-include)
 
 static const struct pl_backup_order all = {.size = sizeof(all), .folder = "backups"};
 
@@ -176,4 +177,23 @@ TEST(a_restore_is_due_while_a_third_of_the_vaults_lack_theirs)
     shelf_confirm('b', 4);
     shelf_await_restore(&shelf.roster);
     CHECK(pl_restore_is_due(&shelf.team));
+}
+
+static pl_err read_line_of(size_t bytes)
+{
+    static char text[LINE_BYTES + 8], buffer[LINE_BYTES + 1];
+    memset(text, 'x', bytes);
+    text[bytes] = '\r';
+    text[bytes + 1] = '\n';
+    struct pl_backup_reader r = {.file = fmemopen(text, bytes + 2, "r"), .buffer = buffer};
+    PL_ASSERT(r.file);
+    const pl_err e = read_line(&r);
+    CHECK(fclose(r.file) == 0 && (e != PL_OK || r.line.n == bytes));
+    return e;
+}
+
+TEST(the_longest_page_is_read_and_an_overlong_line_is_not_split)
+{
+    CHECK_OK(read_line_of(PL_PAGE_BYTES));
+    CHECK_ERR(read_line_of(PL_PAGE_BYTES + 5), BACKUP_DAMAGED);
 }

@@ -2,6 +2,7 @@
 #include "shelf.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/custody.h"
+#include "client/custody/owners_repair.h"
 #include "client/records/sync/internal.h"
 #include "client/shares/tracking.h"
 
@@ -72,6 +73,25 @@ static struct pl_bundled *saved_file(void)
     return &file;
 }
 
+static struct pl_api_wanted distrusted;
+static uint64_t owners_survivors;
+
+static pl_err repair_grants(struct pl_owners_repair *order)
+{
+    CHECK(order->only_grants);
+    owners_survivors = order->survivors;
+    return PL_FAIL(NET_DEADLINE);
+}
+
+/* The claim of the record is in `given`, until it is distrusted. */
+static bool read_claim(struct pl_bundled_wanted *out)
+{
+    out->m.min_version = given.wanted_minimum;
+    out->m.has_policy = given.wanted_policy != 0;
+    out->m.policy[31] = given.wanted_policy;
+    return true;
+}
+
 #define pl_custody_open       open_described
 #define pl_custody_close      leave_open
 #define pl_custody_survey(c)  PL_OK
@@ -91,7 +111,10 @@ static struct pl_bundled *saved_file(void)
 #define pl_tracking_record(...) PL_OK
 #define pl_tracking_end(...) PL_OK
 #define pl_bundle_parse(...) PL_OK
-#define pl_bundle_wanted(out, bundle) ((out)->m.min_version = given.wanted_minimum, true)
+#define pl_bundle_wanted(out, bundle) read_claim(out)
+#define pl_bundle_distrust(...) (given = (struct later){0}, PL_OK)
+#define pl_bundle_put_wanted(b, c, m) (distrusted = (m), PL_OK)
+#define pl_owners_repair(order, h, e) repair_grants(order)
 #include "client/backup/review.c" // NOLINT(bugprone-suspicious-include)
 
 enum outcome { SERVES, STAYS_FROZEN = 2, UNCHECKED = 9 };
@@ -269,4 +292,68 @@ TEST(a_confirmation_needs_the_holds_in_every_restored_vault)
         CHECK((pl_review_delivery(&h, &PL_REVIEW_ORDER(.vault = vault, .vaults = 2)) == PL_OK) ==
               (lacking == 2));
     }
+}
+
+TEST(a_restriction_in_a_confirmed_vault_outlasts_a_repeated_confirmation)
+{
+    struct pl_copy other = COPY(11, .state = PL_COPY_FROZEN);
+    const struct pl_copy restored = COPY(12, .state = PL_COPY_FROZEN);
+    const struct pl_custody c = {.plan = {.copy = &other, .n = 1}};
+    struct review r = {.run.hsm = &shelf.hsm};
+    SHELF({0});
+    shelf_confirm('a', 1);
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "surviving"));
+    r.is_signed = true;
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "already confirmed"));
+    other.vault_id[0] = 3;
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "surviving"));
+}
+
+/* The backup's record says that vault 4 has missed this change. Returns the number of freezes. */
+static unsigned delivered(const char *state, struct later facts)
+{
+    uint8_t text[1024];
+    struct pl_bundled file = {.bytes = pl_wr_fixed(text, sizeof(text))};
+    const struct pl_span due = pl_span(ID(4), PL_ID_BYTES);
+    given = facts;
+    frozen = 0;
+    pl_wr_str(&file.bytes, "{\"wanted\":");
+    CHECK_OK(pl_api_write_wanted(
+        &file.bytes,
+        &(struct pl_api_wanted){.has_state = true, .state = state, .state_due = {&due, 1}}));
+    pl_wr_str(&file.bytes, "}");
+    CHECK_OK(deliver_freeze(&(struct review){.lock = PTHREAD_MUTEX_INITIALIZER}, "key", &file));
+    return frozen;
+}
+
+TEST(a_survivor_gets_the_freeze_that_it_has_missed)
+{
+    CHECK(delivered("freeze", (struct later){0}) == 1);
+    CHECK(delivered("delete", (struct later){0}) == 1);
+    CHECK(delivered("unfreeze", (struct later){0}) == 0);
+    CHECK(delivered("freeze", (struct later){.wanted = PL_HSM_UNFREEZE}) == 0);
+    CHECK(delivered("freeze", (struct later){.survivor = PL_COPY_DELETED}) == 0);
+}
+
+TEST(a_creators_saved_record_keeps_only_its_policy)
+{
+    given = (struct later){.wanted_policy = 2, .wanted_minimum = 9};
+    CHECK_OK(distrust_backup(NULL, NULL));
+    CHECK(distrusted.has_policy && distrusted.policy[31] == 2 && !distrusted.min_version);
+}
+
+TEST(the_grants_of_data_owners_are_compared_with_each_survivor)
+{
+    static struct pl_health_vault survivor = {.place.vault_id = {3}},
+                                  successor = {.place.vault_id = {11}};
+    struct pl_health_entry ordinary = {0}, owned = {.cohort = (void *)&ordinary};
+    struct pl_health h = {.summary.members = 3,
+                          .vault = {&survivor, &successor, &survivor},
+                          .entry = (struct pl_health_entry *[]){&owned, &ordinary, &owned},
+                          .entries = 3};
+    struct review r = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                       .inventory = &h,
+                       .order = {.vault = &(struct pl_restored){.vault_id = {11}}, .vaults = 1}};
+    review_owners(&r);
+    CHECK(owners_survivors == 0x5 && r.failed == 2);
 }

@@ -1,6 +1,41 @@
 /* When a restriction in an administrator's folder keeps a disk's restored shares frozen. */
 #include "shelf.h"
+#include "client/backup/position.h"
+#include "client/backup/restore_report.h"
+#include "client/backup/unrecorded.h"
+#include "client/custody/custody.h"
+
+/* Vault 3 has survived, and the vaults 11 and 12 have restored frozen shares. */
+static struct disk {
+    struct pl_api_wanted wanted;
+    bool in_backup, last_is_silent, last_is_hidden;
+    unsigned frozen;
+} disk;
+
+static pl_err open_disk(struct pl_custody *c)
+{
+    static struct pl_copy copy[3];
+    static struct pl_location location[3];
+    for (uint8_t i = 0; i < 3; i++)
+        copy[i] = (struct pl_copy){.vault_id = {i ? 10 + i : 3}, .state = PL_COPY_FROZEN};
+    if (disk.last_is_silent || disk.last_is_hidden)
+        copy[2].state = disk.last_is_silent ? PL_COPY_UNKNOWN : PL_COPY_HIDDEN;
+    location[2].seen.error = PL_FAIL(NET_DEADLINE);
+    *c = (struct pl_custody){.location = location, .plan = {.copy = copy, .n = 3}};
+    return PL_OK;
+}
+
+static void leave_open(void *unowned) { (void)unowned; }
+
+#define pl_file_read(...) PL_OK
+#define pl_custody_open(c, ...) open_disk(c)
+#define pl_custody_close leave_open
+#define pl_custody_survey(c) PL_OK
+#define pl_wanted_read(out, ...) ((out)->m = disk.wanted, PL_OK)
+#define pl_position_is_saved(...) disk.in_backup
+#define pl_review_freeze(...) (disk.frozen++, PL_OK)
 #include "client/backup/restore_folder.c" // NOLINT(bugprone-suspicious-include)
+#undef pl_position_is_saved
 
 static bool stays_frozen(enum pl_hsm_change state, uint8_t policy, uint64_t min_version)
 {
@@ -61,4 +96,33 @@ TEST(a_restriction_is_outdated_only_if_the_logs_show_it)
     CHECK(!OUTDATED(.size = {1, 1}));
     CHECK(OUTDATED(.size = {1, 1}, .survivors = 2));
     CHECK(!OUTDATED(.size = {1, 0, 1, 1}, .survivors = 2));
+}
+
+static void check_report(void *arg, const char *key, const char *text, pl_err e)
+{
+    (void)arg, (void)key, (void)text;
+    CHECK(!e && disk.frozen);
+}
+
+static pl_err review_disk(struct disk facts)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    disk = facts;
+    return review_file(NULL, &PL_REVIEW_ORDER(.vault = vault, .vaults = 2, .report = check_report),
+                       "disk.key", "disk");
+}
+#define FREEZES(n, ...) CHECK(review_disk((struct disk){__VA_ARGS__}) == PL_OK && disk.frozen == (n))
+
+TEST(a_disk_stays_frozen_unless_the_backup_has_the_finished_change)
+{
+    const struct pl_span due = pl_span(ID(1), PL_ID_BYTES);
+    FREEZES(0, .wanted.state = "unfreeze");
+    FREEZES(2, .wanted.state = "freeze");
+    FREEZES(2, .wanted.state = "freeze", .last_is_hidden = true);
+    FREEZES(0, .wanted.state = "freeze", .in_backup = true);
+    FREEZES(2, {.state = "freeze", .state_due = {&due, 1}}, .in_backup = true);
+    FREEZES(2, {.state = "freeze", .versions_due = {&due, 1}}, .in_backup = true);
+    FREEZES(2, {.state = "freeze", .has_change = true}, .in_backup = true);
+    CHECK_ERR(review_disk((struct disk){.wanted.state = "freeze", .last_is_silent = true}),
+              NET_DEADLINE);
 }

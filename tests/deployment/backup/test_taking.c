@@ -168,3 +168,16 @@ TEST(a_backup_goes_neither_into_a_backup_nor_into_a_folder_that_is_in_use)
     CHECK_ERR(pl_backup_take(&shelf.hsm, &PL_BACKUP_ORDER(.folder = "backups")), FILE_EXISTS);
     CHECK(pl_file_there("backups" PL_UNFINISHED));
 }
+
+/* The manifest has room for four files besides those of trust. */
+TEST(a_backup_omits_no_file_of_trust_silently)
+{
+    static struct taking t = {.d.path = "backups", .manifest.files.n = 256 + 3};
+    char long_path[257] = "";
+    SHELF({0});
+    t.d.crypto = shelf.team.app->crypto;
+    memset(long_path, '/', sizeof(long_path) - 1);
+    CHECK_ERR(add_file(&t, long_path, PL_LIT("root")), LIST_LONG);
+    CHECK_OK(add_file(&t, "/last.pem", PL_LIT("root")));
+    CHECK_ERR(add_file(&t, "/further.pem", PL_LIT("root")), LIST_LONG);
+}

@@ -8,5 +8,5 @@ foreach name, suites : {'recover': [], 'appoint': [], 'guards': [], 'changes': [
 endforeach
 test('custodians_signatures', simulated, args: files('signatures.py'), env: custody_env, suite: ['e2e'],
   depends: custodian_programs + [pleiad_console], protocol: 'tap', timeout: 600)
-test('custodians_rules', executable('test_custodians_rules', 'test_keys.c', 'test_recovery.c', kwargs: rows_program),
-  protocol: 'tap', timeout: 120)
+test('custodians_rules', executable('test_custodians_rules', 'test_keys.c', 'test_recovery.c', 'test_status.c',
+  kwargs: rows_program), protocol: 'tap', timeout: 120)

@@ -29,3 +29,6 @@ foreach name : ['suspension', 'maintainer', 'removal', 'enrolment']
   test('refusals_' + name, simulated, args: [files('refusals.py'), name], env: reference_env,
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+test('request_rules', executable('test_request_rules', 'test_folders.c', 'test_gifts.c', 'test_grants.c',
+  'test_items.c', 'test_peers.c', c_args: test_args + ['-Wno-unused', '-Wno-unused-parameter'],
+  include_directories: test_inc, dependencies: client_sim_dep, link_with: [lib_test] + core_libs), protocol: 'tap')

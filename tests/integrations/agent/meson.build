@@ -60,3 +60,7 @@ foreach name : ['client_rights', 'delays']
   test('agent_' + name, simulated, args: files(name + '.py'), env: reference_env + {'LATER': agent_later.full_path()},
     suite: ['e2e', 'plain'], depends: reference_programs + [agent_later], protocol: 'tap', timeout: 600)
 endforeach
+# These files include sources that the doubles of agent_decisions replace.
+test('agent_upkeep', executable('test_agent_upkeep', 'upkeep/listing.c', 'upkeep/migration.c', 'upkeep/reloads.c',
+  'upkeep/waiting.c', c_args: test_args + ['-Wno-unused', '-Wno-unused-parameter'], include_directories: test_inc,
+  link_with: [lib_test] + core_libs, dependencies: agent_dep), protocol: 'tap')

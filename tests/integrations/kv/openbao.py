@@ -127,9 +127,13 @@ class Double(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def move(agent, port, *more):
-    done = run(PLEIAD, 'move', '--from', f'http://127.0.0.1:{port}', '--socket-dir', agent.dir, '--token-file',
+def run_move(agent, port, *more):
+    return run(PLEIAD, 'move', '--from', f'http://127.0.0.1:{port}', '--socket-dir', agent.dir, '--token-file',
                write('token', 'unused'), '--json', *more)
+
+
+def move(agent, port, *more):
+    done = run_move(agent, port, *more)
     found = {word: {} for word in ('same', 'moved', 'differs', 'left', 'note')}
     for item in json.loads(done.stdout)['items']:
         found.setdefault(item['outcome'], {})[item['path']] = item.get('reason')
@@ -193,6 +197,21 @@ def differing_secrets(agent, port):
        == {'history/db', 'history/config'} and agent.http('GET', '/v1/history/data/db')[0] == 404)
 
 
+def separate_mounts(team, port):
+    agent = team.agent('agent1', '--kv-v1', 'renamed', '--mount', 'one=same-', '--mount', 'two=same-',
+                       '--mount', 'own=own-')
+    for words, *more in (('takes one of', 'flat=sys'), ('no mount', 'fla=renamed'), ('both', 'flat=kv'),
+                         ('twice', 'flat=a', '--rename', 'flat/=b')):
+        done = run_move(agent, port, '--rename', *more)
+        ok(f'--rename {more[0]} is refused', done.returncode == 2 and words in done.stderr, done.stderr)
+    found = move(agent, port, '--yes', '--rename', 'transit=two', 'transit')
+    ok('no key moves to a mount that shares its prefix', not found['moved']
+       and 'the same keys' in found['left']['transit/'], found)
+    found = move(agent, port, '--yes', '--rename', 'transit=own', '--rename', 'flat=renamed', 'transit', 'flat')
+    ok('keys and secrets move to their renamed mounts', [agent.http('GET', '/v1/' + path)[0] for path in (
+        'own/keys/mac', 'renamed/db', 'two/keys/mac')] == [200, 200, 404], found)
+
+
 def test():
     server = http.server.HTTPServer(('127.0.0.1', 0), Double)
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -249,6 +268,7 @@ def test():
     for check in differing_keys, deleted_versions, differing_secrets:
         check(agent, port)
     ok('the agent ends cleanly', agent.stop())
+    separate_mounts(team, port)
 
 
 play(test, end)

@@ -10,6 +10,11 @@ foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain'], 'pr
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, pkcs11_api], suite: ['e2e'] + suites,
     protocol: 'tap', timeout: 240)
 endforeach
+# It includes a source of the module, and takes the rest from an archive.
+pkcs11_archive = static_library('pkcs11_objects', objects: pkcs11_module.extract_all_objects(recursive: false))
+test('pkcs11_derive', executable('test_pkcs11_derive', 'test_derive.c', include_directories: test_inc,
+  c_args: test_args, link_with: [lib_test, pkcs11_archive, lib_key, lib_base],
+  dependencies: [pkcs11_header, openssl, threads]), protocol: 'tap')
 test('pkcs11_threshold', simulated, args: files('threshold.py'),
   env: reference_env + {'MODULE': pkcs11_module.full_path()}, depends: reference_programs + [pkcs11_module],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)

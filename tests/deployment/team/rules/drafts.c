@@ -179,3 +179,29 @@ TEST(a_withdrawal_ends_every_version_and_no_earlier_request_undoes_it)
     MUST(pl_team_redraft(&again, &world.team, &withdrawal, 1));
     CHECK(again && again->content->roster.next->approved.n == 0);
 }
+
+/* ---- Limits ---------------------------------------------------------------------------------- */
+
+TEST(an_application_has_at_most_32_builds_and_a_request_readmits_at_most_32)
+{
+    world_start(NULL, SPEC(.annex = "'applications':{'mail':{'v1':" BUILD("01") "}}"));
+    for (uint8_t n = 1; n <= 33; n++) {
+        const enum pl_code expected = n <= 32 ? PL_E_OK : PL_E_TEAM_CHANGE;
+        const uint8_t digest[32] = {[31] = n};
+        const char *measured = TEXT("'measurements':{'mrenclave':['%s']}", hex_of(digest));
+        MUST(promote("shop", TEXT("v%d", n), object_with(TERMS("01"), measured)));
+        CHECK(pl_err_code(pl_team_drop_retired(&world.team, world.team.holds)) == expected);
+        CHECK(pl_err_code(pl_team_readmit(&world.team, "shop", digest)) == expected);
+    }
+}
+
+TEST(a_team_has_at_most_16_administrators)
+{
+    struct pl_roster *roster;
+    const char *people = "";
+    world_reset();
+    for (int key = 'a'; key < 'a' + 13; key++)
+        people = TEXT("%s %c=a%c", people, key, key);
+    CHECK_OK(try_roster(&roster, NULL, SPEC(.people = people)));
+    CHECK_ERR(try_roster(&roster, NULL, SPEC(.people = TEXT("%s eve=a5", people))), ROSTER_FORM);
+}

@@ -1,57 +1,10 @@
-/* When a hold has succeeded, which holds the next roster ends, and what its signers are told. */
+/* Which vaults have a hold, which holds the next roster ends, and what its signers are told. */
 #include "private/cleanup.h"
 #include "private/roster_warnings.h"
 
 #include "team_world.h"
 
 #define FLOOR "'holds':{'floor':5}"
-
-static struct pl_hsm *hsm_of(char key)
-{
-    struct pl_hsm *hsm = world_alloc(sizeof(*hsm));
-    hsm->app = world.team.app;
-    hsm->anchor = world.team.anchor;
-    memcpy(hsm->app->spki_sha256, credential_sha256(key), sizeof(hsm->app->spki_sha256));
-    return hsm;
-}
-
-TEST(a_hold_needs_a_majority_and_as_many_receipts_as_any_vault_asks_for)
-{
-    const struct {
-        const char *name;
-        enum pl_code code;
-        struct behaviour vaults;
-    } rows[] = {
-        {"all four", .vaults.enough = 4},
-        {"three of four", .vaults.silent = 0x8},
-        {"two of four", PL_E_HOLD_FEW, .vaults.silent = 0xc},
-        {"three, of which one asks for four", PL_E_HOLD_FEW, .vaults = {0x8, .enough = 4}},
-        {"one vault asks for too many", .vaults.enough = 5},
-        {"two have no witnesses", PL_E_HOLD_FEW,
-         .vaults = {0xc, .refusal = PL_FAIL(WITNESSES_AWAY)}},
-        {"two are full", PL_E_HOLD_LIMIT, .vaults = {0xc, .refusal = PL_FAIL(HOLD_LIMIT)}},
-    };
-    for (EACH_ROW(row, rows)) {
-        char away[9];
-        world_start("1:all", SPEC(0));
-        world.vaults = row->vaults;
-        CHECK_CODE(row, pl_hold_send(away, hsm_of('1'), world.hold[0]));
-        CHECK_ROW(row, !*away == !row->vaults.silent);
-    }
-}
-
-TEST(only_administrators_sign_holds_and_never_on_each_other_or_a_maintainer)
-{
-    static const char *const names[] = {"ben", "bot", "admins", "nobody"};
-    world_start(NULL, SPEC(0));
-    for (EACH_ROW(name, names)) {
-        CHECK_ERR(pl_hsm_check_suspension(hsm_of('1'), *name), TEAM_CHANGE);
-    }
-    for (const char *key = "4567"; *key; key++) {
-        CHECK_ERR(pl_hsm_check_suspension(hsm_of(*key), "dev"), TEAM_ROLE);
-        CHECK_ERR(pl_hsm_retire_build(hsm_of(*key), "shop", "v1", world.now->team), TEAM_ROLE);
-    }
-}
 
 TEST(a_vault_that_lacks_a_hold_does_not_count_as_having_it)
 {

@@ -1,4 +1,5 @@
 /* Who signs a request and when, and which newcomers' replies are refused. */
+#include "client/records/kinds/followers.h"
 #include "private/founding.h"
 #include "private/roster_warnings.h"
 
@@ -161,5 +162,35 @@ TEST(a_reply_takes_over_no_member)
             e = pl_reply_check(reply, &world.team, NULL);
         CHECK_ROW(row, pl_err_code(e) == (row->is_accepted ? PL_E_OK : PL_E_TEAM_CHANGE));
         pl_reply_close(reply);
+    }
+}
+
+static const char *loss_report(int omitted)
+{
+    return object_with("'typ':'pleiad-loss-report-1','date':" TODAY ",'disks':0,'items':[],"
+                       "'keys':1,'secrets':0,'serial':6,'unread':false",
+                       TEXT("'omitted':%d", omitted));
+}
+
+static struct roster_spec confirming(const char *report)
+{
+    char group[PL_POLICY_NAME + 1];
+    MUST(pl_restore_group_name(group, c, pl_span_str(report)));
+    return SPEC(.fields = TEXT("'groups':[{'name':'%s','members':[]}],"
+                               "'restored':[{'date':" TODAY ",'log_size':1,'vault_id':'%s'}]",
+                               group, hex_of(id_of_vault(0))));
+}
+
+TEST(a_confirmation_shows_the_report_of_losses_that_its_roster_names)
+{
+    struct pl_approval *request;
+    world_start(NULL, SPEC(.fields = AWAITING));
+    for (int restore = 1; restore <= 2; restore++) {
+        const struct roster_spec next = confirming(loss_report(restore));
+        CHECK_OK(try_request(&request, next, loss_report(restore)));
+        CHECK_ERR(try_request(&request, next, loss_report(0)), APPROVAL_FILE);
+        CHECK_ERR(try_request(&request, next, NULL), APPROVAL_FILE);
+        world_adopt(next);
+        CHECK_OK(try_request(&request, next, NULL));
     }
 }

@@ -10,7 +10,7 @@
 #define PEOPLE "ann=a1 ben=a2 cy=a3P dev=u4Q eve=c5 bot=m6"
 #define SITE   "console.example"
 
-enum { OWNED_MAX = 16384, PEOPLE_MAX = 16, TEXT_BYTES = 1 << 20, CY_BIT = 4 };
+enum { OWNED_MAX = 16384, PEOPLE_MAX = 20, TEXT_BYTES = 1 << 20, CY_BIT = 4 };
 
 struct world world;
 
@@ -372,8 +372,7 @@ static const char *answer_of(unsigned vault, const struct pl_round *r, size_t i)
         return exchange_with(vault, r->each[i].body);
     if (strcmp(r->path, PL_HOLDS_ROUTE) != 0)
         return "{}";
-    return strcmp(r->method, "PUT") == 0 ? TEXT("{'enough':%u}", enough_for(vault))
-                                         : list_of_holds(vault, vault, NULL);
+    return list_of_holds(vault, vault, NULL);
 }
 
 DOUBLE(pl_err, pl_round_run_as, struct pl_round *r, UNUSED struct pl_app *app,
@@ -442,6 +441,16 @@ void world_start(const char *holds, struct roster_spec spec)
     world_reset();
     sign_holds(holds, NULL);
     world_adopt(spec);
+}
+
+struct pl_hsm *hsm_of(char key)
+{
+    struct pl_hsm *hsm = world_alloc(sizeof(*hsm));
+    pthread_mutex_init(&hsm->lock, NULL);
+    hsm->app = world.team.app;
+    hsm->anchor = world.team.anchor;
+    memcpy(hsm->app->spki_sha256, credential_sha256(key), sizeof(hsm->app->spki_sha256));
+    return hsm;
 }
 
 pl_err try_request(struct pl_approval **out, struct roster_spec spec, const char *documents)

@@ -65,6 +65,8 @@ void world_reset(void);
 void world_adopt(struct roster_spec spec);
 /* Resets the world, signs these holds, and adopts the roster. */
 void world_start(const char *holds, struct roster_spec spec);
+/* Makes this key the caller, and returns a handle on the team. */
+struct pl_hsm *hsm_of(char key);
 void *world_alloc(size_t bytes); /* zeroed */
 const char *world_copy(struct pl_span text);
 #define TEXT(...) world_copy(json(__VA_ARGS__))

@@ -204,3 +204,14 @@ TEST(a_repeated_command_finds_only_a_request_for_the_same_change)
     b->item[1] = request_for(SPEC(.people = "eve=c8"));
     CHECK(pl_waiting_is_same(a, a) && !pl_waiting_is_same(a, b));
 }
+
+TEST(a_file_with_the_request_of_another_team_is_refused)
+{
+    struct pl_waiting *w;
+    world_start(NULL, SPEC(0));
+    const struct pl_span file = pl_span_of(pl_approval_bytes(request_for(SPEC(.signers = "2"))));
+    CHECK_OK(pl_waiting_open(&w, &world.team, file));
+    pl_waiting_close(w);
+    world.now->team[31] ^= 1;
+    CHECK_ERR(pl_waiting_open(&w, &world.team, file), ROSTER_TEAM);
+}
