@@ -132,7 +132,9 @@ def missed(team):
     team.does('ann', 'key', 'freeze', '--key', behind)
     replace(lost)
     done = team.at('maintainer', 'repair', '--all')
-    ok('the maintainer reports the freezes that it cannot finish', said(done).count('cannot freeze') == 2, said(done))
+    left = ' '.join(line for line in said(done).splitlines() if 'has missed `pleiad key freeze`' in line)
+    ok('the maintainer reports the freezes that it cannot finish',
+       shared in left and whole in left and behind not in left, said(done))
     has_states(team, 'it replaces a member although another has missed the freeze', shared, frozen=3, active=1)
     has_states(team, 'and so a replica', whole, frozen=2, active=1)
     has_states(team, 'a frozen member catches up with a rotation, and deals', behind, frozen=4)
