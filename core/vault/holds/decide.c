@@ -3,6 +3,7 @@
  * Holds never stop the description or the audit of a key, and never keep an administrator or a
  * maintainer from restoring copies in the team's vaults. */
 #include "vault/data_owner.h"
+#include "vault/member/ceremony.h"
 #include "vault/records/register_state.h"
 
 #include <string.h>
@@ -167,10 +168,24 @@ static bool changes_owner(const struct pl_turn *t)
            *t->transfer.owner_name;
 }
 
+/* A ceremony that is past its dealings must be able to finish. */
+static bool deals_outside_team(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    for (size_t i = 0; c->m.step <= PL_API_STEP_DEAL && i < c->terms.m.participants.n; i++) {
+        const struct pl_api_participant *p = &c->terms.m.participants.v[i];
+        if (!p->dealer && !pl_roster_vault(t->roster, p->vault_id))
+            return true;
+    }
+    return false;
+}
+
 /* Held members and shares go on dealing and helping, and copies move among the team's vaults. */
 static bool is_upkeep(const struct pl_turn *t)
 {
-    if (t->ceremony || t->rebuild)
+    if (t->ceremony)
+        return !deals_outside_team(t);
+    if (t->rebuild)
         return true;
     if (changes_owner(t))
         return false;
@@ -290,6 +305,10 @@ static bool concerns_team(const struct pl_turn *t)
 pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
 {
     const struct holds *h = &v->holds;
+    /* A hold may have arrived since the wrapped blob's own turn. */
+    const struct record *blob = t->call.has_via ? pl_vault_find(v, t->call.via) : NULL;
+    if (blob && pl_copy_is_stopped(v, blob))
+        return refuse_held(h, t, find_named(h, blob).applying);
     if ((h->n + h->ended == 0 && !stops_every_copy(h)) || !concerns_team(t))
         return PL_OK;
     PL_TRY(check_members(v, t));

@@ -152,6 +152,51 @@ TEST(a_held_copy_stays_with_the_team)
     ROW(OK, asks(PL_OP_DELETE), copy->state = PL_STATE_PREPARED);
 }
 
+static struct pl_api_participant participants[2];
+
+static void reshare_to_peer(void)
+{
+    participants[0] = (struct pl_api_participant){.dealer = 1, .member = 1};
+    participants[1] = (struct pl_api_participant){.member = 2};
+    SET(participants[0].vault_id, ID_OF(SELF));
+    SET(participants[1].vault_id, ID_OF(PEER));
+    as(ADMIN);
+    asks(PL_OP_HAND_OVER);
+    t.ceremony = row_memory(sizeof(*t.ceremony));
+    *t.ceremony =
+        (struct ceremony){.m.step = PL_API_STEP_OPEN, .terms.m.participants = {participants, 2}};
+}
+
+TEST(a_held_key_gets_no_new_member_outside_the_team)
+{
+    rows_of(reshare_to_peer, check_holds);
+    ROW(OK, miss_freeze());
+    ROW(OK, unlist(PEER));
+    ROW(REPLICA_LAGS, miss_freeze(), unlist(PEER));
+    ROW(SUSPENDED, suspend_all(), unlist(PEER));
+    ROW(REPLICA_LAGS, miss_freeze(), unlist(PEER), t.ceremony->m.step = PL_API_STEP_DEAL);
+    ROW(OK, miss_freeze(), unlist(PEER), t.ceremony->m.step = PL_API_STEP_CERTIFY);
+    ROW(OK, miss_freeze(), unlist(PEER), participants[1].dealer = 2);
+}
+
+/* `copy` stands for the blob, and the turn is about its key-encryption key. */
+static void follow_blob(void)
+{
+    t.record = add_copy();
+    t.call.has_via = true;
+    SET(t.call.via, copy->handle);
+}
+
+TEST(a_hold_stops_a_wrapped_blob_between_its_two_turns)
+{
+    rows_of(follow_blob, check_holds);
+    ROW(OK, suspend(CREATOR));
+    ROW(REPLICA_LAGS, miss_freeze());
+    ROW(OK, miss_freeze(), t.call.has_via = false);
+    ROW(OK, miss_freeze(), ALTER(t.call.via));
+    ROW(SUSPENDED, suspend_all(), t.record->birth.consents = 0);
+}
+
 TEST(a_deletion_passes_only_if_every_hold_asks_for_it)
 {
     rows_of(NULL, check_holds);

@@ -219,6 +219,13 @@ TEST(a_teams_vault_adopts_only_the_configuration_that_its_roster_names)
 }
 
 /* The creator has derived a child from a new seed, and now asks the vault to keep it. */
+/* Replaces the @ by a member of the last answer. */
+static const char *with_answer(const char *text, const char *member)
+{
+    const struct pl_span value = pl_json_member(pl_wr_span(&output), member);
+    return edited(text, "@", memcpy(row_memory(value.n + 1), value.p, value.n));
+}
+
 void redeem_ticket(void)
 {
     create_key();
@@ -227,9 +234,17 @@ void redeem_ticket(void)
     done();
     after(CREATOR, "/activate", "");
     after(CREATOR, "/derive", "{'keep':'secp256k1','path':'m/0'}");
-    const struct pl_span ticket = pl_json_member(pl_wr_span(&output), "ticket");
-    creates(edited("'ticket':@,'type':'secp256k1'", "@",
-                   memcpy(row_memory(ticket.n + 1), ticket.p, ticket.n)));
+    creates(with_answer("'ticket':@,'type':'secp256k1'", "ticket"));
+}
+
+static void store_blob(void)
+{
+    create_key();
+    done();
+    after(CREATOR, "/activate", "");
+    after(CREATOR, "/wrap", "{'data':'AAAA'}");
+    after(CREATOR, "/unwrap", with_answer("{'data':@,'keep':'wrapped_blob'}", "data"));
+    creates(with_answer("'ticket':@,'type':'wrapped_blob'", "ticket"));
 }
 
 TEST(a_ticket_ends_with_any_restriction_of_its_parent)
@@ -245,4 +260,8 @@ TEST(a_ticket_ends_with_any_restriction_of_its_parent)
     ROW(SUSPENDED, add_hold(PL_API_HOLD_EVERYTHING));
     ROW(SUSPENDED, suspend(CREATOR));
     ROW(REPLICA_LAGS, v->holds.incomplete = true);
+    rows_of(store_blob, send);
+    ROW(OK, UNCHANGED);
+    ROW(TICKET_PARENT, copy->state = PL_STATE_FROZEN);
+    ROW(TICKET_PARENT, add_hold(PL_API_HOLD_FROZEN));
 }
