@@ -50,7 +50,7 @@ rows_args = {'c_args': test_args, 'include_directories': test_inc, 'dependencies
   'link_with': [lib_test] + core_libs}
 test('client_rules', executable('test_client_rules',
   'test_connections.c', 'test_creating.c', 'test_descriptors.c', 'test_provenance.c', 'test_recovering.c',
-    'test_resharing.c', 'test_splitting.c', 'test_vault_lists.c',
+    'test_identities.c', 'test_placing.c', 'test_resharing.c', 'test_splitting.c', 'test_vault_lists.c',
   link_args: ',--wrap='.join('-Wl', 'pl_anchor_follow', 'pl_app_renew', 'pl_custody_keep_descriptor',
     'pl_custody_verify', 'pl_hsm_key_close', 'pl_hsm_key_open', 'pl_hsm_place', 'pl_hsm_refresh_start',
     'pl_keys_status', 'pl_link_hand_over', 'pl_recover', 'pl_session_match', 'pl_sync_has_pins', 'pl_update_owner',

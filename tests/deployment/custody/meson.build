@@ -32,6 +32,7 @@ test('converge_patience', simulated, args: files('patience.py'),
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 test('custody_rules', executable('test_custody_rules',
   'test_absence_rules.c', 'test_ceremony_rules.c', 'test_change_rules.c', 'test_member_rules.c', 'test_plan_rules.c',
+  'test_generation_rules.c', 'test_rotation_rules.c', 'test_transfer_rules.c', 'test_voucher_rules.c',
   link_args: ',--wrap='.join('-Wl', 'pl_custody_close', 'pl_custody_hold', 'pl_custody_open', 'pl_custody_perform',
     'pl_custody_record', 'pl_custody_settle', 'pl_custody_survey', 'pl_custody_want_policy', 'pl_hold_issue',
     'pl_policy_data_owner', 'pl_policy_text'),

@@ -31,6 +31,7 @@ foreach owner : ['team', 'sole']
 endforeach
 test('inventory_rules', executable('test_inventory_rules',
   'test_accounts.c', 'test_endings.c', 'test_secrets.c', 'test_verdicts.c', 'report.c',
+  'test_repairing.c', 'test_warnings.c',
   link_args: ',--wrap='.join('-Wl', 'pl_deleted_remove', 'pl_health_advise', 'pl_listing_find', 'pl_origin_of',
     'pl_sources_find', 'pl_sync_has_cache', 'pl_tracked_verify', 'pl_health_check_vaults', 'pl_listing_add',
     'pl_sources_read', 'pl_sources_reread', 'pl_trust_expiry'),
