@@ -1,4 +1,13 @@
 /* When a creation succeeds, with its own key or with one that another client has just created. */
+#define pl_application_check_key check_for_application
+#define pl_custody_complete complete_creation
+#define pl_file_read read_pending
+#define pl_hsm_key_load load_pending
+#define pl_remove_file remove_pending
+#define pl_store_remove remove_beside
+#define pl_store_replace set_aside
+#define pl_threshold_resume resume_members
+#define pl_tracking_record track_abandoned
 #include "client/creation/create.c" /* NOLINT(bugprone-suspicious-include) */
 #include "client/records/sync/internal.h"
 #include "tests/client/rows.h"
@@ -117,4 +126,110 @@ TEST(an_application_takes_no_key_with_a_lower_threshold_or_a_single_copy)
     ROW(begin(), existing.threshold = 0, !suits_application(2, 0));
     ROW(begin(), wanted.threshold = existing.threshold = 0, existing.replicas = 1,
         suits_application(0, 1) && !suits_application(0, 2) && !suits_application(2, 0));
+}
+
+/* ---- Interrupted creations ------------------------------------------------------------------- */
+
+/* What each step returns, and what has become of the pending descriptor. */
+static struct interruption {
+    pl_err activation, check, tracking, writing;
+    bool completed, kept, removed;
+} step;
+
+pl_err read_pending(struct pl_wr *out, const char *path, size_t max_bytes)
+{
+    (void)out, (void)path, (void)max_bytes;
+    return PL_OK;
+}
+
+pl_err load_pending(struct pl_hsm_key **out, struct pl_hsm *hsm, const void *text, size_t bytes,
+                    const char *name)
+{
+    (void)text, (void)bytes;
+    return __wrap_pl_hsm_key_open(out, hsm, name);
+}
+
+pl_err resume_members(struct pl_hsm_key *key)
+{
+    (void)key;
+    return step.activation;
+}
+
+pl_err check_for_application(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
+{
+    (void)hsm, (void)name, (void)descriptor;
+    return step.check;
+}
+
+pl_err complete_creation(struct pl_hsm *hsm, const char *path, size_t copies,
+                         enum pl_creation_stage stage, struct pl_first_replicas *first)
+{
+    (void)hsm, (void)path, (void)copies, (void)first;
+    step.completed = stage == PL_CREATION_PENDING;
+    return PL_OK;
+}
+
+pl_err track_abandoned(const struct pl_tracking *t, struct pl_span descriptor,
+                       enum pl_split_stage stage)
+{
+    (void)t, (void)descriptor;
+    CHECK(stage == PL_SPLIT_ABANDONED);
+    return step.tracking;
+}
+
+pl_err set_aside(const char *descriptor, enum pl_store_kind kind, struct pl_span contents)
+{
+    (void)descriptor, (void)contents;
+    step.kept = kind == PL_STORE_LAPSED;
+    return step.writing;
+}
+
+pl_err remove_beside(const char *descriptor, enum pl_store_kind kind)
+{
+    (void)descriptor, (void)kind;
+    return PL_OK;
+}
+
+pl_err remove_pending(const char *path)
+{
+    (void)path;
+    step.removed = true;
+    CHECK(step.kept);
+    return PL_OK;
+}
+
+static void interrupted(pl_err activation)
+{
+    begin();
+    step = (struct interruption){
+        .activation = activation, .check = PL_OK, .tracking = PL_OK, .writing = PL_OK};
+}
+
+static bool lapses(void)
+{
+    const pl_err e = pl_hsm_resume_creation(&client.hsm, "db.key", "db");
+    CHECK((e == PL_OK) == (step.completed || step.removed));
+    return step.removed;
+}
+
+static bool is_abandoned(void)
+{
+    struct pl_first_replicas first = {0};
+    (void)!abandon(&(struct reservation){.key = &existing}, &first);
+    return step.removed;
+}
+
+TEST(a_pending_key_is_given_up_only_on_a_final_refusal_and_with_its_descriptor_kept)
+{
+    ROW(interrupted(PL_OK), !lapses() && step.completed);
+    ROW(interrupted(PL_OK), step.check = PL_FAIL(DENIED), lapses() && !step.completed);
+    ROW(interrupted(PL_FAIL(DENIED)), lapses());
+    ROW(interrupted(PL_FAIL(STATE)), lapses());
+    ROW(interrupted(PL_FAIL_FOR_NOW(STATE)), !lapses() && !step.completed);
+    ROW(interrupted(PL_FAIL(NET_CONNECT)), !lapses() && !step.completed);
+    ROW(interrupted(PL_FAIL(CALL_ARGUMENT)), !lapses() && !step.completed);
+    ROW(interrupted(PL_FAIL(DENIED)), step.writing = PL_FAIL(NO_MEMORY), !lapses());
+    ROW(interrupted(PL_OK), is_abandoned());
+    ROW(interrupted(PL_OK), step.tracking = PL_FAIL(NET_CONNECT), !is_abandoned());
+    ROW(interrupted(PL_OK), step.writing = PL_FAIL(NO_MEMORY), !is_abandoned());
 }

@@ -1,4 +1,5 @@
 /* When a client takes a vault list for the current one. */
+#include "client/vault_list/chain.c"  /* NOLINT(bugprone-suspicious-include) */
 #include "client/vault_list/obtain.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/client/rows.h"
 
@@ -30,7 +31,7 @@ static void shows(size_t vault, uint64_t serial, uint8_t signer)
 }
 
 /* A sole owner's list with the serial 5, which just enough vaults confirm. */
-static void begin(void)
+static void listing(void)
 {
     const struct pl_priv owner = numbered_key(OWNER);
     client_reset();
@@ -58,19 +59,19 @@ static void expires_in(int64_t seconds)
 TEST(a_list_is_current_if_its_quorum_knows_no_newer_one)
 {
     static const uint8_t other_roster[32] = {[31] = 1};
-    ROW(begin(), confirmed() == PL_OK);
-    ROW(begin(), client.answer[3] = client.answer[0], FAILS(confirmed(), VAULT_LIST_UNCONFIRMED));
-    ROW(begin(), shows(3, 4, OWNER), confirmed() == PL_OK && !followed);
-    ROW(begin(), shows(3, 6, OWNER), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && followed == 6);
-    ROW(begin(), shows(3, 6, OWNER + 1), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && !followed);
-    ROW(begin(), AT(A | B | C, client.answer[i].error = PL_FAIL(VAULT_LIST_NONE)),
+    ROW(listing(), confirmed() == PL_OK);
+    ROW(listing(), client.answer[3] = client.answer[0], FAILS(confirmed(), VAULT_LIST_UNCONFIRMED));
+    ROW(listing(), shows(3, 4, OWNER), confirmed() == PL_OK && !followed);
+    ROW(listing(), shows(3, 6, OWNER), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && followed == 6);
+    ROW(listing(), shows(3, 6, OWNER + 1), FAILS(confirmed(), VAULT_LIST_UNCONFIRMED) && !followed);
+    ROW(listing(), AT(A | B | C, client.answer[i].error = PL_FAIL(VAULT_LIST_NONE)),
         client.anchor.team = true, FAILS(confirmed(), ROSTER_UNCONFIRMED));
-    ROW(begin(), found.terms.min_serial = 5, confirmed() == PL_OK);
-    ROW(begin(), found.terms.min_serial = 6, FAILS(confirmed(), VAULT_LIST_OLD));
-    ROW(begin(), expires_in(1), confirmed() == PL_OK);
-    ROW(begin(), expires_in(-1), FAILS(confirmed(), VAULT_LIST_OLD));
-    ROW(begin(), found.terms.roster = client.roster.sha256, confirmed() == PL_OK);
-    ROW(begin(), found.terms.roster = other_roster, FAILS(confirmed(), ROSTER_FORK));
+    ROW(listing(), found.terms.min_serial = 5, confirmed() == PL_OK);
+    ROW(listing(), found.terms.min_serial = 6, FAILS(confirmed(), VAULT_LIST_OLD));
+    ROW(listing(), expires_in(1), confirmed() == PL_OK);
+    ROW(listing(), expires_in(-1), FAILS(confirmed(), VAULT_LIST_OLD));
+    ROW(listing(), found.terms.roster = client.roster.sha256, confirmed() == PL_OK);
+    ROW(listing(), found.terms.roster = other_roster, FAILS(confirmed(), ROSTER_FORK));
 }
 
 static pl_err offer(uint64_t serial)
@@ -83,8 +84,22 @@ static pl_err offer(uint64_t serial)
 
 TEST(a_file_gives_only_a_newer_list_whose_quorum_is_of_distinct_vaults)
 {
-    ROW(begin(), ours->quorum = 4, offer(6) == PL_OK && followed == 6);
-    ROW(begin(), offer(5) == PL_OK && offer(4) == PL_OK && !followed);
-    ROW(begin(), ours->quorum = 5, FAILS(offer(6), VAULT_LIST_FORM));
-    ROW(begin(), client.listed[3] = client.listed[0], FAILS(offer(6), VAULT_LIST_FORM));
+    ROW(listing(), ours->quorum = 4, offer(6) == PL_OK && followed == 6);
+    ROW(listing(), offer(5) == PL_OK && offer(4) == PL_OK && !followed);
+    ROW(listing(), ours->quorum = 5, FAILS(offer(6), VAULT_LIST_FORM));
+    ROW(listing(), client.listed[3] = client.listed[0], FAILS(offer(6), VAULT_LIST_FORM));
+}
+
+TEST(a_roster_needs_confirmations_from_half_of_its_vaults_rounded_up)
+{
+    static const uint64_t needed[LISTED + 1] = {0, 1, 1, 2, 2};
+    for (size_t n = 1; n <= LISTED; n++) {
+        struct pl_vault_list list = {.chain = {&client.head, 1, 1}};
+        client_reset();
+        client.roster.text = PL_LIT("{}");
+        client.roster.m.vaults.n = n;
+        CHECK(derive(&list) == PL_OK && list.m.quorum == needed[n]);
+        pl_wr_free(&list.text);
+        free(list.scratch);
+    }
 }

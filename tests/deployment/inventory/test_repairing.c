@@ -1,4 +1,8 @@
-/* Which tracked items a repair freezes, takes over or forgets. */
+/* Which items a repair freezes, passes over, collects or forgets. */
+#define pl_kv_collect_part collect_part
+#define pl_roster_has_group has_awaiting_group
+#define pl_sync_all sync_records
+#include "client/repair/repair.c"  /* NOLINT(bugprone-suspicious-include) */
 #include "client/repair/tracked.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/deployment/inventory/report.h"
 
@@ -51,4 +55,57 @@ TEST(a_descriptor_is_tracked_while_any_vault_may_have_a_share)
     ROW(tracking(A | B | C, 0), forgets());
     ROW(entry->history.stage = PL_SPLIT_UNFINISHED, entry->history.recorded_s = NOW_S, !forgets());
     ROW(tracking(A | B | C, 0), entry->is_outlasted = true, !forgets());
+}
+
+TEST(a_repair_passes_over_only_a_present_members_item_that_the_caller_cannot_write)
+{
+    tracking(0, 0);
+    report->summary.member = "ann";
+    entry->key.maker = "bob";
+    ROW(entry->hidden = true, !is_out_of_reach(&dry, entry));
+    ROW(dry.maintains = false, is_out_of_reach(&dry, entry));
+    ROW(entry->key.maker = "ann", !is_out_of_reach(&dry, entry));
+    ROW(entry->key.maker = "", !is_out_of_reach(&dry, entry));
+}
+
+static bool is_awaiting;
+static struct pl_sync_order synced;
+
+bool has_awaiting_group(const struct pl_roster *r, struct pl_span name)
+{
+    return r && is_awaiting && pl_span_is(name, PL_GROUP_AWAITING);
+}
+
+pl_err sync_records(struct pl_hsm *hsm, struct pl_sync_order *order)
+{
+    (void)hsm;
+    synced = *order;
+    return PL_OK;
+}
+
+pl_err collect_part(enum pl_kv_part *out, struct pl_run *run, const char *name,
+                    const struct pl_kv_slots *abandoned, bool dry_run)
+{
+    (void)run, (void)name, (void)abandoned;
+    CHECK(dry_run);
+    *out = PL_KV_GARBAGE;
+    return PL_OK;
+}
+
+static bool collects_value(void)
+{
+    struct job j = {.repair = &dry};
+    return repair_value(&j, "value") == PL_OK && j.event.actions;
+}
+
+TEST(nothing_is_garbage_while_a_restore_is_awaited_or_after_a_loss)
+{
+    tracking(0, 0);
+    dry.run.hsm = &client.hsm;
+    is_awaiting = true;
+    ROW(!collects_value() && !repair_records(&dry) && !synced.entry && !synced.before_repair);
+    is_awaiting = false;
+    ROW(collects_value() && !repair_records(&dry) && synced.entry && synced.dry_run &&
+        !synced.accept_loss);
+    ROW(dry.order.accept_loss = true, !collects_value());
 }

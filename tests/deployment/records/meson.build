@@ -71,7 +71,7 @@ foreach part : ['listing', 'idle_keys', 'followed_keys', 'broken_feed', 'older_f
     depends: reference_programs + [many_cores, vaultd_older], protocol: 'tap', timeout: 600)
 endforeach
 test('records_rules', executable('test_records_rules',
-  'test_feed.c', 'test_following.c', 'test_pin_verdicts.c', 'test_restored.c', 'test_wanted.c',
+  'test_feed.c', 'test_following.c', 'test_pin_verdicts.c', 'test_kept_listing.c', 'test_restored.c', 'test_wanted.c',
   link_args: ',--wrap='.join('-Wl', 'pl_cached_write', 'pl_cached_write_pushed', 'pl_files_read', 'pl_files_replace',
     'pl_register_judge_entries', 'pl_register_open', 'pl_register_read_until', 'pl_register_swap_until',
     'pl_sync_has_cache', 'pl_value_decrypt'),

@@ -186,3 +186,29 @@ TEST(a_pin_counts_until_it_is_refuted_lifted_or_lost)
     ROW(members(), reg.n = 1, IS(AGREE));
     ROW(shares(), heard = A | B, judged()->too_few);
 }
+
+static struct pl_roster_member agent;
+
+/* A member has pinned other versions from Vault at D, after the others were pinned. */
+static void pinned_by(enum pl_api_role role)
+{
+    struct pl_register_caller by;
+    replicas();
+    agent = (struct pl_roster_member){.name = "agent", .role = role};
+    client.roster.member = &agent;
+    client.roster.m.members.n = 1;
+    CHECK_OK(pl_register_caller(&by, reg.crypto, &client.roster, &agent));
+    transit = "{\"older\":1}";
+    pin(D, 6);
+    memcpy(pins[3].by, by.maker, sizeof(by.maker));
+}
+
+TEST(a_creators_pin_of_versions_prevails_only_over_another_roles_under_the_same_roster)
+{
+    ROW(pinned_by(PL_API_ROLE_CREATOR), IS(AGREE));
+    ROW(pinned_by(PL_API_ROLE_ADMIN), IS(CONTESTED));
+    ROW(pinned_by(PL_API_ROLE_CREATOR), agent.maintains = true, IS(CONTESTED));
+    ROW(pinned_by(PL_API_ROLE_CREATOR), pins[3].value.ballot.serial++, IS(CONTESTED));
+    ROW(pinned_by(PL_API_ROLE_CREATOR), memcpy(pins->by, pins[3].by, sizeof(pins->by)),
+        IS(CONTESTED));
+}
