@@ -315,6 +315,13 @@ TEST(half_open_handshakes_end_at_their_time)
     unserve(1000);
 }
 
+static uint64_t turned_away(void)
+{
+    struct pl_server_stats s;
+    pl_server_stats(server, &s);
+    return s.refused + s.handshake_failures;
+}
+
 TEST(garbage_is_no_handshake)
 {
     uint8_t noise[512];
@@ -328,6 +335,8 @@ TEST(garbage_is_no_handshake)
         shutdown(fd, SHUT_WR);
         close(fd);
     }
+    /* The server also has no connection before it has accepted the first of these. */
+    WAIT(turned_away() == 50);
     WAIT(connections() == 0);
     honest_is_answered();
     unserve(1000);
