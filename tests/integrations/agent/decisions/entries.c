@@ -77,7 +77,8 @@ TEST(a_secret_needs_the_keys_of_all_its_values_until_a_majority_has_replaced_it)
     struct pl_value v PL_CLEANUP(pl_value_free) = record_of(e);
     CHECK(lowest_needed(&v, &replaced, "a") == 0);
     for (EACH_ROW(row, rows))
-        CHECK_ROW(row->name, lowest_needed(&v, row, "a") == 2 && lowest_needed(&v, row, "b") == 5);
+        CHECK_NAMED(row->name,
+                    lowest_needed(&v, row, "a") == 2 && lowest_needed(&v, row, "b") == 5);
 }
 
 TEST(an_announcement_lasts_five_minutes)

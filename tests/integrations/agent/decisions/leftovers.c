@@ -96,10 +96,10 @@ TEST(a_repair_destroys_only_a_split_value_that_its_writer_has_given_up)
         const struct pl_kv_slots abandoned = {&(struct pl_kv_slot){.sealed = sealed},
                                               row->was_abandoned};
         enum pl_kv_part verdict;
-        CHECK_CODE(row->name,
-                   pl_kv_collect_part(&verdict, &run, enter(row), &abandoned, row->is_dry_run),
-                   row->is_uncommitted ? PL_E_RECORD_FEW : PL_E_OK);
-        CHECK_ROW(row->name, has_destroyed == row->is_destroyed);
+        CHECK_NAMED_CODE(
+            row->name, pl_kv_collect_part(&verdict, &run, enter(row), &abandoned, row->is_dry_run),
+            row->is_uncommitted ? PL_E_RECORD_FEW : PL_E_OK);
+        CHECK_NAMED(row->name, has_destroyed == row->is_destroyed);
     }
 }
 
@@ -115,6 +115,6 @@ TEST(an_agent_removes_only_a_part_that_no_entry_can_need)
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     for (EACH_ROW(row, rows)) {
         CHECK_OK(tidy_record(&(struct pl_kv_writer){.kv = session->kv}, enter(row)));
-        CHECK_ROW(row->name, has_destroyed == row->is_destroyed);
+        CHECK_NAMED(row->name, has_destroyed == row->is_destroyed);
     }
 }

@@ -151,7 +151,8 @@ TEST(each_claim_of_a_jwt_is_checked)
     for (EACH_ROW(version, versions)) {
         NEED(CHECK_OK(load(*version)));
         for (EACH_ROW(row, rows))
-            CHECK_CODE(row->patch, admit("jwt", "r", jwt(&issuer, "{}", row->patch)), row->code);
+            CHECK_NAMED_CODE(row->patch, admit("jwt", "r", jwt(&issuer, "{}", row->patch)),
+                             row->code);
     }
     CHECK_OK(admit("jwt", "r", jwt(&issuer, "{}", "{'a':7}")));
     CHECK_ERR(admit("jwt", "r", jwt(&issuer, "{}", "{'a':[7]}")), DENIED);
@@ -178,7 +179,7 @@ TEST(the_header_and_the_signature_of_a_jwt_are_checked)
     };
     NEED(CHECK_OK(load("{}")));
     for (EACH_ROW(row, rows))
-        CHECK_CODE(row->patch, admit("jwt", "r", jwt(&issuer, row->patch, "{}")), row->code);
+        CHECK_NAMED_CODE(row->patch, admit("jwt", "r", jwt(&issuer, row->patch, "{}")), row->code);
     CHECK_ERR(admit("jwt", "r", jwt(&other, rows_text("{'jwk':%s}", jwk_of(&other)), "{}")),
               JWT_SIGNATURE);
     CHECK_ERR(admit("jwt", "r", "a.b"), JWT_FORM);
@@ -201,7 +202,7 @@ TEST(a_pod_needs_a_listed_service_account)
     };
     NEED(CHECK_OK(load("{}")));
     for (EACH_ROW(row, rows))
-        CHECK_CODE(row->patch, admit("pod", "r", jwt(&issuer, "{}", row->patch)), row->code);
+        CHECK_NAMED_CODE(row->patch, admit("pod", "r", jwt(&issuer, "{}", row->patch)), row->code);
 }
 
 TEST(a_secret_id_gives_only_its_own_role)
@@ -242,7 +243,8 @@ TEST(a_token_lasts_as_long_as_its_role_and_its_secret_id_allow)
                 {ROLE("{'ttl':'24h'}"), 86400}};
     for (EACH_ROW(row, rows)) {
         NEED(CHECK_OK(load(row->patch)));
-        CHECK_ROW(row->patch, lifetime_s("jwt", "r", jwt(&issuer, "{}", "{}")) == row->lifetime_s);
+        CHECK_NAMED(row->patch,
+                    lifetime_s("jwt", "r", jwt(&issuer, "{}", "{}")) == row->lifetime_s);
     }
     CHECK(lifetime_s("app", "id", SECRET) == 100);
     NEED(CHECK_OK(load(APPROLE("{'ttl':90}"))));
@@ -269,7 +271,8 @@ TEST(an_issuers_key_for_another_purpose_is_not_used)
     for (EACH_ROW(patch, patches)) {
         NEED(CHECK_OK(load(FETCHED)));
         serve(rows_patched(jwk_of(&issuer), *patch));
-        CHECK_CODE(*patch, admit_signed_by(&issuer), patch == patches ? PL_E_OK : PL_E_JWT_KEY);
+        CHECK_NAMED_CODE(*patch, admit_signed_by(&issuer),
+                         patch == patches ? PL_E_OK : PL_E_JWT_KEY);
     }
 }
 
@@ -361,5 +364,5 @@ TEST(a_document_with_a_mistake_is_refused)
          "the same sha256"},
     };
     for (EACH_ROW(row, rows))
-        CHECK_ROW(row->patch, load(row->patch) != PL_OK && strstr(pl_hsm_detail(), row->cause));
+        CHECK_NAMED(row->patch, load(row->patch) != PL_OK && strstr(pl_hsm_detail(), row->cause));
 }

@@ -28,8 +28,8 @@ TEST(a_local_user_has_the_keys_of_their_own_options)
     };
     for (EACH_ROW(row, rows)) {
         const struct agent_client c = {.agent = &agent, .user = row->user};
-        CHECK_ROW(row->name, agent_permits(&c, row->name, false) == row->uses);
-        CHECK_ROW(row->name, agent_permits(&c, row->name, true) == row->manages);
+        CHECK_NAMED(row->name, agent_permits(&c, row->name, false) == row->uses);
+        CHECK_NAMED(row->name, agent_permits(&c, row->name, true) == row->manages);
         CHECK(agent_permits(&c, NULL, false) == (c.user == READER || c.user == MANAGER));
     }
 }
@@ -63,9 +63,9 @@ struct rule_row {
 static void check_rules(unsigned version, const struct rule_row *row)
 {
     if (row->allowed)
-        CHECK_ROW(row->rules, permits(version, row->rules, row->operation, row->allowed));
+        CHECK_NAMED(row->rules, permits(version, row->rules, row->operation, row->allowed));
     if (row->refused)
-        CHECK_ROW(row->rules, !permits(version, row->rules, row->operation, row->refused));
+        CHECK_NAMED(row->rules, !permits(version, row->rules, row->operation, row->refused));
 }
 
 TEST(one_rule_must_have_both_the_name_and_the_operation)
@@ -129,8 +129,8 @@ static void check_pair(const char *field, const char *const patterns[2], const c
     const char *const orders[] = {rows_text("%s%s", first, second),
                                   rows_text("%s%s", second, first)};
     for (EACH_ROW(rules, orders))
-        CHECK_ROW(*rules, permits(2, *rules, narrow, name) &&
-                              permits(2, *rules, wide, name) == !is_overridden);
+        CHECK_NAMED(*rules, permits(2, *rules, narrow, name) &&
+                                permits(2, *rules, wide, name) == !is_overridden);
 }
 
 TEST(the_most_specific_pattern_decides)
@@ -169,8 +169,8 @@ TEST(only_a_kubernetes_name_fills_a_template)
     json_auto_t *mount = rows_parse("{'type':'kubernetes'}");
     for (EACH_ROW(subject, subjects)) {
         json_auto_t *token = json_pack("{ss}", "subject", *subject);
-        CHECK_CODE(*subject, agent_rules_check_subject(token, mount),
-                   subject == subjects ? PL_E_OK : PL_E_DENIED);
+        CHECK_NAMED_CODE(*subject, agent_rules_check_subject(token, mount),
+                         subject == subjects ? PL_E_OK : PL_E_DENIED);
     }
 }
 
@@ -191,7 +191,7 @@ TEST(a_mount_hides_no_built_in_path)
     static const char *const texts[] = {"/a/b/=c-", "/",    "sys",  "/auth/a",
                                         "a b",      "a=b/", "a=b*", "a=.b"};
     for (EACH_ROW(text, texts))
-        CHECK_ROW(*text, agent_mount_parse(&(struct agent_mount){0}, *text) == (text == texts));
+        CHECK_NAMED(*text, agent_mount_parse(&(struct agent_mount){0}, *text) == (text == texts));
     CHECK(!agent_mount_parse(&(struct agent_mount){.kv_version = 2}, "a=b"));
 }
 
@@ -220,8 +220,8 @@ TEST(a_file_of_clients_with_a_mistake_is_refused)
         const char *file =
             rows_text("{'clients':{'a':%s,'b':{'certificate':'b','allow':[]}}}", client);
         doubles_put_file("clients", pl_span_str(rows_json(file)));
-        CHECK_CODE(*patch, agent_peers_load("/clients"),
-                   patch == patches ? PL_E_OK : PL_E_JSON_VALUE);
+        CHECK_NAMED_CODE(*patch, agent_peers_load("/clients"),
+                         patch == patches ? PL_E_OK : PL_E_JSON_VALUE);
     }
     agent_peers_forget();
 }
@@ -250,12 +250,12 @@ TEST(the_attributes_of_pkcs11_apply_at_every_socket_within_a_second)
         for (EACH_ROW(use, uses)) {
             for (EACH_ROW(forbidden, uses)) {
                 restrict_key(rows_text("{'forbidden':['copy','%s','modify']}", forbidden->word));
-                CHECK_CODE(use->word, check_use(&key, socket, use->op),
-                           strcmp(use->word, forbidden->word) == 0 ? PL_E_DENIED : PL_E_OK);
+                CHECK_NAMED_CODE(use->word, check_use(&key, socket, use->op),
+                                 strcmp(use->word, forbidden->word) == 0 ? PL_E_DENIED : PL_E_OK);
             }
             restrict_key("{'mechanisms':[1]}");
-            CHECK_CODE(use->word, check_use(&key, socket, use->op),
-                       socket == AGENT_NATIVE ? PL_E_OK : PL_E_DENIED);
+            CHECK_NAMED_CODE(use->word, check_use(&key, socket, use->op),
+                             socket == AGENT_NATIVE ? PL_E_OK : PL_E_DENIED);
         }
     restrict_key("{'forbidden':['unknown']}");
     for (int attempt = 0; attempt < 2; attempt++)

@@ -46,7 +46,7 @@ json_t *rows_parse(const char *quoted)
         *quote = '"';
     json_t *value = json_loads(text, 0, NULL);
     if (!value)
-        CHECK_ROW(quoted, false);
+        CHECK_NAMED(quoted, false);
     return value;
 }
 

@@ -6,15 +6,7 @@
 #include "fuzz/agent_doubles.h"
 #include "fuzz/fuzz.h"
 #include "private/cleanup.h"
-#include "test.h"
-
-/* The three clauses of a loop over an array. */
-#define EACH_ROW(row, table)                                                                           \
-    const __typeof__(*(table)) *(row) = (table);                                              \
-         (row) < (table) + sizeof(table) / sizeof(*(table)); (row)++
-/* A failure of either prints `what`, which names the row. */
-#define CHECK_ROW(what, condition) test_check((condition), (what), __FILE_NAME__, __LINE__)
-#define CHECK_CODE(what, e, code)  test_err((e), (code), (what), __FILE_NAME__, __LINE__)
+#include "table.h"
 
 enum { START_S = 2000000000 }; /* 2033-05-18T03:33:20Z */
 

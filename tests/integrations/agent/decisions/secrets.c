@@ -79,7 +79,7 @@ static unsigned needed_by(const struct route *route)
     for (EACH_ROW(row, rows))
         if (strcmp(row->route, name) == 0)
             return row->rights;
-    CHECK_ROW(name, false);
+    CHECK_NAMED(name, false);
     return ALL;
 }
 
@@ -100,11 +100,11 @@ static void check_route(const struct route *route, struct agent_client c, unsign
     const char *what = rows_text("%s %s with the rights %#x", route->method, base, rights);
     const char *path = is_config(route) ? base : rows_text("%s/a", base);
     const bool lacks = needed_by(route) & ~rights;
-    CHECK_ROW(what, (status_for(c, route->method, path, "{}") == 403) == lacks);
+    CHECK_NAMED(what, (status_for(c, route->method, path, "{}") == 403) == lacks);
     if (is_config(route))
         return;
-    CHECK_ROW(what, status_for(c, route->method, rows_text("%s/b", base), "{}") == 403);
-    CHECK_ROW(what, status_for(c, route->method, rows_text("%s/a/../b", base), "{}") == 400);
+    CHECK_NAMED(what, status_for(c, route->method, rows_text("%s/b", base), "{}") == 403);
+    CHECK_NAMED(what, status_for(c, route->method, rows_text("%s/a/../b", base), "{}") == 400);
 }
 
 TEST(each_route_of_kv_needs_its_own_rights)
@@ -185,9 +185,9 @@ TEST(a_request_affects_only_the_versions_that_it_names)
     start();
     write_versions(5);
     for (EACH_ROW(step, steps))
-        CHECK_ROW(rows_text("%s %s %s", step->method, step->path, step->body),
-                  status_of(step->method, step->path, step->body) == step->status &&
-                      has_versions("kv/a", step->versions));
+        CHECK_NAMED(rows_text("%s %s %s", step->method, step->path, step->body),
+                    status_of(step->method, step->path, step->body) == step->status &&
+                        has_versions("kv/a", step->versions));
 }
 
 static void start_with(const char *setting, unsigned of_mount, unsigned of_secret)
@@ -207,7 +207,7 @@ TEST(the_larger_limit_of_versions_applies)
     for (EACH_ROW(row, rows)) {
         start_with("max_versions", row->mount, row->secret);
         write_versions((unsigned)strlen(row->versions));
-        CHECK_ROW(row->versions, has_versions("kv/a", row->versions));
+        CHECK_NAMED(row->versions, has_versions("kv/a", row->versions));
     }
     CHECK(status_of("PUT", "kv/metadata/a", "{'max_versions':2}") == 204);
     write_versions(1);
@@ -268,9 +268,9 @@ TEST(a_restore_only_continues_the_history_that_it_began)
         start();
         CHECK(status_of("PUT", "kv/restore/a", rows_patched(HISTORY, "{'version':2,'data':{}}")) ==
               204);
-        CHECK_ROW(row->patch, status_of("PUT", "kv/restore/a", rows_patched(HISTORY, row->patch)) ==
-                                      row->status &&
-                                  has_versions("kv/a", row->versions));
+        CHECK_NAMED(row->patch, status_of("PUT", "kv/restore/a",
+                                          rows_patched(HISTORY, row->patch)) == row->status &&
+                                    has_versions("kv/a", row->versions));
     }
     CHECK(status_of("PUT", "kv/metadata/a", "{'max_versions':5}") == 204);
     CHECK(status_of("PUT", "kv/restore/a", HISTORY) == 400);

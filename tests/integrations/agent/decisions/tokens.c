@@ -213,7 +213,8 @@ TEST(a_token_ends_with_any_agent_in_its_line)
             w.is_suspended[SECOND] = change == SUSPENDED;
             w.member[SECOND].admin_bit = change == PROMOTED;
             CHECK_OK(check_roster());
-            CHECK_CODE(rows_text("change %d, line %zu", change, i), present(token), PL_E_DENIED);
+            CHECK_NAMED_CODE(rows_text("change %d, line %zu", change, i), present(token),
+                             PL_E_DENIED);
             CHECK_OK(present(kept));
         }
 }
@@ -249,7 +250,7 @@ TEST(a_token_ends_when_a_condition_of_its_login_changes)
         CHECK_OK(present(token));
         approve(rows_text("{'mounts':{'%s':%s}}", row->mount, row->patch));
         CHECK_OK(check_roster());
-        CHECK_CODE(row->patch, present(token), row->lasts ? PL_E_OK : PL_E_DENIED);
+        CHECK_NAMED_CODE(row->patch, present(token), row->lasts ? PL_E_OK : PL_E_DENIED);
     }
 }
 
@@ -331,9 +332,9 @@ TEST(a_child_has_the_shortest_lifetime_that_was_asked_for)
                 {"{'ttl':'3h','lease':'2h'}", 7200}};
     start();
     for (EACH_ROW(row, rows))
-        CHECK_ROW(row->request,
-                  ends_after(child_of((struct agent_client){.socket = AGENT_TCP}, row->request),
-                             row->lifetime_s));
+        CHECK_NAMED(row->request,
+                    ends_after(child_of((struct agent_client){.socket = AGENT_TCP}, row->request),
+                               row->lifetime_s));
 }
 
 TEST(a_child_needs_what_its_parent_needs)
@@ -367,7 +368,7 @@ TEST(a_static_token_must_be_exact_and_long_enough)
     char digest[AGENT_TOKEN_DIGITS + 1];
     CHECK_OK(present(agent.token));
     for (EACH_ROW(token, wrong))
-        CHECK_CODE(*token, present(*token), PL_E_DENIED);
+        CHECK_NAMED_CODE(*token, present(*token), PL_E_DENIED);
     agent.token[0] = '\0';
     CHECK_ERR(present(""), DENIED);
     agent.token[0] = 't';
