@@ -4,7 +4,6 @@ change of vaults or a crash."""
 import json
 import os
 import shutil
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -290,15 +289,14 @@ def test():
     racing(ann, laptop, ben)
     two_desks(ann, laptop)
     faulty_vaults(ann, laptop)
-    if sys.argv[1:] == ['--long']:
-        following(ann, laptop)
-        local_files(ann, laptop)
-        creators(ann, ben)
-        agents(ann, laptop)
-        no_majority(ann, laptop)
-        leases(ann, laptop)
-        rollback(ann, laptop)
-        new_vaults(ann, laptop)
+    following(ann, laptop)
+    local_files(ann, laptop)
+    creators(ann, ben)
+    agents(ann, laptop)
+    no_majority(ann, laptop)
+    leases(ann, laptop)
+    rollback(ann, laptop)
+    new_vaults(ann, laptop)
 
 
 play(test, end)

@@ -11,11 +11,8 @@ test('records_guarded',
   executable('test_records_guarded', 'test_guarded.c', 'abuse.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: 'unit', protocol: 'tap', timeout: 120)
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
-foreach name, run : {'records': [], 'records_long': ['--long']}
-  test(name, simulated, args: [files('desks.py'), run], env: custody_env + {'BY_NAME': by_name.full_path()},
-    suite: ['e2e', 'plain'],
-    depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
-endforeach
+test('records', simulated, args: files('desks.py'), env: custody_env + {'BY_NAME': by_name.full_path()},
+  suite: ['e2e', 'plain'], depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
 foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys']
