@@ -9,17 +9,20 @@ from harness.agents import must
 
 
 class Courier:
-    """`endpoints` maps vault ids to addresses. Each call returns the response, or raises Failed."""
+    """`endpoints` maps vault ids to addresses. Each call returns the response, or raises Failed.
 
-    def __init__(self, team, admin, endpoints):
+    A vault limits the work for each address, so give each of many callers a `source` address of its own."""
+
+    def __init__(self, team, admin, endpoints, source=None):
         self.key, self.certificate = team.folder(admin) + '/identity.pem', team.new_name('certificate')
-        self.endpoints = endpoints
+        self.endpoints, self.source = endpoints, source
         must('openssl', 'req', '-x509', '-key', self.key, '-subj', '/CN=' + admin, '-days', '1',
              '-out', self.certificate)
 
     def call(self, vault, route, body=None, method=None, version=None, features=None):
         command = ['curl', '-sS', '-m', '60', '--noproxy', '*', '--insecure', '--http2', '-w', '\n%{http_code}',
                    '--key', self.key, '--cert', self.certificate, f'https://{self.endpoints[vault]}/v1/{route}']
+        command += ['--interface', self.source] if self.source else []
         command += ['-X', method] if method else []
         command += ['-H', f'If-Match: {version}'] if version else []
         command += ['-H', f'Pleiad-Features: {features}'] if features else []

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""A team's members find, change and lose nothing of its keys, with the real programs. With --long, also what takes a
-change of vaults or a crash."""
+"""A team's members find, change and lose nothing of its keys, with the real programs."""
 import json
 import os
 import shutil

@@ -302,7 +302,8 @@ def auditors():
         team.does('ann', 'dev', 'down')
         team.does('ann', 'dev', 'up')
     vault, described = next(iter(constellation.vaults().items()))
-    waiting = [Courier(team, name, {vault: described['endpoint']}) for name in names]
+    waiting = [Courier(team, name, {vault: described['endpoint']}, f'127.0.1.{number}')
+               for number, name in enumerate(names, 1)]
     for _ in range(20):
         waiting = [caller for caller in waiting if caller.call(vault, 'audit').get('next') == 0]
     ok('each of many auditors gets past the first page', not waiting, len(waiting))
