@@ -1,6 +1,7 @@
 /* Quotas of a key: nothing but time gives back what was used. */
 #include "vault_world.h"
 #include "api/api.h"
+#include "table.h"
 #include "vault/internal.h"
 
 #include <stdio.h>
@@ -230,6 +231,92 @@ TEST(another_policy_does_not_refill_what_counts_the_same)
     CHECK_OK(export(w.vault));
     CHECK_ERR(export(w.vault), DENIED);
     world_close(&w);
+}
+
+/* Each of these differs from the first in one thing that identifies a window. */
+static const struct counting {
+    const char *ops, *per, *by;
+} countings[] = {{"\"export\"", "1h", "key"},
+                 {"\"describe\",\"export\"", "1h", "key"},
+                 {"\"export\"", "2h", "key"},
+                 {"\"export\"", "1h", "principal"}};
+
+static const char *two_quotas(const struct counting *a, int a_max, const struct counting *b,
+                              int b_max)
+{
+    static char rules[512];
+    snprintf(rules, sizeof(rules),
+             QUOTAS(QUOTA("a", "%s", "%d", "%s", "%s") "," QUOTA("b", "%s", "%d", "%s", "%s")),
+             a->ops, a_max, a->per, a->by, b->ops, b_max, b->per, b->by);
+    return rules;
+}
+
+static void use_up(int exports)
+{
+    for (int i = 0; i < exports; i++)
+        CHECK_NAMED_CODE(w.rules, export(w.vault), PL_E_OK);
+    CHECK_NAMED_CODE(w.rules, export(w.vault), PL_E_DENIED);
+}
+
+TEST(each_of_two_quotas_is_charged_once)
+{
+    for (EACH_ROW(a, countings))
+        for (EACH_ROW(b, countings)) {
+            open_with(two_quotas(a, 9, b, 2));
+            use_up(2);
+            change_to(two_quotas(a, 4, b, 9), "1");
+            use_up(2);
+            world_close(&w);
+        }
+}
+
+TEST(a_count_carries_over_only_to_a_quota_that_counts_the_same)
+{
+    for (EACH_ROW(a, countings))
+        for (EACH_ROW(b, countings)) {
+            open_with(two_quotas(a, 1, a, 9));
+            use_up(1);
+            change_to(two_quotas(b, 2, b, 9), "1");
+            use_up(a == b ? 1 : 2);
+            change_to(two_quotas(a, 3, a, 9), "2");
+            use_up(a == b ? 1 : 2);
+            world_close(&w);
+        }
+}
+
+static struct pl_span encode_uses(struct pl_wr *out, int64_t seen_s, const struct window *at,
+                                  uint32_t n)
+{
+    struct uses *u = calloc(1, sizeof(*u) + n * sizeof(*at));
+    PL_ASSERT(u);
+    u->seen_s = seen_s;
+    u->n = n;
+    memcpy(u->at, at, n * sizeof(*at));
+    const size_t start = out->n;
+    pl_code_uses(&(struct coder){.w = out}, (void *)&u);
+    free(u);
+    return pl_span(out->p + start, out->n - start);
+}
+
+static bool merges_to(struct pl_span a, struct pl_span b, struct pl_span expected)
+{
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    return pl_uses_merge(&out, a, b) == PL_OK && pl_span_eq(pl_wr_span(&out), expected);
+}
+
+TEST(merged_counts_keep_every_window_with_the_higher_count_and_the_later_end)
+{
+    static const struct window
+        first[] = {{{1}, 50, 1, false}, {{2}, 60, 7, true}, {{3}, 90, 4, true}},
+        second[] = {{{2}, 70, 3, false}, {{3}, 90, 5, true}, {{3, 1}, 80, 2, false}},
+        both[] = {
+            {{1}, 50, 1, false}, {{2}, 70, 7, false}, {{3}, 90, 5, true}, {{3, 1}, 80, 2, false}};
+    uint8_t room[1024];
+    struct pl_wr out = pl_wr_fixed(room, sizeof(room));
+    const struct pl_span a = encode_uses(&out, 10, first, 3), b = encode_uses(&out, 20, second, 3);
+    const struct pl_span merged = encode_uses(&out, 10, both, 4), none = {0};
+    CHECK(merges_to(a, b, merged) && merges_to(b, a, merged));
+    CHECK(merges_to(a, none, a) && merges_to(none, b, b));
 }
 
 TEST(each_principal_has_a_count_of_his_own)

@@ -15,6 +15,7 @@ struct later {
     enum pl_hsm_change wanted;
     uint8_t survivors_policy, wanted_policy;
     uint32_t survivors_minimum, wanted_minimum;
+    uint32_t lower_minimum; /* subtracted from the minimum version in vaults 3, 11 and 12 */
     bool silent, gone, former, hidden, freeze_fails;
     /* If the record has another descriptor than the backup, that names two further copies. */
     bool has_other_descriptor, is_name_free, is_reshared, is_pinned, is_older, in_restored_vault;
@@ -41,9 +42,10 @@ static pl_err open_described(struct pl_custody *c, struct pl_run *run,
     static struct pl_copy copy[4];
     static struct pl_location location[4];
     const enum pl_copy_state restored = given.hidden ? PL_COPY_HIDDEN : PL_COPY_FROZEN;
-    copy[0] = (struct pl_copy)COPY(11, .state = restored, .min_version = 2);
-    copy[1] = (struct pl_copy)COPY(12, .state = restored, .min_version = 2);
-    copy[2] = (struct pl_copy)COPY(3, .state = PL_COPY_ACTIVE, .min_version = 2);
+    copy[0] = (struct pl_copy)COPY(11, .state = restored, .min_version = 2 - given.lower_minimum);
+    copy[1] = (struct pl_copy)COPY(12, .state = restored, .min_version = 2 - given.lower_minimum);
+    copy[2] =
+        (struct pl_copy)COPY(3, .state = PL_COPY_ACTIVE, .min_version = 2 - given.lower_minimum);
     copy[3] = (struct pl_copy)COPY(4, .min_version = given.survivors_minimum, .gone = given.gone);
     if (!given.silent)
         copy[3].state = given.survivor ? given.survivor : PL_COPY_ACTIVE;
@@ -333,6 +335,26 @@ TEST(a_survivor_gets_the_freeze_that_it_has_missed)
     CHECK(delivered("unfreeze", (struct later){0}) == 0);
     CHECK(delivered("freeze", (struct later){.wanted = PL_HSM_UNFREEZE}) == 0);
     CHECK(delivered("freeze", (struct later){.survivor = PL_COPY_DELETED}) == 0);
+}
+
+/* A copy with the minimum 0 has shown no versions. */
+TEST(every_retirement_counts_from_the_first_whoever_shows_it)
+{
+    for (uint32_t own = 0; own <= 2; own++)
+        for (uint32_t shown = 0; shown <= 3; shown++) {
+            const enum outcome expected = own && shown > own ? STAYS_FROZEN : SERVES;
+            struct review r = {
+                .lock = PTHREAD_MUTEX_INITIALIZER,
+                .inventory = &(struct pl_health){0},
+                .order = {.vault = (struct pl_restored[]){{.vault_id = {11}}, {.vault_id = {12}}},
+                          .vaults = 2}};
+            KEY(expected, .lower_minimum = 2 - own, .survivors_minimum = shown);
+            KEY(expected, .lower_minimum = 2 - own, .wanted_minimum = shown);
+            frozen = 0;
+            CHECK_OK(
+                review_claim(&r, &(struct difference){.name = "key", .known = PL_LIT("saved")}));
+            CHECK(frozen == expected);
+        }
 }
 
 TEST(a_creators_saved_record_keeps_only_its_policy)

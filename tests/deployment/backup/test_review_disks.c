@@ -52,6 +52,16 @@ TEST(each_restriction_of_a_disk_counts)
         CHECK(stays_frozen(state, 1, 2) == (state != PL_HSM_UNFREEZE));
 }
 
+TEST(every_retirement_in_a_folder_counts_from_the_first)
+{
+    for (uint32_t own = 0; own <= 2; own++)
+        for (uint32_t wanted = 0; wanted <= 3; wanted++) {
+            const char *reason = judge(&(struct pl_api_wanted){.min_version = wanted}, 0,
+                                       &(struct pl_copy){.min_version = own});
+            CHECK((reason != NULL) == (own && wanted > own));
+        }
+}
+
 /* Each restored backup began at NOW, when its log had 100 entries. */
 struct noted {
     uint64_t size[SHELF_VAULTS]; /* 0: that vault was down */

@@ -6,8 +6,9 @@
 struct survivor {
     const char *state, *frozen_by;
     int later_policy, later_minimum, later_generation;
+    int lower_minimum, lower_policy; /* subtracted from version 2 in both copies */
     int64_t created_later_s;
-    bool share, other_handle, other_policy, unreadable_policy;
+    bool share, other_handle, other_policy, unreadable_policy, unreadable_own_policy;
     bool has_unchanged_twin, freeze_is_pending;
 };
 
@@ -39,10 +40,10 @@ static pl_err review_beside(struct survivor s)
                                         .state = "frozen",
                                         .has_frozen_by = true,
                                         .frozen_by = "restore",
-                                        .has_policy_common = true,
+                                        .has_policy_common = !s.unreadable_own_policy,
                                         .policy_common = {1},
-                                        .policy_version = 2,
-                                        .min_version = 2};
+                                        .policy_version = (uint64_t)(2 - s.lower_policy),
+                                        .min_version = (uint64_t)(2 - s.lower_minimum)};
     struct pl_api_key_item other = own, twin = own;
     other.handle[0] = s.share || s.other_handle ? 4 : 5;
     other.state = s.state ? s.state : "active";
@@ -101,4 +102,23 @@ TEST(an_unrecorded_share_follows_those_that_are_alike)
     STAYS_FROZEN(.share = true, .other_policy = true, .later_policy = 1);
     SERVES(.share = true, .other_policy = true, .later_policy = -1);
     CHECK_ERR(REVIEW(FROZEN_SHARE, .has_unchanged_twin = true), KEYS_SOME);
+}
+
+TEST(the_first_restriction_of_an_unrecorded_copy_counts)
+{
+    for (int share = 0; share < 2; share++) {
+        SERVES(.share = share, .lower_minimum = 1, .lower_policy = 1);
+        STAYS_FROZEN(.share = share, .lower_minimum = 1, .later_minimum = 1);
+        SERVES(.share = share, .lower_minimum = 2, .later_minimum = 2);
+        SERVES(.share = share, .later_minimum = -2);
+        STAYS_FROZEN(.share = share, .lower_policy = 1, .later_policy = 1, .other_policy = true);
+        STAYS_FROZEN(.share = share, .lower_policy = 1, .later_policy = 1,
+                     .unreadable_policy = true);
+        STAYS_FROZEN(.share = share, .lower_policy = 1, .later_policy = 1,
+                     .unreadable_own_policy = true);
+        SERVES(.share = share, .unreadable_own_policy = true);
+        SERVES(.share = share, .later_policy = 1);
+        STAYS_FROZEN(.share = share, .lower_minimum = 2, .state = "deleted");
+        STAYS_FROZEN(.share = share, .lower_minimum = 2, .state = "frozen");
+    }
 }

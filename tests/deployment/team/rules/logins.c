@@ -5,7 +5,8 @@
 #include "team_world.h"
 
 #define pl_logins_validate(...) PL_OK
-#define pl_team_draft_set_logins(...) PL_OK
+/* The largest documents are only measured, and stay out of the draft. */
+#define pl_team_draft_set_logins(team, all) ((all).n > 1024 ? PL_OK : pl_team_draft_set_logins(team, all))
 #include "client/logins/roster.c" // NOLINT(bugprone-suspicious-include)
 
 #define AGENTS "'groups':[{'name':'agents','members':[]}]"

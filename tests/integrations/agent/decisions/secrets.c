@@ -1,6 +1,10 @@
 /* The right that each route of KV needs, and which values a request keeps, hides or drops. */
 #include "rows.h"
 
+static __typeof__(pl_kv_change_beside) change_after_rival;
+#define pl_kv_change_beside change_after_rival
+#include "daemons/agent/kv/secret.c" // NOLINT(bugprone-suspicious-include)
+#undef pl_kv_change_beside
 #include "daemons/agent/kv/kv.c" // NOLINT(bugprone-suspicious-include)
 
 #include <unistd.h>
@@ -16,6 +20,8 @@ static struct agent_config config = {.rule = {{0, "*/*", true},
                                      .kv_policy = {"{}", 2}};
 static const struct agent agent = {.config = &config};
 
+static char last_response[4096];
+
 static unsigned status_for(struct agent_client c, const char *method, const char *path,
                            const char *body)
 {
@@ -26,6 +32,8 @@ static unsigned status_for(struct agent_client c, const char *method, const char
                                       .body = pl_span_str(rows_json(body))};
     c.agent = &agent;
     struct transit_response r = transit_respond(&c, &http);
+    (void)snprintf(last_response, sizeof(last_response), "%.*s", (int)r.text.n,
+                   r.text.n ? (const char *)r.text.p : "");
     json_decref(r.body);
     pl_wr_free(&r.text);
     return r.status ? r.status : 200;
@@ -234,6 +242,95 @@ TEST(the_shorter_lifetime_applies_to_new_and_undeleted_versions)
         }
         CHECK(status_of("DELETE", "kv/data/a", "{}") == 204 && has_versions("kv/a", "h"));
     }
+}
+
+/* ---- Races ----------------------------------------------------------------------------------- */
+
+static const struct racer {
+    const char *method, *path, *body;
+    unsigned writes; /* that follow it when it is the rival */
+} racers[] = {
+    {"PUT", "kv/data/a", "{'data':{'b':1}}", 0},
+    {"PUT", "kv/data/a", "{'data':{'c':1},'options':{'cas':2}}", 0},
+    {"PUT", "kv/data/a", "{'data':{'d':1},'options':{'cas':0}}", 0},
+    {"PATCH", "kv/data/a", "{'data':{'e':1}}", 0},
+    {"PATCH", "kv/data/a", "{'data':{'f':1},'options':{'cas':2}}", 0},
+    {"DELETE", "kv/data/a", "{}", 0},
+    {"PUT", "kv/delete/a", "{'versions':[1]}", 0},
+    {"PUT", "kv/delete/a", "{'versions':[2]}", 0},
+    {"PUT", "kv/undelete/a", "{'versions':[1,2]}", 0},
+    {"PUT", "kv/destroy/a", "{'versions':[1]}", 0},
+    {"PUT", "kv/destroy/a", "{'versions':[2]}", 0},
+    {"DELETE", "kv/metadata/a", "{}", 0},
+    {"DELETE", "kv/metadata/a", "{}", 2},
+    {"PUT", "kv/metadata/a", "{'cas_required':true}", 0},
+    {"PUT", "kv/metadata/a", "{'delete_version_after':60}", 0},
+    {"PATCH", "kv/metadata/a", "{'max_versions':1}", 0},
+    {"PUT", "kv/config", "{'cas_required':true}", 0},
+    {"PUT", "kv/config", "{'max_versions':1}", 0},
+};
+
+static const struct racer *pending_rival;
+
+static void run_rival(void)
+{
+    const struct racer *rival = pending_rival;
+    pending_rival = NULL;
+    if (!rival)
+        return;
+    CHECK(status_of(rival->method, rival->path, rival->body) <= 400);
+    write_versions(rival->writes);
+}
+
+/* The doubles keep only one value, which a refused write must not replace. */
+static pl_err change_after_rival(struct pl_kv *kv, const char *path, struct pl_bytes value,
+                                 pl_kv_edit *edit, void *arg, const char *beside)
+{
+    static char committed[256];
+    const bool is_race = pending_rival != NULL;
+    run_rival();
+    const pl_err e = pl_kv_change_beside(kv, path, value, edit, arg, beside);
+    if (e == PL_OK && value.n)
+        (void)snprintf(committed, sizeof(committed), "%.*s", (int)value.n, (const char *)value.p);
+    if (is_race)
+        doubles_put_values(pl_span_str(committed));
+    return e;
+}
+
+static json_t *data_at(const char *path)
+{
+    if (status_of("GET", path, "{}") != 200)
+        return json_null();
+    json_auto_t *response = json_loads(last_response, 0, NULL);
+    return json_incref(json_object_get(response, "data"));
+}
+
+/* The rival runs either before the request, or between the request's reads and its change. */
+static json_t *outcome_of(const struct racer *request, const struct racer *rival, bool is_race)
+{
+    start();
+    for (int i = 0; i < 2; i++)
+        CHECK(status_of("PUT", "kv/data/a", "{'data':{'old':1}}") == 200);
+    rows_wait_s(1);
+    pending_rival = rival;
+    if (!is_race)
+        run_rival();
+    const unsigned status = status_of(request->method, request->path, request->body);
+    CHECK(!pending_rival);
+    return json_pack("[i o o]", (int)status, data_at("kv/metadata/a"),
+                     status == 200 ? data_at("kv/data/a") : json_null());
+}
+
+TEST(a_change_that_is_overtaken_acts_as_if_it_had_come_second)
+{
+    for (EACH_ROW(request, racers))
+        for (EACH_ROW(rival, racers)) {
+            json_auto_t *ordered = outcome_of(request, rival, false);
+            json_auto_t *raced = outcome_of(request, rival, true);
+            CHECK_NAMED(rows_text("%s %s %s after %s %s %s", request->method, request->path,
+                                  request->body, rival->method, rival->path, rival->body),
+                        json_equal(ordered, raced));
+        }
 }
 
 /* ---- Copies from Vault ----------------------------------------------------------------------- */
