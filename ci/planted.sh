@@ -8,7 +8,7 @@
 #
 #     name.patch <TAB> command <TAB> extended regex
 #
-# Without names all are tried. A patch that no longer applies is skipped.
+# Without names all are tried. A patch that no longer applies fails.
 #
 # The patch (patch -p1, no fuzz) goes onto a copy of the tree in build/planted that has its own
 # meson build folder `build`; there the command must fail, and what it prints, together with meson's
@@ -112,10 +112,6 @@ group() {
     [[ $command == ci/proof.py* ]] || run "$command" && clean='' || clean="without the patch too this fails: $command"
     while IFS=$'\t' read -r name of regex; do
         [[ $of == "$command" ]] || continue
-        if ! patch -d "$tree" -p1 --fuzz=0 -s -N --dry-run <"ci/planted/$name.patch" >/dev/null 2>&1; then
-            echo "ok - planted $name # SKIP the patch no longer applies"
-            continue
-        fi
         if [[ $command == ci/proof.py* ]] && ! command -v frama-c > /dev/null; then
             echo "ok - planted $name # SKIP Frama-C is not installed"
             continue

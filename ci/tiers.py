@@ -1,6 +1,6 @@
 """Says which tier has a meson test, and which build runs it.
 
-A test runs in the tier that ci/tiers.txt gives it. The first two tiers use sanitizers, and the others gcc's build. The
+A test runs in the tier that ci/tiers.txt gives it. The first two tiers use sanitizers, and the last gcc's build. The
 release tier repeats the first tier's sanitized tests in gcc's build. A test's meson suites can say otherwise:
 
     plain     It runs in gcc's build, and never under a sanitizer.

@@ -10,8 +10,13 @@
     (row) < (table) + sizeof(table) / sizeof(*(table));                                            \
     (row)++
 
-/* A failure of either prints `name`. */
-#define CHECK_NAMED(name, condition)         test_check((condition), (name), __FILE_NAME__, __LINE__)
+/* A failure of either prints `name`. A name is always true, so a missing one fails: it would be a
+ * false condition in the name's place. */
+static inline bool test_named(const char *name, bool holds, const char *file, int line)
+{
+    return test_check(name && holds, name ? name : "the name comes first", file, line);
+}
+#define CHECK_NAMED(name, condition) test_named((name), (condition), __FILE_NAME__, __LINE__)
 #define CHECK_NAMED_CODE(name, result, code) test_err((result), (code), (name), __FILE_NAME__, __LINE__)
 
 /* The same for a row with the fields `name` and `code`. A row without a code expects success. */

@@ -20,7 +20,7 @@ endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
 test('luks', simulated, args: [files('luks.py'), full_size ? ['all'] : []],
   env: e2e_env + {'LIBPLEIAD': libpleiad.full_path()},
-  depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e'], protocol: 'tap', timeout: 240,
+  depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e'], protocol: 'tap', timeout: full_size ? 1800 : 240,
   priority: 1)
 story_suites = {'own': ['story'], 'policy_set': ['story', 'plain'], 'profile': ['story']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
@@ -45,7 +45,8 @@ foreach name : ['history', 'hostile', 'tokens']
 endforeach
 test('liar', find_program('liar.py'), args: full_size ? ['--all'] : [],
   depends: [pleiad, simd, vaultd_sim, vaultd_lying, registryd, client_kit],
-  env: e2e_env + {'KIT': client_kit.full_path(), 'LYING': vaultd_lying.full_path(), 'SOURCE': meson.project_source_root()},
+  env: e2e_env + {'KIT': client_kit.full_path(), 'LYING': vaultd_lying.full_path(), 'SOURCE': meson.project_source_root(),
+                  'SEED': '1', 'SAMPLE': '24'},
   suite: ['story'], protocol: 'tap', timeout: full_size ? 3600 : 240, priority: 1)
 test('units', bash, args: [files('units.sh'), meson.project_source_root() / 'packaging/systemd',
   vaultd, registryd, witnessd], suite: 'e2e', protocol: 'tap')

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
-# It also takes a team of that release, and one of each later release, through the steps of docs/UPGRADING.md.
+# It also takes a team of that release, and one each of 0.3.0 and 0.4.0, through the steps of docs/UPGRADING.md.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c

@@ -25,7 +25,8 @@ if get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'g
                             'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()}
   foreach name, words : {'kill': [], 'memory': full_size ? ['10000', '10000', '10000'] : [], 'full': []}
     test('siege_' + name, python, args: [files(name + '.py'), words], env: siege_env, suite: 'siege', protocol: 'tap',
-      timeout: 300, priority: 1, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
+      timeout: full_size ? 1800 : 300, priority: 1,
+      depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
                        vaultd_faulty, client_telling, witnessd, serve_log])
   endforeach
   test('siege_displacement', simulated, args: [python.full_path(), files('displacement.py')], env: siege_env,

@@ -7,5 +7,5 @@ foreach name, parts : sims
   test(name, executable('test_' + name, 'test_' + name + '.c', 'frames.c', 'seed.c', parts[0],
     c_args: optimised_args, include_directories: [test_inc, include_directories('../unit')], link_args: parts[1],
     link_with: [lib_test] + core_libs, dependencies: crypto_deps), suite: ['sim'],
-    env: full_size ? {'PL_SIM': '1 10000'} : {}, protocol: 'tap', timeout: 7200)
+    env: {'PL_SIM': full_size ? '1 10000' : '1 200'}, protocol: 'tap', timeout: 7200)
 endforeach

@@ -23,7 +23,7 @@ foreach name, run : {
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain']],
   'policies': ['policies.py', [], []],
   'losses': ['loss_sequences.py', [], ['plain']],
-  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'p256', 'aes256_gcm'] : ['29', 'ed25519', 'p256'], ['plain']],
+  'kills': ['kills.py', [full_size ? '1' : '29', 'ed25519', 'p256', 'aes256_gcm'], ['plain']],
 }
   test('threshold_' + name, name == 'custody_long' ? unsimulated : simulated, args: [files(run[0]), run[1]],
     env: custody_env, suite: ['e2e'] + run[2],
