@@ -54,7 +54,8 @@ foreach name : agent_doubles + ['clock_gettime', 'pl_anchor_roster', 'pl_hold_de
 endforeach
 test('agent_decisions', executable('test_agent_decisions', 'decisions/boxes.c', 'decisions/entries.c',
   'decisions/leftovers.c', 'decisions/logins.c', 'decisions/rights.c', 'decisions/rows.c', 'decisions/secrets.c',
-  'decisions/tokens.c', '../../fuzz/agent_doubles.c', c_args: test_args, include_directories: test_inc,
+  'decisions/tokens.c', 'decisions/transit.c', 'decisions/protocols.c', '../../fuzz/agent_doubles.c',
+  c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs, link_args: links, dependencies: agent_dep), protocol: 'tap')
 foreach name : ['client_rights', 'delays']
   test('agent_' + name, simulated, args: files(name + '.py'), env: reference_env + {'LATER': agent_later.full_path()},
@@ -62,6 +63,6 @@ foreach name : ['client_rights', 'delays']
 endforeach
 # These files include sources that the doubles of agent_decisions replace.
 test('agent_upkeep', executable('test_agent_upkeep', 'upkeep/listing.c', 'upkeep/migration.c', 'upkeep/reloads.c',
-  'upkeep/rotation.c', 'upkeep/waiting.c',
+  'upkeep/rotation.c', 'upkeep/waiting.c', 'upkeep/early_uses.c', 'upkeep/freshness.c',
   c_args: test_args + ['-Wno-unused', '-Wno-unused-parameter'], include_directories: test_inc,
   link_with: [lib_test] + core_libs, dependencies: agent_dep), protocol: 'tap')

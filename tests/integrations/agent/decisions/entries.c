@@ -2,6 +2,10 @@
  */
 #include "rows.h"
 
+#include "client/kv/wrapped.h"
+
+static uint64_t era;
+#define pl_kv_era(anchor) era
 #include "client/kv/mount.c" // NOLINT(bugprone-suspicious-include)
 
 static struct pl_kv_entry *new_entry(void)
@@ -121,4 +125,27 @@ TEST(a_mounts_state_never_goes_back_and_hides_no_old_secret)
     e->slots.n = 0;
     CHECK_OK(pl_kv_set_metadata(e, (struct pl_bytes){"{}", 2}));
     CHECK_ERR(pl_kv_mount_discard_plain(&mount, e), CALL_ARGUMENT);
+}
+
+TEST(a_mounts_cached_state_ends_with_its_age_or_a_restore)
+{
+    struct pl_kv kv = {.caches = PTHREAD_MUTEX_INITIALIZER};
+    struct pl_kv_entry own = {.path = "kv/", .policy = "p", .mount.state = PL_KV_NEW};
+    const struct pl_kv_entry secret = {.path = "kv/a"};
+    struct pl_kv_mount m;
+    for (era = 0; era < 2; era++) {
+        const char *key = era ? "second" : "first";
+        CHECK(!pl_kv_mount_recall(&m, &kv, "kv/a", INT64_MAX) && !m.state);
+        own.mount.key = pl_span_str(key);
+        pl_kv_mount_note(&kv, &own);
+        CHECK(!pl_kv_mount_recall(&m, &kv, "kv/a", -1));
+        rows_wait_ms(10);
+        pl_kv_mount_note(&kv, &secret);
+        CHECK(!pl_kv_mount_recall(&m, &kv, "k/a", 10) && !pl_kv_mount_recall(&m, &kv, "kv2/a", 10));
+        CHECK(pl_kv_mount_recall(&m, &kv, "kv/a", 10) && m.state == PL_KV_NEW);
+        CHECK(strcmp(m.key, key) == 0 && strcmp(m.policy, "p") == 0);
+        CHECK(!pl_kv_mount_recall(&m, &kv, "kv/a", 9));
+    }
+    era = 0;
+    pl_kv_mounts_free(&kv);
 }

@@ -30,7 +30,7 @@ static unsigned status_for(struct agent_client c, const char *method, const char
                                       .token = "",
                                       .content_type = "application/merge-patch+json",
                                       .body = pl_span_str(rows_json(body))};
-    c.agent = &agent;
+    c.agent = c.agent ? c.agent : &agent;
     struct transit_response r = transit_respond(&c, &http);
     (void)snprintf(last_response, sizeof(last_response), "%.*s", (int)r.text.n,
                    r.text.n ? (const char *)r.text.p : "");
@@ -385,4 +385,93 @@ TEST(only_the_agents_own_user_marks_a_version_for_deletion_in_vault)
         CHECK(status_for(*c, "PUT", "kv/restore/a", HISTORY) == 204 &&
               status_for(*c, "PUT", "kv/restore/a", marking) == 403);
     CHECK(status_of("PUT", "kv/restore/a", marking) == 204);
+}
+
+static bool restores(const char *patch)
+{
+    return status_of("PUT", "kv/restore/a", rows_patched(HISTORY, patch)) == 204;
+}
+
+TEST(a_restore_never_undoes_a_change_that_overtakes_it)
+{
+    const struct racer rivals[] = {
+        {"PUT", "kv/data/a", "{'data':{}}", 0},
+        {"PUT", "kv/delete/a", "{'versions':[2]}", 0},
+        {"PUT", "kv/destroy/a", "{'versions':[2]}", 0},
+        {"PUT", "kv/metadata/a", "{'cas_required':true}", 0},
+        {"DELETE", "kv/metadata/a", "{}", 1},
+        {"PUT", "kv/restore/a", rows_patched(HISTORY, "{'version':3,'data':{}}"), 0},
+    };
+    static const char *const left[] = {"-r-r", "-h-", "---", "-r-", "r--", "-rr"};
+    for (EACH_ROW(rival, rivals)) {
+        start();
+        CHECK(restores("{'version':2,'data':{}}"));
+        pending_rival = rival;
+        CHECK_NAMED(rival->path, !restores("{'version':3,'data':{}}") &&
+                                     has_versions("kv/a", left[rival - rivals]));
+    }
+}
+
+TEST(a_version_that_a_restore_has_destroyed_never_returns)
+{
+    start();
+    CHECK(restores("{'metadata':{'versions':{'2':{'deletion_time':'2021-01-01T00:00:00Z'}}}}"));
+    CHECK(restores("{'version':2,'data':{}}") && restores("{'version':3,'data':{}}"));
+    for (int i = 0; i < 2; i++) {
+        CHECK(
+            restores("{'metadata':{'versions':{'2':{'destroyed':true},'3':{'destroyed':true}}}}"));
+        CHECK(
+            !restores("{'version':2,'data':{},'metadata':{'versions':{'3':{'destroyed':true}}}}"));
+        CHECK(
+            !restores("{'version':3,'data':{},'metadata':{'versions':{'2':{'destroyed':true}}}}"));
+        CHECK(has_versions("kv/a", "---"));
+    }
+}
+
+TEST(a_restored_secret_has_vaults_dates_and_settings)
+{
+    static const char history[] =
+        "{'created_time':'2020-01-01T00:00:00.100000Z','updated_time':'2022-01-01T00:00:00.000009Z'"
+        ","
+        "'current_version':1,'oldest_version':0,'max_versions':1000,'cas_required':true,"
+        "'delete_version_after':'1h1m1s','custom_metadata':{'a':'b'},'versions':{'1':{"
+        "'created_time':'2021-01-01T00:00:00.123456Z','destroyed':false,"
+        "'deletion_time':'2033-05-18T03:33:21.500000Z'}}}";
+    const char *given = rows_patched(history, "{'versions':{'1':{"
+                                              "'created_time':'2021-01-01T00:00:00.123456789Z',"
+                                              "'deletion_time':'2033-05-18T05:33:21.5+02:00'}}}");
+    start();
+    CHECK(status_of("PUT", "kv/restore/a",
+                    rows_text("{'version':1,'data':{},'metadata':%s}", given)) == 204);
+    json_auto_t *expected = rows_parse(history), *found = data_at("kv/metadata/a");
+    CHECK(json_equal(expected, found));
+    rows_wait_ms(1499);
+    CHECK(has_versions("kv/a", "r"));
+    rows_wait_ms(1);
+    CHECK(has_versions("kv/a", "h"));
+}
+
+/* ---- Version 1 of KV ------------------------------------------------------------------------- */
+
+/* The agent that overtakes the request serves the same mount with versions. */
+TEST(a_mount_without_versions_drops_no_history_that_has_just_begun)
+{
+    static const struct racer rivals[] = {{"PUT", "kv/data/a", "{'data':{}}", 0},
+                                          {"PUT", "kv/metadata/a", "{'max_versions':5}", 0},
+                                          {"PATCH", "kv/metadata/a", "{'max_versions':5}", 0}};
+    static const char *const methods[] = {"PUT", "DELETE"};
+    struct agent_config unversioned = config;
+    unversioned.rule[0].user = geteuid();
+    unversioned.mount[0].kv_version = 1;
+    const struct agent other = {.config = &unversioned};
+    const struct agent_client c = {.agent = &other, .user = geteuid()};
+    for (EACH_ROW(method, methods))
+        for (EACH_ROW(rival, rivals)) {
+            start();
+            CHECK(status_for(c, "PUT", "kv/a", "{'a':1}") == 204);
+            CHECK(status_for(c, "PUT", "kv/a", "{}") == 400);
+            pending_rival = rival;
+            CHECK(status_for(c, *method, "kv/a", "{'a':2}") == 400 && !pending_rival);
+            CHECK(has_versions("kv/a", rival == rivals ? "rr" : "r"));
+        }
 }

@@ -33,6 +33,7 @@ static struct {
     struct pl_signing_key key[MEMBERS];
     bool is_outside[MEMBERS], is_suspended[MEMBERS], lacks_holds;
     char documents[4096];
+    int64_t opening_ms;
 } w;
 
 static const struct agent_config main_config = {.logins = "main"};
@@ -43,6 +44,7 @@ static struct agent agent = {.config = &main_config, .token = "the-token-of-the-
 // NOLINTBEGIN(misc-unused-parameters): a double has the parameters of what it replaces
 FUZZ_DOUBLE(pl_err, pl_team_open, (struct pl_team * *out, struct pl_app *app, const char *folder))
 {
+    rows_wait_ms(w.opening_ms);
     *out = &w.team;
     return PL_OK;
 }
@@ -293,6 +295,16 @@ TEST(tokens_last_a_minute_without_a_confirmed_roster)
         rows_wait_ms(1);
         CHECK_ERR(present(token), ROSTER_UNCONFIRMED);
     }
+}
+
+TEST(that_minute_begins_when_the_vaults_are_asked)
+{
+    start();
+    rows_wait_s(5);
+    w.opening_ms = 59999;
+    CHECK(check_roster() == PL_OK && agent_logins_are_confirmed());
+    rows_wait_ms(1);
+    CHECK(!agent_logins_are_confirmed());
 }
 
 TEST(tokens_end_at_once_without_the_document_or_the_agents_membership)
