@@ -15,6 +15,8 @@
 static struct participant {
     const char *team, *abandon; /* options */
     bool no_folder, other_team, no_backup, forked, unapproved, declines;
+    bool is_ahead, is_confirmed; /* of the folder's roster */
+    bool declares_no_loss;
     /* What has happened. */
     bool abandoned, sent, shared_instance;
 } person;
@@ -55,8 +57,9 @@ static void leave_state(struct pl_team_state **unowned) { (void)unowned; }
 #define restore_say_next(...) TOOL_DONE
 #define pl_approval_about(request) (&(struct pl_approval_info){.challenge = {3}})
 #define pl_restore_open(custodian, backup, order) send_parts(order)
-#define pl_team_about(team) (&(struct pl_team_info){0})
-#define pl_team_check(...) PL_OK
+#define pl_team_about(team) (&(struct pl_team_info){.confirmed = person.is_confirmed})
+#define tool_next_roster(request) pl_span_str(person.declares_no_loss ? "{}" : "{\"lost\":[0]}")
+#define pl_team_check(...) FAILS_IF(person.is_ahead, ROSTER_STALE)
 #define pl_team_is_folder(folder) (!person.no_folder)
 #define pl_team_keep_rosters(team) PL_OK
 #define pl_team_missing(...) person.unapproved
@@ -110,4 +113,19 @@ TEST(a_folder_gives_up_its_history_only_for_the_one_that_was_shown)
     CHECK(OPENS(.forked = true, .abandon = "01" ZEROS "03" ZEROS));
     CHECK(!OPENS(.forked = true, .unapproved = true, .abandon = "01" ZEROS "03" ZEROS) &&
           !person.abandoned);
+}
+
+static bool has_exported(void) { return unlink("team-0.json") == 0; }
+
+TEST(a_folder_exports_the_roster_that_a_restore_would_undo)
+{
+    (void)has_exported();
+    CHECK(OPENS(.is_ahead = false) && !has_exported());
+    CHECK(!OPENS(.unapproved = true) && !has_exported());
+    CHECK(!OPENS(.unapproved = true, .is_ahead = true) && has_exported());
+    person.is_confirmed = true;
+    restore_export_if_newer(&(struct tool){0}, NULL, file_state.request, PL_FAIL(ROSTER_STALE));
+    CHECK(!has_exported());
+    CHECK(!OPENS(.unapproved = true, .is_ahead = true, .declares_no_loss = true) &&
+          !has_exported());
 }

@@ -88,6 +88,7 @@ TEST(the_last_backup_of_a_key_or_version_stays)
     LEAVES("ab", {KEY(1, 1)}, {KEY(1, 2)}, {KEY(1, 2)});
     LEAVES("ab", {NEITHER}, {KEY(1, 2), .unconfirmed = true});
     LEAVES("a", {SECRET(2, 1)}, {SECRET(2, 1)});
+    LEAVES("ab", {SECRET(1, 2)}, {SECRET(1, 1)});
     LEAVES("a", {SECRET(3, 2)}, {SECRET(2, 1)});
     LEAVES("ab", {SECRET(2, 2)}, {SECRET(2, 1)});
     LEAVES("ab", {SECRET(1, 2)}, {SECRET(2, 1)});
@@ -116,6 +117,8 @@ TEST(a_needed_backup_stays_for_thirty_days)
     CHECK_OK(pl_hsm_join(set.path, shelf_path('b'), ""));
     CHECK(read_needed_since(&set) == NOW);
     LEAVES("ab", {0}, {KEY(1, 1), NEEDED(30 * DAY - 1)});
+    CHECK(read_needed_since(&set) == NOW - (30 * DAY - 1));
+    LEAVES("a", {0}, {KEY(1, 1), NEEDED(90 * DAY)});
     LEAVES("a", {0}, {KEY(1, 1), NEEDED(30 * DAY)});
     LEAVES("ab", {0}, {KEY(1, 1), NEEDED(90 * DAY + 1)});
     LEAVES("ab", {.vaults_behind_s = 1}, {KEY(1, 1), NEEDED(30 * DAY)});
@@ -135,6 +138,7 @@ TEST(the_last_backup_of_a_lost_vault_stays_until_it_is_restored)
     LEAVES("a", {.first_vault = 10}, {.more_keys = -1});
     LEAVES("abc", {.first_vault = 10}, {.damaged = 8}, {0});
     LEAVES("ab", {.first_vault = 10}, {.damaged = 8, .more_keys = -1});
+    LEAVES("abc", {.first_vault = 10}, {.damaged = 1}, {0});
     LEAVES("ab", {.first_vault = 10}, {.age_s = DAY}, {.age_s = 2 * DAY});
     shelf_lose(4);
     shelf_confirm('c', 4);

@@ -1,5 +1,6 @@
 /* Which restored copies of a recorded key stay frozen, and when the review refuses to go on. */
 #include "shelf.h"
+#include "client/backup/restore_report.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/custody.h"
 #include "client/custody/owners_repair.h"
@@ -94,13 +95,55 @@ static bool read_claim(struct pl_bundled_wanted *out)
     return true;
 }
 
+/* The backup's only record. The team has rewritten it, unless it is current. */
+static struct saved_record {
+    bool by_creator, is_current, removed, doubted, listing_fails;
+    struct pl_bundled *wanted;
+    bool was_read, was_written;
+} saved;
+
+static pl_err list_saved(struct pl_listing *out)
+{
+    static struct pl_inherited record;
+    record = (struct pl_inherited){.name = "key",
+                                   .id[PL_VALUE_ID - 1] = !saved.is_current,
+                                   .removed = saved.removed,
+                                   .doubted = saved.doubted};
+    out->inherited = &record;
+    out->inheritances = 1;
+    out->failure = saved.listing_fails ? PL_FAIL(NET_DEADLINE) : NULL;
+    return PL_OK;
+}
+
+static enum review_step {
+    NO_STEP,
+    EACH_KEY,
+    RETIREMENTS,
+    DISKS,
+    UNRECORDED,
+    REVIEW_STEPS
+} failing_step;
+
+#define pl_register_open(...) PL_OK
+#define pl_register_list(reg, out) list_saved(out)
+#define pl_register_read(...) PL_OK
+#define pl_listing_find(...) (&(struct pl_listed){0})
+#define pl_listing_free leave_open
+#define pl_inherited_read(out, ...) (saved.was_read = true, (out)->vouched = !saved.by_creator, PL_OK)
+#define pl_inherited_write(...) (saved.was_written = true, PL_OK)
+#define pl_file_read(out, ...) (pl_wr_str(out, given.has_other_descriptor ? "other" : "saved"), PL_OK)
+#define pl_each_key_run(each) FAILS_IF(failing_step == EACH_KEY, NET_DEADLINE)
+#define pl_review_retirements(...) FAILS_IF(failing_step == RETIREMENTS, NET_DEADLINE)
+#define pl_review_disks(...) FAILS_IF(failing_step == DISKS, NET_DEADLINE)
+#define pl_review_unrecorded(...) FAILS_IF(failing_step == UNRECORDED, NET_DEADLINE)
+#define pl_review_tell_holds(...) ((void)0)
 #define pl_custody_open       open_described
 #define pl_custody_close      leave_open
 #define pl_custody_survey(c)  PL_OK
 #define pl_review_freeze(...) (frozen++, FAILS_IF(given.freeze_fails, DENIED))
 #define pl_kinship_of(...) (given.is_reshared ? PL_KIN_LATER : PL_KIN_NONE)
 #define pl_was_created_before(known, than) (pl_span_is(than, "saved") && given.is_older)
-#define pl_bundle_file(...) saved_file()
+#define pl_bundle_file(bundle, kind) ((kind) == PL_STORE_WANTED ? saved.wanted : saved_file())
 #define pl_file_write(...) PL_OK
 #define pl_sync_open(out, ...) (*(out) = &opened_record, PL_OK)
 #define pl_sync_close leave_open
@@ -311,6 +354,58 @@ TEST(a_restriction_in_a_confirmed_vault_outlasts_a_repeated_confirmation)
     CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "surviving"));
 }
 
+static enum outcome review_all(struct pl_health *inventory, struct saved_record record)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct review r = {.run.hsm = &shelf.hsm,
+                       .lock = PTHREAD_MUTEX_INITIALIZER,
+                       .inventory = inventory,
+                       .order = {.vault = vault, .vaults = 2}};
+    SHELF({0});
+    inventory->holds.roster = &shelf.roster;
+    saved = record;
+    frozen = 0;
+    distrusted = (struct pl_api_wanted){0};
+    const pl_err e = review_copies(&r, &r.order);
+    pl_loss_list_free(&r.losses);
+    saved.wanted = NULL;
+    return e != PL_OK || r.failed ? UNCHECKED : (enum outcome)frozen;
+}
+
+static struct pl_health no_keys;
+#define RECORD(...) review_all(&no_keys, (struct saved_record){__VA_ARGS__})
+
+TEST(each_rewritten_or_doubted_record_is_reviewed)
+{
+    given = (struct later){.wanted_minimum = 3};
+    CHECK(RECORD(0) == STAYS_FROZEN && !saved.was_written);
+    CHECK(RECORD(.is_current = true) == SERVES && !saved.was_read);
+    CHECK(RECORD(.removed = true) == SERVES && !saved.was_read);
+    CHECK(RECORD(.is_current = true, .doubted = true) == STAYS_FROZEN);
+    CHECK(RECORD(.removed = true, .doubted = true) == STAYS_FROZEN);
+    given = (struct later){.has_other_descriptor = true};
+    CHECK(RECORD(0) == STAYS_FROZEN && !saved.was_written);
+    given.is_reshared = true;
+    CHECK(RECORD(0) == SERVES && saved.was_written);
+}
+
+TEST(the_review_fails_with_any_of_its_steps)
+{
+    given = (struct later){.wanted_minimum = 3, .freeze_fails = true};
+    CHECK(RECORD(0) == UNCHECKED);
+    given = (struct later){0};
+    CHECK(RECORD(.listing_fails = true) == UNCHECKED);
+    for (failing_step = NO_STEP; failing_step < REVIEW_STEPS; failing_step++)
+        CHECK(RECORD(0) == (failing_step ? UNCHECKED : SERVES));
+
+    struct pl_health_entry unreadable = {.key = {.name = "tracked", .descriptor = {"{}", 2}}};
+    struct pl_health h = {.entry = (struct pl_health_entry *[]){&unreadable}, .entries = 1};
+    CHECK(review_all(&h, (struct saved_record){0}) == UNCHECKED);
+    h.entries = 0;
+    h.obsolete = &unreadable;
+    CHECK(review_all(&h, (struct saved_record){0}) == UNCHECKED);
+}
+
 /* The backup's record says that vault 4 has missed this change. Returns the number of freezes. */
 static unsigned delivered(const char *state, struct later facts)
 {
@@ -318,14 +413,12 @@ static unsigned delivered(const char *state, struct later facts)
     struct pl_bundled file = {.bytes = pl_wr_fixed(text, sizeof(text))};
     const struct pl_span due = pl_span(ID(4), PL_ID_BYTES);
     given = facts;
-    frozen = 0;
     pl_wr_str(&file.bytes, "{\"wanted\":");
     CHECK_OK(pl_api_write_wanted(
         &file.bytes,
         &(struct pl_api_wanted){.has_state = true, .state = state, .state_due = {&due, 1}}));
     pl_wr_str(&file.bytes, "}");
-    CHECK_OK(deliver_freeze(&(struct review){.lock = PTHREAD_MUTEX_INITIALIZER}, "key", &file));
-    return frozen;
+    return RECORD(.wanted = &file);
 }
 
 TEST(a_survivor_gets_the_freeze_that_it_has_missed)
@@ -360,7 +453,8 @@ TEST(every_retirement_counts_from_the_first_whoever_shows_it)
 TEST(a_creators_saved_record_keeps_only_its_policy)
 {
     given = (struct later){.wanted_policy = 2, .wanted_minimum = 9};
-    CHECK_OK(distrust_backup(NULL, NULL));
+    CHECK(RECORD(0) == STAYS_FROZEN && !distrusted.has_policy);
+    CHECK(RECORD(.by_creator = true) == SERVES);
     CHECK(distrusted.has_policy && distrusted.policy[31] == 2 && !distrusted.min_version);
 }
 
@@ -378,4 +472,6 @@ TEST(the_grants_of_data_owners_are_compared_with_each_survivor)
                        .order = {.vault = &(struct pl_restored){.vault_id = {11}}, .vaults = 1}};
     review_owners(&r);
     CHECK(owners_survivors == 0x5 && r.failed == 2);
+    owners_survivors = 0;
+    CHECK(review_all(&h, (struct saved_record){0}) == UNCHECKED && owners_survivors == 0x5);
 }

@@ -33,7 +33,7 @@ static struct world {
     struct pl_archive_progress progress;
     uint64_t restrictions, room;
     int upload_status;
-    bool has_request, loses_vaults_in_repair;
+    bool has_request, loses_vaults_in_repair, changes_key_in_backup;
     void (*during_backup)(void);
     /* What the maintainer has done in the last pass, and with which arguments. */
     unsigned runs[STEPS], pruned_days, kept_names;
@@ -82,6 +82,8 @@ static pl_err take_backup(struct pl_hsm *hsm, const struct pl_backup_order *orde
         next.vault[i].vault_id[0] = world.team.vault[i].vault_id[0];
         next.vault[i].log_size = world.team.vault[i].changed;
     }
+    if (world.changes_key_in_backup)
+        last_vault->material = ++last_vault->changed;
     PL_TRY(perform(STEP_BACKUP));
     PL_TRY(order->stored(order->arg, next.path));
     world.good = next;
@@ -304,6 +306,37 @@ TEST(each_task_runs_when_it_is_due)
             !CHECK(!rows[i].due_s || is_next_in(rows[i].due_s, rows[i].step)))
             printf("# in row %zu\n", i);
     }
+}
+
+TEST(a_backup_is_due_by_the_age_of_the_last_one_whatever_has_happened_since)
+{
+    start();
+    for (int quarter = 1; quarter <= 4; quarter++) {
+        write_secret();
+        CHECK(after(HOUR / 4, STEP_BACKUP) == (quarter == 4));
+    }
+    restart_vault();
+    CHECK(!after(DAY / 2, STEP_BACKUP) && is_next_in(DAY / 2, STEP_BACKUP));
+}
+
+TEST(a_key_that_is_created_during_a_backup_gets_the_next_one)
+{
+    start();
+    world.changes_key_in_backup = true;
+    CHECK(after(DAY, STEP_BACKUP));
+    world.changes_key_in_backup = false;
+    CHECK(after(0, STEP_BACKUP));
+    CHECK(!after(0, STEP_BACKUP));
+}
+
+TEST(the_first_vault_and_the_first_advice_count_like_the_last)
+{
+    start();
+    world.team.vault->starts++;
+    CHECK(after(0, STEP_REPAIR));
+    world.keys.changed[0]++;
+    world.advice[0].repairs = true;
+    CHECK(after(0, STEP_INVENTORY) && after(0, STEP_REPAIR));
 }
 
 TEST(a_repair_follows_advice_and_does_not_wait_for_a_backup)

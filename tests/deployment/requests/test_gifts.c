@@ -16,9 +16,10 @@
 static struct gift {
     const char *holder; /* of the name; by default "old" */
     bool holder_is_gone, altered, unsigned_descriptor, unreadable, silent, deletion_fails;
+    bool holder_is_unknown;        /* too few vaults say whether it is gone */
     bool typed, own, before_annex; /* of the holder */
     /* What has happened. */
-    bool changed, named, deletion_recorded;
+    bool changed, named, deletion_recorded, untracked;
 } given;
 
 static struct pl_approval_content content[2];
@@ -65,7 +66,7 @@ static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 #define pl_file_there(path) true
 #define pl_file_read(out, ...) put(out, given.holder ? given.holder : "old")
 #define pl_file_write(path, text, ...) (given.named = pl_span_is(text, "new"), PL_OK)
-#define pl_key_is_gone(...) (given.holder_is_gone ? PL_TRUE : PL_FALSE)
+#define pl_key_is_gone(...) (given.holder_is_gone ? PL_TRUE : given.holder_is_unknown ? PL_UNKNOWN : PL_FALSE)
 #define pl_is_same_key pl_span_eq
 #define pl_hsm_locate(...) 0
 #define pl_roster_vault(...) strchr("listed", 'l')
@@ -76,7 +77,7 @@ static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 #define pl_inventory_of_keys(...) PL_OK
 #define pl_health_key(...) NULL
 #define pl_given_check(out, hsm, name, text) FAILS_IF(given.unreadable && pl_span_is(text, "new"), RECORD_OTHER_KEY)
-#define pl_tracking_end(...) PL_OK
+#define pl_tracking_end(hsm, text) (given.untracked = pl_span_is(text, "new"), PL_OK)
 #include "client/requests/gift.c" // NOLINT(bugprone-suspicious-include)
 
 static struct pl_hsm session;
@@ -118,12 +119,16 @@ static pl_err carry_out(const struct pl_waiting *w, size_t i, struct pl_admin *k
 enum progress { UNTOUCHED, CHANGED, NAMED };
 #define APPLIES(i, code, progress, ...) \
     (CHECK_ERR(pl_gift_apply(load_item(i, (struct gift){__VA_ARGS__}), i, &loaded, carry_out), code), \
-     CHECK(given.changed + given.named == (progress)))
+     CHECK(given.changed + given.named == (progress) && given.untracked == given.named))
 
 TEST(the_earlier_value_stays_until_the_application_can_read_the_new_one)
 {
     APPLIES(0, OK, NAMED, .holder = "");
     APPLIES(0, OK, CHANGED, .holder = "old");
+    APPLIES(0, OK, CHANGED, .holder_is_unknown = true);
+    APPLIES(0, OK, NAMED, .holder_is_gone = true);
+    CHECK(given.deletion_recorded);
+    APPLIES(1, STATE, CHANGED, .holder = "later", .deletion_fails = true);
     APPLIES(0, RECORD_OTHER_KEY, CHANGED, .holder = "", .unreadable = true);
     APPLIES(1, OK, NAMED, .holder = "old");
     APPLIES(1, STATE, UNTOUCHED, .unreadable = true);
@@ -141,6 +146,7 @@ TEST(a_gift_replaces_none_of_the_applications_own_keys)
     CHECK_OK(REPLACE(.holder = "old"));
     CHECK_OK(REPLACE(.own = true, .holder_is_gone = true));
     CHECK_ERR(REPLACE(.own = true), NAME_TAKEN);
+    CHECK_ERR(REPLACE(.own = true, .holder_is_unknown = true), NAME_TAKEN);
     CHECK_ERR(REPLACE(.typed = true), NAME_TAKEN);
     CHECK_ERR(REPLACE(.before_annex = true), NAME_TAKEN);
     CHECK_ERR(REPLACE(.silent = true), NET_CONNECT);

@@ -180,6 +180,72 @@ TEST(a_withdrawal_ends_every_version_and_no_earlier_request_undoes_it)
     CHECK(again && again->content->roster.next->approved.n == 0);
 }
 
+/* Version 0 withdraws the policy. */
+static void draft_version(const char *name, unsigned version)
+{
+    struct pl_team_change change =
+        approval_of(name, TEXT("'v%u':{'kind':'team','team':'" TEAM_ID "'}", version));
+    change.size = sizeof(change);
+    MUST(pl_team_change(&world.team,
+                        version ? &change : &PL_TEAM_CHANGE(.policy_name = name, .remove = true)));
+}
+
+static struct pl_roster *request_draft(struct pl_approval **out)
+{
+    MUST(pl_team_request(&world.team, NULL, out));
+    pl_roster_draft_free(&world.team.draft);
+    return (*out)->content->roster.next;
+}
+
+static const char *digests_of(const struct pl_roster *r, const char *name)
+{
+    const char *all = "";
+    for (size_t i = 0; i < r->approved.n; i++)
+        if (strcmp(r->approved.v[i].name, name) == 0)
+            all = TEXT("%s%s", all, hex_of(r->approved.v[i].sha256));
+    return all;
+}
+
+/* The rival also approves a policy of its own. */
+static void check_policy_merge(unsigned others, unsigned was, unsigned wanted, unsigned rival)
+{
+    struct pl_approval *first PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_approval *overtaking PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_approval *merged PL_CLEANUP(pl_approval_cleanup) = NULL;
+    world_start(NULL, SPEC(0));
+    for (unsigned i = 0; i < others; i++)
+        draft_version(TEXT("other%u", i), 3);
+    if (was)
+        draft_version("shop", was);
+    world_enact(request_draft(&first));
+    draft_version("shop", wanted);
+    const char *expected = digests_of(request_draft(&request), "shop");
+    draft_version("mail", 4);
+    if (rival != was)
+        draft_version("shop", rival);
+    world_enact(request_draft(&overtaking));
+
+    const char *name =
+        TEXT("from %u to %u, with the rival %u and %u others", was, wanted, rival, others);
+    const bool conflicts = rival != was && rival != wanted;
+    const pl_err e = pl_team_redraft(&merged, &world.team, &request, 1);
+    if (!CHECK_NAMED_CODE(name, e, conflicts ? PL_E_TEAM_CHANGE : PL_E_OK) || conflicts)
+        return;
+    const struct pl_roster *next = merged ? merged->content->roster.next : world.now;
+    CHECK_NAMED(name, strcmp(digests_of(next, "shop"), expected) == 0);
+    CHECK_NAMED(name, *digests_of(next, "mail") && next->approved.n == others + 2 + (wanted != 0));
+}
+
+TEST(a_merge_keeps_the_policies_of_either_side_also_in_a_supplement)
+{
+    static const unsigned others[] = {1, PL_ROSTER_LIST - 2, PL_ROSTER_LIST - 1};
+    for (EACH_ROW(n, others))
+        for (unsigned i = 0; i < 27; i++)
+            if (i % 3 != i / 3 % 3)
+                check_policy_merge(*n, i % 3, i / 3 % 3, i / 9);
+}
+
 /* ---- Limits ---------------------------------------------------------------------------------- */
 
 TEST(an_application_has_at_most_32_builds_and_a_request_readmits_at_most_32)

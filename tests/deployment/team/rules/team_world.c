@@ -386,6 +386,7 @@ DOUBLE(pl_err, pl_round_run_as, struct pl_round *r, UNUSED struct pl_app *app,
         const bool is_silent = world.vaults.silent >> vault & 1;
         r->answer[i] = is_silent ? pl_result_failed(refusal, "")
                                  : pl_result_new(pl_span_str(answer_of(vault, r, i)), 0);
+        r->answer[i]->features = 1u << PL_FEATURE_SUPPLEMENTS;
         if (r->report)
             r->report->vault[i].why = is_silent ? refusal : NULL;
     }
@@ -427,9 +428,11 @@ void world_reset(void)
                            .now_s = NOW};
 }
 
-void world_adopt(struct roster_spec spec)
+void world_adopt(struct roster_spec spec) { world_enact(roster_after(world.now, spec)); }
+
+void world_enact(struct pl_roster *next)
 {
-    world.now = roster_after(world.now, spec);
+    world.now = next;
     MUST(pl_chain_reserve(&known_rosters.chain));
     pl_chain_append(&known_rosters.chain, world.now);
     memcpy(team_anchor.owner_sha256, world.now->team, sizeof(world.now->team));

@@ -63,6 +63,7 @@ extern struct world world;
 void world_reset(void);
 /* Brings a roster into force. The first one has the serial SERIAL. */
 void world_adopt(struct roster_spec spec);
+void world_enact(struct pl_roster *next);
 /* Resets the world, signs these holds, and adopts the roster. */
 void world_start(const char *holds, struct roster_spec spec);
 /* Makes this key the caller, and returns a handle on the team. */
