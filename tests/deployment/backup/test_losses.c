@@ -72,6 +72,7 @@ TEST(the_report_names_each_lost_item_and_version)
     REPORTS("lost 0-0;", .has_no_record = true, .index_is_newer = true);
     REPORTS("lost 0-0;", .has_no_record = true, .lack = PL_LACK_UNRECOVERABLE);
     REPORTS("lost 0-3;", .is_path = true, .verdict = PL_VERDICT_LOST);
+    REPORTS("lost 1-1;", .is_path = true, .lost_value = 1);
     REPORTS("lost 2-2;", .is_path = true, .verdict = PL_VERDICT_LOST, .lost_value = 2);
     REPORTS("lost 2-2;lost 4-4;", .is_path = true, .lost_value = 2, .indexed_version = 4,
             .index_is_newer = true);
@@ -113,6 +114,9 @@ TEST(the_only_restore_goes_to_a_backup_with_the_lost_items)
     CHECK(backup_for_lost() == '-');
     TAKES('b', {.has = {{3, 1, 2, 0}}}, {BOTH});
     TAKES('b', {.has = {{1, 1, 1, 0}}}, {BOTH});
+    TAKES('?', {.has = {{2, 1, 2, 0}}}, {BOTH});
+    TAKES('a', {BOTH}, {.has = {{2, 1, 2, 0}}});
+    TAKES('a', {.no_ledger = true}, {.no_ledger = true});
     TAKES('?', {.has = {{1, 1, 2, 0}}}, {BOTH});
     TAKES('b', {BOTH, .down = 1}, {BOTH});
     TAKES('b', {.no_ledger = true}, {BOTH});

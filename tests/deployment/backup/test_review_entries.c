@@ -7,7 +7,8 @@
 static struct survivors {
     int written;
     bool guarded, removed, all_lost, same_value, part_removed, part_rewritten;
-    unsigned writes; /* of the backup's records */
+    bool has_untouched_part; /* a second one */
+    unsigned writes;         /* of the backup's records */
 } given;
 
 static pl_err describe(struct pl_kv_entry *e, int written, uint8_t value)
@@ -25,12 +26,12 @@ static pl_err describe(struct pl_kv_entry *e, int written, uint8_t value)
 static void leave(void *unowned) { (void)unowned; }
 
 static struct pl_kv_entry present;
-static struct pl_listed present_part;
+static struct pl_listed present_part, untouched_part;
 
 #define pl_inherited_read(...)        PL_OK
 #define pl_inherited_write(...)       (given.writes++, PL_OK)
 #define pl_inherited_next(l, at)      (&(l)->inherited[(*(at))++])
-#define pl_listing_find(...)          (&present_part)
+#define pl_listing_find(l, name)      ((name)[1] ? &untouched_part : &present_part)
 #define pl_kv_part_id(out, name)      (pl_wipe(out, PL_KV_ID_BYTES), PL_OK)
 #define pl_kv_entry_new(out, ...)     (*(out) = &present, PL_OK)
 #define pl_kv_entry_cleanup           leave
@@ -45,14 +46,19 @@ static const char *review(struct survivors facts)
 {
     static struct pl_kv_entry saved;
     struct pl_loss_list list PL_CLEANUP(pl_loss_list_free) = {0};
-    struct pl_inherited record[2] = {{.end = &record[1]}}; /* the entry and its value */
+    struct pl_inherited record[3] = {{.end = &record[1]}}; /* the entry and its values */
+    record[2].name[1] = 1;
     given = facts;
     present_part = (struct pl_listed){.removed = facts.part_removed,
                                       .id = {facts.part_removed || facts.part_rewritten}};
-    CHECK_OK(review_entry(&(struct entries){.list = &list,
-                                            .saved = &saved,
-                                            .listing = {.inherited = record, .inheritances = 2}},
-                          record));
+    CHECK_OK(
+        review_entry(&(struct entries){.list = &list,
+                                       .saved = &saved,
+                                       .listing = {.inherited = record,
+                                                   .inheritances = 2u + facts.has_untouched_part}},
+                     record));
+    CHECK(!list.n || list.item->path);
+    CHECK(!list.n || !facts.all_lost || (list.item->first == 2 && list.item->last == 2));
     return list.n ? list.item->kind : "";
 }
 #define WRITES(records, loss, ...)                                                                 \
@@ -67,6 +73,10 @@ TEST(the_backup_replaces_only_an_older_or_lost_value)
     WRITES(0, "", .written = 6);
     WRITES(1, "reverted", .written = 6, .all_lost = true);
     WRITES(0, "", .written = 6, .all_lost = true, .same_value = true);
+    WRITES(1, "", .written = 0);
+    WRITES(0, "", .removed = true, .guarded = true);
+    WRITES(0, "removed", .removed = true, .part_removed = true, .has_untouched_part = true);
+    WRITES(1, "", .removed = true, .part_rewritten = true, .has_untouched_part = true);
     WRITES(1, "", .removed = true);
     WRITES(0, "removed", .removed = true, .part_removed = true);
     WRITES(0, "removed", .removed = true, .part_rewritten = true);

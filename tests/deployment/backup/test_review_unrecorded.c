@@ -6,8 +6,8 @@
 struct survivor {
     const char *state, *frozen_by;
     int later_policy, later_minimum, later_generation;
-    int lower_minimum, lower_policy; /* subtracted from version 2 in both copies */
-    int64_t created_later_s;
+    int lower_minimum, lower_policy;      /* subtracted from version 2 in both copies */
+    int64_t created_later_s, uncertain_s; /* the second lengthens both times of creation */
     bool share, other_handle, other_policy, unreadable_policy, unreadable_own_policy;
     bool has_unchanged_twin, freeze_is_pending;
 };
@@ -62,6 +62,8 @@ static pl_err review_beside(struct survivor s)
     l.copy[0].described = l.copy[1].described = l.copy[2].described = true;
     l.copy[0].generation = (uint64_t)s.later_generation;
     l.copy[0].earliest_s = l.copy[0].latest_s = s.created_later_s;
+    l.copy[0].latest_s += s.uncertain_s;
+    l.copy[1].latest_s += s.uncertain_s;
     shelf.answer = respond;
     is_pending = s.freeze_is_pending;
     is_frozen = false;
@@ -97,6 +99,9 @@ TEST(an_unrecorded_share_follows_those_that_are_alike)
     STAYS_FROZEN(FROZEN_SHARE, .created_later_s = -120);
     SERVES(FROZEN_SHARE, .created_later_s = 121);
     SERVES(FROZEN_SHARE, .created_later_s = -121);
+    STAYS_FROZEN(FROZEN_SHARE, .created_later_s = 130, .uncertain_s = 10);
+    STAYS_FROZEN(FROZEN_SHARE, .created_later_s = -130, .uncertain_s = 10);
+    STAYS_FROZEN(FROZEN_SHARE, .other_policy = true, .later_policy = -1);
     SERVES(FROZEN_SHARE, .later_generation = 1);
     SERVES(FROZEN_SHARE, .other_policy = true);
     STAYS_FROZEN(.share = true, .other_policy = true, .later_policy = 1);
@@ -121,4 +126,15 @@ TEST(the_first_restriction_of_an_unrecorded_copy_counts)
         STAYS_FROZEN(.share = share, .lower_minimum = 2, .state = "deleted");
         STAYS_FROZEN(.share = share, .lower_minimum = 2, .state = "frozen");
     }
+}
+
+TEST(a_changed_replica_is_found_at_any_place_in_the_list)
+{
+    for (size_t own = 0; own < 4; own++)
+        for (size_t changed = 0; changed < 4; changed++) {
+            struct copy copy[4] = {0};
+            copy[own].restored = copy[changed].frozen = true;
+            CHECK(changed_replica(&(struct lists){.copy = copy, .copies = 4}, &copy[own]) ==
+                  (own == changed ? NULL : &copy[changed]));
+        }
 }

@@ -1,5 +1,14 @@
 /* Which waiting requests are genuine and current, which are offered, and whose slot may be taken.
  */
+#include "client/records/register/parallel.h"
+#include "client/requests/request.h"
+
+static pl_err read_slot(struct pl_cell *cell);
+static pl_err write_slot(struct pl_span contents);
+
+#define pl_register_open(reg, hsm, deadline) ((void)(hsm), PL_OK)
+#define pl_register_read_newest(reg, cell, what) ((void)(reg), read_slot(cell))
+#define pl_request_record_write(reg, cell, ...) ((void)(reg), write_slot(__VA_ARGS__))
 #include "client/requests/slots.c" // NOLINT(bugprone-suspicious-include)
 
 #include "team_world.h"
@@ -214,4 +223,65 @@ TEST(a_file_with_the_request_of_another_team_is_refused)
     pl_waiting_close(w);
     world.now->team[31] ^= 1;
     CHECK_ERR(pl_waiting_open(&w, &world.team, file), ROSTER_TEAM);
+}
+
+/* One slot's head. A rival replaces it between the first read and its write. */
+static struct pl_span stored_head;
+static const struct pl_request_head *rival_head;
+
+static void store_head(const struct pl_request_head *head)
+{
+    struct pl_wr contents = pl_wr_fixed(world_alloc(256), 256);
+    pl_request_head_write(&contents, head);
+    stored_head = pl_wr_span(&contents);
+}
+
+static pl_err read_slot(struct pl_cell *cell)
+{
+    cell->value.payload = stored_head;
+    return PL_OK;
+}
+
+static pl_err write_slot(struct pl_span contents)
+{
+    if (rival_head) {
+        store_head(rival_head);
+        rival_head = NULL;
+        return PL_FAIL(DESCRIPTOR_BUSY);
+    }
+    stored_head = pl_span(world_copy(contents), contents.n);
+    return PL_OK;
+}
+
+TEST(a_writer_neither_revives_a_withdrawn_request_nor_touches_its_successor)
+{
+    static const struct {
+        const char *name, *manifest;
+        bool complete, is_gone, is_removed;
+    } rivals[] = {{"another signer", "own", true, false, true},
+                  {"a withdrawal", "own", false, true, true},
+                  {"another request", "other", true, true, false}};
+    for (EACH_ROW(row, rivals)) {
+        const struct pl_request_head own = {.complete = true, .manifest = PL_LIT("own")};
+        const struct pl_request_head rival = {.complete = row->complete,
+                                              .manifest = pl_span_str(row->manifest)};
+        struct pl_waiting *w;
+        bool gone;
+        world_start(NULL, SPEC(0));
+        MUST(pl_waiting_new(&w));
+        pl_wr_bytes(&w->signed_manifest, own.manifest);
+        w->slot = 0;
+        store_head(&own);
+        rival_head = &rival;
+        CHECK_ROW(row, pl_waiting_store(&gone, w, NULL) == PL_OK && gone == row->is_gone);
+        const struct pl_request_head left = pl_request_head_parse(stored_head);
+        CHECK_ROW(row,
+                  left.complete == rival.complete && pl_span_eq(left.manifest, rival.manifest));
+
+        store_head(&own);
+        rival_head = &rival;
+        CHECK_ROW(row, pl_waiting_remove_alone(w, NULL) == PL_OK &&
+                           (stored_head.n == 0) == row->is_removed);
+        pl_waiting_close(w);
+    }
 }
