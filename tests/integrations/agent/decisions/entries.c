@@ -8,6 +8,12 @@ static uint64_t era;
 #define pl_kv_era(anchor) era
 #include "client/kv/mount.c" // NOLINT(bugprone-suspicious-include)
 
+static struct pl_roster roster;
+static __typeof__(pl_guarded_edit) edit_in_attempts;
+#define pl_guarded_edit          edit_in_attempts
+#define pl_anchor_roster(anchor) ((void)(anchor), &roster)
+#include "client/kv/writer.c" // NOLINT(bugprone-suspicious-include)
+
 static struct pl_kv_entry *new_entry(void)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
@@ -148,4 +154,116 @@ TEST(a_mounts_cached_state_ends_with_its_age_or_a_restore)
     }
     era = 0;
     pl_kv_mounts_free(&kv);
+}
+
+TEST(settings_are_foreign_under_another_policy_or_before_their_migration)
+{
+    static const struct {
+        const char *name;
+        struct pl_kv_entry settings;
+        uint8_t method;
+        bool foreign;
+    } rows[] = {
+        {"the same policy", {.policy = "kv", .metadata.n = 1}, PL_KV_WRAPPED, false},
+        {"a longer name", {.policy = "kv2", .metadata.n = 1}, PL_KV_WRAPPED, true},
+        {"a shorter name", {.policy = "k"}, PL_KV_SPLIT, true},
+        {"removed", {.policy = "kv2", .cell.value.removed = true}, PL_KV_WRAPPED, false},
+        {"not migrated", {.metadata.n = 1}, PL_KV_WRAPPED, true},
+        {"empty", {.metadata.n = 0}, PL_KV_WRAPPED, false},
+        {"an old mount", {.metadata.n = 1}, PL_KV_SPLIT, false},
+    };
+    static __typeof__(*roster.approved.v) approved = {.name = "kv"};
+    static struct pl_hsm hsm;
+    struct pl_kv kv = {.hsm = &hsm};
+    struct pl_kv_entry e = {.kv = &kv};
+    roster.approved = (struct pl_approved_policies){.v = &approved, .n = 1};
+    CHECK(!pl_kv_beside_is_foreign(&e));
+    for (EACH_ROW(row, rows)) {
+        e.beside = &row->settings;
+        e.adding = &(struct pl_sealed){.method = row->method};
+        CHECK_ROW(row, pl_kv_beside_is_foreign(&e) == row->foreign);
+    }
+    e.beside = &rows[0].settings;
+    kv.own.digest[PL_SHA256_BYTES - 1] = 1;
+    CHECK(pl_kv_beside_is_foreign(&e));
+    roster.approved.n = 0;
+}
+
+static struct contest {
+    const char *name;
+    unsigned last, effective;
+    unsigned failing_step; /* counted from 1 */
+    unsigned code;
+    bool keeps_parts;
+    unsigned steps, reported, removals;
+    char removed[PL_HSM_NAME_MAX + 1];
+} contest;
+
+/* The record has one value in one part, and the version is also its id. */
+static struct pl_value record_with(unsigned version)
+{
+    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = new_entry();
+    add_value(e, "a", 1);
+    e->slots.at->version = version;
+    e->slots.at->sealed = (struct pl_sealed){PL_KV_WRAPPED, 1, {(uint8_t)version}};
+    return record_of(e);
+}
+
+/* Attempt i finds version i + 1. */
+static pl_err edit_in_attempts(struct pl_register *reg, struct pl_cell *cell, struct pl_edit *edit)
+{
+    (void)reg;
+    if (edit->apply == set_part) {
+        contest.removals++;
+        memcpy(contest.removed, cell->name, sizeof(contest.removed));
+        return PL_OK;
+    }
+    for (unsigned i = 0; i <= contest.last; i++) {
+        struct pl_value now PL_CLEANUP(pl_value_free) = record_with(i + 1);
+        struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+        const pl_err e = edit->apply(edit->arg, &next, &now, i);
+        PL_TRY(i == contest.effective ? e : PL_OK);
+    }
+    edit->effective = contest.effective;
+    cell->value = record_with(contest.keeps_parts ? contest.effective + 1 : UINT8_MAX);
+    return PL_OK;
+}
+
+static pl_err report_version(void *arg, struct pl_kv_entry *e)
+{
+    struct contest *c = arg;
+    c->steps++;
+    PL_REQUIRE(c->steps != c->failing_step, STATE);
+    c->reported = e->slots.at->version;
+    return PL_OK;
+}
+
+TEST(an_update_reports_and_tidies_the_attempt_that_took_effect)
+{
+    static const struct contest rows[] = {
+        {"the only attempt", .last = 0},
+        {"the first of two", .last = 1},
+        {"the second of three", .last = 2, .effective = 1},
+        {"the last of three", .last = 2, .effective = 2},
+        {"the first of all", .last = PL_EDIT_ATTEMPTS - 1},
+        {"the parts stay in use", .last = 1, .keeps_parts = true},
+        {"a later attempt is refused", .last = 1, .failing_step = 2},
+        {"the repetition fails", .last = 1, .failing_step = 3, .code = PL_E_RECORD_OUTCOME},
+        {"the edit fails", .failing_step = 1, .code = PL_E_STATE},
+    };
+    for (EACH_ROW(row, rows)) {
+        struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = new_entry();
+        const struct pl_kv_update update = {.step = report_version, .arg = &contest};
+        const uint8_t id[PL_KV_ID_BYTES] = {(uint8_t)(row->effective + 1)};
+        char part[PL_HSM_NAME_MAX + 1];
+        contest = *row;
+        CHECK_CODE(row, pl_kv_update(&(struct pl_kv_writer){.kv = e->kv}, e, update));
+        CHECK_ROW(row, contest.removals == (!row->code && !row->keeps_parts));
+        if (row->code)
+            continue;
+        CHECK_ROW(row, contest.reported == row->effective + 1);
+        CHECK_ROW(row, contest.steps == row->last + 1 + (row->effective != row->last));
+        pl_kv_part_name(part, e->cell.name, id, 0);
+        CHECK_ROW(row, row->keeps_parts || strcmp(contest.removed, part) == 0);
+    }
 }

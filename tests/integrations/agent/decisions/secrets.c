@@ -1,6 +1,10 @@
 /* The right that each route of KV needs, and which values a request keeps, hides or drops. */
 #include "rows.h"
 
+static bool is_mount_foreign;
+#define pl_kv_beside_is_foreign(entry) (is_mount_foreign || pl_kv_beside_is_foreign(entry))
+#include "daemons/agent/kv/data.c" // NOLINT(bugprone-suspicious-include)
+
 static __typeof__(pl_kv_change_beside) change_after_rival;
 #define pl_kv_change_beside change_after_rival
 #include "daemons/agent/kv/secret.c" // NOLINT(bugprone-suspicious-include)
@@ -242,6 +246,46 @@ TEST(the_shorter_lifetime_applies_to_new_and_undeleted_versions)
         }
         CHECK(status_of("DELETE", "kv/data/a", "{}") == 204 && has_versions("kv/a", "h"));
     }
+}
+
+TEST(of_another_policys_settings_only_check_and_set_applies_to_a_write)
+{
+    static const struct {
+        const char *mount, *secret;
+        unsigned status; /* of a write without check-and-set */
+        const char *versions;
+    } rows[] = {
+        {"{'cas_required':false}", "{}", 200, "rrrrrrrrrrrr"},
+        {"{'max_versions':1}", "{}", 200, "rrrrrrrrrrrr"},
+        {"{'delete_version_after':1}", "{}", 200, "rrrrrrrrrrrr"},
+        {"{'max_versions':1,'delete_version_after':1}", "{}", 200, "rrr"},
+        {"{'cas_required':true}", "{}", 400, "rr"},
+        {"{'cas_required':true,'max_versions':1,'delete_version_after':1}", "{}", 400, "rr"},
+        {"{'max_versions':1}", "{'max_versions':2}", 200, "rrr"},
+        {"{'max_versions':1}", "{'cas_required':true}", 400, "rr"},
+        {"{'delete_version_after':1}", "{'delete_version_after':61}", 200, "rr"},
+        {"{'delete_version_after':1}", "{'delete_version_after':60}", 200, "hh"},
+    };
+    static const char *const methods[] = {"PUT", "PATCH"};
+    is_mount_foreign = true;
+    for (EACH_ROW(row, rows))
+        for (EACH_ROW(method, methods)) {
+            char name[256];
+            (void)snprintf(name, sizeof(name), "%s %s %s", *method, row->mount, row->secret);
+            start();
+            CHECK(status_of("PUT", "kv/config", row->mount) == 204);
+            CHECK(status_of("PUT", "kv/metadata/a", row->secret) == 204);
+            for (unsigned i = 0; row->versions[i]; i++) {
+                const char *body = rows_text("{'data':{},'options':{'cas':%u}}", i);
+                rows_wait_ms(1);
+                CHECK_NAMED(name, status_of(i ? *method : "PUT", "kv/data/a", body) == 200 &&
+                                      strstr(last_response, "another policy"));
+            }
+            rows_wait_s(60);
+            CHECK_NAMED(name, has_versions("kv/a", row->versions));
+            CHECK_NAMED(name, status_of("PUT", "kv/data/a", "{'data':{}}") == row->status);
+        }
+    is_mount_foreign = false;
 }
 
 /* ---- Races ----------------------------------------------------------------------------------- */

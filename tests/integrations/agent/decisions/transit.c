@@ -200,3 +200,59 @@ TEST(each_lower_bound_of_versions_applies_on_its_own)
             CHECK_ROW(row, gives(use_open_key, body, "{}") == !!strchr(row->macs, version));
         }
 }
+
+TEST(only_retirement_and_absence_keep_a_version_from_verifying)
+{
+    static const struct {
+        const char *name;
+        uint32_t oldest_at_vaults;
+        const char *signatures, *macs; /* the versions that are accepted */
+    } rows[] = {
+        {"{}", 1, "12345", "123"},
+        {"{}", 2, "1235", "123"},
+        {"{'min_encryption_version':5}", 1, "12345", "123"},
+        {"{'min_decryption_version':1}", 1, "12345", "123"},
+        {"{'min_decryption_version':2}", 1, "2345", "23"},
+        {"{'min_decryption_version':3}", 1, "345", "3"},
+        {"{'min_decryption_version':4}", 1, "45", "3"},
+        {"{'hmac':['hmac_sha256',null,'hmac_sha256']}", 1, "12345", "13"},
+        {"{'older':[{'key':'ed25519'},null,{'key':'ed25519'}]}", 1, "1345", "123"},
+    };
+    static const char restored[] =
+        "{'older':[{'key':'ed25519'},{'key':'ed25519'},{'key':'ed25519'}],"
+        "'hmac':['hmac_sha256','hmac_sha256','hmac_sha256']}";
+    use = TRANSIT_VERIFY;
+    for (EACH_ROW(row, rows))
+        for (int version = '1'; version <= '5'; version++) {
+            start("ed25519", rows_patched(restored, row->name));
+            oldest_at_vaults = row->oldest_at_vaults;
+            const char *body =
+                rows_text("{'input':'AA==','signature':'vault:v%c:%085dA=='}", version, 0);
+            CHECK_ROW(row, gives(use_open_key, body, "{}") == !!strchr(row->signatures, version));
+            body = rows_text("{'input':'AA==','hmac':'vault:v%c:%042dA='}", version, 0);
+            CHECK_ROW(row, gives(use_open_key, body, "{}") == !!strchr(row->macs, version));
+        }
+}
+
+static pl_err meet_retirement(struct transit_exchange *x)
+{
+    PL_REQUIRE(pl_err_code(use_open_key(x)) == PL_E_KEY_VERSION_RETIRED, STATE);
+    return PL_OK;
+}
+
+TEST(a_retired_version_neither_decrypts_nor_rewraps)
+{
+    static const enum transit_op uses[] = {TRANSIT_DECRYPT, TRANSIT_REWRAP};
+    for (EACH_ROW(op, uses))
+        for (unsigned oldest = 1; oldest <= 5; oldest++)
+            for (unsigned version = 1; version <= 5; version++) {
+                CHECK(restores("{}"));
+                CHECK(gives(transit_configure, rows_text("{'min_decryption_version':%u}", oldest),
+                            "{}"));
+                use = *op;
+                oldest_at_vaults = retired_below;
+                const char *body = rows_text("{'ciphertext':'vault:v%u:%0128d'}", version, 0);
+                CHECK_NAMED(rows_text("version %u from %u", version, oldest),
+                            gives(meet_retirement, body, "{}") == (version < oldest));
+            }
+}
