@@ -1,7 +1,9 @@
 /* Changing a path in whichever format it has. In a new mount, the vaults wrap the value's data key
  * while they prepare the record, and one swap then adds the value. */
 #include "client/kv/wrapped.h"
+#include "private/kv_settings.h"
 
+#include <string.h>
 #include <time.h>
 
 enum { MOUNT_AGE_MS = 60000 };
@@ -296,6 +298,12 @@ bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
     if (*beside->policy)
         return !pl_kv_has_policy(entry->kv, beside->policy);
     return beside->metadata.n && entry->adding && entry->adding->method == PL_KV_WRAPPED;
+}
+
+bool pl_kv_settings_are_foreign(const struct pl_kv_entry *settings,
+                                const struct pl_kv_entry *secret)
+{
+    return *secret->policy && strcmp(secret->policy, settings->policy) != 0;
 }
 
 pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version)

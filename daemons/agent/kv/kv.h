@@ -94,6 +94,9 @@ PL_CHECKED pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry *
 /* The mount's settings, within an edit that adds a value. */
 PL_CHECKED pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *entry);
 PL_CHECKED pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x);
+/* The same, with the entry that stores the settings. Free that entry in any case. */
+PL_CHECKED pl_err kv_mount_read(struct kv_settings *out, struct pl_kv_entry **out_entry,
+                                const struct kv_exchange *x);
 /* As pl_kv_edit. The secret is stored afterwards, or removed unless it exists. */
 typedef pl_err kv_edit(void *arg, struct kv_secret *s, struct pl_kv_entry *entry);
 PL_CHECKED pl_err kv_secret_change(const struct kv_exchange *x, struct pl_span value, kv_edit *edit,

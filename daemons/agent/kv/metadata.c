@@ -2,6 +2,7 @@
 #include "daemons/agent/kv/kv.h"
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/kv_settings.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,10 +45,15 @@ pl_err kv_remove(struct kv_exchange *x) { return change(x, remove_secret, x); }
 struct selection {
     enum { DELETE, UNDELETE, DESTROY } action;
     struct kv_settings mount;
+    struct pl_kv_entry *mount_entry;
     struct pl_wr numbers; /* u32 each; none: the current version */
 };
 
-static void selection_free(struct selection *s) { pl_wr_free(&s->numbers); }
+static void selection_free(struct selection *s)
+{
+    pl_wr_free(&s->numbers);
+    pl_kv_entry_free(s->mount_entry);
+}
 
 /* A number, or a text of numbers and commas. */
 static pl_err add_numbers(struct pl_wr *out, const json_t *item)
@@ -66,6 +72,15 @@ static pl_err add_numbers(struct pl_wr *out, const json_t *item)
     return valid ? pl_wr_end(out) : TRANSIT_INVALID("versions must be a list of version numbers");
 }
 
+/* The mount's settings that apply to this secret. A writer of another policy must not be able to
+ * hide its versions. */
+static const struct kv_settings *settings_for(const struct selection *selection,
+                                              const struct pl_kv_entry *entry)
+{
+    static const struct kv_settings none = {0};
+    return pl_kv_settings_are_foreign(selection->mount_entry, entry) ? &none : &selection->mount;
+}
+
 static void act_on(struct kv_version *v, const struct selection *selection,
                    const struct kv_secret *s, struct pl_kv_entry *entry)
 {
@@ -74,7 +89,7 @@ static void act_on(struct kv_version *v, const struct selection *selection,
     if (selection->action == DELETE && kv_version_is_readable(v))
         v->deleted_us = kv_now_us();
     if (selection->action == UNDELETE)
-        v->deleted_us = kv_deletion_us(s, &selection->mount, kv_now_us());
+        v->deleted_us = kv_deletion_us(s, settings_for(selection, entry), kv_now_us());
     v->destroyed = selection->action == DESTROY;
     if (v->destroyed)
         pl_kv_drop(entry, v->number, v->number);
@@ -102,7 +117,8 @@ static pl_err change_versions(struct kv_exchange *x, struct selection wanted)
         PL_TRY(add_numbers(&s.numbers, json_array_get(given, i)));
     if (!s.numbers.n)
         return TRANSIT_INVALID("no version number provided");
-    PL_TRY(s.action == UNDELETE ? kv_mount_settings(&s.mount, x) : PL_OK);
+    if (s.action == UNDELETE)
+        PL_TRY(kv_mount_read(&s.mount, &s.mount_entry, x));
     return change(x, act_on_selected, &s);
 }
 

@@ -128,14 +128,20 @@ pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *ent
     return PL_OK;
 }
 
-pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x)
+pl_err kv_mount_read(struct kv_settings *out, struct pl_kv_entry **out_entry,
+                     const struct kv_exchange *x)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     char path[PL_KV_PATH_MAX + 1];
-    PL_TRY(kv_secret_read(&s, &entry, x, settings_path(path, x)));
+    PL_TRY(kv_secret_read(&s, out_entry, x, settings_path(path, x)));
     *out = s.settings;
     return PL_OK;
+}
+
+pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x)
+{
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    return kv_mount_read(out, &entry, x);
 }
 
 struct editor {

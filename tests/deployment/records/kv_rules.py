@@ -259,6 +259,28 @@ def new_mounts():
     ok('nor add a secret in the old format', answer[0] == 400 and 'has not approved' in str(answer), answer)
 
 
+def foreign_lifetime():
+    """The lifetime in a mount's settings applies only to the secrets of the policy that has set it."""
+    team = Team()
+    options = '--dir', team.folder('agent1'), '--kv', 'secret'
+    own, other = (Agent(team.new_name('run'), *options, '--kv-policy', file)
+                  for file in (policy('kv'), team.approve('other', renamed_rule('other'))))
+    bare = Agent(team.new_name('run'), *options)
+    call(own, 'PUT', 'data/first', data={'a': 1})
+    call(own, 'PUT', 'config', delete_version_after=3600)
+    bodies = {'data': {'data': {'a': 1}}, 'undelete': {'versions': [1]}}
+    for what, agent, route, path, expires in (
+            ('a write gets the lifetime', own, 'data', 'own', True),
+            ('so does an undeletion', own, 'undelete', 'own', True),
+            ('also at an agent without a policy', bare, 'undelete', 'own', True),
+            ("another policy's write does not", other, 'data', 'other', False),
+            ('nor does its undeletion', other, 'undelete', 'other', False)):
+        answer = call(agent, 'PUT', f'{route}/{path}', **bodies[route])
+        status, read_back = call(agent, 'GET', 'data/' + path)
+        ok(what, status == 200 and bool(read_back['data']['metadata']['deletion_time']) == expires, answer, read_back)
+        call(agent, 'DELETE', 'data/' + path)
+
+
 def upgrade():
     team = Older()
     team.put('new/db')
@@ -309,5 +331,5 @@ def declared():
     ok('and the secret is read', team.get('secret/db').stdout.strip() == 'a', team.status()['advice'])
 
 
-SCENARIOS = frozen, replaced, partly_removed, held, audited, new_mounts, upgrade, declared
+SCENARIOS = frozen, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime, upgrade, declared
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)
