@@ -44,7 +44,7 @@ def test():
     ok("the search finds this test's own function", any(place.startswith('tests/e2e/scene.py') for place in found))
     for place, function in found.items():
         ok(f'{place} refuses swapped arguments', all(refuses_swap(function, each) for each in FALSE_VALUES))
-    ok('a function without the guard is noticed', not refuses_swap(ast.parse('def ok(name, good): pass').body[0], False))
+    ok('a missing guard is noticed', not refuses_swap(ast.parse('def ok(name, good): pass').body[0], False))
 
 
 play(test, lambda: None)

@@ -216,7 +216,7 @@ def processor_time():
 def continuous_integration():
     every = ['first', 'rules', 'lint', 'other']
     use_suites(('first', 'check'), *((name, 'long') for name in every[1:]), ('later', 'release'))
-    expect('.ci/run runs two whole tiers, and adds them up', every, 0, r'\n4 passed, 0 failed, 0 skipped\n\Z', '.ci/run')
+    expect('.ci/run adds up two whole tiers', every, 0, r'\n4 passed, 0 failed, 0 skipped\n\Z', '.ci/run')
     expect('it goes on after a failure, and fails', every, 1, r'\n3 passed, 1 failed, 0 skipped\n\Z', '.ci/run',
            first='echo "not ok"')
     use_suites(('first', 'check'), ('vectors', 'check'), *((name, 'long') for name in every[1:]))
