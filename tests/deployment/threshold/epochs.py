@@ -151,7 +151,8 @@ def retire_again(team):
     ok('once it is unfrozen, status asks for the retirement', command in status(team), status(team))
     team.does('ann', *command.split())
     ok('until that is repeated', 'retired' not in status(team), status(team))
-    team.does('ann', 'key', 'rotate', '--min-version', '1', '--key', 'retiring')
+    lowering = 'key', 'rotate', '--min-version', '1', '--key', 'retiring'
+    team.does('ann', *lowering, *team.approval('ann', *lowering))
     ok('or withdrawn', 'retired' not in status(team), status(team))
 
 
