@@ -14,6 +14,7 @@ CLIENT_ROWS = [
     'list.c registry.c renew.c report.c token.c update.h vault.c work.c',
     'holds/ records/ approve.c update.c',
     'shares/ threshold/ recover.c resume.c split.c',
+    'plan/',
     'inventory/',
     'custody/',
     'creation/ keys/ admin/ approvals/ import/',

@@ -11,7 +11,7 @@
 #define PL_CLIENT_CUSTODY_CUSTODY_H
 
 #include "client/base/workers.h"
-#include "client/custody/plan.h"
+#include "client/plan/plan.h"
 #include "client/hsm/attempts.h"
 #include "client/inventory/survey.h"
 #include "client/records/sync/sync.h"

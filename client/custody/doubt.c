@@ -1,7 +1,7 @@
 /* A maintainer can write any record, and must not borrow the rights of whoever repairs the key. So
  * the loop finishes a recorded rotation or move only if a vault shows that it has begun. */
 #include "client/custody/custody.h"
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 #include "policy/backup/backup.h"
 
 static bool doubts(const struct pl_plan *p, enum pl_goal goal)

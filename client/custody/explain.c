@@ -1,6 +1,6 @@
 /* What the loop has done or left, in words. */
 #include "client/custody/custody.h"
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -13,7 +13,7 @@
  *                             vault that may hold a further one
  */
 #include "client/custody/custody.h"
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 #include "client/place.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #include "client/custody/recall.h"
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 /* The holders that answer and that no hold names. */
 struct free_copies {

@@ -6,7 +6,7 @@
  * later. */
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 #include "client/split.h"
 #include "client/store/kv_names.h"
 #include "pleiad/team.h"

@@ -1,8 +1,8 @@
-/* A model of one key's vaults and files, on which the real plan (client/custody/plan.c) runs. */
+/* A model of one key's vaults and files, on which the real plan (client/plan/plan.c) runs. */
 #ifndef PL_TESTS_CUSTODY_WORLD_H
 #define PL_TESTS_CUSTODY_WORLD_H
 
-#include "client/custody/plan.h"
+#include "client/plan/plan.h"
 
 enum { VAULTS = 12, SLOTS = 96, SHARES = 3, THRESHOLD = 2 };
 

@@ -1,5 +1,5 @@
 /* The next action of a plan. */
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role)
 {
@@ -474,19 +474,6 @@ bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c)
     return c->eligible && (c->accepted || updatable) && !has_failed(c, PL_DO_TRANSFER);
 }
 
-/* A vault that the holders already count takes up no more of the policy's limit. */
-static unsigned rank_target(const struct pl_copy *c) { return c->successor ? 2 : c->counted; }
-
-static struct pl_copy *find_target(const struct pl_plan *p)
-{
-    struct pl_copy *best = NULL;
-    PL_EACH_COPY(c, p)
-        if (c->role == PL_ROLE_UNRECORDED && c->state == PL_COPY_ABSENT &&
-            pl_plan_can_receive(p, c) && (!best || rank_target(c) > rank_target(best)))
-            best = c;
-    return best;
-}
-
 /* A vault that does not answer comes first, since the other obstacles may pass when it does. */
 static struct pl_action unusable(struct pl_action earlier, struct pl_copy *c)
 {
@@ -525,7 +512,7 @@ static struct pl_action without_target(const struct pl_plan *p)
 
 static struct pl_action add_replica(const struct pl_plan *p)
 {
-    struct pl_copy *source = pl_plan_source(p), *target = find_target(p);
+    struct pl_copy *source = pl_plan_source(p), *target = pl_plan_target(p);
     if (!source)
         return without_source(p);
     PL_EACH_COPY(c, p) {
@@ -749,7 +736,7 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
     if (pl_plan_staying(p) >= p->copies)
         return act(PL_DO_ABANDON, target, NULL);
     if (!pl_copy_is_known(target))
-        return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
+        return target->gone || (source && pl_plan_target(p)) ? act(PL_DO_ABANDON, target, NULL)
                                                           : unanswered(target);
     /* The reference may itself have missed a rotation, so it does not vouch for the version. */
     if (!is_vacant(target) && target->version < pl_plan_newest(p))

@@ -1,9 +1,9 @@
 /* What the files of the plan share. */
-#ifndef PL_CLIENT_CUSTODY_PLAN_SHARED_H
-#define PL_CLIENT_CUSTODY_PLAN_SHARED_H
+#ifndef PL_CLIENT_PLAN_SHARED_H
+#define PL_CLIENT_PLAN_SHARED_H
 
 #include "base/base.h"
-#include "client/custody/plan.h"
+#include "client/plan/plan.h"
 
 #include <string.h>
 
@@ -77,6 +77,8 @@ bool pl_plan_can_adopt(const struct pl_plan *p, const struct pl_copy *c,
 struct pl_action pl_plan_formers(const struct pl_plan *p);
 /* Whether this vault can take a copy, perhaps after PL_DO_UPDATE_PROFILES. */
 bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c);
+/* The vault that gets the next replica; NULL if none can. */
+struct pl_copy *pl_plan_target(const struct pl_plan *p);
 /* Notes the highest derived version that the members can use. */
 void pl_plan_observe_derived(struct pl_plan *p);
 /* Whether a member that lags has refused to catch up, so that only a reshare can bring it along. */

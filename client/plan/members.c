@@ -1,6 +1,6 @@
 /* The plan for holders that act together: the members of a threshold key, and the vaults that
  * rebuild a share. */
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 struct pl_action pl_plan_update_profiles(const struct pl_plan *p)
 {

@@ -13,8 +13,8 @@
  *  - A former copy is deleted only if its contents survive the loss of any one holder.
  *  - No machine gets a second share of one generation.
  */
-#ifndef PL_CLIENT_CUSTODY_PLAN_H
-#define PL_CLIENT_CUSTODY_PLAN_H
+#ifndef PL_CLIENT_PLAN_PLAN_H
+#define PL_CLIENT_PLAN_PLAN_H
 
 #include "client/shares/kinds.h"
 #include "client/records/kinds/derived.h"

@@ -1,5 +1,5 @@
 /* How the answers of vaults, and actions that have succeeded, change a plan. */
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 bool pl_plan_lacks_min_version(const struct pl_plan *p, const struct pl_copy *c)
 {

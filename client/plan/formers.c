@@ -1,5 +1,5 @@
 /* The plan for the copies that are no holders: former ones, and those that nothing records. */
-#include "client/custody/plan_shared.h"
+#include "client/plan/shared.h"
 
 bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
 {
