@@ -75,11 +75,11 @@ static bool deletes_part(const struct pl_approval *a, const struct pl_health *h,
     bool concerned = false, whole = true;
     unsigned named = 0, silent = 0;
     PL_EACH_HOLDER(c, e) {
-        const bool is_deleted = names_copy(a, c, true) && c->presence == PL_HELD;
+        const bool is_deleted = names_copy(a, c, true) && pl_holder_is_current(c);
         concerned |= names_copy(a, c, false);
         named += is_deleted;
-        silent += c->presence == PL_SILENT;
-        whole &= is_deleted || (c->presence == PL_SILENT && h->holds.roster);
+        silent += pl_holder_is_silent(c);
+        whole &= is_deleted || (pl_holder_is_silent(c) && h->holds.roster);
     }
     return concerned && !(whole && named > silent);
 }
@@ -91,7 +91,7 @@ static pl_err strands_copy(bool *out, const struct pl_roster *next, const struct
     bool leaves = false;
     *out = false;
     PL_EACH_HOLDER(c, e) {
-        if (c->presence != PL_HELD && c->presence != PL_SILENT)
+        if (!pl_holder_is_current(c) && !pl_holder_is_silent(c))
             continue;
         if (pl_roster_vault(next, c->vault->place.vault_id))
             return PL_OK;
@@ -163,7 +163,7 @@ static pl_err check_needed_key(const struct pl_approval *a, const struct pl_need
     unsigned named = 0, left = 0;
     PL_EACH_HOLDER(c, n->key) {
         named += names_copy(a, c, true);
-        left += !names_copy(a, c, true) && c->presence == PL_HELD;
+        left += !names_copy(a, c, true) && pl_holder_is_current(c);
     }
     if (n->version >= below || !named || (!retires && left >= n->key->need.to_use))
         return PL_OK;

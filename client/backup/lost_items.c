@@ -12,7 +12,7 @@
 static bool needs_backup(const struct pl_roster *roster, const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (strcmp(c->holder.frozen_by, "restore") == 0 &&
+        if (c->is->frozen_by == PL_FROZEN_BY_RESTORE &&
             !pl_roster_restored(roster, c->vault->place.vault_id))
             return true;
     return e->key.verdict == PL_VERDICT_LOST && !e->ended && !e->key.former;

@@ -40,7 +40,7 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
     if (finished && pl_position_is_saved(path, pl_anchor_roster(run->anchor), order))
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));
-    pl_custody_take_state(&c, &wanted.m);
+    pl_plan_take_state(&c.plan, &wanted.m);
     PL_EACH_COPY(copy, &c.plan) {
         const struct pl_location *at = pl_location_of(&c, copy);
         const char *why = judge(&wanted.m, c.plan.state, copy);

@@ -134,7 +134,7 @@ void pl_review_tell_holds(const struct pl_health *h, struct pl_review_order orde
     for (size_t i = 0; i < h->entries; i++) {
         bool held = false;
         PL_EACH_HOLDER(c, h->entry[i])
-            held |= c->held;
+            held |= c->is->held;
         if (held)
             order.report(order.arg, h->entry[i]->key.name,
                          "is stopped by a hold; if its restriction was undone since, the quorum "

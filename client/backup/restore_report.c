@@ -155,7 +155,7 @@ static pl_err raise_to_held(uint32_t *version, const struct pl_health *h,
 static pl_err add_item(struct pl_loss_list *list, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {
-    uint32_t known = e->wanted_version;
+    uint32_t known = e->plan.version;
     if (is_all_lost(e))
         return add(list, e, PL_LOSS_LOST, 0, e->last_value);
     for (const struct pl_health_entry *part = e->parts; part; part = part->next)
@@ -171,7 +171,7 @@ static pl_err add_item(struct pl_loss_list *list, const struct pl_health *h,
 
 static bool was_removed(const struct pl_health_entry *e)
 {
-    return e->ended || (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0);
+    return e->ended || pl_is_removal(e->plan.state);
 }
 
 static pl_err add_inventory(struct pl_loss_list *list, const struct pl_health *h)

@@ -486,7 +486,7 @@ static pl_err deliver_freeze(struct review *r, const char *name, const struct pl
     PL_TRY(survey(&c, r, name, (struct pl_span){0}));
     if (c.plan.state) /* it may be the later one, so a repair leaves any conflict to a person */
         return PL_OK;
-    pl_custody_take_state(&c, &m);
+    pl_plan_take_state(&c.plan, &m);
     PL_EACH_COPY(copy, &c.plan) {
         if (!pl_is_narrowing(c.plan.state) || !copy->state_due || copy->state != PL_COPY_ACTIVE)
             continue;
@@ -621,7 +621,7 @@ static void warn_of_tracked(struct review *r)
         const struct pl_health_entry *e = r->inventory->entry[i];
         bool survives = false;
         PL_EACH_HOLDER(c, e)
-            survives |= c->presence != PL_ABSENT &&
+            survives |= !pl_holder_is_absent(c) &&
                         !pl_review_is_restored(&r->order, c->vault->place.vault_id);
         if (!e->key.outside || survives || e->key.verdict == PL_VERDICT_LOST)
             continue;

@@ -11,7 +11,7 @@
 #define PL_CLIENT_CUSTODY_CUSTODY_H
 
 #include "client/base/workers.h"
-#include "client/plan/plan.h"
+#include "client/plan/explain.h"
 #include "client/hsm/attempts.h"
 #include "client/inventory/survey.h"
 #include "client/records/sync/sync.h"
@@ -170,8 +170,6 @@ PL_CHECKED pl_err pl_custody_load(struct pl_custody *c);
 /* Finds or adds the copy of this handle at a vault. Pointers to other copies become invalid. */
 PL_CHECKED pl_err pl_custody_add(struct pl_copy **out, struct pl_custody *c,
                                  const struct pl_place *place, const uint8_t handle[static 16]);
-/* Gives the plan the state that *m records, and the copies at which it is due. */
-void pl_custody_take_state(struct pl_custody *c, const struct pl_api_wanted *m);
 /* Stores the plan's wanted state, if the caller can and it has changed. */
 PL_CHECKED pl_err pl_custody_record(struct pl_custody *c);
 /* Checks a descriptor against the anchor, the key's name and its binding. */
@@ -243,9 +241,8 @@ PL_CHECKED pl_err pl_custody_assess(struct pl_custody *c);
 /* Records that a copy's vault has failed, and is not to be asked again. */
 void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const char *detail);
 
-/* doubt.c. For the survey: these withdraw a recorded change that no vault has begun, if a
- * maintainer may have forged it. */
-void pl_custody_doubt_departure(struct pl_custody *c);
+/* doubt.c. For the survey: withdraws a recorded rotation that no vault has begun, if a maintainer
+ * may have forged it. */
 void pl_custody_doubt_rotation(struct pl_custody *c);
 
 /* ---- act.c ----------------------------------------------------------------------------------- */
@@ -358,29 +355,12 @@ PL_CHECKED pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, 
 
 /* ---- explain.c ------------------------------------------------------------------------------- */
 
-/* It takes the vault's id. */
-#define PL_NEVER_ACTIVATED                                                                         \
-    "the share in vault %s was never activated; it lapses within an hour, and `pleiad repair` "    \
-    "then replaces it"
-
-struct pl_left {
-    pl_err error;
-    enum pl_obstacle obstacle; /* PL_LEFT_NOTHING: an action has failed */
-    enum pl_action_kind failed;
-    const struct pl_copy *at;
-    char text[PL_DETAIL_SIZE]; /* the cause and the remedy; it calls the key KEY */
-    bool approvable;           /* approvals alone would allow the action that has failed */
-};
 /* Makes it the thread's failure, and returns its error. */
 pl_err pl_left_fail(const struct pl_left *left);
 /* Whether something is left in this part of the plan. */
 bool pl_custody_left(struct pl_left *out, struct pl_custody *c, enum pl_plan_part part);
 /* The first thing that is left in the parts with these bits, as an error with its detail. */
 PL_CHECKED pl_err pl_custody_outcome(struct pl_custody *c, unsigned parts);
-/* Such as "freeze", and "freeze the copy in vault 01234567". */
-const char *pl_action_word(enum pl_action_kind kind);
-const char *pl_action_verb(enum pl_action_kind kind); /* what follows "cannot" */
-void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a);
 
 /* ---- The commands, for the rest of the library ----------------------------------------------- */
 

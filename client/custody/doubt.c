@@ -1,13 +1,8 @@
 /* A maintainer can write any record, and must not borrow the rights of whoever repairs the key. So
- * the loop finishes a recorded rotation or move only if a vault shows that it has begun. */
+ * the loop finishes a recorded rotation only if a vault shows that it has begun. */
 #include "client/custody/custody.h"
 #include "client/plan/shared.h"
 #include "policy/backup/backup.h"
-
-static bool doubts(const struct pl_plan *p, enum pl_goal goal)
-{
-    return p->doubts_record && !p->insists && !p->maintains && (p->goals & goal);
-}
 
 /* A restore or a lost vault may have taken a version that only the record remembers. */
 static bool may_have_lost_version(const struct pl_custody *c)
@@ -46,20 +41,4 @@ void pl_custody_doubt_rotation(struct pl_custody *c)
         pl_derived_note(&p->derived, recorded.range[i].epoch,
                         recorded.range[i].last < shown ? recorded.range[i].last : shown);
     pl_plan_observe(p);
-}
-
-/* Only the first survey judges it, since the loop itself may choose a holder to leave. */
-void pl_custody_doubt_departure(struct pl_custody *c)
-{
-    struct pl_plan *p = &c->plan;
-    const bool is_first = !c->doubted;
-    const struct pl_copy *target = pl_plan_find(p, PL_ROLE_INCOMING);
-    c->doubted = true;
-    if (!is_first || !doubts(p, PL_GOAL_MOVE) || (target && target->state != PL_COPY_ABSENT))
-        return;
-    PL_EACH_COPY(copy, p) {
-        const bool may_be_sealed = p->moves && !pl_copy_is_known(copy);
-        copy->leaving &= may_be_sealed || copy->gone || copy->state == PL_COPY_ABSENT ||
-                         copy->state == PL_COPY_HANDED_OVER;
-    }
 }

@@ -71,11 +71,9 @@ static pl_err grow(struct pl_custody *c)
 pl_err pl_custody_add(struct pl_copy **out, struct pl_custody *c, const struct pl_place *place,
                       const uint8_t handle[static 16])
 {
-    PL_EACH_COPY(copy, &c->plan) {
-        *out = copy;
-        if (same_id(copy->vault_id, place->vault_id) && memcmp(copy->handle, handle, 16) == 0)
-            return PL_OK;
-    }
+    *out = pl_plan_copy_at(&c->plan, place->vault_id, handle);
+    if (*out)
+        return PL_OK;
     if (c->plan.n == c->capacity)
         PL_TRY(grow(c));
     struct pl_location *location = &c->location[c->plan.n];
@@ -149,41 +147,18 @@ static pl_err add_former(struct pl_custody *c, const struct pl_api_former_copy *
     return PL_OK;
 }
 
-static struct pl_copy *entry_of(const struct pl_custody *c, const uint8_t *vault_id)
-{
-    PL_EACH_COPY(copy, &c->plan)
-        if (copy->role == PL_ROLE_HOLDER && same_id(copy->vault_id, vault_id))
-            return copy;
-    return NULL;
-}
-
-/* The end of a transfer that the descriptor does not name. */
-static pl_err add_other_end(struct pl_custody *c, const struct pl_api_wanted *m,
-                            const struct pl_copy *source, const struct pl_copy *arrived)
+static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
 {
     struct pl_place place = {0};
     struct pl_copy *copy;
-    uint8_t handle[16];
-    memcpy(handle, (source ? source : arrived ? arrived : c->plan.copy)->handle, sizeof(handle));
-    memcpy(place.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
-    c->plan.moves = m->moves && source;
-    PL_TRY(pl_custody_add(&copy, c, &place, handle));
-    copy->role = m->moves && !c->plan.moves ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
-    return PL_OK;
-}
-
-/* The descriptor may have the transfer already, or have lost its source in another way. */
-static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
-{
-    struct pl_copy *source = m->has_leaving ? entry_of(c, m->leaving) : NULL;
-    const struct pl_copy *arrived = m->has_incoming ? entry_of(c, m->incoming) : NULL;
-    if (source)
-        source->leaving = !m->moves || !arrived;
-    c->was_finished = arrived != NULL;
-    if (!m->has_incoming || (arrived && (source || !m->moves)) ||
-        (pl_plan_has_own_handles(&c->plan) && !source && !arrived))
+    c->was_finished = m->has_incoming && pl_plan_holder_at(&c->plan, m->incoming);
+    const struct pl_copy end = pl_plan_take_transfer(&c->plan, m);
+    if (end.role == PL_ROLE_UNRECORDED)
         return PL_OK;
-    return add_other_end(c, m, source, arrived);
+    memcpy(place.vault_id, end.vault_id, PL_ID_BYTES);
+    PL_TRY(pl_custody_add(&copy, c, &place, end.handle));
+    copy->role = end.role;
+    return PL_OK;
 }
 
 /* Asking a vault about a share that it never had would link the two. So a share is sought only
@@ -202,7 +177,7 @@ static pl_err add_candidates(struct pl_custody *c)
         const bool target = c->order.target &&
                             pl_id_starts_with(place->vault_id, c->order.target) &&
                             !pl_descriptor_is_unlinkable(d);
-        if (all && !entry_of(c, place->vault_id))
+        if (all && !pl_plan_holder_at(&c->plan, place->vault_id))
             PL_TRY(pl_custody_add(
                 &copy, c, place, pl_plan_has_own_handles(&c->plan) ? none : d->m.vaults.v->handle));
         for (size_t i = 0;
@@ -216,53 +191,12 @@ static pl_err add_candidates(struct pl_custody *c)
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
-static enum pl_hsm_change change_of(const char *word)
+static bool is_changing_policy(const struct pl_custody *c)
 {
-    for (unsigned kind = PL_DO_FREEZE; word && kind <= PL_DO_DESTROY; kind++)
-        if (strcmp(word, pl_action_word((enum pl_action_kind)kind)) == 0)
-            return (enum pl_hsm_change)kind;
-    return 0;
-}
-
-static bool lists(struct pl_spans ids, const uint8_t *vault_id)
-{
-    for (size_t i = 0; i < ids.n; i++)
-        if (same_id(ids.v[i].p, vault_id))
-            return true;
-    return false;
-}
-
-void pl_custody_take_state(struct pl_custody *c, const struct pl_api_wanted *m)
-{
-    c->plan.state = change_of(m->state);
     PL_EACH_COPY(copy, &c->plan)
-        copy->state_due =
-            lists(m->state_due, copy->vault_id) && !pl_plan_is_superseded(&c->plan, copy);
-}
-
-static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
-{
-    struct pl_plan *p = &c->plan;
-    pl_custody_take_state(c, m);
-    p->version = (uint32_t)m->version;
-    p->derived = pl_wanted_derived(m);
-    p->min_version = (uint32_t)m->min_version;
-    p->reviewed = m->reviewed;
-    memcpy(p->policy, m->policy, sizeof(p->policy));
-    c->creating = m->creating;
-    /* Another program may have added replicas, and an interrupted command may be removing one. */
-    const bool replaces = p->doubts_record && m->has_leaving && entry_of(c, m->leaving);
-    p->copies = pl_plan_staying(p) + (p->moves || replaces);
-    if (m->copies > p->copies && pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
-        p->copies = (unsigned)m->copies;
-    PL_EACH_COPY(copy, p) {
-        copy->versions_due = lists(m->versions_due, copy->vault_id);
-        p->changing |=
-            copy->role == PL_ROLE_HOLDER &&
-            (m->reviewed || pl_change_noted(&c->wanted.change, copy->vault_id, copy->handle));
-    }
-    PL_EACH_COPY(copy, p)
-        copy->policy_due = p->changing;
+        if (copy->role == PL_ROLE_HOLDER && pl_change_noted(&c->wanted.change, copy->vault_id, copy->handle))
+            return true;
+    return c->wanted.m.reviewed;
 }
 
 /* Acting on an unrecorded copy takes the lease, since the files may be outdated. */
@@ -280,6 +214,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     forget_copies(c);
     c->doubted = false;
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
+                               .vacancies = d->vacancies,
                                .kind = pl_kind_of(d->type, d->m.k),
                                .is_value = pl_kv_name_kind(pl_span_str(d->m.name)) == PL_KV_PART,
                                .goals = c->order.goals,
@@ -313,7 +248,9 @@ pl_err pl_custody_load(struct pl_custody *c)
         PL_TRY(add_former(c, &m.formers.v[i]));
     PL_TRY(add_transfer(c, &m));
     PL_TRY(add_candidates(c));
-    take_wanted(c, &m);
+    c->creating = m.creating;
+    c->plan.changing = is_changing_policy(c);
+    pl_plan_take_wanted(&c->plan, &m);
     c->plan.resharing = pl_plan_has_own_handles(&c->plan) && *c->path &&
                         (pl_store_has(c->path, PL_STORE_NEXT) ||
                          pl_store_has(c->path, PL_STORE_NEXT_JOURNAL) || c->leased);

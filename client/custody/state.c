@@ -380,7 +380,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         return wanted ? conclude(c, o->change) : PL_OK;
     }
     /* No vault has made the change, so it is withdrawn. */
-    pl_custody_take_state(c, before);
+    pl_plan_take_state(&c->plan, before);
     PL_TRY(pl_custody_record(c));
     return deletes ? pl_custody_describe_formers(c) : PL_OK;
 }

@@ -2,6 +2,7 @@
 #include "client/change.h"
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
+#include "client/plan/shared.h"
 #include "client/store/kv_names.h"
 #include "policy/change.h"
 #include "policy/transfer.h"
@@ -14,11 +15,6 @@ static bool is_listed(const struct pl_custody *c, const struct pl_copy *copy)
     return c->run->places == 0 || pl_run_find(c->run, copy->vault_id) < c->run->places;
 }
 
-static bool in_use(const struct pl_copy *copy)
-{
-    return copy->role == PL_ROLE_HOLDER || copy->role == PL_ROLE_INCOMING;
-}
-
 void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const char *detail)
 {
     struct pl_location *location = pl_location_of(c, copy);
@@ -27,32 +23,22 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
     location->seen = (struct pl_observed){
         .error = e, .detail = pl_hsm_result_detail(failure), .answer = failure};
     location->skipped = true;
-    copy->state = PL_COPY_UNKNOWN;
-    copy->prepared = false;
+    pl_copy_forget(copy, PL_COPY_UNKNOWN);
     copy->gone = !is_listed(c, copy);
-    memset(copy->policy, 0, sizeof(copy->policy));
-    copy->version = copy->min_version = 0;
 }
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
 /* A vault explains a refusal to the owner, unless it does not have the key. A prepared copy may yet
  * be activated, but nobody does that for a KV value once its write has ended. */
-static enum pl_copy_state state_of(const struct pl_observed *o, const struct pl_plan *p)
+static enum pl_copy_state state_after_failure(const struct pl_observed *o, const struct pl_plan *p)
 {
-    static const char *const words[] = {[PL_COPY_ABSENT] = "destroyed",
-                                        [PL_COPY_DELETED] = "deleted",
-                                        [PL_COPY_FROZEN] = "frozen",
-                                        [PL_COPY_ACTIVE] = "active"};
     const enum pl_code code = pl_err_code(o->error);
     const bool absent = (code == PL_E_DENIED && o->cause == PL_API_CAUSE_ABSENT) ||
                         (o->cause == PL_API_CAUSE_PREPARED && p->is_value);
     if (code == PL_E_DENIED || code == PL_E_STATE)
         return p->owner && absent ? PL_COPY_ABSENT : PL_COPY_HIDDEN;
-    for (unsigned i = 0; o->error == PL_OK && i < sizeof(words) / sizeof(*words); i++)
-        if (words[i] && strcmp(o->key.state, words[i]) == 0)
-            return i == PL_COPY_FROZEN && o->key.has_handed_over ? PL_COPY_HANDED_OVER : i;
-    return o->error == PL_OK ? PL_COPY_HIDDEN : PL_COPY_UNKNOWN;
+    return PL_COPY_UNKNOWN;
 }
 
 /* Any administrator can put another key's handle into a team's record, for a member who may delete
@@ -66,12 +52,13 @@ static bool is_of_this_name(const struct pl_custody *c, const struct pl_observed
 void pl_copy_observe(struct pl_copy *copy, const struct pl_plan *p, const struct pl_observed *o)
 {
     const bool described = o->error == PL_OK;
-    copy->state = state_of(o, p);
+    if (described)
+        pl_copy_describe(copy, &o->key);
+    else
+        pl_copy_forget(copy, state_after_failure(o, p));
     copy->prepared = copy->state == PL_COPY_HIDDEN && o->cause == PL_API_CAUSE_PREPARED;
     copy->pending = described && o->key.pending;
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
-    copy->version = pl_observed_version(o);
-    copy->min_version = described ? (uint32_t)o->key.min_version : 0;
     copy->amended = described && o->key.policy_version > 1;
     memset(copy->policy, 0, sizeof(copy->policy));
     if (described && o->policy)
@@ -161,23 +148,12 @@ static bool is_asked_first(const struct pl_custody *c, struct pl_copy *copy)
     return !is_succeeded(c, copy);
 }
 
-/* Calls go to the successor, so it stands for the holder unless it is known to have no copy. */
 static void follow_successors(struct pl_custody *c)
 {
-    bool describes = false;
-    PL_EACH_COPY(copy, &c->plan)
-        describes |= pl_copy_exists(copy);
     PL_EACH_COPY(holder, &c->plan) {
         struct pl_copy *next = successor_of(c, holder);
-        if (!next || holder->leaving || next->state == PL_COPY_ABSENT ||
-            (next->state == PL_COPY_HIDDEN && describes))
-            continue;
-        next->role = PL_ROLE_HOLDER;
-        next->state_due |= holder->state_due;
-        next->never_stopped |= holder->never_stopped;
-        next->versions_due |= holder->versions_due;
-        holder->role = PL_ROLE_FORMER;
-        pl_custody_lose(c, holder, PL_FAIL(NET_CONNECT), "");
+        if (next && pl_plan_follow_successor(&c->plan, holder, next))
+            pl_custody_lose(c, holder, PL_FAIL(NET_CONNECT), "");
     }
 }
 
@@ -366,7 +342,9 @@ pl_err pl_custody_survey(struct pl_custody *c)
     PL_TRY(ask(c, is_asked_first));
     follow_successors(c);
     PL_TRY(ask(c, is_succeeded));
-    pl_custody_doubt_departure(c);
+    if (!c->doubted) /* later, the loop itself may have chosen a holder to leave */
+        pl_plan_doubt_departure(&c->plan);
+    c->doubted = true;
     PL_EACH_COPY(copy, &c->plan)
         copy->leaving |= is_succeeded(c, copy) && !copy->gone && !c->plan.moves &&
                          !c->plan.insists && (c->plan.goals & PL_GOAL_COPIES);

@@ -14,45 +14,11 @@ static const struct pl_api_key *key_of(const struct pl_custody *c, const struct 
                                                                                     : NULL;
 }
 
-static bool knows(const struct pl_api_key *key, const uint8_t digest[static 32])
+/* A member of the newest sharing that k vaults know; NULL if there is none. */
+static const struct pl_copy *confirmed_member(const struct pl_plan *p)
 {
-    return key && memcmp(key->membership, digest, sizeof(key->membership)) == 0;
-}
-
-/* The digest of the newest membership that k vaults know, so that one of them is honest; or NULL.
- * A former member knows the one that replaced it. */
-static const uint8_t *newest_membership(const struct pl_custody *c)
-{
-    const uint8_t *newest = NULL;
-    uint64_t generation = 0;
-    PL_EACH_COPY(copy, &c->plan) {
-        const struct pl_api_key *key = key_of(c, copy);
-        uint64_t least = UINT64_MAX;
-        unsigned count = 0;
-        if (!key || !key->has_member)
-            continue;
-        PL_EACH_COPY(other, &c->plan) {
-            const struct pl_api_key *theirs = key_of(c, other);
-            count += knows(theirs, key->membership);
-            if (knows(theirs, key->membership) && theirs->has_member && theirs->generation < least)
-                least = theirs->generation;
-        }
-        if (count >= c->plan.needed && least > generation) {
-            newest = key->membership;
-            generation = least;
-        }
-    }
-    return newest;
-}
-
-/* Whether the descriptor has the vault at its own place, among the members that it lists. */
-static bool is_described(const struct pl_custody *c, const struct pl_copy *copy,
-                         const struct pl_api_key *key)
-{
-    const struct pl_api_descriptor *d = &c->stored.d.m;
-    return key->threshold == d->k && pl_descriptor_lists(d, key->members) &&
-           key->member <= d->vaults.n &&
-           memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) == 0;
+    const struct pl_sharing_found found = pl_plan_sharing(p);
+    return found.confirmed ? found.member : NULL;
 }
 
 /* A freeze or deletion must reach the members that an outdated descriptor does not name. */
@@ -67,25 +33,21 @@ static void note_members(struct pl_custody *c, const struct pl_api_key *key)
 
 void pl_members_observe(struct pl_custody *c)
 {
-    const uint8_t *newest = newest_membership(c);
-    c->plan.resharing = c->stored.d.vacancies > 0;
-    PL_EACH_COPY(copy, &c->plan) {
-        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
-        const struct pl_api_key *key = key_of(c, copy);
+    struct pl_plan *p = &c->plan;
+    const struct pl_api_descriptor *d = &c->stored.d.m;
+    const struct pl_copy *member = confirmed_member(p);
+    p->resharing = p->unsettled = false;
+    PL_EACH_COPY(copy, p) {
+        const struct pl_api_key *key = &pl_location_of(c, copy)->seen.key;
         copy->differs = false; /* the membership says whose material counts */
-        if (seen->error != PL_OK || !pl_copy_is_live(copy))
+        if (!pl_copy_is_live(copy) || !copy->share.member || !pl_copy_knows_sharing(copy, member))
             continue;
-        const bool is_member = key && key->has_member && newest && knows(key, newest);
-        copy->empty = !seen->key.has_member;
-        copy->unusable = !is_member || key->voted;
-        if (copy->unusable)
-            copy->version = copy->min_version = 0;
-        copy->epoch = copy->unusable ? 0 : pl_described_epoch(key);
-        if (is_member)
-            note_members(c, key);
-        if (copy->role == PL_ROLE_HOLDER || is_member)
-            c->plan.resharing |= copy->unusable || !is_described(c, copy, key);
+        note_members(c, key);
+        p->unsettled |= key->threshold != d->k || !pl_descriptor_lists(d, key->members);
+        p->resharing |= key->member > d->vaults.n ||
+                        memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) != 0;
     }
+    pl_plan_observe_members(p, member);
 }
 
 pl_err pl_members_survey(struct pl_custody *c)
@@ -157,7 +119,7 @@ static void find_copies(struct pl_members_view *v, const struct pl_custody *c)
     const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
     PL_EACH_COPY(copy, &c->plan) {
         const struct pl_api_key *key = key_of(c, copy);
-        if (!knows(key, v->digest) || !key->has_member || key->member > v->m.n)
+        if (!key || memcmp(key->membership, v->digest, sizeof(v->digest)) != 0 || !key->has_member || key->member > v->m.n)
             continue;
         const uint8_t *id = pl_membership_id(&v->m, (unsigned)key->member);
         if (pl_roster_succeeds(roster, id, copy->vault_id) ||
@@ -180,13 +142,15 @@ static pl_err explain_disagreement(struct pl_custody *c)
 pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
 {
     struct states *s PL_CLEANUP(states_free) = NULL;
-    const uint8_t *newest = newest_membership(c);
+    const struct pl_copy *newest = confirmed_member(&c->plan);
     pl_members_view_free(out);
     *out = (struct pl_members_view){.text = pl_wr_heap(UINT16_MAX)};
-    PL_TRY(newest ? ask_states(&s, c) : PL_OK);
-    for (size_t i = 0; newest && i < s->n; i++) {
+    if (!newest)
+        return explain_disagreement(c);
+    PL_TRY(ask_states(&s, c));
+    for (size_t i = 0; i < s->n; i++) {
         PL_TRY(pl_sha256_one(c->crypto, out->digest, s->m[i].membership));
-        if (memcmp(out->digest, newest, sizeof(out->digest)) != 0)
+        if (memcmp(out->digest, newest->share.membership, sizeof(out->digest)) != 0)
             continue;
         pl_wr_bytes(&out->text, s->m[i].membership);
         PL_TRY(pl_wr_end(&out->text));

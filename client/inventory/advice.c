@@ -330,6 +330,8 @@ static void advise_on_items(struct advisor *a)
     struct pl_problem p;
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i]) {
+            if (pl_chore_of(&p, e))
+                add(a, h->entry[i]->key.name, p);
             if (!pl_problem_of(&p, e))
                 continue;
             pl_problem_name_resharer(&p, a->report, e);

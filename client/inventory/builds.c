@@ -234,7 +234,7 @@ pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,
     const struct pl_hsm_result *answer = r.answer[0];
     PL_TRY(answer->error);
     return load_policy(out, h, pl_json_member(pl_span(answer->bytes, answer->n), "policy"),
-                       c->policy);
+                       c->is->policy);
 }
 
 static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
@@ -275,14 +275,14 @@ struct warner {
 static int by_policy(const void *left, const void *right)
 {
     const struct subject *a = left, *b = right;
-    const int order = memcmp(a->copy->policy, b->copy->policy, sizeof(a->copy->policy));
+    const int order = memcmp(a->copy->is->policy, b->copy->is->policy, sizeof(a->copy->is->policy));
     return order ? order : strcmp(a->name, b->name);
 }
 
 /* Whether they have one policy, and their names give the same application or none. */
 static bool are_alike(const struct subject *a, const struct subject *b)
 {
-    return memcmp(a->copy->policy, b->copy->policy, sizeof(a->copy->policy)) == 0 &&
+    return memcmp(a->copy->is->policy, b->copy->is->policy, sizeof(a->copy->is->policy)) == 0 &&
            (strchr(a->name, '/') ? strncmp(a->name, b->name, strcspn(a->name, "/") + 1) == 0
                                  : !strchr(b->name, '/'));
 }
@@ -341,7 +341,7 @@ static const struct pl_copy_health *described_copy(const struct pl_health_entry 
     if (e->ended || e->key.former || e->key.is_path || e->cohort)
         return NULL;
     PL_EACH_HOLDER(c, e)
-        if (c->has_policy && c->presence == PL_HELD && c->vault->error == PL_OK)
+        if (pl_copy_has_policy(c->is) && pl_holder_is_current(c) && c->vault->error == PL_OK)
             return c;
     return NULL;
 }

@@ -38,7 +38,8 @@ static void add_copy(struct pl_health *h, struct pl_health_entry *e, size_t i)
     const struct pl_owned_state *is = &e->cohort->first->is;
     struct pl_copy_health *c = pl_entry_add_copy(e, h->vault[i]);
     const bool seen = is->current >> i & 1 && c->vault->shown.listed;
-    c->presence = seen ? PL_HELD : is->lagging >> i & 1 ? PL_ABSENT : PL_SILENT;
+    c->outdated = is->lagging >> i & 1;
+    c->is->state = seen || c->outdated ? PL_COPY_ACTIVE : PL_COPY_UNKNOWN;
     c->recoverable = is->recoverable >> i & 1;
     c->backed_up = is->backed_up >> i & 1;
     pl_holder_fail(&c->holder, c->vault->error, c->vault->detail);
@@ -48,6 +49,7 @@ static void add_copy(struct pl_health *h, struct pl_health_entry *e, size_t i)
         pl_holder_fail(&c->holder, PL_FAIL(GRANT_VAULT), "its owner does not accept this vault");
     if ((is->unconfirmed | is->distrusted) >> i & 1) {
         c->holder.frozen_by = is->unconfirmed >> i & 1 ? "restore" : "configuration";
+        c->is->frozen_by = pl_freeze_cause_of(c->holder.frozen_by);
         pl_holder_fail(&c->holder, PL_FAIL(STATE), "it is frozen");
     }
 }
@@ -76,8 +78,7 @@ pl_err pl_cohort_assess(struct pl_health_entry **out, struct pl_health *h, struc
     const uint64_t holders = is->current | is->lagging | c->unseen;
     c->totals = totals;
     e->cohort = c;
-    e->copy = pl_health_alloc(h, pl_count_vaults(holders) * sizeof(*e->copy));
-    PL_REQUIRE(e->copy, NO_MEMORY);
+    PL_TRY(pl_entry_reserve(h, e, pl_count_vaults(holders)));
     PL_EACH_IN_SET(i, holders)
         add_copy(h, e, i);
     e->key.custody = pl_api_custody_word(pl_kind_row(e->kind)->custody);

@@ -28,28 +28,12 @@ static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const
 static void warn_of_gap(struct pl_health *h, struct pl_health_entry *e, const char *text)
 {
     pl_health_warn(h, e, text);
-    e->key.repairable = e->unfinished = true;
-}
-
-static const char *state_after(const char *change)
-{
-    return strcmp(change, "destroy") == 0  ? "destroyed"
-           : strcmp(change, "delete") == 0 ? "deleted"
-           : strcmp(change, "freeze") == 0 ? "frozen"
-                                           : NULL;
+    e->unfinished = true;
 }
 
 void pl_health_note_transfer(struct pl_health *h, struct pl_health_entry *e)
 {
     warn_of_gap(h, e, "a move or copy to another vault is unfinished");
-}
-
-static bool is_due(struct pl_spans vaults, const struct pl_copy_health *c)
-{
-    for (size_t i = 0; i < vaults.n; i++)
-        if (pl_span_eq(vaults.v[i], PL_ARR(c->vault->place.vault_id)))
-            return true;
-    return false;
 }
 
 /* No repair can finish a change at a vault that has left. */
@@ -71,21 +55,35 @@ static void note_versions_due(struct pl_health *h, struct pl_health_entry *e, bo
         warn_of_gap(h, e, "a change of its versions is unfinished");
 }
 
+static void take_other_copies(struct pl_health *h, struct pl_health_entry *e, const struct pl_api_wanted *m)
+{
+    const struct pl_copy end = pl_plan_take_transfer(&e->plan, m);
+    if (m->formers.n || end.role)
+        e->other = pl_health_alloc(h, (m->formers.n + 1) * sizeof(*e->other));
+    for (size_t i = 0; e->other && i < m->formers.n; i++) {
+        struct pl_copy *c = &e->other[e->others++];
+        c->role = PL_ROLE_FORMER;
+        memcpy(c->vault_id, m->formers.v[i].vault_id, sizeof(c->vault_id));
+        memcpy(c->handle, m->formers.v[i].handle, sizeof(c->handle));
+    }
+    if (e->other && end.role)
+        e->other[e->others++] = end;
+}
+
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
-    e->wanted_version = (uint32_t)m->version;
-    e->wanted_min_version = (uint32_t)m->min_version;
-    if (!m->has_change)
-        memcpy(e->wanted_policy, m->policy, sizeof(e->wanted_policy));
-    e->derived = pl_wanted_derived(m);
-    e->wanted_state = m->has_state ? state_after(m->state) : NULL;
+    /* A change that every vault has refused is recorded, but has not begun. */
+    e->plan.changing = m->has_change && (m->reviewed || !is_signed);
+    take_other_copies(h, e, m);
+    pl_plan_take_wanted(&e->plan, m);
+    if (m->has_change && !e->plan.changing)
+        memset(e->plan.policy, 0, sizeof(e->plan.policy));
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
         warn_of_gap(h, e,
                     pl_health_text(h, "it has %u of the %u copies that are wanted", e->key.holders,
                                    (unsigned)m->copies));
-    /* A change that every vault has refused is recorded, but has not begun. */
-    if (m->has_change && (m->reviewed || !is_signed))
+    if (e->plan.changing)
         warn_of_gap(h, e, "a change of its policy is unfinished");
     if (has_listed(h, m->state_due))
         warn_of_gap(h, e, "a change of its state is unfinished");
@@ -93,8 +91,12 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
         note_versions_due(h, e, m->min_version != 0);
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);
-    PL_EACH_HOLDER(c, e)
-        c->version_due = m->versions_due.n < e->key.holders && is_due(m->versions_due, c);
+    PL_EACH_HOLDER(c, e) {
+        const bool lacks_versions = pl_names_vault(m->versions_due, c->vault->place.vault_id);
+        c->is->state_due |= pl_names_vault(m->state_due, c->vault->place.vault_id);
+        c->is->versions_due |= lacks_versions;
+        c->version_due = lacks_versions && m->versions_due.n < e->key.holders;
+    }
 }
 
 void pl_health_read_wanted(struct pl_wanted *out, struct pl_health *h, struct pl_health_entry *e,
@@ -118,19 +120,16 @@ static bool is_denied(const struct pl_holder_health *v)
 }
 
 /* A vault denies a key that it has destroyed, and an older one does not say why a key is frozen. */
-static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e,
-                                struct pl_holder_health *v)
+static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e, struct pl_copy_health *c)
 {
-    if (!e->key.threshold && v->version && v->version < e->wanted_version)
-        warn_of_gap(h, e,
-                    pl_health_text(h, "a replica lacks version %u", (unsigned)e->wanted_version));
-    if (!e->wanted_state)
-        return;
-    if (strcmp(e->wanted_state, "frozen") != 0 && is_denied(v)) {
-        v->state = e->wanted_state;
-        v->detail = pl_health_text(h, "it is %s", v->state);
-    } else if (strcmp(v->state, "frozen") == 0 && strcmp(v->frozen_by, "hand_over") != 0) {
-        v->frozen_by = "request";
+    const struct pl_plan *p = &e->plan;
+    if (!e->key.threshold && c->is->version && c->is->version < p->version)
+        warn_of_gap(h, e, pl_health_text(h, "a replica lacks version %u", (unsigned)p->version));
+    if (pl_is_removal(p->state) && is_denied(&c->holder)) {
+        pl_holder_set_state(c, p->state == PL_HSM_DELETE ? "deleted" : "destroyed", NULL);
+        c->holder.detail = pl_health_text(h, "it is %s", c->holder.state);
+    } else if (pl_is_narrowing(p->state) && c->is->state == PL_COPY_FROZEN) {
+        pl_holder_set_state(c, "frozen", "request");
     }
 }
 
@@ -141,11 +140,11 @@ void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i)
     struct pl_copy_health *c = &e->copy[i];
     struct pl_holder_health *v = &c->holder;
     pl_holder_fail(v, c->vault->error, c->vault->detail);
-    if (v->ready && *v->state && strcmp(v->state, "active") != 0)
+    if (v->ready && *v->state && c->is->state != PL_COPY_ACTIVE)
         pl_holder_fail(v, PL_FAIL(STATE), pl_health_text(h, "it is %s", v->state));
-    if (c->held)
+    if (c->is->held)
         pl_holder_fail(v, PL_FAIL(REPLICA_LAGS), "it has missed a restriction, and does not serve");
-    if (v->ready && c->kek_state && strcmp(c->kek_state, "active") != 0)
+    if (v->ready && c->kek_state && pl_copy_state_of(c->kek_state, NULL) != PL_COPY_ACTIVE)
         pl_holder_fail(v, PL_FAIL(STATE),
                        pl_health_text(h, "its key-encryption key is %s", c->kek_state));
     if (c->expires_s && c->expires_s <= pl_app_now().latest_s)
@@ -158,89 +157,60 @@ void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i)
     warn_of_expiry(h, e, certificate, c->vault->certified_s);
 }
 
-static const char *disagreement(const struct pl_copy_health *a, const struct pl_copy_health *b)
+bool pl_entry_differs(const struct pl_health_entry *e, enum pl_respect respect)
 {
-    if (*a->holder.state && *b->holder.state && strcmp(a->holder.state, b->holder.state) != 0)
-        return "the key's state differs between its vaults";
-    if (a->has_policy && b->has_policy && memcmp(a->policy, b->policy, sizeof(a->policy)) != 0)
-        return "the key's policy differs between its vaults";
-    if (a->min_version && b->min_version && a->min_version != b->min_version)
-        return "the key's minimum version differs between its vaults";
-    return NULL;
-}
-
-bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e)
-{
-    const struct pl_tally t = pl_tally(e);
-    return t.active && 2 * t.suspended > e->key.holders;
-}
-
-/* A repair does not delete the copy, since that may need the quorum. */
-static bool lacks_restriction(const struct pl_copy_health *c, const struct pl_copy_health *other)
-{
-    if (!*other->holder.state || !pl_state_is_live(c->holder.state, c->holder.frozen_by))
-        return false;
-    if (strcmp(c->holder.state, other->holder.state) != 0)
-        return strcmp(c->holder.state, "active") == 0;
-    return (c->min_version && c->min_version < other->min_version) ||
-           (c->has_policy && other->has_policy &&
-            memcmp(c->policy, other->policy, sizeof(c->policy)) != 0);
-}
-
-bool pl_entry_missed_restriction(const struct pl_health_entry *e)
-{
-    PL_EACH_HOLDER(c, e)
-        PL_EACH_HOLDER(other, e)
-            if (c->held && !other->held && lacks_restriction(c, other))
+    PL_EACH_COPY(a, &e->plan)
+        for (const struct pl_copy *b = e->plan.copy; b < a; b++)
+            if (pl_copy_exists(a) && pl_copy_exists(b) && pl_copies_differ(a, b, respect))
                 return true;
     return false;
+}
+
+static void warn_of_differences(struct pl_health *h, struct pl_health_entry *e)
+{
+    static const char *const words[PL_RESPECTS] = {"state", "policy", "minimum version"};
+    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++)
+        if (pl_entry_differs(e, r))
+            pl_health_warn(h, e, pl_health_text(h, "the key's %s differs between its vaults", words[r]));
 }
 
 /* A restore brings back a copy from before a retirement, and a reshare may make one. */
 static void check_retired(struct pl_health *h, struct pl_health_entry *e,
                           const struct pl_copy_health *c)
 {
-    if (!c->min_version || c->min_version >= e->wanted_min_version || c->version_due)
+    if (!c->is->min_version || c->is->min_version >= e->plan.min_version || c->version_due)
         return;
     e->revived = true;
     pl_health_warn(h, e,
                    pl_health_text(h, "the versions below %u were retired, and are still usable",
-                                  (unsigned)e->wanted_min_version));
+                                  (unsigned)e->plan.min_version));
 }
 
 static void check_undone(struct pl_health *h, struct pl_health_entry *e,
                          const struct pl_copy_health *c)
 {
-    if (!c->at_successor || !c->at_restored ||
-        !pl_state_is_live(c->holder.state, c->holder.frozen_by))
+    if (!c->is->successor || !c->at_restored || !pl_state_is_kept(c->is->state))
         return;
-    if (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0 && !e->unfinished)
+    if (pl_is_removal(e->plan.state) && !e->unfinished)
         e->undone = "a restore has undone its deletion; delete it again";
-    else if (c->has_policy && !pl_span_zero(PL_ARR(e->wanted_policy)) &&
-             memcmp(c->policy, e->wanted_policy, sizeof(c->policy)) != 0)
+    else if (!e->plan.changing && pl_copy_has_other_policy(c->is, e->plan.policy))
         e->undone = "a restore has undone changes of its policy; repeat all of them, or choose its "
                     "policy with `pleiad policy set`";
     if (e->undone)
         pl_health_warn(h, e, e->undone);
 }
 
-static void compare(struct pl_health *h, struct pl_health_entry *e, struct pl_copy_health *c)
+static void check_rotated(const struct pl_health_entry *e, struct pl_copy_health *c)
 {
-    for (const struct pl_copy_health *other = e->copy; other < e->copy + e->key.holders; other++) {
-        const char *differs = disagreement(c, other);
-        if (differs)
-            pl_health_warn(h, e, differs);
-        if (!e->key.threshold && c->holder.version && c->holder.version < other->holder.version) {
+    PL_EACH_COPY(other, &e->plan)
+        if (!e->key.threshold && c->is->version && c->is->version < other->version)
             pl_holder_fail(&c->holder, PL_FAIL(REPLICA_LAGS), "it missed a rotation");
-            e->key.repairable = true;
-        }
-    }
 }
 
 /* A successor denies a key that it has not received. */
 static bool awaits_copy(const struct pl_copy_health *c)
 {
-    return c->at_successor && is_denied(&c->holder);
+    return c->is->successor && is_denied(&c->holder);
 }
 
 static bool has_left(const struct pl_health *h, const struct pl_copy_health *c)
@@ -258,12 +228,12 @@ static void check_lost(const struct pl_health *h, struct pl_health_entry *e,
         c->holder.detail = "its vault is no longer in the vault list";
     else
         return;
-    e->key.repairable = e->lacks_copy = true;
+    e->lacks_copy = true;
 }
 
 static bool refuses_calls(const struct pl_copy_health *c)
 {
-    if (c->holder.ready || awaits_copy(c) || strcmp(c->holder.frozen_by, "hand_over") == 0)
+    if (c->holder.ready || awaits_copy(c) || c->is->state == PL_COPY_HANDED_OVER)
         return false;
     const enum pl_code code = pl_err_code(c->holder.error);
     return code == PL_E_DENIED || code == PL_E_STATE || code == PL_E_KEY_EXPIRED;
@@ -276,7 +246,7 @@ static void follow_refusals(struct pl_health_entry *e)
     pl_err refusal = PL_OK;
     for (int successors = 0; successors < 2; successors++)
         for (struct pl_copy_health *c = e->copy; c < e->copy + e->key.holders; c++) {
-            if (c->at_successor != successors)
+            if (c->is->successor != successors)
                 continue;
             pl_holder_fail(&c->holder, refusal,
                            "calls do not reach it, because an earlier replica refuses them");
@@ -298,32 +268,16 @@ static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
                 enough));
 }
 
-/* ---- Presence -------------------------------------------------------------------------------- */
+/* ---- Which copies count ---------------------------------------------------------------------- */
 
-bool pl_state_is_live(const char *state, const char *frozen_by)
+/* The state of a copy that its vault has not stated. In a drill, the caller may only use it. */
+static enum pl_copy_state infer_state(const struct pl_health *h, const struct pl_copy_health *c)
 {
-    return strcmp(state, "active") == 0 ||
-           (strcmp(state, "frozen") == 0 && strcmp(frozen_by, "hand_over") != 0);
-}
-
-static enum pl_presence presence_of(const struct pl_health *h, const struct pl_copy_health *c)
-{
-    const struct pl_holder_health *v = &c->holder;
-    if (v->ready || pl_state_is_live(v->state, v->frozen_by))
-        return c->undescribed ? PL_HIDDEN : PL_HELD;
-    if (strcmp(v->frozen_by, "hand_over") == 0)
-        return PL_SILENT;
-    if (strcmp(v->state, "deleted") == 0)
-        return PL_DELETED;
-    if (*v->state || has_left(h, c) || pl_vault_hides_nothing(c->vault))
-        return PL_ABSENT;
-    return !is_denied(v) ? PL_SILENT : c->at_successor ? PL_ABSENT : PL_HIDDEN;
-}
-
-/* The write of a KV value succeeds even if one vault never activates its share. */
-static bool is_gap(const struct pl_health_entry *e, const struct pl_copy_health *c)
-{
-    return e->value_version && e->kind == PL_KIND_SPLIT && c->presence == PL_ABSENT;
+    if (c->holder.ready)
+        return PL_COPY_ACTIVE;
+    if (has_left(h, c) || pl_vault_hides_nothing(c->vault) || awaits_copy(c))
+        return PL_COPY_ABSENT;
+    return is_denied(&c->holder) ? PL_COPY_HIDDEN : PL_COPY_UNKNOWN;
 }
 
 /* Whether the replicas that answer show every version that a rotation has acknowledged, which
@@ -333,38 +287,35 @@ static bool most_replicas_answer(const struct pl_health_entry *e)
     size_t current = 0;
     PL_EACH_HOLDER(c, e)
         current +=
-            c->presence == PL_HELD && c->holder.version && !c->version_due && !c->at_restored;
+            pl_holder_is_current(c) && c->is->version && !c->version_due && !c->at_restored;
     return e->kind == PL_KIND_REPLICAS && 2 * current > e->key.holders;
 }
 
 /* A recorded version that no vault shows counts only while a silent vault may have it. */
-static struct pl_material newest_material(const struct pl_health_entry *e)
+static uint32_t newest_version(const struct pl_health_entry *e)
 {
-    struct pl_material newest = {.membership = pl_health_membership(e)};
     const bool is_shown = most_replicas_answer(e);
+    uint32_t newest = 0;
     PL_EACH_HOLDER(c, e) {
-        const bool may_have_it = c->presence == PL_SILENT && !c->version_due && !is_shown;
-        const uint32_t version = may_have_it              ? e->wanted_version
-                                 : c->presence == PL_HELD ? c->holder.version
-                                                          : 0;
-        newest.version = version > newest.version ? version : newest.version;
+        if (pl_holder_is_silent(c) && !c->version_due && !is_shown && e->plan.version > newest)
+            newest = e->plan.version;
+        if (pl_holder_is_current(c) && c->is->version > newest)
+            newest = c->is->version;
     }
     return newest;
 }
 
+/* A member that lacks only a version can derive it, and so is current. */
 static void drop_outdated(struct pl_health_entry *e)
 {
-    const struct pl_material newest = newest_material(e);
+    const uint32_t newest = e->key.threshold ? 0 : newest_version(e);
     unsigned confirmed = 0;
     PL_EACH_HOLDER(c, e)
-        confirmed += c->presence > PL_DELETED && !c->version_due;
+        confirmed += (pl_holder_shows_copy(c) || pl_holder_is_silent(c)) && !c->version_due;
     PL_EACH_HOLDER(c, e) {
-        const struct pl_material own = {c->holder.version,
-                                        c->share.member ? c->share.membership : NULL};
-        const bool current = c->share.described ? pl_kind_row(e->kind)->is_current(own, newest)
-                                                : !c->version_due || confirmed < e->need.to_survive;
-        if (c->presence == PL_HELD && !current)
-            c->presence = PL_ABSENT;
+        const bool lags = c->is->share.described ? c->is->version && c->is->version < newest
+                                                 : c->version_due && confirmed >= e->need.to_survive;
+        c->outdated |= lags && pl_holder_is_current(c);
     }
 }
 
@@ -373,13 +324,13 @@ static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e
 {
     bool deleted = false, unknown = false;
     PL_EACH_HOLDER(c, e) {
-        if (c->presence == PL_HELD || c->undescribed)
+        if (pl_state_is_kept(c->is->state))
             return false;
-        unknown |= c->presence > PL_DELETED;
+        unknown |= pl_holder_shows_copy(c) || pl_holder_is_silent(c);
         deleted |=
-            c->presence == PL_DELETED || (e->key.outside && !c->at_successor && !has_left(h, c));
+            c->is->state == PL_COPY_DELETED || (e->key.outside && !c->is->successor && !has_left(h, c));
     }
-    return (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0) || (deleted && !unknown);
+    return pl_is_removal(e->plan.state) || (deleted && !unknown);
 }
 
 void pl_entry_check_backup(const struct pl_health *h, struct pl_health_entry *e)
@@ -389,9 +340,9 @@ void pl_entry_check_backup(const struct pl_health *h, struct pl_health_entry *e)
     bool recoverable = false, shown = false;
     PL_EACH_HOLDER(c, e) {
         recoverable |= c->recoverable;
-        shown |= c->presence >= PL_HIDDEN && pl_vault_hides_nothing(c->vault);
-        saved += c->presence >= PL_HIDDEN && c->backed_up;
-        silent += c->presence == PL_SILENT;
+        shown |= pl_holder_shows_copy(c) && pl_vault_hides_nothing(c->vault);
+        saved += pl_holder_shows_copy(c) && c->backed_up;
+        silent += pl_holder_is_silent(c);
     }
     saved += saved ? silent : 0; /* only a backup of all vaults gets receipts */
     e->key.unrecoverable = shown && !recoverable && !e->fresh;
@@ -414,22 +365,6 @@ void pl_entry_conclude(const struct pl_health *h, struct pl_health_entry *e)
                                              : PL_HEALTH_DEGRADED;
 }
 
-/* Members that are not ready may still have what a repair needs, as in an unfinished reshare. */
-static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
-{
-    struct pl_key_health *k = &e->key;
-    unsigned described = 0;
-    for (size_t i = 0; i < k->holders; i++)
-        described += e->copy[i].share.described;
-    k->vendors = pl_health_vendors(h, e);
-    k->repairable &= described >= k->threshold;
-    if (k->margin < 0 && k->ready >= k->threshold)
-        pl_health_warn(h, e,
-                       e->kind == PL_KIND_THRESHOLD_ECDSA
-                           ? "too few members are ready to sign, but their shares keep the key"
-                           : "it can still unwrap, but not wrap");
-}
-
 void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_key_health *k = &e->key;
@@ -437,18 +372,20 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
         pl_entry_level(e);
     if (k->threshold)
         pl_health_judge_members(h, e);
-    for (size_t i = 0; i < k->holders; i++) {
-        pl_health_judge(h, e, i);
-        compare(h, e, &e->copy[i]);
-        check_retired(h, e, &e->copy[i]);
-        check_undone(h, e, &e->copy[i]);
-        compare_with_wanted(h, e, &e->copy[i].holder);
-        check_lost(h, e, &e->copy[i]);
-        e->copy[i].presence = presence_of(h, &e->copy[i]);
-        e->copy[i].holder.absent = e->copy[i].presence == PL_ABSENT;
-        k->repairable |= is_gap(e, &e->copy[i]);
+    warn_of_differences(h, e);
+    PL_EACH_HOLDER(c, e) {
+        pl_health_judge(h, e, (size_t)(c - e->copy));
+        check_rotated(e, c);
+        check_retired(h, e, c);
+        check_undone(h, e, c);
+        compare_with_wanted(h, e, c);
+        check_lost(h, e, c);
+        if (!*c->holder.state)
+            c->is->state = infer_state(h, c);
+        c->holder.version = c->is->version;
+        c->holder.absent = c->is->state == PL_COPY_ABSENT;
         if (h->witness_margin < 0)
-            pl_holder_fail(&e->copy[i].holder, PL_FAIL(WITNESSES_AWAY),
+            pl_holder_fail(&c->holder, PL_FAIL(WITNESSES_AWAY),
                            "too few of the vaults that witness it answer");
     }
     e->ended = !e->damaged && has_ended(h, e);
@@ -460,10 +397,12 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
     warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s);
     pl_entry_conclude(h, e);
     pl_entry_check_backup(h, e);
-    if (e->kind == PL_KIND_SPLIT)
+    if (e->kind == PL_KIND_SPLIT || k->threshold)
         k->vendors = pl_health_vendors(h, e);
-    if (k->threshold)
-        conclude_members(h, e);
-    else
-        k->repairable &= k->margin >= 0;
+    if (k->margin < 0 && k->threshold && k->ready >= k->threshold)
+        pl_health_warn(h, e,
+                       e->kind == PL_KIND_THRESHOLD_ECDSA
+                           ? "too few members are ready to sign, but their shares keep the key"
+                           : "it can still unwrap, but not wrap");
+    pl_entry_forecast(h, e);
 }

@@ -72,7 +72,7 @@ static struct pl_held *copy_at(const struct pl_health *h, const struct pl_health
 
 static bool is_deleted(const struct pl_held *held)
 {
-    return held && held->item && strcmp(held->item->state, "deleted") == 0;
+    return held && held->item && pl_copy_state_of(held->item->state, NULL) == PL_COPY_DELETED;
 }
 
 /* Any creator can write a memo, so it counts only while the vaults have such a key. */
@@ -242,7 +242,7 @@ static bool may_remain(const struct pl_health *h, const struct pl_copy_health *c
         return false;
     if (c->vault->shown.listed && !c->vault->unwitnessed)
         return copy_at(h, c->vault, c->holder.handle) != NULL;
-    return !c->at_successor || c->at_restored;
+    return !c->is->successor || c->at_restored;
 }
 
 static const char *outlook_of(struct pl_health *h, const struct pl_health_entry *e)

@@ -146,20 +146,39 @@ pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const cha
 
 void pl_entry_set_kind(struct pl_health_entry *e, enum pl_custody_kind kind, unsigned k, unsigned n)
 {
-    e->kind = kind;
+    e->kind = e->plan.kind = kind;
+    e->plan.needed = k;
     e->total = n;
     e->need = pl_kind_row(kind)->need(k, n);
     e->key.needed = e->need.to_use;
     e->key.threshold = pl_kind_is_restored(kind, PL_BY_CEREMONY) ? k : 0;
 }
 
+pl_err pl_entry_reserve(struct pl_health *h, struct pl_health_entry *e, size_t holders)
+{
+    e->copy = pl_health_alloc(h, holders * sizeof(*e->copy));
+    e->plan.copy = pl_health_alloc(h, holders * sizeof(*e->plan.copy));
+    PL_REQUIRE(e->copy && e->plan.copy, NO_MEMORY);
+    return PL_OK;
+}
+
 struct pl_copy_health *pl_entry_add_copy(struct pl_health_entry *e, struct pl_health_vault *v)
 {
     struct pl_copy_health *c = &e->copy[e->key.holders++];
     c->vault = v;
+    c->is = &e->plan.copy[e->plan.n++];
+    c->is->role = PL_ROLE_HOLDER;
     c->holder = (struct pl_holder_health){
         .place = &v->place, .ready = true, .detail = "", .state = "", .frozen_by = ""};
     return c;
+}
+
+void pl_holder_set_state(struct pl_copy_health *c, const char *state, const char *frozen_by)
+{
+    c->holder.state = state;
+    c->holder.frozen_by = frozen_by ? frozen_by : "";
+    c->is->state = pl_copy_state_of(state, frozen_by);
+    c->is->frozen_by = pl_freeze_cause_of(frozen_by);
 }
 
 pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const struct pl_descriptor *d)
@@ -168,20 +187,23 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     PL_TRY(pl_entry_new(out, h, d->m.name));
     struct pl_health_entry *e = *out;
     e->key.whole = pl_kind_of(d->type, d->m.k) == PL_KIND_REPLICAS;
-    e->copy = pl_health_alloc(h, n * sizeof(*e->copy));
-    PL_REQUIRE(e->copy, NO_MEMORY);
+    PL_TRY(pl_entry_reserve(h, e, n));
     for (size_t i = 0; i < n; i++) {
         struct pl_health_vault *vault;
         struct pl_replica at = {0};
         const bool at_successor = pl_hsm_locate(&at, h->hsm, d, i);
         PL_TRY(pl_health_vault(&vault, h, &at.place));
         struct pl_copy_health *c = pl_entry_add_copy(e, vault);
-        c->at_successor = at_successor;
+        c->is->successor = at_successor;
         c->at_restored = pl_roster_restored(pl_anchor_roster(h->hsm->anchor), at.place.vault_id);
-        pl_hex(c->named.text, pl_span(d->m.vaults.v[i].vault_id, sizeof(c->named.text) / 2));
+        memcpy(c->is->vault_id, d->m.vaults.v[i].vault_id, PL_ID_BYTES);
+        memcpy(c->is->handle, d->m.vaults.v[i].handle, sizeof(c->is->handle));
         memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));
     }
     pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n + d->vacancies);
+    e->plan.copies = (unsigned)n;
+    e->plan.vacancies = e->key.vacancies = d->vacancies;
+    e->plan.doubts_record = pl_roster_has_group(pl_anchor_roster(h->hsm->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
     e->key.type = pl_key_type_word(d->type);
     e->key.custody =
         pl_api_custody_word(n > 1 ? pl_kind_row(e->kind)->custody : PL_API_CUSTODY_IN_VAULT);

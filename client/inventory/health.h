@@ -1,13 +1,13 @@
 /* Building the reports of pleiad/drill.h and pleiad/inventory.h. An inventory (take.c), a list of
  * named keys (named.c) and the drill of one key collect what the vaults say in different ways. Then
- * copies.c assesses each copy, and judge.c draws the conclusion for the item. */
+ * copies.c assesses each copy, judge.c draws the conclusion for the item, and forecast.c asks the plan what a repair would do. */
 #ifndef PL_CLIENT_INVENTORY_HEALTH_H
 #define PL_CLIENT_INVENTORY_HEALTH_H
 
 #include "client/base/steps.h"
 #include "client/holds/holds.h"
 #include "client/inventory/survey.h"
-#include "client/shares/kinds.h"
+#include "client/plan/explain.h"
 #include "client/records/sync/lineage.h"
 #include "client/records/kinds/tracked.h"
 #include "client/records/kinds/wanted.h"
@@ -90,52 +90,72 @@ struct pl_health_vault {
     struct pl_inventory_vault shown;
 };
 
-/* What a vault says of its share of a threshold key. */
-struct pl_share_health {
-    bool described, voted;
-    uint64_t member;        /* 0: it has none */
-    uint32_t epoch, epochs; /* its newest version that is not derived, and the number of those */
-    uint64_t generation;
-    uint8_t membership[32];
-};
-
-/* Whether a vault has a current copy. It may have one in every case after PL_DELETED. */
-enum pl_presence {
-    PL_ABSENT = 0, /* or outdated, or its vault has left */
-    PL_DELETED,
-    PL_SILENT, /* its vault does not answer, or has handed it over to a vault that is not recorded
-                */
-    PL_HIDDEN,
-    PL_HELD,
-};
-
 /* A share or replica. What its vault has not said is 0, false or NULL. */
 struct pl_copy_health {
     struct pl_holder_health holder;
+    /* In the entry's plan. It has the id of the vault that the descriptor names, and what `vault`
+     * says of the copy. `successor` is set if those are different vaults. */
+    struct pl_copy *is;
     struct pl_health_vault *vault;
-    bool at_successor; /* of the vault that the descriptor names */
-    bool at_restored;  /* its vault has restored a backup */
-    uint64_t min_version;
+    bool at_restored; /* its vault has restored a backup */
     int64_t expires_s;
     const char *kek_state;
-    bool has_policy;
-    uint8_t policy[32]; /* pl_policy_common() */
-    struct pl_share_health share;
-    struct pl_short_id named; /* the vault that the descriptor names */
+    uint32_t epochs; /* the number of a threshold key's versions that are not derived */
+    bool outdated; /* it lacks the newest version or sharing, so it counts as absent */
     bool following;           /* it has yet to take a change that is in progress */
     bool undescribed;         /* a member has a share, but does not say of which sharing */
     bool version_due;         /* others have confirmed a change of versions, and it has not */
-    bool held;                /* a hold stops it */
+    bool rebuildable; /* it is lost, and the vaults can rebuild it once all of them serve */
     bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
     struct pl_cards_health cards;
-    enum pl_presence presence;
+};
+
+/* Whether the vault shows a live copy that is current, or whose contents it hides. */
+static inline bool pl_holder_shows_copy(const struct pl_copy_health *c)
+{
+    return c->is->state == PL_COPY_HIDDEN ||
+           (pl_state_is_kept(c->is->state) && !c->outdated);
+}
+
+static inline bool pl_holder_is_hidden(const struct pl_copy_health *c)
+{
+    return c->is->state == PL_COPY_HIDDEN || c->undescribed;
+}
+
+static inline bool pl_holder_is_current(const struct pl_copy_health *c)
+{
+    return pl_holder_shows_copy(c) && !pl_holder_is_hidden(c);
+}
+
+/* Whether its vault does not answer, or has handed it over to a vault that is not recorded. */
+static inline bool pl_holder_is_silent(const struct pl_copy_health *c)
+{
+    return c->is->state == PL_COPY_UNKNOWN || c->is->state == PL_COPY_HANDED_OVER;
+}
+
+static inline bool pl_holder_is_absent(const struct pl_copy_health *c)
+{
+    return c->is->state == PL_COPY_ABSENT || c->outdated;
+}
+
+/* What a repair by an administrator, or by the sole owner, would do about an entry. */
+struct pl_forecast {
+    const char *first_step; /* in words; NULL if the plan has no action */
+    enum pl_action_kind action; /* the first one that does more than to tidy up unused copies */
+    enum pl_obstacle obstacle;
+    const char *explanation; /* of the obstacle; NULL without one */
+    bool rests; /* it is frozen or deleted on purpose, and can get no new copy for now */
 };
 
 /* An item, or a part of one. */
 struct pl_health_entry {
     struct pl_key_health key; /* first */
     struct pl_copy_health *copy;
+    struct pl_plan plan; /* its wanted state, and one copy for each holder */
+    struct pl_copy *other; /* the former and incoming copies of that wanted state */
+    size_t others;
+    struct pl_forecast forecast;
     enum pl_custody_kind kind;
     struct pl_need need;
     unsigned total; /* how many copies it should have */
@@ -175,6 +195,7 @@ struct pl_health_entry {
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
     bool survivor_ahead;      /* a member has a newer share than the restored ones */
+    bool members_lag; /* a member lacks a version that the others have */
     bool dormant;     /* a restored member is frozen, and joins a reshare only once unfrozen */
     bool lacks_copy;  /* one of its vaults has left */
     bool takes_cards; /* pl_descriptor_takes_cards() */
@@ -190,11 +211,6 @@ struct pl_health_entry {
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
     const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
-    /* From the key's wanted state; 0 or NULL if it does not say. */
-    uint32_t wanted_version, wanted_min_version;
-    uint8_t wanted_policy[32];
-    struct pl_derived derived;
-    const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the first argument is declared here. */
@@ -289,9 +305,12 @@ PL_CHECKED pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h,
                               const struct pl_descriptor *d);
 void pl_entry_set_kind(struct pl_health_entry *e, enum pl_custody_kind kind, unsigned k,
                        unsigned n);
-/* e->copy must have room for it. */
+PL_CHECKED pl_err pl_entry_reserve(struct pl_health *h, struct pl_health_entry *e, size_t holders);
+/* The entry must have room for it. */
 struct pl_copy_health *pl_entry_add_copy(struct pl_health_entry *e, struct pl_health_vault *v);
 PL_CHECKED pl_err pl_health_add(struct pl_health *h, struct pl_health_entry *e);
+/* The words must live as long as the report. `frozen_by` may be NULL. */
+void pl_holder_set_state(struct pl_copy_health *c, const char *state, const char *frozen_by);
 /* The first reason stays. `detail` must live as long as the report. */
 void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *detail);
 /* Adds a warning, unless the key has it already. */
@@ -339,6 +358,8 @@ void pl_holdings_sort(struct pl_health_vault *v); /* once `held` is filled */
 struct pl_held *pl_held_by_digest(const struct pl_health_vault *v, const uint8_t digest[static 32]);
 PL_CHECKED pl_err pl_held_find(struct pl_held **out, const struct pl_health *h,
                                const struct pl_health_vault *v, const uint8_t handle[static 16]);
+/* Gives a copy what its vault has shown of it. */
+void pl_held_describe(struct pl_copy *out, const struct pl_held *held);
 /* Gives each copy of the entry what its vault has shown, and marks that as explained. */
 PL_CHECKED pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e);
 /* Whether a copy of the caller's team or folder is absent if the vault has not shown it. */
@@ -349,14 +370,11 @@ static inline bool pl_vault_hides_nothing(const struct pl_health_vault *v)
 
 /* ---- members.c: threshold keys --------------------------------------------------------------- */
 
-/* The digest of the sharing that the members use now; NULL if none of them says. */
-const uint8_t *pl_health_membership(const struct pl_health_entry *e);
 /* Fails the members that have no usable share. */
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e);
 
 /* ---- copies.c -------------------------------------------------------------------------------- */
 
-bool pl_state_is_live(const char *state, const char *frozen_by);
 /* Warns of what a wanted state says is missing. */
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed);
@@ -366,12 +384,19 @@ void pl_health_read_wanted(struct pl_wanted *out, struct pl_health *h, struct pl
                            const struct pl_descriptor *d, const char *path);
 /* Fails a copy whose vault, state, expiry or key-encryption key makes it unusable. */
 void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i);
-/* Compares the copies, sets their presence, and calls pl_entry_conclude(). */
+/* Whether any two of its copies differ in this respect. */
+bool pl_entry_differs(const struct pl_health_entry *e, enum pl_respect respect);
+/* Compares the copies, and gives the entry its verdict and its forecast. */
 void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e);
 /* Sets `unrecoverable` and `not_backed_up`, once the verdict is known. */
 void pl_entry_check_backup(const struct pl_health *h, struct pl_health_entry *e);
 /* Sets the entry's verdict, margin and status from its judgement. */
 void pl_entry_conclude(const struct pl_health *h, struct pl_health_entry *e);
+
+/* ---- forecast.c ------------------------------------------------------------------------------ */
+
+/* Once the verdict is known: sets `forecast`, `key.repairable` and each copy's `rebuildable`. */
+void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e);
 
 /* ---- judge.c --------------------------------------------------------------------------------- */
 
@@ -385,10 +410,8 @@ struct pl_tally {
 struct pl_tally pl_tally(const struct pl_health_entry *e);
 /* Whether it is tracked, and most of its copies but not all were frozen on request. */
 bool pl_entry_missed_freeze(const struct pl_health_entry *e);
-/* copies.c. Whether most copies are frozen on request, and another is active. */
+/* Whether most copies are frozen on request, and another is active. */
 bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e);
-/* copies.c. Whether a held copy lacks a restriction that a repair can recall from another copy. */
-bool pl_entry_missed_restriction(const struct pl_health_entry *e);
 bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
 
 /* ---- problem.c, advice.c, summary.c, tracked.c ----------------------------------------------- */
@@ -403,7 +426,8 @@ struct pl_problem {
 /* Of an item without parts, or of a part. False if it has no problem beyond a vault that is down.
  */
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e);
-bool pl_entry_differs_in_policy(const struct pl_health_entry *e);
+/* A warning for an action of the plan that the entry's problem does not lead to. */
+bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e);
 PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
@@ -456,8 +480,11 @@ bool pl_entry_is_unfinished_split(const struct pl_health_entry *e);
 
 /* Whether all shares are there, and some lack the current cards. */
 bool pl_entry_wants_cards(const struct pl_health_entry *e);
-/* Whether this share, or any, is lost, and one administrator can have it rebuilt. */
-bool pl_entry_rebuilds(const struct pl_health_entry *e, const struct pl_copy_health *lost);
+/* Whether its shares' cards and policy let one administrator have a lost share rebuilt. */
+bool pl_entry_cards_allow_rebuild(const struct pl_health_entry *e);
+/* Whether this successor's machine or provider must not get the share. */
+bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_copy_health *lost);
+/* Whether the forecast has found a share that is `rebuildable`. */
 bool pl_entry_rebuilds_any(const struct pl_health_entry *e);
 /* Why a share could not be rebuilt if it were lost now. */
 bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,

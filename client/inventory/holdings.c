@@ -88,8 +88,8 @@ static pl_err take_list(struct pl_health *h, struct pl_health_vault *v, struct p
     PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, body));
     for (size_t i = 0; i < m.keys.n; i++) {
         const struct pl_api_key_item *item = &m.keys.v[i];
-        const bool live = pl_state_is_live(item->state, item->has_frozen_by ? item->frozen_by : "");
-        PL_TRY(add(h, v, (struct pl_held){.live = live}, item));
+        const enum pl_copy_state state = pl_copy_state_of(item->state, item->has_frozen_by ? item->frozen_by : NULL);
+        PL_TRY(add(h, v, (struct pl_held){.live = pl_state_is_kept(state)}, item));
     }
     v->shown.complete = false;
     return turn_page(v, m.has_next, m.next);
@@ -234,36 +234,46 @@ pl_err pl_holdings_merge(struct pl_health *h, struct pl_health_vault *v,
 
 /* ---- Matching -------------------------------------------------------------------------------- */
 
-static void take_item(struct pl_copy_health *c, const struct pl_api_key_item *item)
+static const char *state_word(const struct pl_held *held)
 {
-    c->holder.state = item->state;
-    c->holder.policy_version = item->policy_version;
-    c->holder.version = (uint32_t)item->version;
-    c->min_version = item->min_version;
-    c->expires_s = item->expires;
-    c->kek_state = item->kek_state;
-    c->share = (struct pl_share_health){.described = item->has_version,
+    if (held->item)
+        return held->item->state;
+    return held->frozen_by ? "frozen" : "active";
+}
+
+void pl_held_describe(struct pl_copy *out, const struct pl_held *held)
+{
+    const struct pl_api_key_item *item = held->item;
+    out->state = pl_copy_state_of(state_word(held), held->frozen_by);
+    out->held = held->held;
+    out->epoch = held->epoch;
+    if (!item)
+        return;
+    out->version = (uint32_t)item->version;
+    out->min_version = (uint32_t)item->min_version;
+    out->share = (struct pl_copy_share){.described = item->has_version,
                                         .voted = item->voted,
-                                        .member = item->member,
+                                        .has_membership = item->member != 0,
+                                        .member = (uint8_t)item->member,
                                         .generation = item->generation};
-    memcpy(c->share.membership, item->membership, sizeof(item->membership));
-    c->has_policy = item->has_policy_common;
-    memcpy(c->policy, item->policy_common, sizeof(c->policy));
+    memcpy(out->share.membership, item->membership, sizeof(item->membership));
+    memcpy(out->policy, item->policy_common, sizeof(out->policy));
 }
 
 static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struct pl_held *held)
 {
     held->explained = held->is_holder = true;
-    c->held = held->held;
+    pl_held_describe(c->is, held);
+    pl_holder_set_state(c, state_word(held), held->frozen_by);
     c->recoverable = held->recoverable;
     c->backed_up = held->backed_up;
     c->cards = held->cards;
-    c->holder.frozen_by = held->frozen_by ? held->frozen_by : "";
-    c->holder.state = held->frozen_by ? "frozen" : "active";
-    if (held->item)
-        take_item(c, held->item);
-    c->share.epoch = held->epoch;
-    c->share.epochs = held->epochs;
+    c->epochs = held->epochs;
+    if (held->item) {
+        c->holder.policy_version = held->item->policy_version;
+        c->expires_s = held->item->expires;
+        c->kek_state = held->item->kek_state;
+    }
     e->hidden |= !held->item;
     c->undescribed = !held->item && e->key.threshold;
     if (c->undescribed && c->vault->error == PL_OK)
@@ -274,7 +284,7 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
 /* A copy that a successor has not received may still be in the vault that is leaving. */
 static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *c)
 {
-    for (size_t i = 0; c->at_successor && i < h->vaults; i++) {
+    for (size_t i = 0; c->is->successor && i < h->vaults; i++) {
         struct pl_held *before = NULL, *after = NULL;
         if (!h->vault[i]->leaving)
             continue;
@@ -283,7 +293,7 @@ static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *
         if (before && before->live && !after) {
             c->vault = h->vault[i];
             c->holder.place = &c->vault->place;
-            c->at_successor = false;
+            c->is->successor = false;
         }
     }
     return PL_OK;
@@ -298,8 +308,8 @@ pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e)
         PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));
         if (held)
             take_held(e, c, held);
-        else if (e->fresh && !c->at_successor && c->vault->shown.listed)
-            c->holder.state = "active";
+        else if (e->fresh && !c->is->successor && c->vault->shown.listed)
+            pl_holder_set_state(c, "active", NULL);
         else if (c->vault->error == PL_OK)
             pl_holder_fail(&c->holder, PL_FAIL(DENIED),
                            pl_vault_hides_nothing(c->vault)

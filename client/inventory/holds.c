@@ -16,16 +16,10 @@ pl_err pl_inventory_require_holds(const struct pl_health *h)
 
 /* ---- Held copies ----------------------------------------------------------------------------- */
 
-static bool is_alike(const struct pl_copy_health *a, const struct pl_copy_health *b)
-{
-    return strcmp(a->holder.state, b->holder.state) == 0 && a->min_version == b->min_version &&
-           a->has_policy == b->has_policy && memcmp(a->policy, b->policy, sizeof(a->policy)) == 0;
-}
-
 static const struct pl_copy_health *find_held(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->held)
+        if (c->is->held)
             return c;
     return NULL;
 }
@@ -37,14 +31,28 @@ bool pl_entry_awaits_resumption(const struct pl_health_entry *e)
     const struct pl_copy_health *held = find_held(e);
     bool has_free = false;
     if (!held || e->unfinished || e->undone || e->revived ||
-        (e->wanted_state && strcmp(e->wanted_state, held->holder.state) != 0))
+        (pl_is_narrowing(e->plan.state) && !pl_copy_has_state(held->is, e->plan.state)))
         return false;
-    PL_EACH_HOLDER(c, e) {
-        if (c->presence == PL_SILENT || (*c->holder.state && !is_alike(c, held)))
+    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++)
+        if (pl_entry_differs(e, r))
             return false;
-        has_free |= c->presence == PL_HELD && !c->held;
+    PL_EACH_HOLDER(c, e) {
+        if (pl_holder_is_silent(c) || (*c->holder.state && pl_copy_has_policy(c->is) != pl_copy_has_policy(held->is)))
+            return false;
+        has_free |= pl_holder_is_current(c) && !c->is->held;
     }
     return has_free || e->key.maker;
+}
+
+bool pl_entry_is_held(const struct pl_health_entry *e) { return find_held(e) != NULL; }
+
+bool pl_entry_missed_restriction(const struct pl_health_entry *e)
+{
+    const enum pl_action_kind action = e->forecast.action;
+    if (pl_entry_missed_freeze(e) && e->key.maker)
+        return true;
+    return (action == PL_DO_FREEZE || action == PL_DO_SET_POLICY || action == PL_DO_SET_MIN_VERSION) &&
+           (!e->unfinished || pl_inventory_is_frozen_by_hold(&e->key));
 }
 
 bool pl_entry_missed_deletion(const struct pl_health_entry *e)
@@ -58,7 +66,7 @@ bool pl_inventory_is_frozen_by_hold(const struct pl_key_health *key)
     const struct pl_health_entry *e = (const void *)key;
     const struct pl_tally t = pl_tally(e);
     PL_EACH_HOLDER(c, e)
-        if (!c->held && strcmp(c->holder.state, "active") == 0)
+        if (!c->is->held && c->is->state == PL_COPY_ACTIVE)
             return false;
     return t.suspended && t.active;
 }
@@ -68,7 +76,7 @@ bool pl_inventory_is_held(const struct pl_health *h, const uint8_t handle[static
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
             PL_EACH_HOLDER(c, e)
-                if (c->held && memcmp(c->holder.handle, handle, sizeof(c->holder.handle)) == 0)
+                if (c->is->held && memcmp(c->holder.handle, handle, sizeof(c->holder.handle)) == 0)
                     return true;
     return false;
 }
@@ -199,7 +207,7 @@ static uint64_t restrictions_of(const struct pl_held *c)
     const struct pl_api_key_item *item = c->item;
     const uint64_t policy = item && item->policy_version > 1 ? item->policy_version : 0;
     const uint64_t retired = item && item->min_version > 1 ? item->min_version : 0;
-    const uint64_t deleted = item && strcmp(item->state, "deleted") == 0;
+    const uint64_t deleted = item && pl_copy_state_of(item->state, NULL) == PL_COPY_DELETED;
     return policy << 16 | retired << 2 | deleted << 1 | (c->frozen_by != NULL);
 }
 

@@ -13,6 +13,9 @@ bool pl_entry_awaits_resumption(const struct pl_health_entry *e);
 typedef void pl_health_advice(void *arg, const struct pl_problem *p);
 void pl_health_suspensions(const struct pl_health *h, pl_health_advice *add, void *arg);
 
+bool pl_entry_is_held(const struct pl_health_entry *e);
+/* Whether a repair gives a copy a restriction that the other copies or a hold show. */
+bool pl_entry_missed_restriction(const struct pl_health_entry *e);
 /* Whether a hold stops a copy, and at least half of the copies are deleted. */
 bool pl_entry_missed_deletion(const struct pl_health_entry *e);
 

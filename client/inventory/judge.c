@@ -22,16 +22,16 @@ static struct pl_tally count(const struct pl_health_entry *e, const struct assum
 {
     struct pl_tally t = {0};
     PL_EACH_HOLDER(c, e) {
-        const bool possible = c->presence > PL_DELETED, left_out = is_left_out(a, c);
+        const bool possible = pl_holder_shows_copy(c) || pl_holder_is_silent(c), left_out = is_left_out(a, c);
         t.affected |= left_out && (possible || c->holder.ready);
-        if (left_out || (a->and_silent && c->presence == PL_SILENT))
+        if (left_out || (a->and_silent && pl_holder_is_silent(c)))
             continue;
         t.possible += possible && !(c->following && a->n);
         t.ready += c->holder.ready;
-        t.hidden += c->presence == PL_HIDDEN && c->vault->error == PL_OK;
-        t.deleted += c->presence == PL_DELETED;
-        t.active += strcmp(c->holder.state, "active") == 0;
-        t.suspended += strcmp(c->holder.frozen_by, "request") == 0;
+        t.hidden += pl_holder_is_hidden(c) && c->vault->error == PL_OK;
+        t.deleted += c->is->state == PL_COPY_DELETED;
+        t.active += c->is->state == PL_COPY_ACTIVE;
+        t.suspended += c->is->frozen_by == PL_FROZEN_ON_REQUEST;
     }
     return t;
 }
@@ -43,19 +43,7 @@ struct pl_tally pl_tally(const struct pl_health_entry *e)
 
 static bool needs_change(const struct pl_health_entry *e)
 {
-    return e->unfinished || e->undone || (e->key.threshold && e->key.repairable);
-}
-
-/* Only the copies show a creator's deletion until a repair records it. A silent vault is no sign
- * that the deletion has missed it. The item has not ended, though, until that vault has
- * answered. */
-static bool seems_deleted(const struct pl_health_entry *e)
-{
-    const struct pl_tally t = pl_tally(e);
-    PL_EACH_HOLDER(c, e)
-        if (c->presence > PL_SILENT || (c->presence == PL_SILENT && c->vault->error == PL_OK))
-            return false;
-    return t.deleted > 0 && t.deleted >= t.possible;
+    return e->unfinished || e->undone || (e->key.threshold && (e->plan.resharing || e->members_lag));
 }
 
 static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct pl_health_entry *e,
@@ -64,7 +52,7 @@ static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct p
     /* A deleted copy can be restored for a while, but no removal may rely on that. */
     if (t->possible + (t->affected ? 0 : t->deleted) < e->need.to_survive)
         return PL_VERDICT_LOST;
-    if (seems_deleted(e))
+    if (pl_plan_deletion(&e->plan))
         return PL_VERDICT_SUSPENDED;
     if (t->suspended && !t->active)
         return t->possible < e->total || needs_change(e) ? PL_VERDICT_DEGRADED
@@ -86,7 +74,7 @@ static bool is_unwanted(const struct pl_health_entry *e)
     const struct pl_tally t = pl_tally(e);
     bool serves = false;
     PL_EACH_HOLDER(c, e)
-        serves |= c->presence > PL_SILENT && !c->held;
+        serves |= pl_holder_shows_copy(c) && !c->is->held;
     return t.deleted > 1 && t.deleted + t.possible >= e->total &&
            (t.possible == 1 ||
             (pl_entry_missed_deletion(e) && !serves && t.deleted >= e->need.to_survive));
@@ -120,7 +108,7 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
 bool pl_inventory_is_deleted(const struct pl_key_health *item)
 {
     PL_EACH_PART(e, (const struct pl_health_entry *)item)
-        if (e->ended || seems_deleted(e) || (e->kv_key && e->kv_key->ended))
+        if (e->ended || pl_plan_deletion(&e->plan) || (e->kv_key && e->kv_key->ended))
             return true;
     return false;
 }
@@ -158,4 +146,10 @@ bool pl_entry_missed_freeze(const struct pl_health_entry *e)
 {
     const struct pl_tally t = pl_tally(e);
     return e->label && t.active && t.suspended > t.active;
+}
+
+bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return t.active && 2 * t.suspended > e->key.holders;
 }

@@ -78,7 +78,7 @@ bool pl_entry_is_proven_lost(const struct pl_hsm *hsm, const struct pl_health_en
                              bool of_team)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->presence == PL_ABSENT && pl_roster_vault(roster_of(hsm), c->vault->place.vault_id) &&
+        if (pl_holder_is_absent(c) && pl_roster_vault(roster_of(hsm), c->vault->place.vault_id) &&
             !(of_team ? pl_vault_hides_nothing(c->vault) : c->vault->shown.complete))
             return false;
     return e->key.verdict == PL_VERDICT_LOST;

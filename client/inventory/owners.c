@@ -82,13 +82,13 @@ pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vault *v,
                      const struct pl_held *held, bool may_be_new)
 {
     const struct pl_api_key_item *item = held->item;
-    const char *frozen_by = item->has_frozen_by ? item->frozen_by : "";
+    const enum pl_freeze_cause frozen_by = pl_freeze_cause_of(item->has_frozen_by ? item->frozen_by : NULL);
     const enum pl_state live =
-        strcmp(frozen_by, "request") == 0 ? PL_STATE_FROZEN : PL_STATE_ACTIVE;
+        frozen_by == PL_FROZEN_ON_REQUEST ? PL_STATE_FROZEN : PL_STATE_ACTIVE;
     const uint64_t vault = set_of(h, v);
     struct pl_owned *k = NULL;
     PL_REQUIRE(vault, LIST_LONG);
-    if (held->live || strcmp(item->state, "deleted") == 0)
+    if (held->live || pl_copy_state_of(item->state, NULL) == PL_COPY_DELETED)
         PL_TRY(find_key(&k, h, item, may_be_new));
     if (!k)
         return PL_OK;
@@ -96,8 +96,8 @@ pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vault *v,
     h->owned.amendments += may_be_new ? item->policy_version - 1 : 0;
     k->is.recoverable |= held->recoverable ? vault : 0;
     k->is.backed_up |= held->backed_up ? vault : 0;
-    k->is.unconfirmed |= strcmp(frozen_by, "restore") == 0 ? vault : 0;
-    k->is.distrusted |= strcmp(frozen_by, "configuration") == 0 ? vault : 0;
+    k->is.unconfirmed |= frozen_by == PL_FROZEN_BY_RESTORE ? vault : 0;
+    k->is.distrusted |= frozen_by == PL_FROZEN_BY_CONFIGURATION ? vault : 0;
     return PL_OK;
 }
 

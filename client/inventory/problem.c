@@ -8,22 +8,29 @@
 
 #include <string.h>
 
-static const struct pl_copy_health *frozen_by(const struct pl_health_entry *e, const char *cause)
+static bool is_frozen_by(const struct pl_health_entry *e, enum pl_freeze_cause cause)
 {
-    PL_EACH_HOLDER(c, e)
-        if (strcmp(c->holder.frozen_by, cause) == 0)
-            return c;
-    return NULL;
+    PL_EACH_COPY(c, &e->plan)
+        if (c->frozen_by == cause)
+            return true;
+    return false;
 }
 
 /* A copy that is not ready although its vault serves. */
 static const struct pl_copy_health *find_failing(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (!c->holder.ready && c->vault->error == PL_OK && c->presence != PL_HIDDEN &&
+        if (!c->holder.ready && c->vault->error == PL_OK && !pl_holder_is_hidden(c) &&
             pl_err_code(c->holder.error) != PL_E_WITNESSES_AWAY)
             return c;
     return NULL;
+}
+
+/* Adds to a problem whose text is begun. */
+static void append(struct pl_problem *p, const char *text)
+{
+    const size_t n = strlen(p->text);
+    (void)snprintf(p->text + n, sizeof(p->text) - n, "%s", text);
 }
 
 static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
@@ -41,118 +48,111 @@ static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
 }
 
 /* Only its user can replace an outside descriptor, so the command runs there. */
-static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
+static void leave_to_user(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    const bool is_disk = e->key.item_class == PL_ITEM_DISK;
-    say(p, "pleiad repair --key DESCRIPTOR",
-        "%s; it must be repaired where it is used, and then tracked again", what);
-    if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING))
+    const bool is_disk = e->key.item_class == PL_ITEM_DISK, is_split = e->kind == PL_KIND_SPLIT;
+    append(p, is_split && !is_disk
+                  ? "; its user must reshare it, with --grant if that is an application, and it must then be tracked again"
+                  : "; it must be repaired where it is used, and then tracked again");
+    (void)snprintf(p->command, sizeof(p->command), "pleiad repair --key DESCRIPTOR");
+    if (!is_split)
         return;
-    if (!is_disk)
-        say(p, "",
-            "%s; its user must reshare it, with --grant if that is an application, and it must "
-            "then be tracked again",
-            what);
     memset(p->command, 0, sizeof(p->command));
     struct pl_wr w = pl_wr_fixed(p->command, sizeof(p->command) - 1);
     pl_wr_str(&w, is_disk ? "pleiad luks reshare DISK --grant POLICY"
                           : "pleiad key reshare --key DESCRIPTOR");
     PL_EACH_HOLDER(c, e)
-        if (c->presence <= PL_DELETED) {
+        if (pl_holder_is_absent(c) || c->is->state == PL_COPY_DELETED) {
+            char id[9];
+            pl_hex(id, pl_span(c->is->vault_id, 4));
             pl_wr_str(&w, " --replace ");
-            pl_wr_str(&w, c->named.text);
+            pl_wr_str(&w, id);
         }
 }
 
-static bool may_await_quorum(const struct pl_health_entry *e, bool lacks_copies)
+static unsigned copies_left(const struct pl_health_entry *e)
 {
-    return e->unfinished && e->key.maker && (!lacks_copies || pl_tally(e).deleted);
+    const struct pl_tally t = pl_tally(e);
+    return e->kind == PL_KIND_RECORD ? t.ready : t.possible;
 }
 
-/* Who must reshare the item; NULL if it needs no reshare. */
-static const char *needed_reader(const struct pl_health_entry *e, bool lacks_copies)
+/* Says what is missing or unfinished, without a remedy. */
+static void say_lack(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    return lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
+    const struct pl_copy_health *failing = find_failing(e);
+    const char *warning = e->key.warning;
+    if (copies_left(e) < e->total)
+        say(p, "", "%u of %u %s left%s%s", copies_left(e), e->total, pl_kind_row(e->kind)->copies,
+            *warning ? "; " : "", warning);
+    else
+        say(p, "", "%s", *warning || !failing ? warning : failing->holder.detail);
 }
 
-/* A repair gives a team's typed key frozen copies, unless it has been frozen ever since a restore.
- * Once its descriptor names the restored vaults, it does not show whether the freeze came later. */
-static void say_frozen(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
+/* Only somebody who may read a secret can reshare it. */
+static void name_resharer(struct pl_problem *p, const char *maker)
+{
+    p->as = maker;
+    if (*maker && strcmp(maker, PL_MAKER_APPLICATION) != 0)
+        return;
+    p->as = "";
+    *p->command = '\0';
+    append(p, *maker ? "; its application must reshare it with `pleiad key reshare`"
+                     : "; its writer has left the team, so only a new member with the same name and groups, or an administrator who may read it, can repair it");
+}
+
+/* The vaults copy no key that has been frozen ever since a restore. Once its descriptor names the
+ * restored vaults, it does not show whether the freeze came later. */
+static void add_frozen_copy(struct pl_problem *p, const struct pl_health_entry *e)
 {
     bool is_restored = false, may_be_restored = false;
     PL_EACH_HOLDER(c, e) {
-        may_be_restored |= c->at_restored && *c->holder.frozen_by;
-        is_restored |= c->at_restored && *c->holder.frozen_by && c->at_successor;
+        may_be_restored |= c->at_restored && c->is->frozen_by;
+        is_restored |= c->at_restored && c->is->frozen_by && c->is->successor;
     }
-    if (!e->key.maker || is_restored || pl_kind_is_restored(e->kind, PL_BY_RESHARING))
-        say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
-    else
-        say(p, REPAIR, "%s; a repair copies it as frozen%s", what,
-            may_be_restored
-                ? ", but a key that was restored frozen can get new copies only once it "
-                  "is unfrozen"
-                : "");
+    if (is_restored)
+        *p->command = '\0';
+    append(p, is_restored ? "; it is frozen, and can get new copies only once it is unfrozen" : "; a repair copies it as frozen");
+    if (may_be_restored && !is_restored)
+        append(p, ", but a key that was restored frozen can get new copies only once it is unfrozen");
 }
 
-static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
-                       bool lacks_copies)
+/* The plan has an action, so the remedy is a repair. It remains to say who can make it. */
+static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    const struct pl_tally t = pl_tally(e);
-    const char *reader = needed_reader(e, lacks_copies);
-    if (t.suspended && !e->unfinished)
-        say_frozen(p, e, what);
-    else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)
-        say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
-    else if (pl_entry_is_users(e) || e->key.item_class == PL_ITEM_DISK)
-        say_outside(p, e, what);
-    else if (reader && strcmp(reader, PL_MAKER_APPLICATION) == 0)
-        say(p, "", "%s; its application must reshare it with `pleiad key reshare`", what);
-    else if (reader && !*reader)
-        say(p, "",
-            "%s; its writer has left the team, so only a new member with the same name and groups, "
-            "or an administrator who may read it, can repair it",
-            what);
-    else if (may_await_quorum(e, lacks_copies)) {
-        say(p, REPAIR,
-            "%s; if that change needs the quorum, repeat its command instead of a repair", what);
+    const enum pl_action_kind action = e->forecast.action;
+    const bool lacks_copies = copies_left(e) < e->total;
+    const bool reshares = action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT && lacks_copies;
+    say_lack(p, e);
+    (void)snprintf(p->command, sizeof(p->command), REPAIR);
+    if (reshares && e->unlinkable)
+        append(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
+    if (action == PL_DO_REBUILD) {
+        append(p, "; any administrator can have the vaults rebuild the rest");
+    } else if (pl_entry_is_users(e) || e->key.item_class == PL_ITEM_DISK) {
+        leave_to_user(p, e);
+    } else if (reshares && e->key.maker) {
+        name_resharer(p, e->key.maker);
+    } else if (e->unfinished && e->key.maker && (!lacks_copies || pl_tally(e).deleted)) {
+        append(p, "; if that change needs the quorum, repeat its command instead of a repair");
         p->kind = PL_ADVICE_REPEAT;
-    } else {
-        say(p, REPAIR, "%s", what);
-        p->as = reader ? reader : "";
+    } else if (!e->unfinished && pl_tally(e).suspended) {
+        add_frozen_copy(p, e);
+    }
+    if (e->forecast.obstacle) {
+        append(p, "; a repair does only a part of that, because ");
+        append(p, e->forecast.explanation);
     }
 }
 
-static void say_rebuildable(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
+/* The plan has no action, so the remedy is that of its obstacle. */
+static void say_obstacle(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    bool all_serve = true;
-    PL_EACH_HOLDER(c, e)
-        all_serve &= !c->vault->member || c->vault->error == PL_OK;
-    say(p, all_serve ? REPAIR : "", "%s; any administrator can have the vaults rebuild the rest%s",
-        what, all_serve ? "" : ", once all of them serve");
-}
-
-static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    const struct pl_tally t = pl_tally(e);
-    char what[PL_DETAIL_SIZE];
-    const unsigned left = e->kind == PL_KIND_RECORD ? t.ready : t.possible;
-    const struct pl_copy_health *failing = find_failing(e);
-    const char *warning = e->key.warning;
-    if (left < e->total)
-        (void)snprintf(what, sizeof(what), "%u of %u %s left%s%s", left, e->total,
-                       pl_kind_row(e->kind)->copies, *warning ? "; " : "", warning);
-    else
-        (void)snprintf(what, sizeof(what), "%s",
-                       *warning || !failing ? warning : failing->holder.detail);
-    const size_t n = strlen(what);
-    if (left < e->total && e->unlinkable && !t.deleted)
-        (void)snprintf(what + n, sizeof(what) - n,
-                       "; it is unlinkable, so its maker or an administrator must read and reshare "
-                       "it");
-    if (pl_entry_rebuilds_any(e) && !e->unfinished)
-        say_rebuildable(p, e, what);
-    else
-        say_remedy(p, e, what, left < e->total);
+    const enum pl_obstacle obstacle = e->forecast.obstacle;
+    if (pl_is_disagreement(obstacle) || obstacle == PL_LEFT_UNREVIEWED || obstacle == PL_LEFT_AHEAD)
+        p->kind = PL_ADVICE_REPEAT;
+    say_lack(p, e);
+    append(p, *p->text ? "; no repair helps, because " : "");
+    append(p, e->forecast.explanation);
 }
 
 static const char *key_name(const struct pl_health_entry *e)
@@ -180,7 +180,7 @@ static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
 {
     char command[sizeof("pleiad key rotate --min-version 4294967295 --key ") + PL_NAME_MAX];
     (void)snprintf(command, sizeof(command), "pleiad key rotate --min-version %u --key %s",
-                   (unsigned)e->wanted_min_version, e->key.name);
+                   (unsigned)e->plan.min_version, e->key.name);
     say(p, command, "%s", e->key.warning);
 }
 
@@ -191,55 +191,18 @@ static void say_repeat(struct pl_problem *p, const char *text)
     p->kind = PL_ADVICE_REPEAT;
 }
 
-/* It has a command only if a hold and the record both show that the deletion was meant. */
-static void say_deleted_in_part(struct pl_problem *p, const struct pl_health_entry *e)
+/* No vault has made the recorded change, and a repair begins none that gives access. */
+static void say_unfinished(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    say_repeat(p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
-                  "delete`, and otherwise have the quorum run `pleiad key "
-                  "restore`");
-    if (pl_entry_missed_deletion(e) && e->wanted_state && strcmp(e->wanted_state, "deleted") == 0)
-        (void)snprintf(p->command, sizeof(p->command), "pleiad key delete --key NAME");
-}
-
-bool pl_entry_differs_in_policy(const struct pl_health_entry *e)
-{
-    PL_EACH_HOLDER(c, e)
-        PL_EACH_HOLDER(other, e)
-            if (c->has_policy && other->has_policy &&
-                memcmp(c->policy, other->policy, sizeof(c->policy)) != 0)
-                return true;
-    return false;
-}
-
-/* Returns whether the copies differ by a change that has reached only some of them. */
-static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    if (!e->key.outside && !e->key.maker)
-        return false;
-    if (frozen_by(e, "request") && pl_tally(e).active)
-        say_repeat(p, "a freeze or unfreeze has missed a vault; repeat that command, since a "
-                      "repair cannot tell which was meant");
-    else if (pl_tally(e).deleted)
-        say_deleted_in_part(p, e);
-    else if (pl_entry_differs_in_policy(e))
-        say_repeat(p, "the key's policy differs between its vaults; repeat the command that "
-                      "changed it, or choose its policy with `pleiad policy set`");
-    return *p->text != '\0';
-}
-
-/* A repair activates a member that is still prepared, and replaces one that has lapsed. */
-static bool is_missing_member(const struct pl_health_entry *e, const struct pl_copy_health *c)
-{
-    return e->key.threshold && e->key.maker && !pl_entry_is_users(e) && c->holder.absent;
+    say_repeat(p, e->key.warning);
+    append(p, "; repeat its command, since no repair can finish it");
 }
 
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
-    if (say_if_partial(p, e))
-        return;
     if (c)
-        say(p, is_missing_member(e, c) ? REPAIR : "", "in the vault at %s, %s",
+        say(p, "", "in the vault at %s, %s",
             c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
@@ -290,66 +253,67 @@ static enum pl_health_status status_of(enum pl_item_verdict verdict)
                                                                        : PL_HEALTH_DEGRADED;
 }
 
-/* A maintainer could have forged the record, so a repair does not begin such a change. */
-static bool has_unbegun_stop(const struct pl_health_entry *e)
+/* Whether the record has a restriction that no restored copy has. */
+static bool has_undone_stop(const struct pl_health_entry *e)
 {
-    PL_EACH_HOLDER(c, e)
-        if (c->held)
-            return false;
     const struct pl_tally t = pl_tally(e);
-    return e->key.maker && e->wanted_state && e->unfinished && t.active == t.possible && !t.deleted;
+    return e->key.maker && pl_is_narrowing(e->plan.state) && e->unfinished && !e->forecast.action &&
+           t.active == t.possible && !t.deleted && e->copy->at_restored;
 }
 
-/* An unlinkable secret has no hold that would show this. */
+/* An unlinkable secret has no hold that would show a deletion that has missed a vault. */
 static bool has_missed_deletion(const struct pl_health_entry *e)
 {
     return pl_entry_missed_deletion(e) || (e->unlinkable && e->unfinished && pl_tally(e).deleted);
 }
 
-/* Returns whether a copy lacks a restriction. */
-static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
+/* Returns whether the entry has a problem of which the plan knows nothing, or whose remedy needs
+ * the quorum. These are the only problems that come before the forecast. */
+static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (pl_entry_awaits_resumption(e))
+    if (is_frozen_by(e, PL_FROZEN_BY_RESTORE)) {
+        say(p, "pleiad restore BACKUPS", "frozen until the restore is confirmed");
+    } else if (is_frozen_by(e, PL_FROZEN_BY_CONFIGURATION)) {
+        say(p, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
+    } else if (e->undone) {
+        say(p, "", "%s", e->undone);
+    } else if (pl_entry_awaits_resumption(e)) {
         say(p, "pleiad team resume --keys",
             "a copy is up to date, but has missed a restriction that was later undone or replaced, "
             "so it serves only when the quorum says so");
-    else if (has_missed_deletion(e))
-        say_deleted_in_part(p, e);
-    else if (pl_entry_missed_freeze(e) && e->key.maker)
-        say(p, REPAIR, "a freeze has missed a vault");
-    else if (pl_inventory_is_frozen_by_hold(&e->key) && e->unfinished)
-        say(p, REPAIR,
-            "frozen; a vault has missed the freeze, but refuses every use, and an administrator's "
-            "repair freezes its copy too");
-    else if (pl_entry_missed_restriction(e) && !e->unfinished)
-        say(p, REPAIR,
-            "a restriction has missed a vault, whose copy does not serve until an administrator's "
-            "repair has given it that change");
-    else if (has_unbegun_stop(e) && e->copy && e->copy->at_restored)
+    } else if (has_missed_deletion(e)) {
+        /* It has a command only if a hold and the record both show that the deletion was meant. */
+        const bool is_meant = pl_entry_missed_deletion(e) && e->plan.state == PL_HSM_DELETE;
+        say(p, is_meant ? "pleiad key delete --key NAME" : "", PL_DELETED_IN_PART);
+        p->kind = PL_ADVICE_REPEAT;
+    } else if (has_undone_stop(e)) {
         say_repeat(p,
                    "its record has a restriction that no vault has, which the restore may have "
                    "undone; run `pleiad key freeze`, and repeat any deletion, change of policy or "
                    "retirement of versions since the backup, or else run `pleiad key unfreeze`");
-    else if (has_unbegun_stop(e))
-        say_repeat(p, "its record has a freeze or deletion that no vault has made; repeat that "
-                      "command if it was meant, and otherwise run `pleiad key unfreeze`");
+    } else if (e->survivor_ahead && !pl_tally(e).suspended) {
+        say_survivor_ahead(p, e);
+    }
     return *p->text != '\0';
 }
 
 static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (e->undone)
-        say(p, "", "%s", e->undone);
-    else if (say_if_missed(p, e))
+    if (say_if_beyond_plan(p, e))
         return;
-    else if (e->survivor_ahead && !pl_tally(e).suspended)
-        say_survivor_ahead(p, e);
-    else if (e->key.repairable || e->unfinished || e->lacks_copy)
-        say_repairable(p, e);
+    if (pl_entry_missed_restriction(e))
+        say(p, REPAIR, "a restriction has missed a vault%s",
+            pl_entry_is_held(e) ? ", whose copy does not serve until an administrator's repair has given it that change" : "");
+    else if (e->key.repairable)
+        say_repair(p, e);
     else if (e->lost_versions)
         say_lost_versions(p, e);
     else if (e->revived)
         say_revived(p, e);
+    else if (e->forecast.obstacle)
+        say_obstacle(p, e);
+    else if (e->unfinished)
+        say_unfinished(p, e);
     else
         say_other(p, e);
 }
@@ -383,14 +347,14 @@ static void say_abandoned(struct pl_problem *p)
 /* Adds a possible cause to the problem of a missing share that no repair rebuilds. */
 static void add_unfinished_split(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    const size_t n = strlen(p->text);
     bool lacks_share = false;
     PL_EACH_HOLDER(c, e)
-        lacks_share |= c->presence == PL_ABSENT;
-    if (!n || !lacks_share || e->overlaps || pl_entry_rebuilds_any(e) || frozen_by(e, "restore"))
+        lacks_share |= pl_holder_is_absent(c);
+    if (!*p->text || !lacks_share || e->overlaps || pl_entry_rebuilds_any(e) || is_frozen_by(e, PL_FROZEN_BY_RESTORE))
         return;
     p->kind = PL_ADVICE_REPEAT;
-    (void)snprintf(p->text + n, sizeof(p->text) - n, "; its record says that %s",
+    append(p, "; its record says that ");
+    append(p,
                    e->history.stage == PL_SPLIT_ABANDONED
                        ? "it is a discarded split, so if nothing uses it, have the quorum run "
                          "`pleiad key delete --key NAME`"
@@ -406,6 +370,15 @@ static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e
             "stopped");
     else
         say_if_fragile(p, e);
+}
+
+/* Only its user can act on a tracked item's former copies, and a KV key has advice of its own. */
+bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e)
+{
+    *out = (struct pl_problem){.status = PL_HEALTH_OK};
+    if (e->forecast.first_step && !e->key.repairable && !e->changing && !e->fresh && !e->key.outside && !e->kv_key)
+        say(out, REPAIR, "a repair has yet to %s", e->forecast.first_step);
+    return *out->text != '\0';
 }
 
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
@@ -426,10 +399,6 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say_damaged(out, e);
     else if (verdict == PL_VERDICT_LOST)
         pl_lost_problem(out, e);
-    else if (frozen_by(e, "restore"))
-        say(out, "pleiad restore BACKUPS", "frozen until the restore is confirmed");
-    else if (frozen_by(e, "configuration"))
-        say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
     else
         say_degraded(out, e);
     if (!e->key.former && pl_entry_is_unfinished_split(e))

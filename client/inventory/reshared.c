@@ -53,7 +53,7 @@ bool pl_inventory_is_unfinished_split(const struct pl_key_health *item)
     const struct pl_health_entry *e = (const void *)item;
     bool lacks_share = false;
     PL_EACH_HOLDER(c, e)
-        lacks_share |= c->presence == PL_ABSENT && c->vault->answered && !c->at_successor;
+        lacks_share |= pl_holder_is_absent(c) && c->vault->answered && !c->is->successor;
     return pl_entry_is_unfinished_split(e) && lacks_share;
 }
 
@@ -258,7 +258,7 @@ static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entr
 static bool has_shown_copy(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->presence >= PL_HIDDEN)
+        if (pl_holder_shows_copy(c))
             return true;
     return false;
 }
@@ -321,7 +321,7 @@ const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes 
         return NULL;
     unsigned shown = 0;
     PL_EACH_HOLDER(c, e)
-        shown += c->presence != PL_ABSENT && c->presence != PL_SILENT;
+        shown += !pl_holder_is_absent(c) && !pl_holder_is_silent(c);
     for (size_t i = 0; shown < e->need.to_survive && i < h->entries; i++)
         if (is_left_before(h->entry[i], e))
             return h->entry[i]->key.name;

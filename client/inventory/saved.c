@@ -206,12 +206,12 @@ static struct counts count(const struct pl_health_entry *e)
 {
     struct counts n = {0};
     PL_EACH_HOLDER(c, e) {
-        if (c->presence < PL_HIDDEN)
+        if (!pl_holder_shows_copy(c))
             continue;
         n.held++;
         n.recoverable += c->recoverable;
-        n.unvoted += !c->share.voted;
-        n.active += strcmp(c->holder.state, "active") == 0;
+        n.unvoted += !c->is->share.voted;
+        n.active += c->is->state == PL_COPY_ACTIVE;
     }
     return n;
 }
@@ -228,9 +228,9 @@ static pl_err is_lasting(bool *out, struct pl_saved *s, const struct pl_named *n
             pl_wr_bytes(&gap, PL_ARR(slot->sealed.id));
     PL_EACH_HOLDER(c, e) {
         pl_wr_bytes(&gap, PL_ARR(c->holder.handle));
-        pl_wr_bytes(&gap, PL_ARR(c->share.membership));
-        pl_wr_u8(&gap, (uint8_t)c->presence);
-        pl_wr_u8(&gap, c->share.voted);
+        pl_wr_bytes(&gap, PL_ARR(c->is->share.membership));
+        pl_wr_u8(&gap, (uint8_t)(pl_holder_is_absent(c) ? PL_COPY_ABSENT : c->is->state));
+        pl_wr_u8(&gap, c->is->share.voted);
     }
     PL_TRY(pl_wr_end(&gap));
     PL_TRY(pl_sha256_one(s->reader->reg.crypto, key, pl_wr_span(&gap)));
@@ -261,7 +261,7 @@ static pl_err judge_part(enum pl_backup_lack *out, struct pl_saved *s, const str
     bool lasting;
     *out = lack_of(h, e, n);
     /* A reshare or a move freezes the former copies, which an outdated record still names. */
-    const bool outdated = n.active < e->need.to_survive && !e->wanted_state;
+    const bool outdated = n.active < e->need.to_survive && !pl_is_narrowing(e->plan.state);
     if (*out == PL_LACK_UNRECOVERABLE || (*out == PL_LACK_NONE && !outdated))
         return PL_OK;
     PL_TRY(is_lasting(&lasting, s, named, e));
@@ -274,7 +274,7 @@ static uint32_t oldest_usable(const struct pl_health_entry *e)
 {
     uint64_t oldest = 0;
     PL_EACH_HOLDER(c, e)
-        oldest = c->min_version > oldest ? c->min_version : oldest;
+        oldest = c->is->min_version > oldest ? c->is->min_version : oldest;
     return (uint32_t)oldest;
 }
 

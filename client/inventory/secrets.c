@@ -22,8 +22,7 @@ static pl_err add_record(struct pl_sources *s, struct pl_health_entry *item, uin
     const struct pl_register *reg = &s->reader->reg;
     struct pl_health_entry *e;
     PL_TRY(pl_entry_new(&e, h, ""));
-    e->copy = pl_health_alloc(h, reg->n * sizeof(*e->copy));
-    PL_REQUIRE(e->copy, NO_MEMORY);
+    PL_TRY(pl_entry_reserve(h, e, reg->n));
     pl_entry_set_kind(e, PL_KIND_RECORD, 1, set.size);
     for (size_t i = 0; i < reg->n; i++) {
         struct pl_health_vault *v = pl_health_vault_of(h, reg->vault_id[i]);
@@ -31,7 +30,7 @@ static pl_err add_record(struct pl_sources *s, struct pl_health_entry *item, uin
             continue;
         struct pl_copy_health *c = pl_entry_add_copy(e, v);
         const bool listed = s->listing.vaults >> i & 1;
-        c->presence = holders >> i & 1 ? PL_HELD : listed ? PL_ABSENT : PL_SILENT;
+        c->is->state = holders >> i & 1 ? PL_COPY_ACTIVE : listed ? PL_COPY_ABSENT : PL_COPY_UNKNOWN;
         pl_holder_fail(&c->holder, v->error, v->detail);
         if (!listed || !(set.vaults >> i & 1))
             pl_holder_fail(&c->holder, PL_FAIL(RECORD_FEW), "it does not have the secret's record");
@@ -120,7 +119,7 @@ static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slo
 {
     unsigned refusing = 0;
     PL_EACH_HOLDER(c, key)
-        refusing += c->min_version > slot->key_version;
+        refusing += c->is->min_version > slot->key_version;
     return refusing && key->key.holders - refusing < key->need.to_survive;
 }
 
@@ -130,8 +129,8 @@ static bool lacks_version(const struct pl_health_entry *key, const struct pl_kv_
     const struct pl_reach reach = pl_entry_reach(key);
     unsigned possible = 0;
     PL_EACH_HOLDER(c, key)
-        possible += c->presence == PL_SILENT || c->presence == PL_HIDDEN || c->share.voted ||
-                    c->holder.version >= slot->key_version;
+        possible += pl_holder_is_silent(c) || pl_holder_is_hidden(c) || c->is->share.voted ||
+                    c->is->version >= slot->key_version;
     return reach.held && slot->key_version > reach.derivable && possible < key->need.to_survive;
 }
 

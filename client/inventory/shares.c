@@ -13,7 +13,7 @@ static unsigned count_cards(const struct pl_health_entry *e, enum pl_api_cards c
 {
     unsigned n = 0;
     PL_EACH_HOLDER(c, e)
-        n += c->presence == PL_HELD && c->cards.state == cards;
+        n += pl_holder_is_current(c) && c->cards.state == cards;
     return n;
 }
 
@@ -22,7 +22,7 @@ static bool is_in_use(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
         if ((c->expires_s && c->expires_s <= pl_app_now().latest_s) ||
-            strcmp(c->holder.frozen_by, "restore") == 0)
+            c->is->frozen_by == PL_FROZEN_BY_RESTORE)
             return false;
     return e->kind == PL_KIND_SPLIT && !e->ended && !e->superseded && !e->damaged &&
            e->key.verdict != PL_VERDICT_LOST;
@@ -34,7 +34,7 @@ static const char *obstacle(const struct pl_health_entry *e)
     if (!e->takes_cards)
         return "a share was moved, or there are more than 16";
     PL_EACH_HOLDER(c, e)
-        if (c->presence == PL_HELD && !c->cards.rebuildable)
+        if (pl_holder_is_current(c) && !c->cards.rebuildable)
             return c->cards.state ? "its policy does not let every administrator transfer it"
                                   : "the team is not its only owner";
     return NULL;
@@ -43,7 +43,7 @@ static const char *obstacle(const struct pl_health_entry *e)
 bool pl_entry_wants_cards(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->presence != PL_HELD || !c->cards.state)
+        if (!pl_holder_is_current(c) || !c->cards.state)
             return false;
     return is_in_use(e) && e->takes_cards && count_cards(e, PL_API_CARDS_CURRENT) < e->total;
 }
@@ -62,28 +62,27 @@ static bool would_expose(const struct pl_health_entry *e, const struct pl_copy_h
 {
     const char *holder[PL_CARDS_MAX] = {0};
     for (size_t i = 0; i < e->key.holders && i < PL_CARDS_MAX; i++)
-        holder[i] = e->copy[i].presence == PL_HELD ? e->copy[i].vault->vendor : NULL;
+        holder[i] = pl_holder_is_current(&e->copy[i]) ? e->copy[i].vault->vendor : NULL;
     return !e->value_version &&
            pl_share_would_expose(holder, e->need.to_survive, lost->vault->vendor);
 }
 
-bool pl_entry_rebuilds(const struct pl_health_entry *e, const struct pl_copy_health *lost)
+bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_copy_health *lost)
 {
-    PL_EACH_HOLDER(c, e)
-        if (c->presence == PL_DELETED ||
-            (c->presence == PL_ABSENT && !c->at_successor && c->vault->member))
-            return false;
-    return is_in_use(e) && lost->presence == PL_ABSENT && lost->at_successor && !obstacle(e) &&
-           !had_other_share(e, lost) && !would_expose(e, lost) &&
-           !count_cards(e, PL_API_CARDS_MISSING) &&
+    return had_other_share(e, lost) || would_expose(e, lost);
+}
+
+bool pl_entry_cards_allow_rebuild(const struct pl_health_entry *e)
+{
+    return e->kind == PL_KIND_SPLIT && is_in_use(e) && !obstacle(e) && !count_cards(e, PL_API_CARDS_MISSING) &&
            count_cards(e, PL_API_CARDS_OUTDATED) >= e->need.to_survive;
 }
 
 bool pl_entry_rebuilds_any(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (pl_entry_rebuilds(e, c))
-            return true;
+        if (c->rebuildable)
+            return !e->superseded;
     return false;
 }
 
@@ -108,7 +107,7 @@ static bool has_unnoted_machine(const struct pl_health_entry *e)
         uint8_t line[PL_LINE_BYTES] = {(uint8_t)(moved - e->copy)};
         memcpy(line + 1, moved->vault->machine, sizeof(line) - 1);
         PL_EACH_HOLDER(c, e)
-            if (moved->presence == PL_HELD && c != moved &&
+            if (pl_holder_is_current(moved) && c != moved &&
                 c->cards.state == PL_API_CARDS_OUTDATED &&
                 c->cards.machines.n % PL_LINE_BYTES == 0 && !pl_lines_have(c->cards.machines, line))
                 return true;
@@ -125,7 +124,7 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
     if (!is_in_use(e) || e->fresh || !pl_roster_has_annex(pl_anchor_roster(h->hsm->anchor)))
         return false;
     PL_EACH_HOLDER(c, e)
-        if (c->presence == PL_HELD && !pl_vault_hides_nothing(c->vault))
+        if (pl_holder_is_current(c) && !pl_vault_hides_nothing(c->vault))
             return false;
     const char *why = obstacle(e);
     if (!e->takes_cards &&
@@ -159,7 +158,7 @@ void pl_problem_name_resharer(struct pl_problem *p, struct pl_health *h,
     if (!e->unlinkable || !p->as || !*p->as)
         return;
     PL_EACH_HOLDER(c, e)
-        if (!policy && c->presence == PL_HELD && c->has_policy)
+        if (!policy && pl_holder_is_current(c) && pl_copy_has_policy(c->is))
             (void)!pl_copy_read_policy(&policy, h, c);
     const char *resharer = policy ? pl_find_resharer(policy, roster, e->key.maker) : NULL;
     p->as = resharer ? pl_health_text(h, "%s", resharer) : "";

@@ -535,7 +535,7 @@ static bool is_pinned_after_backup(const struct pl_register *reg, const struct p
     if (e->key.verdict == PL_VERDICT_LOST)
         return false;
     PL_EACH_HOLDER(c, e) {
-        if (c->presence < PL_HIDDEN || !c->recoverable)
+        if (!pl_holder_shows_copy(c) || !c->recoverable)
             continue;
         const uint64_t vault = vault_of(reg, c);
         recoverable |= vault;
@@ -565,7 +565,7 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
         const uint64_t own = vault_of(&s->reader->reg, c);
         const uint64_t vault = own & s->listing.vaults & ~listed->pinned;
         c->pin_unknown = listed->pinned && (own & ~s->listing.vaults);
-        if (c->presence != PL_HELD || !vault)
+        if (!pl_holder_is_current(c) || !vault)
             continue;
         e->partly_pinned = listed->pinned != 0; /* a writer can keep a record fresh */
         if (e->fresh)

@@ -132,14 +132,6 @@ uint32_t pl_observed_version(const struct pl_observed *o)
     return o->error == PL_OK && o->key.versions.n ? (uint32_t)o->key.versions.v[0].version : 0;
 }
 
-uint32_t pl_described_epoch(const struct pl_api_key *key)
-{
-    for (size_t i = 0; i < key->versions.n; i++)
-        if (!key->versions.v[i].has_seed)
-            return (uint32_t)key->versions.v[i].version;
-    return 0;
-}
-
 /* A symmetric key has no public key. Equal seeds give equal versions, and a version without a seed
  * keeps its time of creation when it is copied. */
 bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b)

@@ -44,8 +44,6 @@ uint64_t pl_survey_answered(const struct pl_survey *s);
 bool pl_observed_allows(const struct pl_observed *o, const char *op);
 /* The newest version at this vault; 0 when that is not known. */
 uint32_t pl_observed_version(const struct pl_observed *o);
-/* The newest version of a threshold key that is not derived. */
-uint32_t pl_described_epoch(const struct pl_api_key *key);
 /* Whether the two vaults hold different material for a version that both have. */
 bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b);
 

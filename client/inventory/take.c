@@ -48,9 +48,9 @@ static bool has_unreadable_path(const struct pl_sources *s, const struct pl_name
 static void prefer_record(const struct pl_sources *s, struct pl_named *named)
 {
     if (s->reader->reg.by.awaiting &&
-        named->local->wanted_version > named->recorded->wanted_version) {
-        named->recorded->wanted_version = named->local->wanted_version;
-        named->recorded->derived = named->local->derived;
+        named->local->plan.version > named->recorded->plan.version) {
+        named->recorded->plan.version = named->local->plan.version;
+        named->recorded->plan.derived = named->local->plan.derived;
     }
     named->local = NULL;
 }
@@ -63,7 +63,7 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     if (local && named->recorded && continues(named->recorded, local))
         prefer_record(s, named);
     else if (local && named->removed)
-        local->wanted_state = "destroyed";
+        local->plan.state = PL_HSM_DESTROY;
     PL_TRY(add_item(s->report, named, named->recorded));
     pl_sources_note_unpinned(s, named);
     return add_item(s->report, named, named->local);

@@ -112,7 +112,7 @@ static void take_vendors(struct pl_vendors *v, struct pl_health *h, const struct
                              .is_split = e->kind == PL_KIND_SPLIT,
                              .to_open = pl_health_opened_by_peers(h, e)};
     PL_EACH_HOLDER(c, e)
-        if (v->members < PL_VAULTS_MAX && !(c->at_successor && c->presence == PL_ABSENT))
+        if (v->members < PL_VAULTS_MAX && !(c->is->successor && pl_holder_is_absent(c)))
             v->member[v->members++] = c->vault ? c->vault->vendor : NULL;
     for (; roster && v->vaults < roster->m.vaults.n && v->vaults < PL_VAULTS_MAX; v->vaults++) {
         const struct pl_health_vault *vault =

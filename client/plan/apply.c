@@ -222,7 +222,8 @@ static void apply_reshare(struct pl_plan *p)
     PL_EACH_COPY(c, p)
         if (is_holder(c) && !pl_copy_stays(c))
             make_former(c);
-    p->resharing = false;
+    p->resharing = p->unsettled = false;
+    p->vacancies = 0;
 }
 
 static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *lost)

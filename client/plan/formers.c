@@ -14,7 +14,7 @@ static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
 {
     unsigned n = 0;
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || (c->state != PL_COPY_ACTIVE && c->state != PL_COPY_FROZEN) ||
+        if (!pl_copy_stays(c) || !pl_state_is_kept(c->state) ||
             c->pending || c->differs || c->unusable || c->version < former->version ||
             former->differs)
             continue;

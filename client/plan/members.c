@@ -69,7 +69,36 @@ static struct pl_action settle_prepared(const struct pl_plan *p, struct pl_copy 
     return p->of_team && dealers > p->needed ? act(PL_DO_DROP, c, NULL) : left(PL_LEFT_PREPARED, c);
 }
 
-/* The ceremony finds out whether enough members and vaults can take part, and says why not. */
+unsigned pl_plan_machines(const struct pl_plan *p, bool (*counts)(const struct pl_copy *))
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, p) {
+        bool is_new = counts(c);
+        for (const struct pl_copy *earlier = p->copy; is_new && earlier < c; earlier++)
+            is_new = !counts(earlier) || !same_machine(earlier, c);
+        n += is_new;
+    }
+    return n;
+}
+
+static bool may_be_member(const struct pl_copy *c)
+{
+    return pl_copy_stays(c) ? !c->successor || pl_copy_is_known(c) : c->eligible;
+}
+
+/* Every new member must take part in a ceremony, and each needs a machine of its own. */
+static struct pl_action find_ceremony_obstacle(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (pl_copy_stays(c) && !c->successor && c->state == PL_COPY_UNKNOWN)
+            return left(PL_LEFT_MEMBER_SILENT, c);
+    if (pl_plan_machines(p, may_be_member) < count_holders(p) + p->vacancies)
+        return left(PL_LEFT_NO_MEMBER, p->copy);
+    return nothing;
+}
+
+/* A reshare first finishes an interrupted ceremony, which may change who the members are. Only the
+ * ceremony knows the key's further rules, such as its number of vendors. */
 struct pl_action pl_plan_replace_members(const struct pl_plan *p)
 {
     const struct pl_action a = pl_plan_update_profiles(p);
@@ -85,18 +114,69 @@ struct pl_action pl_plan_replace_members(const struct pl_plan *p)
         return left(PL_LEFT_LOST, p->copy);
     if (inactive)
         return left(PL_LEFT_INACTIVE, inactive);
-    return a.kind ? a : act(PL_DO_RESHARE, p->copy, NULL);
+    if (a.kind)
+        return a;
+    const struct pl_action ceremony = p->unsettled ? nothing : find_ceremony_obstacle(p);
+    return ceremony.obstacle ? ceremony : act(PL_DO_RESHARE, p->copy, NULL);
+}
+
+bool pl_copy_knows_sharing(const struct pl_copy *c, const struct pl_copy *member)
+{
+    return member && c->share.has_membership &&
+           memcmp(c->share.membership, member->share.membership, sizeof(c->share.membership)) == 0;
+}
+
+/* One of k vaults is honest, so a faulty one cannot make the others look outdated. For the same
+ * reason, a sharing has the lowest generation that any of its members gives it. */
+struct pl_sharing_found pl_plan_sharing(const struct pl_plan *p)
+{
+    struct pl_sharing_found best = {0};
+    uint64_t newest = 0;
+    PL_EACH_COPY(c, p) {
+        uint64_t generation = UINT64_MAX;
+        unsigned knowing = 0;
+        if (!c->share.member || !c->share.has_membership)
+            continue;
+        PL_EACH_COPY(other, p) {
+            const bool knows = pl_copy_knows_sharing(other, c);
+            knowing += knows;
+            if (knows && other->share.member && other->share.generation < generation)
+                generation = other->share.generation;
+        }
+        const bool confirmed = knowing >= p->needed;
+        if (!best.member || confirmed > best.confirmed ||
+            (confirmed == best.confirmed && generation > newest)) {
+            best = (struct pl_sharing_found){c, confirmed};
+            newest = generation;
+        }
+    }
+    return best;
+}
+
+void pl_plan_observe_members(struct pl_plan *p, const struct pl_copy *member)
+{
+    PL_EACH_COPY(c, p) {
+        if (!c->share.described || !pl_copy_is_live(c))
+            continue;
+        const bool is_member = c->share.member && pl_copy_knows_sharing(c, member);
+        c->empty = !c->share.member;
+        c->unusable = !is_member || c->share.voted;
+        if (c->unusable)
+            c->version = c->min_version = c->epoch = 0;
+        p->unsettled |= is_holder(c) ? c->unusable : is_member;
+    }
+    p->resharing |= p->unsettled || p->vacancies;
 }
 
 /* One of k members is honest, so a faulty one can invent neither a version nor an epoch. */
-static const struct pl_copy *newest_usable(const struct pl_plan *p)
+const struct pl_copy *pl_plan_newest_usable(const struct pl_plan *p)
 {
     const struct pl_copy *best = NULL;
     PL_EACH_COPY(c, p) {
         unsigned have = 0;
         PL_EACH_COPY(other, p)
-            have += other->epoch == c->epoch && other->version >= c->version;
-        if (c->epoch && c->version && have >= p->needed && (!best || c->version > best->version))
+            have += (!other->epoch || other->epoch == c->epoch) && other->version >= c->version;
+        if (c->version && have >= p->needed && (!best || c->version > best->version))
             best = c;
     }
     return best;
@@ -104,14 +184,14 @@ static const struct pl_copy *newest_usable(const struct pl_plan *p)
 
 uint32_t pl_plan_usable_version(const struct pl_plan *p)
 {
-    const struct pl_copy *c = newest_usable(p);
+    const struct pl_copy *c = pl_plan_newest_usable(p);
     return c ? c->version : 0;
 }
 
 void pl_plan_observe_derived(struct pl_plan *p)
 {
-    const struct pl_copy *c = newest_usable(p);
-    if (c)
+    const struct pl_copy *c = pl_plan_newest_usable(p);
+    if (c && c->epoch)
         pl_derived_note(&p->derived, c->epoch, c->version);
 }
 
@@ -134,38 +214,43 @@ bool pl_plan_has_gap(const struct pl_plan *p)
 }
 
 /* A rebuilt share is frozen if any holder's is, so the holders' states may differ. The vaults
- * require them to have one policy. */
-static bool can_rebuild(const struct pl_plan *p)
+ * require them to have one policy, and all of them to take part. */
+struct pl_action pl_plan_rebuild(const struct pl_plan *p, struct pl_copy *successor)
 {
-    const struct pl_copy *first = NULL;
+    struct pl_copy *first = NULL, *lost = NULL, *silent = NULL;
     unsigned live = 0, frozen = 0;
+    if (!p->rebuilds || p->resharing || !successor->successor ||
+        successor->state != PL_COPY_ABSENT || has_failed(successor, PL_DO_REBUILD))
+        return nothing;
     PL_EACH_COPY(c, p) {
+        if (is_holder(c) && !pl_copy_stays(c) && same_handle(c, successor))
+            lost = c;
         if (!pl_copy_stays(c))
             continue;
+        if (c->state == PL_COPY_UNKNOWN) {
+            silent = c;
+            continue;
+        }
         first = first ? first : c;
-        if (!pl_copy_is_live(c) || differ(c->policy, first->policy))
-            return false;
+        if (!pl_copy_is_live(c) || pl_copies_differ(c, first, PL_IN_POLICY))
+            return nothing;
         live++;
         frozen += c->state == PL_COPY_FROZEN;
     }
-    return live >= p->needed && (frozen || !pl_plan_is_stopped(p));
+    if (!lost || live < p->needed || (!frozen && pl_plan_is_stopped(p)))
+        return nothing;
+    return silent ? unanswered(silent) : act(PL_DO_REBUILD, successor, lost);
 }
 
 struct pl_action pl_plan_complete_shares(const struct pl_plan *p)
 {
-    if (!p->rebuilds || p->resharing)
-        return nothing;
     PL_EACH_COPY(c, p)
-        if (pl_copy_stays(c) && c->prepared && pl_plan_may_activate(p, c))
+        if (p->rebuilds && !p->resharing && pl_copy_stays(c) && c->prepared && pl_plan_may_activate(p, c))
             return act(PL_DO_ACTIVATE, c, NULL);
-    if (!can_rebuild(p))
-        return nothing;
     PL_EACH_COPY(c, p) {
-        if (!c->successor || c->state != PL_COPY_ABSENT || has_failed(c, PL_DO_REBUILD))
-            continue;
-        PL_EACH_COPY(lost, p)
-            if (is_holder(lost) && !pl_copy_stays(lost) && same_handle(lost, c))
-                return act(PL_DO_REBUILD, c, lost);
+        const struct pl_action a = pl_plan_rebuild(p, c);
+        if (a.kind)
+            return a;
     }
     return nothing;
 }

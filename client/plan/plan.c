@@ -28,18 +28,6 @@ struct pl_copy *pl_plan_departing(const struct pl_plan *p)
 
 /* ---- State ----------------------------------------------------------------------------------- */
 
-bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)
-{
-    if (change == PL_HSM_UNFREEZE)
-        return c->state == PL_COPY_ACTIVE || (c->state == PL_COPY_HANDED_OVER && c->leaving);
-    if (change == PL_HSM_RESTORE)
-        return c->state == PL_COPY_FROZEN;
-    const enum pl_copy_state most = change == PL_HSM_FREEZE   ? PL_COPY_FROZEN
-                                    : change == PL_HSM_DELETE ? PL_COPY_DELETED
-                                                              : PL_COPY_ABSENT;
-    return pl_copy_is_known(c) && c->state <= most;
-}
-
 bool pl_plan_state_begun(const struct pl_plan *p)
 {
     bool has_state = false, is_due = false;
@@ -225,8 +213,7 @@ static struct pl_action plan_policy(const struct pl_plan *p)
     if (!policy_in_force(p))
         return left(PL_LEFT_UNREVIEWED, p->copy);
     PL_EACH_COPY(c, p) {
-        const bool changeable = c->state == PL_COPY_ACTIVE || c->state == PL_COPY_FROZEN;
-        if (c->policy_due && changeable && differ(c->policy, p->policy) &&
+        if (c->policy_due && pl_state_is_kept(c->state) && differ(c->policy, p->policy) &&
             !has_failed(c, PL_DO_SET_POLICY))
             return policy_is_witnessed(p) ? act(PL_DO_SET_POLICY, c, NULL)
                                           : left(PL_LEFT_UNREVIEWED, c);
@@ -327,63 +314,51 @@ static struct pl_action plan_versions(const struct pl_plan *p)
 
 /* ---- Agreement ------------------------------------------------------------------------------- */
 
-enum respect { IN_STATE, IN_POLICY, IN_MIN_VERSION, RESPECTS };
-
 /* Whether the record explains how the holder differs in this respect, and new copies can be made
  * regardless. Members can deal in different states, and a team's under different policies. */
-static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum respect respect)
+static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum pl_respect respect)
 {
     const bool missed_state = c->state_due && state_in_force(p);
     const bool missed_policy = c->policy_due && policy_in_force(p);
     if (!pl_copy_is_live(c) || c->differs)
         return false;
     if (pl_plan_has_members(p))
-        return respect == IN_STATE ? missed_state
-                                   : respect == IN_POLICY && missed_policy && p->of_team;
+        return respect == PL_IN_STATE ? missed_state
+                                   : respect == PL_IN_POLICY && missed_policy && p->of_team;
     if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         return false;
-    if (respect == IN_STATE)
+    if (respect == PL_IN_STATE)
         return missed_state || (pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
-    return respect == IN_POLICY ? missed_policy : c->versions_due && min_version_in_force(p);
-}
-
-static enum pl_obstacle difference(const struct pl_copy *a, const struct pl_copy *b,
-                                   enum respect respect)
-{
-    if (respect == IN_STATE)
-        return a->state != b->state ? PL_LEFT_STATE : PL_LEFT_NOTHING;
-    if (respect == IN_POLICY)
-        return differ(a->policy, b->policy) ? PL_LEFT_POLICY : PL_LEFT_NOTHING;
-    return a->min_version != b->min_version && !a->unusable && !b->unusable ? PL_LEFT_MIN_VERSION
-                                                                            : PL_LEFT_NOTHING;
+    return respect == PL_IN_POLICY ? missed_policy : c->versions_due && min_version_in_force(p);
 }
 
 /* In each respect, compares the copy with the first one that had no excuse, or makes it that. */
-static enum pl_obstacle disagreement(struct pl_copy *first[static RESPECTS],
+static enum pl_obstacle disagreement(struct pl_copy *first[static PL_RESPECTS],
                                      const struct pl_plan *p, struct pl_copy *c, bool excuses)
 {
+    static const enum pl_obstacle obstacles[PL_RESPECTS] = {PL_LEFT_STATE, PL_LEFT_POLICY, PL_LEFT_MIN_VERSION};
     if (c->differs)
         return PL_LEFT_MATERIAL;
-    for (enum respect r = IN_STATE; r < RESPECTS; r++) {
+    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++) {
         if (excuses && is_excused(p, c, r))
             continue;
         first[r] = first[r] ? first[r] : c;
-        if (difference(c, first[r], r))
-            return difference(c, first[r], r);
+        if (pl_copies_differ(c, first[r], r))
+            return obstacles[r];
     }
     return PL_LEFT_NOTHING;
 }
 
 static struct pl_action conflict_with_record(const struct pl_plan *p,
-                                             struct pl_copy *const first[static RESPECTS],
+                                             struct pl_copy *const first[static PL_RESPECTS],
                                              bool excuses)
 {
-    struct pl_copy *c = first[IN_STATE];
+    struct pl_copy *c = first[PL_IN_STATE];
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
     if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE &&
         !(excuses && pl_plan_freeze_has_failed(p)))
         return left(PL_LEFT_STATE, c);
-    c = first[IN_POLICY];
+    c = first[PL_IN_POLICY];
     if (!c || (p->changing && c->policy_due))
         return nothing;
     return differ(c->policy, p->policy) ? left(PL_LEFT_POLICY, c) : nothing;
@@ -393,7 +368,7 @@ static struct pl_action conflict_with_record(const struct pl_plan *p,
 static struct pl_action conflict(const struct pl_plan *p, bool excuses)
 {
     const bool fills_places = excuses && p->of_team && pl_plan_has_members(p);
-    struct pl_copy *first[RESPECTS] = {0};
+    struct pl_copy *first[PL_RESPECTS] = {0};
     PL_EACH_COPY(c, p) {
         if (!pl_copy_stays(c) || !is_compared(p, c))
             continue;
@@ -549,10 +524,10 @@ static struct pl_action release(const struct pl_plan *p, struct pl_copy *holder)
 
 static struct pl_action replace_shares(const struct pl_plan *p)
 {
-    unsigned active = 0, possible = 0, places = 0;
+    const unsigned places = pl_plan_machines(p, pl_copy_takes_share);
+    unsigned active = 0, possible = 0;
     struct pl_action a = nothing;
     PL_EACH_COPY(c, p) {
-        places += pl_copy_takes_share(c);
         if (!is_holder(c) || c->gone)
             continue;
         possible++;
@@ -647,7 +622,7 @@ static struct pl_action check_machines(const struct pl_plan *p, const struct pl_
         if (!pl_plan_has_own_handles(p) || same_handle(c, target) || c->state == PL_COPY_ABSENT ||
             pl_plan_is_superseded(p, c))
             continue;
-        if (equal(c->machine, target->machine) || equal(c->vault_id, target->vault_id))
+        if (same_machine(c, target))
             return left(PL_LEFT_MACHINE, c);
         if (!is_set(c->machine) && !p->allow_unreachable)
             return left(PL_LEFT_MACHINE_HIDDEN, c);
@@ -708,8 +683,8 @@ static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *targe
 
 static bool has_excuse(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return is_excused(p, c, IN_STATE) || is_excused(p, c, IN_POLICY) ||
-           is_excused(p, c, IN_MIN_VERSION);
+    return is_excused(p, c, PL_IN_STATE) || is_excused(p, c, PL_IN_POLICY) ||
+           is_excused(p, c, PL_IN_MIN_VERSION);
 }
 
 /* Any holder that answers, when all of them agree. It is NULL if those have all missed a change. */

@@ -1,5 +1,7 @@
 /* The plan of the custody loop: from what is wanted of a key and what its vaults report, the next
- * action, or the reason why no action is safe. These functions do no I/O.
+ * action, or the reason why no action is safe. These functions do no I/O. The loop fills a plan
+ * from a survey and acts on it. The inventory fills one from the vaults' lists, and takes its
+ * advice from it.
  *
  * The plan keeps these invariants:
  *
@@ -16,28 +18,9 @@
 #ifndef PL_CLIENT_PLAN_PLAN_H
 #define PL_CLIENT_PLAN_PLAN_H
 
+#include "client/plan/copy.h"
 #include "client/shares/kinds.h"
 #include "client/records/kinds/derived.h"
-#include "pleiad/key.h"
-
-#include <string.h>
-
-enum pl_copy_role {
-    PL_ROLE_UNRECORDED = 0, /* nothing records a copy in this vault */
-    PL_ROLE_HOLDER,         /* the descriptor names it */
-    PL_ROLE_INCOMING,       /* the target of a transfer that is not finished */
-    PL_ROLE_FORMER,         /* no longer a holder, and its copy is not known to be destroyed */
-};
-
-enum pl_copy_state {
-    PL_COPY_UNKNOWN = 0, /* the vault does not answer */
-    PL_COPY_HIDDEN,      /* the caller may not describe the key */
-    PL_COPY_ABSENT,
-    PL_COPY_DELETED,
-    PL_COPY_FROZEN,
-    PL_COPY_HANDED_OVER, /* frozen by a hand-over only */
-    PL_COPY_ACTIVE,
-};
 
 enum pl_action_kind {
     PL_DO_NOTHING = 0,
@@ -63,43 +46,6 @@ enum pl_action_kind {
     PL_DO_KINDS,
 };
 
-/* One handle at one vault. */
-struct pl_copy {
-    uint8_t vault_id[PL_ID_BYTES], handle[16];
-    uint8_t machine[32]; /* a digest of its platform id; zeros: not known */
-    enum pl_copy_role role;
-    bool leaving;     /* a holder that is to be replaced */
-    bool gone;        /* its vault has left the constellation and does not answer */
-    bool spared;      /* a former holder whose copy this command must not delete */
-    bool condemned;   /* a former holder whose copy this command was asked to delete */
-    bool unproven;    /* no descriptor of this name has the commitment that its vault shows */
-    bool serves_blob; /* a former holder whose vault has a wrapped_blob that may need it */
-    bool retained;    /* a former holder whose copy only a team's quorum may delete */
-    bool replaceable; /* it is deleted, and its vault lets a parcel take its place */
-    bool deleted;     /* a former holder that has confirmed its deletion */
-    bool successor;   /* its vault has taken the place of a holder's */
-    bool eligible;    /* its vault serves, and may be chosen for a new replica */
-    bool accepted;    /* the key's vault profiles accept its vault */
-    bool counted;     /* a live holder counts its vault among the key's replicas */
-    bool amended;     /* its policy has changed since the key's creation */
-    bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */
-    bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
-    bool never_stopped; /* it has missed the freeze or deletion that this command is to undo */
-    unsigned failed;    /* bit k: action k has failed here in this run */
-
-    enum pl_copy_state state;
-    bool pending;  /* the vault's operator can still undo the last change */
-    bool held;     /* an inventory has shown that it has missed an administrator's restriction */
-    bool prepared; /* it is hidden because it was never activated */
-    bool derives;  /* new versions are derived from a secret that all replicas share */
-    bool unusable; /* a threshold key's copy without a share that the members use now */
-    bool empty;    /* and without any share */
-    bool differs;  /* for some version, a holder that stays has other material */
-    uint32_t version, min_version;
-    uint32_t epoch; /* of a member with a usable share: its newest version that is not derived */
-    uint8_t policy[32]; /* pl_policy_common(); zeros: not read */
-};
-
 /* What a run attends to besides the key's state. */
 enum pl_goal {
     PL_GOAL_POLICY = 1,
@@ -123,6 +69,7 @@ struct pl_plan {
     /* The key. */
     unsigned needed; /* copies that give the key: k, or 1 */
     unsigned limit;  /* lifecycle.replicas */
+    unsigned vacancies; /* the members of a threshold key beyond its holders */
     enum pl_custody_kind kind;
     bool of_team;
     /* It is a team's replicated key under its own name, so no other descriptor can be in use, and
@@ -134,6 +81,7 @@ struct pl_plan {
      * versions. */
     bool doubts_record;
     bool resharing;     /* a reshare was interrupted, or a threshold key has vacancies */
+    bool unsettled; /* a ceremony is unfinished, or the descriptor does not have its outcome */
     bool changing;      /* a change of policy is unfinished */
     bool reviewed;      /* it results in `policy`, so the owner has signed it */
     bool profiles_gone; /* PL_DO_UPDATE_PROFILES would remove a profile */
@@ -181,6 +129,8 @@ enum pl_obstacle {
     PL_LEFT_BLOB,           /* a wrapped_blob may need this former copy */
     PL_LEFT_STRAY,          /* a copy that nothing records */
     PL_LEFT_PREPARED,       /* a prepared member can be neither activated nor dropped */
+    PL_LEFT_MEMBER_SILENT, /* a ceremony needs this member */
+    PL_LEFT_NO_MEMBER, /* too few machines can have a member */
     PL_LEFT_KINDS,
 };
 
@@ -212,6 +162,41 @@ enum pl_plan_part {
 struct pl_action pl_plan_part(const struct pl_plan *p, unsigned part);
 /* Gives the plan the effect of an action that has succeeded. */
 void pl_plan_apply(struct pl_plan *p, struct pl_action a);
+
+/* ---- wanted.c: from a key's record to a plan that has its holders ---- */
+
+/* The copy of this handle at a vault; NULL if the plan has none. */
+struct pl_copy *pl_plan_copy_at(const struct pl_plan *p, const uint8_t *vault_id, const uint8_t *handle);
+/* The holder in this vault; NULL if there is none. */
+struct pl_copy *pl_plan_holder_at(const struct pl_plan *p, const uint8_t *vault_id);
+/* Takes the transfer that *m records. Returns the end of it that the descriptor does not name, for
+ * the caller to add. Its role is PL_ROLE_UNRECORDED if there is none. */
+struct pl_copy pl_plan_take_transfer(struct pl_plan *p, const struct pl_api_wanted *m);
+/* Takes the state that *m records, and the copies at which it is due. */
+void pl_plan_take_state(struct pl_plan *p, const struct pl_api_wanted *m);
+/* The same for everything but the transfer and the former copies. Set `changing` first. */
+void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m);
+bool pl_names_vault(struct pl_spans ids, const uint8_t *vault_id);
+/* Lets a successor that was asked take this holder's place, unless it is known to have no copy.
+ * Returns whether it has. */
+bool pl_plan_follow_successor(const struct pl_plan *p, struct pl_copy *holder, struct pl_copy *next);
+/* Withdraws a recorded move that no vault has begun, if a maintainer may have forged it. */
+void pl_plan_doubt_departure(struct pl_plan *p);
+
+/* ---- recall.c: restrictions that only the copies show ---- */
+
+enum pl_deletion_sign {
+    PL_NOT_DELETED = 0,
+    PL_SEEMS_DELETED, /* some holders do not answer, but no more than have deleted it */
+    PL_IS_DELETED,
+};
+/* Whether the holders show a deletion. A creator's deletion is in no record before a repair. */
+enum pl_deletion_sign pl_plan_deletion(const struct pl_plan *p);
+/* Makes the plan want at each held copy the state and minimum version that the other holders have.
+ * If `at` is also to get the policy of `other`, it returns PL_DO_SET_POLICY. */
+struct pl_action pl_plan_recall(struct pl_plan *p, bool most_are_frozen);
+
+/* ---- Changing what is wanted, and questions about the plan ---- */
 
 /* Makes this change the wanted state, and due at every copy that is or will be in use. */
 void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change);
@@ -245,7 +230,23 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c);
 struct pl_copy *pl_plan_source(const struct pl_plan *p);
 /* PL_DO_UPDATE_PROFILES if a threshold key needs that before a vault can become a member. */
 struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
-/* The newest version that k members of a threshold key have; 0 if too few answer. */
+/* The sharing that the members of a threshold key use now: the newest one that k vaults know, or
+ * else the newest of all, which is then not confirmed. */
+struct pl_sharing_found {
+    const struct pl_copy *member; /* that has a share of it; NULL: no vault shows any */
+    bool confirmed;
+};
+struct pl_sharing_found pl_plan_sharing(const struct pl_plan *p);
+/* Whether the copy's vault knows the sharing of this member, which may be NULL. */
+bool pl_copy_knows_sharing(const struct pl_copy *c, const struct pl_copy *member);
+/* Marks the copies without a usable share of that sharing, and sets `unsettled` and `resharing`. */
+void pl_plan_observe_members(struct pl_plan *p, const struct pl_copy *member);
+/* PL_DO_REBUILD if the vaults can give this successor a lost share, and PL_LEFT_SILENT if they can
+ * once a holder answers. Otherwise it returns neither an action nor an obstacle. */
+struct pl_action pl_plan_rebuild(const struct pl_plan *p, struct pl_copy *successor);
+/* A copy with the newest version that enough copies have to use the key; NULL if too few answer. */
+const struct pl_copy *pl_plan_newest_usable(const struct pl_plan *p);
+/* That version, or 0. */
 uint32_t pl_plan_usable_version(const struct pl_plan *p);
 /* Whether a listed member of a threshold key is still prepared, or in a team has no copy. */
 bool pl_plan_lacks_member(const struct pl_plan *p);
@@ -283,6 +284,17 @@ static inline bool pl_plan_has_own_handles(const struct pl_plan *p)
     return pl_kind_row(p->kind)->own_handles;
 }
 
+/* Whether the holders differ from each other or from the record, so that a person must decide. */
+static inline bool pl_is_disagreement(enum pl_obstacle obstacle)
+{
+    return obstacle == PL_LEFT_STATE || obstacle == PL_LEFT_POLICY || obstacle == PL_LEFT_MIN_VERSION;
+}
+
+static inline bool pl_lacks_vault(enum pl_obstacle obstacle)
+{
+    return obstacle == PL_LEFT_NO_VAULT || obstacle == PL_LEFT_NO_MEMBER;
+}
+
 static inline bool pl_is_removal(enum pl_hsm_change change)
 {
     return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
@@ -291,26 +303,6 @@ static inline bool pl_is_removal(enum pl_hsm_change change)
 static inline bool pl_is_narrowing(enum pl_hsm_change change)
 {
     return change == PL_HSM_FREEZE || pl_is_removal(change);
-}
-
-static inline bool pl_copy_is_known(const struct pl_copy *c) { return c->state >= PL_COPY_ABSENT; }
-static inline bool pl_copy_exists(const struct pl_copy *c) { return c->state >= PL_COPY_DELETED; }
-static inline bool pl_copy_is_live(const struct pl_copy *c) { return c->state >= PL_COPY_FROZEN; }
-static inline bool pl_copy_stays(const struct pl_copy *c)
-{
-    return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
-}
-
-static inline bool pl_copy_has_other_policy(const struct pl_copy *copy,
-                                            const uint8_t policy[static 32])
-{
-    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
-           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
-}
-
-static inline bool pl_copy_takes_share(const struct pl_copy *c)
-{
-    return c->eligible && (pl_copy_stays(c) || (c->role == PL_ROLE_UNRECORDED && c->accepted));
 }
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): `c` is declared here. */

@@ -65,6 +65,12 @@ static inline bool may_serve(const struct pl_copy *c)
     return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
 }
 
+/* A maintainer can write any record, and must not borrow the rights of whoever repairs the key. */
+static inline bool doubts(const struct pl_plan *p, enum pl_goal goal)
+{
+    return p->doubts_record && !p->insists && !p->maintains && (p->goals & goal);
+}
+
 /* Whether a recorded deletion or destruction is in force. */
 bool pl_plan_is_being_removed(const struct pl_plan *p);
 /* Deletes a copy, or freezes it if the caller may only do that. */
@@ -84,8 +90,6 @@ void pl_plan_observe_derived(struct pl_plan *p);
 /* Whether a member that lags has refused to catch up, so that only a reshare can bring it along. */
 bool pl_plan_member_is_stuck(const struct pl_plan *p);
 struct pl_action pl_plan_replace_members(const struct pl_plan *p);
-/* Whether the copy is as this change would leave it. */
-bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change);
 /* The holder that is leaving, or else one that is gone; NULL if there is none. */
 struct pl_copy *pl_plan_departing(const struct pl_plan *p);
 /* How many holders must agree on something that nothing records. */
@@ -104,6 +108,13 @@ static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
     return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
 }
 
+static inline bool same_machine(const struct pl_copy *a, const struct pl_copy *b)
+{
+    return equal(a->machine, b->machine) || equal(a->vault_id, b->vault_id);
+}
+
+/* The number of different machines among the copies that `counts` selects. */
+unsigned pl_plan_machines(const struct pl_plan *p, bool (*counts)(const struct pl_copy *));
 /* The next action for a former copy that still serves, and therefore counts against the policy's
  * limit of replicas; or nothing. */
 struct pl_action pl_plan_stop_counted(const struct pl_plan *p);

@@ -105,19 +105,10 @@ static void take_description(struct drill *d, size_t i)
             c->vault->error = o->error;
         return;
     }
-    v->state = pl_health_text(d->report, "%s", o->key.state);
-    v->version = pl_observed_version(o);
+    pl_copy_describe(c->is, &o->key);
+    pl_holder_set_state(c, pl_health_text(d->report, "%s", o->key.state), o->key.has_handed_over ? "hand_over" : NULL);
     v->policy_version = o->key.policy_version;
-    v->frozen_by = o->key.has_handed_over ? "hand_over" : "";
-    c->min_version = o->key.min_version;
-    c->share = (struct pl_share_health){.described = true,
-                                        .voted = o->key.voted,
-                                        .member = o->key.member,
-                                        .epoch = pl_described_epoch(&o->key),
-                                        .generation = o->key.generation};
-    memcpy(c->share.membership, o->key.membership, sizeof(o->key.membership));
-    c->has_policy = o->policy != NULL;
-    memcpy(c->policy, o->common, sizeof(c->policy));
+    memcpy(c->is->policy, o->common, sizeof(o->common));
     c->expires_s = o->policy ? pl_policy_lifecycle(o->policy)->expires_s : 0;
     if (!o->key.has_commitment || memcmp(o->key.commitment, d->commitment[i], 32) != 0)
         pl_holder_fail(v, PL_FAIL(ANCHOR_COMMITMENT), "");

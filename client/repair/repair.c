@@ -259,22 +259,12 @@ static bool may_lack_pin(const struct job *j)
            !awaits_restore(j->repair);
 }
 
-/* Whether the item can get no new copy for now, and needs none. The plan does not know of a
- * creator's deletion that too few copies show for a repair to record it. */
-static bool rests(const struct pl_health_entry *e)
-{
-    if (!e || e->key.verdict != PL_VERDICT_SUSPENDED)
-        return false;
-    return e->dormant ||
-           (!e->wanted_state && pl_inventory_is_deleted(&e->key) && pl_tally(e).deleted > 0);
-}
-
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
     struct pl_custody *c = &j->custody;
     const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
-    const unsigned goals = awaits_restore(j->repair) || rests(j->item)
+    const unsigned goals = awaits_restore(j->repair) || (j->item && j->item->forecast.rests)
                                ? PL_GOAL_POLICY | PL_GOAL_VERSIONS
                                : PL_GOAL_ALL;
     const struct pl_custody_order order = {.key = key,

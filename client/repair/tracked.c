@@ -2,6 +2,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/recall.h"
 #include "client/inventory/deletions.h"
+#include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
 
 #include <stdio.h>
@@ -19,8 +20,8 @@ static void rebuild_shares(struct repair *r, struct pl_health_entry *e)
     bool lacks_copy = false;
     PL_EACH_HOLDER(c, e) {
         struct pl_copy at = {0};
-        lacks_copy |= c->presence == PL_ABSENT && !pl_entry_rebuilds(e, c);
-        if (!pl_entry_rebuilds(e, c))
+        lacks_copy |= pl_holder_is_absent(c) && !c->rebuildable;
+        if (!c->rebuildable)
             continue;
         memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
         pl_hsm_enter();
@@ -190,7 +191,7 @@ bool pl_repair_track_restored(struct repair *r)
 /* A maintainer cannot freeze, but finishes a change of policy that a hold asks for. */
 static bool may_finish(const struct repair *r, const struct pl_health_entry *e)
 {
-    return r->is_admin || pl_entry_differs_in_policy(e);
+    return r->is_admin || pl_entry_differs(e, PL_IN_POLICY);
 }
 
 size_t pl_repair_tracked(struct repair *r)
@@ -200,7 +201,7 @@ size_t pl_repair_tracked(struct repair *r)
         struct pl_health_entry *e = r->inventory->entry[i];
         if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
             freeze_tracked(r, e);
-        else if (e->key.outside && pl_entry_missed_restriction(e) && may_finish(r, e))
+        else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) && may_finish(r, e))
             finish_restriction(r, e);
         else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             rebuild_shares(r, e);

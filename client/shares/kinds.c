@@ -1,7 +1,5 @@
 #include "client/shares/kinds.h"
 
-#include <string.h>
-
 static struct pl_need threshold(unsigned k, unsigned n)
 {
     (void)n;
@@ -16,30 +14,18 @@ static struct pl_need one_more_to_use(unsigned k, unsigned n)
 
 static struct pl_need majority(unsigned k, unsigned n) { return (struct pl_need){k, n / 2 + 1}; }
 
-/* Shares of a split and records have no versions, so each one that exists is current. */
-static bool has_version(struct pl_material copy, struct pl_material newest)
-{
-    return !copy.version || copy.version >= newest.version;
-}
-
-static bool has_sharing(struct pl_material copy, struct pl_material newest)
-{
-    return copy.membership && newest.membership &&
-           memcmp(copy.membership, newest.membership, 32) == 0;
-}
-
 static const struct pl_kind_row rows[PL_CUSTODY_KINDS] = {
-    [PL_KIND_REPLICAS] = {threshold, has_version, PL_BY_REPLICATION, false, "replicas",
+    [PL_KIND_REPLICAS] = {threshold, PL_BY_REPLICATION, false, "replicas",
                           PL_API_CUSTODY_REPLICATED},
-    [PL_KIND_THRESHOLD_SIGNING] = {threshold, has_sharing, PL_BY_CEREMONY, false, "shares",
+    [PL_KIND_THRESHOLD_SIGNING] = {threshold, PL_BY_CEREMONY, false, "shares",
                                    PL_API_CUSTODY_THRESHOLD},
-    [PL_KIND_THRESHOLD_ENCRYPTION] = {one_more_to_use, has_sharing, PL_BY_CEREMONY, false, "shares",
+    [PL_KIND_THRESHOLD_ENCRYPTION] = {one_more_to_use, PL_BY_CEREMONY, false, "shares",
                                       PL_API_CUSTODY_THRESHOLD},
-    [PL_KIND_THRESHOLD_ECDSA] = {one_more_to_use, has_sharing, PL_BY_CEREMONY, false, "shares",
+    [PL_KIND_THRESHOLD_ECDSA] = {one_more_to_use, PL_BY_CEREMONY, false, "shares",
                                  PL_API_CUSTODY_THRESHOLD},
-    [PL_KIND_SPLIT] = {threshold, has_version, PL_BY_RESHARING, true, "shares",
+    [PL_KIND_SPLIT] = {threshold, PL_BY_RESHARING, true, "shares",
                        PL_API_CUSTODY_SPLIT},
-    [PL_KIND_RECORD] = {majority, has_version, PL_BY_REWRITING, false, "copies of its record",
+    [PL_KIND_RECORD] = {majority, PL_BY_REWRITING, false, "copies of its record",
                         PL_API_CUSTODY_REPLICATED},
 };
 

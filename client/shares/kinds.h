@@ -1,5 +1,4 @@
-/* The kinds of custody: what an item needs, which of its copies count, and how a missing one is
- * restored. Planning and judging both read this table. Its functions are pure.
+/* The kinds of custody: what an item needs, and how a missing copy is restored. Planning and judging both read this table. Its functions are pure.
  *
  * Disks, applications' keys and KV values are no further kinds. They differ only in where their
  * descriptors are kept. */
@@ -32,16 +31,9 @@ struct pl_need {
     unsigned to_use; /* for every operation */
 };
 
-/* What a vault says of the contents of a copy. */
-struct pl_material {
-    uint32_t version;          /* the newest; 0: not known */
-    const uint8_t *membership; /* 32 bytes that name a threshold key's sharing; NULL: no share */
-};
-
 struct pl_kind_row {
     /* For an item with threshold k, which is 1 for whole copies, in n vaults. */
     struct pl_need (*need)(unsigned k, unsigned n);
-    bool (*is_current)(struct pl_material copy, struct pl_material newest);
     enum pl_restoration restored_by;
     bool own_handles;            /* each copy has another handle, so vaults cannot link them */
     const char *copies;          /* what messages call them */

@@ -29,21 +29,21 @@ static pl_err *outage_of(struct check *ck, const struct pl_health_vault *v)
 static bool is_at_older_vault(const struct pl_copy_health *c)
 {
     return c->vault->is_older &&
-           (c->vault->error != PL_OK || c->presence == PL_HELD || c->presence == PL_HIDDEN);
+           (c->vault->error != PL_OK || pl_holder_shows_copy(c));
 }
 
 static pl_err judge_copy(bool *recounted, struct check *ck, const struct pl_copy_health *c)
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct verdict *v = ck->known;
-    PL_REQUIRE(c->has_policy, DENIED); /* a vault lists the digest only to the policy's readers */
-    while (v && memcmp(v->policy, c->policy, sizeof(c->policy)) != 0)
+    PL_REQUIRE(pl_copy_has_policy(c->is), DENIED); /* a vault lists the digest only to the policy's readers */
+    while (v && memcmp(v->policy, c->is->policy, sizeof(c->is->policy)) != 0)
         v = v->next;
     if (!v) {
         PL_TRY(pl_copy_read_policy(&p, ck->h, c));
         v = pl_health_alloc(ck->h, sizeof(*v));
         PL_REQUIRE(v, NO_MEMORY);
-        *v = (struct verdict){c->policy, pl_policy_issuer_raises_quorum(p), ck->known};
+        *v = (struct verdict){c->is->policy, pl_policy_issuer_raises_quorum(p), ck->known};
         ck->known = v;
     }
     *recounted = v->recounted;

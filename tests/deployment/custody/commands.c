@@ -144,7 +144,7 @@ void create(struct world *w, bool is_split)
         add_vault(w, machine < 5 ? machine : (uint8_t)(1 + roll(w, 5)));
     if (!is_split || !split(w)) {
         w->copy->role = PL_ROLE_HOLDER;
-        *w->held = (struct held){.handle = 1, .state = PL_COPY_ACTIVE, .policy = 1, .version = 1};
+        *w->held = (struct held){.handle = 1, .state = PL_COPY_ACTIVE, .policy = 1, .version = 1, .min_version = 1};
     }
     record(w);
     if (!is_split)
@@ -156,6 +156,16 @@ void repair(struct world *w)
     load(w, PL_GOAL_ALL, false);
     survey(w);
     settle(w);
+}
+
+void preview_repair(struct world *w)
+{
+    const uint64_t random = w->random;
+    const struct intent asked = w->asked;
+    load(w, PL_GOAL_ALL, false);
+    survey(w);
+    w->random = random;
+    w->asked = asked;
 }
 
 void replicate(struct world *w, unsigned copies, bool replaces)

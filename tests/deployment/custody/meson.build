@@ -1,7 +1,6 @@
 # The custody loop: its plan on a model, and the programs on real vaults.
-test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
-  plan_sources, '../../../client/shares/kinds.c',
-  c_args: test_args, include_directories: test_inc,
+test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'status.c', 'vaults.c',
+  c_args: test_args, include_directories: test_inc, dependencies: client_sim_dep,
   link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 foreach name, run : {

@@ -15,6 +15,7 @@ static struct {
     const char *broken; /* the first invariant that this history breaks */
     unsigned actions;   /* of the running command */
     unsigned taken[PL_DO_KINDS];
+    unsigned advised[2]; /* statuses without a repair, and with one */
 } seen;
 
 static void expect(bool holds, const char *invariant)
@@ -161,6 +162,60 @@ static void check_repaired(struct world *w)
            "the key has all its copies");
 }
 
+/* ---- The status ------------------------------------------------------------------------------ */
+
+/* The record calls a change unfinished that every holder has. A repair writes it again. */
+static bool has_stale_record(struct world *w, struct advice advice)
+{
+    bool was_due = w->record.changing, is_due = w->plan.changing;
+    PL_EACH_COPY(c, &w->plan) {
+        const struct pl_copy *recorded = &w->recorded[c - w->copy];
+        was_due |= recorded->state_due || recorded->versions_due;
+        is_due |= (c->state_due || c->versions_due) && !c->gone;
+    }
+    return advice.repairs && was_due && !is_due;
+}
+
+/* Only the journal of a change says which policies it replaces, and the status does not read it. */
+static bool has_unforeseen_policy(struct world *w, struct advice advice)
+{
+    (void)advice;
+    PL_EACH_COPY(c, &w->plan)
+        if (w->record.changing && c->policy[0] > w->record.policy[0])
+            return true;
+    return false;
+}
+
+/* Every case in which the status advises a repair without an action of the plan, or the reverse. */
+static struct {
+    const char *name;
+    bool (*applies)(struct world *w, struct advice advice);
+    unsigned count;
+} exceptions[] = {
+    {"only the record needs the repair", has_stale_record, 0},
+    {"a vault states a policy that the unfinished change does not replace", has_unforeseen_policy, 0},
+};
+
+static void check_status(struct world *w)
+{
+    preview_repair(w);
+    const struct advice advice = take_status(w);
+    const struct pl_action next = pl_plan_next(&w->plan);
+    if (w->trace)
+        printf("#   next action %d; the status %s a repair: %s\n", next.kind,
+               advice.repairs ? "advises" : "does not advise", advice.text);
+    seen.advised[advice.repairs]++;
+    if (advice.repairs == (next.kind != PL_DO_NOTHING))
+        return;
+    for (size_t i = 0; i < sizeof(exceptions) / sizeof(*exceptions); i++)
+        if (exceptions[i].applies(w, advice)) {
+            exceptions[i].count++;
+            return;
+        }
+    printf("#DIS %d %d %d %s\n", advice.repairs, next.kind, next.at ? (int)next.at->role : -1, advice.text);
+    expect(false, "the status advises a repair exactly when the plan has an action");
+}
+
 /* ---- Histories ------------------------------------------------------------------------------- */
 
 static const char *disturb(struct world *w)
@@ -299,6 +354,7 @@ static bool run_history(uint64_t seed, bool trace)
         check_machines(&w);
         if (trace)
             print_world(&w, event);
+        check_status(&w);
     }
     return !seen.broken && recover(&w, lies);
 }
@@ -325,6 +381,11 @@ TEST(random_histories_keep_the_invariants)
     for (unsigned kind = PL_DO_FREEZE; !only && kind < PL_DO_KINDS; kind++)
         CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES || kind >= PL_DO_REBUILD);
     CHECK(only || whole > n / 3);
+    printf("# of %u statuses, %u advised a repair\n", seen.advised[0] + seen.advised[1], seen.advised[1]);
+    for (size_t i = 0; i < sizeof(exceptions) / sizeof(*exceptions); i++) {
+        printf("# %u exceptions: %s\n", exceptions[i].count, exceptions[i].name);
+        CHECK(only || exceptions[i].count > 0);
+    }
 }
 
 /* Two replicas at version 3, of which the record says that the versions below 2 are retired. */

@@ -77,7 +77,18 @@ void hand_over(struct world *w);
 void abort_hand_over(struct world *w);
 void destroy_source(struct world *w);
 void repair(struct world *w);
+/* Gives w->plan what a repair would find, and changes nothing else. */
+void preview_repair(struct world *w);
 /* Whether the last command would report that something is left in this part of the plan. */
 bool is_left(struct world *w, unsigned part);
+
+/* ---- status.c -------------------------------------------------------------------------------- */
+
+struct advice {
+    bool repairs, is_lost;
+    const char *text; /* valid until the next call */
+};
+/* After preview_repair(): what `pleiad status` would say of the key. */
+struct advice take_status(const struct world *w);
 
 #endif
