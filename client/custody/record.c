@@ -71,20 +71,16 @@ static pl_err grow(struct pl_custody *c)
 pl_err pl_custody_add(struct pl_copy **out, struct pl_custody *c, const struct pl_place *place,
                       const uint8_t handle[static 16])
 {
-    *out = pl_plan_copy_at(&c->plan, place->vault_id, handle);
-    if (*out)
-        return PL_OK;
-    if (c->plan.n == c->capacity)
+    const size_t n = c->plan.n;
+    if (n == c->capacity)
         PL_TRY(grow(c));
-    struct pl_location *location = &c->location[c->plan.n];
-    *location = (struct pl_location){.replica.place =
-                                         pl_newest_place(*place, c->run->place, c->run->places),
-                                     .seen = {.error = PL_FAIL(NET_DEADLINE), .detail = ""}};
-    pl_key_prefix(location->replica.prefix, handle, NULL);
-    *out = &c->plan.copy[c->plan.n++];
-    **out = (struct pl_copy){0};
-    memcpy((*out)->vault_id, place->vault_id, PL_ID_BYTES);
-    memcpy((*out)->handle, handle, sizeof((*out)->handle));
+    *out = pl_plan_add(&c->plan, place->vault_id, handle);
+    if (c->plan.n == n)
+        return PL_OK;
+    c->location[n] = (struct pl_location){
+        .replica.place = pl_newest_place(*place, c->run->place, c->run->places),
+        .seen = {.error = PL_FAIL(NET_DEADLINE), .detail = ""}};
+    pl_key_prefix(c->location[n].replica.prefix, handle, NULL);
     return PL_OK;
 }
 
@@ -194,7 +190,8 @@ static pl_err add_candidates(struct pl_custody *c)
 static bool is_changing_policy(const struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan)
-        if (copy->role == PL_ROLE_HOLDER && pl_change_noted(&c->wanted.change, copy->vault_id, copy->handle))
+        if (copy->role == PL_ROLE_HOLDER &&
+            pl_change_noted(&c->wanted.change, copy->vault_id, copy->handle))
             return true;
     return c->wanted.m.reviewed;
 }

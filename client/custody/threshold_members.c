@@ -44,8 +44,8 @@ void pl_members_observe(struct pl_custody *c)
             continue;
         note_members(c, key);
         p->unsettled |= key->threshold != d->k || !pl_descriptor_lists(d, key->members);
-        p->resharing |= key->member > d->vaults.n ||
-                        memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) != 0;
+        p->resharing |= key->member > d->vaults.n || memcmp(d->vaults.v[key->member - 1].vault_id,
+                                                            copy->vault_id, PL_ID_BYTES) != 0;
     }
     pl_plan_observe_members(p, member);
 }
@@ -119,7 +119,8 @@ static void find_copies(struct pl_members_view *v, const struct pl_custody *c)
     const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
     PL_EACH_COPY(copy, &c->plan) {
         const struct pl_api_key *key = key_of(c, copy);
-        if (!key || memcmp(key->membership, v->digest, sizeof(v->digest)) != 0 || !key->has_member || key->member > v->m.n)
+        if (!key || memcmp(key->membership, v->digest, sizeof(v->digest)) != 0 ||
+            !key->has_member || key->member > v->m.n)
             continue;
         const uint8_t *id = pl_membership_id(&v->m, (unsigned)key->member);
         if (pl_roster_succeeds(roster, id, copy->vault_id) ||

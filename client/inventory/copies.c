@@ -55,19 +55,27 @@ static void note_versions_due(struct pl_health *h, struct pl_health_entry *e, bo
         warn_of_gap(h, e, "a change of its versions is unfinished");
 }
 
-static void take_other_copies(struct pl_health *h, struct pl_health_entry *e, const struct pl_api_wanted *m)
+/* Adds the former and incoming copies to the entry's plan, after its holders. */
+static void add_other_copies(struct pl_health *h, struct pl_health_entry *e,
+                             const struct pl_api_wanted *m)
 {
-    const struct pl_copy end = pl_plan_take_transfer(&e->plan, m);
-    if (m->formers.n || end.role)
-        e->other = pl_health_alloc(h, (m->formers.n + 1) * sizeof(*e->other));
-    for (size_t i = 0; e->other && i < m->formers.n; i++) {
-        struct pl_copy *c = &e->other[e->others++];
-        c->role = PL_ROLE_FORMER;
-        memcpy(c->vault_id, m->formers.v[i].vault_id, sizeof(c->vault_id));
-        memcpy(c->handle, m->formers.v[i].handle, sizeof(c->handle));
+    struct pl_plan *p = &e->plan;
+    const struct pl_copy end = pl_plan_take_transfer(p, m);
+    struct pl_copy *all = m->formers.n || end.role
+                              ? pl_health_alloc(h, (p->n + m->formers.n + 1) * sizeof(*all))
+                              : NULL;
+    if (!all)
+        return;
+    p->copy = memcpy(all, p->copy, p->n * sizeof(*all));
+    PL_EACH_HOLDER(c, e)
+        c->is = &all[c - e->copy];
+    for (size_t i = 0; i < m->formers.n; i++) {
+        struct pl_copy *c = pl_plan_add(p, m->formers.v[i].vault_id, m->formers.v[i].handle);
+        c->role = c->role ? c->role : PL_ROLE_FORMER;
+        memcpy(c->machine, m->formers.v[i].machine, sizeof(c->machine));
     }
-    if (e->other && end.role)
-        e->other[e->others++] = end;
+    if (end.role)
+        pl_plan_add(p, end.vault_id, end.handle)->role = end.role;
 }
 
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
@@ -75,7 +83,7 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
 {
     /* A change that every vault has refused is recorded, but has not begun. */
     e->plan.changing = m->has_change && (m->reviewed || !is_signed);
-    take_other_copies(h, e, m);
+    add_other_copies(h, e, m);
     pl_plan_take_wanted(&e->plan, m);
     if (m->has_change && !e->plan.changing)
         memset(e->plan.policy, 0, sizeof(e->plan.policy));
@@ -120,7 +128,8 @@ static bool is_denied(const struct pl_holder_health *v)
 }
 
 /* A vault denies a key that it has destroyed, and an older one does not say why a key is frozen. */
-static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e, struct pl_copy_health *c)
+static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e,
+                                struct pl_copy_health *c)
 {
     const struct pl_plan *p = &e->plan;
     if (!e->key.threshold && c->is->version && c->is->version < p->version)
@@ -171,7 +180,8 @@ static void warn_of_differences(struct pl_health *h, struct pl_health_entry *e)
     static const char *const words[PL_RESPECTS] = {"state", "policy", "minimum version"};
     for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++)
         if (pl_entry_differs(e, r))
-            pl_health_warn(h, e, pl_health_text(h, "the key's %s differs between its vaults", words[r]));
+            pl_health_warn(h, e,
+                           pl_health_text(h, "the key's %s differs between its vaults", words[r]));
 }
 
 /* A restore brings back a copy from before a retirement, and a reshare may make one. */
@@ -286,8 +296,7 @@ static bool most_replicas_answer(const struct pl_health_entry *e)
 {
     size_t current = 0;
     PL_EACH_HOLDER(c, e)
-        current +=
-            pl_holder_is_current(c) && c->is->version && !c->version_due && !c->at_restored;
+        current += pl_holder_is_current(c) && c->is->version && !c->version_due && !c->at_restored;
     return e->kind == PL_KIND_REPLICAS && 2 * current > e->key.holders;
 }
 
@@ -313,8 +322,9 @@ static void drop_outdated(struct pl_health_entry *e)
     PL_EACH_HOLDER(c, e)
         confirmed += (pl_holder_shows_copy(c) || pl_holder_is_silent(c)) && !c->version_due;
     PL_EACH_HOLDER(c, e) {
-        const bool lags = c->is->share.described ? c->is->version && c->is->version < newest
-                                                 : c->version_due && confirmed >= e->need.to_survive;
+        const bool lags = c->is->share.described
+                              ? c->is->version && c->is->version < newest
+                              : c->version_due && confirmed >= e->need.to_survive;
         c->outdated |= lags && pl_holder_is_current(c);
     }
 }
@@ -327,8 +337,8 @@ static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e
         if (pl_state_is_kept(c->is->state))
             return false;
         unknown |= pl_holder_shows_copy(c) || pl_holder_is_silent(c);
-        deleted |=
-            c->is->state == PL_COPY_DELETED || (e->key.outside && !c->is->successor && !has_left(h, c));
+        deleted |= c->is->state == PL_COPY_DELETED ||
+                   (e->key.outside && !c->is->successor && !has_left(h, c));
     }
     return pl_is_removal(e->plan.state) || (deleted && !unknown);
 }

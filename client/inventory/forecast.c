@@ -11,65 +11,51 @@
 
 /* ---- The plan -------------------------------------------------------------------------------- */
 
-static void lose(struct pl_copy *c, const struct pl_health *h)
-{
-    pl_copy_forget(c, PL_COPY_UNKNOWN);
-    c->gone = h->hsm->places && !pl_place_find(h->hsm->place, h->hsm->places, c->vault_id);
-}
-
-/* Finds or adds the copy of this handle at a vault, as the vault has listed it. */
-static struct pl_copy *add_copy(struct pl_plan *p, struct pl_health *h, const uint8_t *vault_id,
-                                const uint8_t *handle)
-{
-    const struct pl_health_vault *v = pl_health_vault_of(h, vault_id);
-    struct pl_copy *c = pl_plan_copy_at(p, vault_id, handle);
-    struct pl_held *held = NULL;
-    if (c)
-        return c;
-    c = &p->copy[p->n++];
-    c->state = PL_COPY_ABSENT;
-    memcpy(c->vault_id, vault_id, sizeof(c->vault_id));
-    memcpy(c->handle, handle, sizeof(c->handle));
-    if (v && !pl_span_zero(PL_ARR(c->handle)))
-        h->no_memory |= pl_held_find(&held, h, v, handle) != PL_OK;
-    if (held)
-        pl_held_describe(c, held);
-    return c;
-}
-
 /* The entry has one copy for a holder and its successor, and the plan has one for each. */
-static void add_successor(struct pl_plan *p, const struct pl_health_entry *e, const struct pl_copy_health *c)
+static void add_successor(struct pl_plan *p, const struct pl_health_entry *e,
+                          const struct pl_copy_health *c)
 {
-    struct pl_copy *holder = &p->copy[c - e->copy], *next = &p->copy[p->n++];
-    *next = (struct pl_copy){0};
-    if (!c->holder.absent) {
-        *next = *holder;
-        next->leaving = false;
-    }
-    next->role = PL_ROLE_UNRECORDED;
-    next->state = holder->state;
+    struct pl_copy *holder = &p->copy[c - e->copy];
+    struct pl_copy *next = pl_plan_add(p, c->vault->place.vault_id, holder->handle);
+    holder->successor = false;
     next->successor = true;
-    memcpy(next->handle, holder->handle, sizeof(next->handle));
-    memcpy(next->vault_id, c->vault->place.vault_id, sizeof(next->vault_id));
+    next->state = holder->state;
     if (p->rebuilds && pl_entry_bars_successor(e, c))
         next->failed = 1U << PL_DO_REBUILD;
-    holder->successor = false;
+    next->policy_due = holder->policy_due;
     pl_copy_forget(holder, PL_COPY_UNKNOWN);
     pl_plan_follow_successor(p, holder, next);
 }
 
-static void assess_vault(struct pl_copy *c, const struct pl_plan *p, const struct pl_health *h)
+/* Gives a copy that the entry has not read what its vault has listed. */
+static void read_copy(struct pl_copy *c, struct pl_health *h, const struct pl_health_vault *v)
+{
+    struct pl_held *held = NULL;
+    if (v && !pl_span_zero(PL_ARR(c->handle)))
+        h->no_memory |= pl_held_find(&held, h, v, c->handle) != PL_OK;
+    if (held)
+        pl_held_describe(c, held);
+    else if (!c->successor)
+        c->state = PL_COPY_ABSENT;
+}
+
+static void assess_copy(struct pl_copy *c, const struct pl_plan *p, struct pl_health *h,
+                        bool is_read)
 {
     const struct pl_health_vault *v = pl_health_vault_of(h, c->vault_id);
     const bool is_listed = pl_place_find(h->hsm->place, h->hsm->places, c->vault_id) != NULL;
-    if ((v && v->error != PL_OK) || (!is_listed && (c->role != PL_ROLE_HOLDER || !pl_copy_exists(c)))) {
-        lose(c, h);
+    if (!is_read)
+        read_copy(c, h, v);
+    if ((v && v->error != PL_OK) || (!is_listed && (c->role != PL_ROLE_HOLDER || !v))) {
+        pl_copy_forget(c, PL_COPY_UNKNOWN);
+        c->gone = h->hsm->places && !is_listed;
         return;
     }
-    if (v)
+    if (v && is_listed)
         memcpy(c->machine, v->machine, sizeof(c->machine));
     c->eligible = c->accepted =
-        is_listed && (!pl_plan_has_own_handles(p) || c->role == PL_ROLE_HOLDER || pl_span_zero(PL_ARR(c->handle)));
+        is_listed && (!pl_plan_has_own_handles(p) || c->role == PL_ROLE_HOLDER ||
+                      pl_span_zero(PL_ARR(c->handle)));
 }
 
 /* Only a vault's refusal shows that a team's former copy needs the quorum, and only the whole
@@ -77,17 +63,18 @@ static void assess_vault(struct pl_copy *c, const struct pl_plan *p, const struc
 static void assume(struct pl_copy *c, const struct pl_plan *p, const struct pl_health_entry *e)
 {
     c->retained = p->of_team;
-    c->serves_blob = c->role == PL_ROLE_FORMER && p->kind == PL_KIND_REPLICAS && pl_copy_is_live(c) &&
+    c->serves_blob = c->role == PL_ROLE_FORMER && p->kind == PL_KIND_REPLICAS &&
+                     pl_copy_is_live(c) &&
                      pl_key_type_of(pl_span_str(e->key.type)) == PL_KEY_AES256_GCM;
     if (!pl_copy_is_live(c))
         return;
     c->counted = true;
-    c->derives = p->kind == PL_KIND_REPLICAS && e->key.holders > 1;
+    c->derives = p->kind == PL_KIND_REPLICAS && (e->plan.n > 1 || p->copies > 1);
     if (!c->share.described) {
         c->version = p->version;
         c->min_version = p->min_version;
     }
-    if (!pl_copy_has_policy(c))
+    if (c->role == PL_ROLE_HOLDER && !pl_copy_has_policy(c))
         memcpy(c->policy, p->policy, sizeof(c->policy));
 }
 
@@ -99,24 +86,23 @@ static void assume_policy(struct pl_plan *p)
     p->policy[0] |= pl_span_zero(PL_ARR(p->policy));
 }
 
-static void add_copies(struct pl_plan *p, struct pl_health *h, const struct pl_health_entry *e)
+static void add_copies(struct pl_plan *p, const struct pl_health *h,
+                       const struct pl_health_entry *e)
 {
     static const uint8_t none[sizeof(p->copy->handle)];
     memcpy(p->copy, e->plan.copy, e->plan.n * sizeof(*p->copy));
     PL_EACH_HOLDER(c, e)
         if (c->is->successor)
             add_successor(p, e, c);
-    for (const struct pl_copy *other = e->other; other < e->other + e->others; other++) {
-        struct pl_copy *c = add_copy(p, h, other->vault_id, other->handle);
-        c->role = c->role == PL_ROLE_HOLDER ? c->role : other->role;
-    }
     for (size_t i = 0; i < h->hsm->places; i++)
         if (!pl_plan_holder_at(p, h->hsm->place[i].vault_id))
-            add_copy(p, h, h->hsm->place[i].vault_id, pl_plan_has_own_handles(p) ? none : p->copy->handle);
+            pl_plan_add(p, h->hsm->place[i].vault_id,
+                        pl_plan_has_own_handles(p) ? none : p->copy->handle);
 }
 
 /* Returns a change of policy that a hold asks for, which the plan itself cannot want. */
-static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h, const struct pl_health_entry *e)
+static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
+                                  const struct pl_health_entry *e)
 {
     p->limit = UINT_MAX;
     p->goals = e->forecast.rests ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
@@ -126,12 +112,15 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h, const 
     p->is_value = e->value_version != 0;
     p->rebuilds = pl_entry_cards_allow_rebuild(e);
     add_copies(p, h, e);
+    PL_EACH_COPY(c, p)
+        assess_copy(c, p, h, c < p->copy + e->key.holders && !e->plan.copy[c - p->copy].successor);
     assume_policy(p);
-    PL_EACH_COPY(c, p) {
-        assess_vault(c, p, h);
+    PL_EACH_COPY(c, p)
         assume(c, p, e);
-    }
     pl_plan_doubt_departure(p);
+    for (size_t i = 0; i < e->key.holders; i++)
+        if (e->plan.copy[i].successor && pl_copy_stays(&p->copy[i]) && !p->moves)
+            p->copy[i].leaving = true;
     if (pl_plan_has_members(p))
         pl_plan_observe_members(p, pl_plan_sharing(p).member);
     pl_plan_observe(p);
@@ -144,14 +133,17 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h, const 
 
 /* The status has advice of its own on a vault that is silent or hides its copies, and on a loss.
  * A former copy that must be kept is no problem of the key. */
-static bool is_reported(enum pl_obstacle obstacle, enum pl_plan_part part, const struct pl_health_entry *e)
+static bool is_reported(enum pl_obstacle obstacle, enum pl_plan_part part,
+                        const struct pl_health_entry *e)
 {
     if (obstacle == PL_LEFT_SILENT)
         return part != PL_PART_FORMERS && (e->unfinished || e->lacks_copy);
-    return obstacle && part != PL_PART_FORMERS && obstacle != PL_LEFT_HIDDEN && obstacle != PL_LEFT_LOST;
+    return obstacle && part != PL_PART_FORMERS && obstacle != PL_LEFT_HIDDEN &&
+           obstacle != PL_LEFT_LOST;
 }
 
-static void note_obstacle(struct pl_forecast *f, struct pl_health *h, const struct pl_plan *p, struct pl_action a)
+static void note_obstacle(struct pl_forecast *f, struct pl_health *h, const struct pl_plan *p,
+                          struct pl_action a)
 {
     struct pl_left left;
     pl_plan_explain(&left, p, a);
@@ -165,7 +157,8 @@ static bool is_tidying(struct pl_action a, enum pl_plan_part part)
     return a.at->role != PL_ROLE_HOLDER && (part == PL_PART_FORMERS || part == PL_PART_NARROWING);
 }
 
-static void note_action(struct pl_forecast *f, struct pl_health *h, struct pl_action a, enum pl_plan_part part)
+static void note_action(struct pl_forecast *f, struct pl_health *h, struct pl_action a,
+                        enum pl_plan_part part)
 {
     char text[PL_DETAIL_SIZE];
     if (!f->action && !is_tidying(a, part))
@@ -193,10 +186,10 @@ static void read_parts(struct pl_health *h, struct pl_health_entry *e, const str
 }
 
 /* Nobody should reshare a tracked secret for a share that the vaults will be able to rebuild. */
-static void read_rebuilds(struct pl_health *h, struct pl_health_entry *e, const struct pl_plan *p)
+static void read_rebuilds(struct pl_health *h, struct pl_health_entry *e, struct pl_plan *p)
 {
     PL_EACH_HOLDER(c, e) {
-        struct pl_copy *successor = pl_plan_copy_at(p, c->vault->place.vault_id, c->is->handle);
+        struct pl_copy *successor = pl_plan_add(p, c->vault->place.vault_id, c->is->handle);
         const struct pl_action a = pl_plan_rebuild(p, successor);
         c->rebuildable = a.kind || a.obstacle;
         if (a.obstacle && e->key.outside && e->forecast.action == PL_DO_RESHARE) {
@@ -227,7 +220,8 @@ void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e)
     struct pl_plan p = e->plan;
     if (!p.n)
         return;
-    struct pl_copy *copy PL_CLEANUP(pl_heap_cleanup) = calloc(2 * p.n + e->others + h->hsm->places, sizeof(*copy));
+    struct pl_copy *copy PL_CLEANUP(pl_heap_cleanup) =
+        calloc(2 * p.n + h->hsm->places, sizeof(*copy));
     h->no_memory |= !copy;
     if (!copy)
         return;

@@ -203,7 +203,8 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n + d->vacancies);
     e->plan.copies = (unsigned)n;
     e->plan.vacancies = e->key.vacancies = d->vacancies;
-    e->plan.doubts_record = pl_roster_has_group(pl_anchor_roster(h->hsm->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
+    e->plan.doubts_record =
+        pl_roster_has_group(pl_anchor_roster(h->hsm->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
     e->key.type = pl_key_type_word(d->type);
     e->key.custody =
         pl_api_custody_word(n > 1 ? pl_kind_row(e->kind)->custody : PL_API_CUSTODY_IN_VAULT);

@@ -1,6 +1,7 @@
 /* Building the reports of pleiad/drill.h and pleiad/inventory.h. An inventory (take.c), a list of
  * named keys (named.c) and the drill of one key collect what the vaults say in different ways. Then
- * copies.c assesses each copy, judge.c draws the conclusion for the item, and forecast.c asks the plan what a repair would do. */
+ * copies.c assesses each copy, judge.c draws the conclusion for the item, and forecast.c asks the
+ * plan what a repair would do. */
 #ifndef PL_CLIENT_INVENTORY_HEALTH_H
 #define PL_CLIENT_INVENTORY_HEALTH_H
 
@@ -100,13 +101,13 @@ struct pl_copy_health {
     bool at_restored; /* its vault has restored a backup */
     int64_t expires_s;
     const char *kek_state;
-    uint32_t epochs; /* the number of a threshold key's versions that are not derived */
-    bool outdated; /* it lacks the newest version or sharing, so it counts as absent */
-    bool following;           /* it has yet to take a change that is in progress */
-    bool undescribed;         /* a member has a share, but does not say of which sharing */
-    bool version_due;         /* others have confirmed a change of versions, and it has not */
+    uint32_t epochs;  /* the number of a threshold key's versions that are not derived */
+    bool outdated;    /* it lacks the newest version or sharing, so it counts as absent */
+    bool following;   /* it has yet to take a change that is in progress */
+    bool undescribed; /* a member has a share, but does not say of which sharing */
+    bool version_due; /* others have confirmed a change of versions, and it has not */
     bool rebuildable; /* it is lost, and the vaults can rebuild it once all of them serve */
-    bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
+    bool pin_unknown; /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
     struct pl_cards_health cards;
 };
@@ -114,8 +115,7 @@ struct pl_copy_health {
 /* Whether the vault shows a live copy that is current, or whose contents it hides. */
 static inline bool pl_holder_shows_copy(const struct pl_copy_health *c)
 {
-    return c->is->state == PL_COPY_HIDDEN ||
-           (pl_state_is_kept(c->is->state) && !c->outdated);
+    return c->is->state == PL_COPY_HIDDEN || (pl_state_is_kept(c->is->state) && !c->outdated);
 }
 
 static inline bool pl_holder_is_hidden(const struct pl_copy_health *c)
@@ -141,7 +141,7 @@ static inline bool pl_holder_is_absent(const struct pl_copy_health *c)
 
 /* What a repair by an administrator, or by the sole owner, would do about an entry. */
 struct pl_forecast {
-    const char *first_step; /* in words; NULL if the plan has no action */
+    const char *first_step;     /* in words; NULL if the plan has no action */
     enum pl_action_kind action; /* the first one that does more than to tidy up unused copies */
     enum pl_obstacle obstacle;
     const char *explanation; /* of the obstacle; NULL without one */
@@ -152,9 +152,7 @@ struct pl_forecast {
 struct pl_health_entry {
     struct pl_key_health key; /* first */
     struct pl_copy_health *copy;
-    struct pl_plan plan; /* its wanted state, and one copy for each holder */
-    struct pl_copy *other; /* the former and incoming copies of that wanted state */
-    size_t others;
+    struct pl_plan plan; /* its wanted state; the first copies are those of its holders */
     struct pl_forecast forecast;
     enum pl_custody_kind kind;
     struct pl_need need;
@@ -195,7 +193,7 @@ struct pl_health_entry {
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
     bool survivor_ahead;      /* a member has a newer share than the restored ones */
-    bool members_lag; /* a member lacks a version that the others have */
+    bool members_lag;         /* a member lacks a version that the others have */
     bool dormant;     /* a restored member is frozen, and joins a reshare only once unfrozen */
     bool lacks_copy;  /* one of its vaults has left */
     bool takes_cards; /* pl_descriptor_takes_cards() */

@@ -88,7 +88,8 @@ static pl_err take_list(struct pl_health *h, struct pl_health_vault *v, struct p
     PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, body));
     for (size_t i = 0; i < m.keys.n; i++) {
         const struct pl_api_key_item *item = &m.keys.v[i];
-        const enum pl_copy_state state = pl_copy_state_of(item->state, item->has_frozen_by ? item->frozen_by : NULL);
+        const enum pl_copy_state state =
+            pl_copy_state_of(item->state, item->has_frozen_by ? item->frozen_by : NULL);
         PL_TRY(add(h, v, (struct pl_held){.live = pl_state_is_kept(state)}, item));
     }
     v->shown.complete = false;

@@ -37,7 +37,8 @@ bool pl_entry_awaits_resumption(const struct pl_health_entry *e)
         if (pl_entry_differs(e, r))
             return false;
     PL_EACH_HOLDER(c, e) {
-        if (pl_holder_is_silent(c) || (*c->holder.state && pl_copy_has_policy(c->is) != pl_copy_has_policy(held->is)))
+        if (pl_holder_is_silent(c) ||
+            (*c->holder.state && pl_copy_has_policy(c->is) != pl_copy_has_policy(held->is)))
             return false;
         has_free |= pl_holder_is_current(c) && !c->is->held;
     }
@@ -51,7 +52,8 @@ bool pl_entry_missed_restriction(const struct pl_health_entry *e)
     const enum pl_action_kind action = e->forecast.action;
     if (pl_entry_missed_freeze(e) && e->key.maker)
         return true;
-    return (action == PL_DO_FREEZE || action == PL_DO_SET_POLICY || action == PL_DO_SET_MIN_VERSION) &&
+    return (action == PL_DO_FREEZE || action == PL_DO_SET_POLICY ||
+            action == PL_DO_SET_MIN_VERSION) &&
            (!e->unfinished || pl_inventory_is_frozen_by_hold(&e->key));
 }
 

@@ -22,7 +22,8 @@ static struct pl_tally count(const struct pl_health_entry *e, const struct assum
 {
     struct pl_tally t = {0};
     PL_EACH_HOLDER(c, e) {
-        const bool possible = pl_holder_shows_copy(c) || pl_holder_is_silent(c), left_out = is_left_out(a, c);
+        const bool possible = pl_holder_shows_copy(c) || pl_holder_is_silent(c),
+                   left_out = is_left_out(a, c);
         t.affected |= left_out && (possible || c->holder.ready);
         if (left_out || (a->and_silent && pl_holder_is_silent(c)))
             continue;
@@ -43,7 +44,8 @@ struct pl_tally pl_tally(const struct pl_health_entry *e)
 
 static bool needs_change(const struct pl_health_entry *e)
 {
-    return e->unfinished || e->undone || (e->key.threshold && (e->plan.resharing || e->members_lag));
+    return e->unfinished || e->undone ||
+           (e->key.threshold && (e->plan.resharing || e->members_lag));
 }
 
 static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct pl_health_entry *e,

@@ -22,7 +22,8 @@ static void fail_unusable(struct pl_copy_health *c, const struct pl_copy *member
     else if (c->outdated)
         pl_holder_fail(&c->holder, PL_FAIL(CEREMONY_STATE), "its share is of another generation");
     else
-        pl_holder_fail(&c->holder, PL_FAIL(RESHARE_UNFINISHED), "a reshare or rotation is unfinished");
+        pl_holder_fail(&c->holder, PL_FAIL(RESHARE_UNFINISHED),
+                       "a reshare or rotation is unfinished");
 }
 
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
@@ -40,7 +41,8 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
         } else if (is->successor && c->at_restored && is->frozen_by == PL_FROZEN_ON_REQUEST) {
             e->dormant = true; /* its share is intact, so nobody should unfreeze it for a repair */
         } else if (is->successor && e->kind == PL_KIND_THRESHOLD_ENCRYPTION) {
-            pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER), "this successor cannot wrap before a repair");
+            pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER),
+                           "this successor cannot wrap before a repair");
             p->resharing = true;
         } else if (is->successor || is_misplaced) {
             pl_health_warn(h, e, "its descriptor does not list its present members");

@@ -82,7 +82,8 @@ pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vault *v,
                      const struct pl_held *held, bool may_be_new)
 {
     const struct pl_api_key_item *item = held->item;
-    const enum pl_freeze_cause frozen_by = pl_freeze_cause_of(item->has_frozen_by ? item->frozen_by : NULL);
+    const enum pl_freeze_cause frozen_by =
+        pl_freeze_cause_of(item->has_frozen_by ? item->frozen_by : NULL);
     const enum pl_state live =
         frozen_by == PL_FROZEN_ON_REQUEST ? PL_STATE_FROZEN : PL_STATE_ACTIVE;
     const uint64_t vault = set_of(h, v);

@@ -52,7 +52,8 @@ static void leave_to_user(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const bool is_disk = e->key.item_class == PL_ITEM_DISK, is_split = e->kind == PL_KIND_SPLIT;
     append(p, is_split && !is_disk
-                  ? "; its user must reshare it, with --grant if that is an application, and it must then be tracked again"
+                  ? "; its user must reshare it, with --grant if that is an application, and it "
+                    "must then be tracked again"
                   : "; it must be repaired where it is used, and then tracked again");
     (void)snprintf(p->command, sizeof(p->command), "pleiad repair --key DESCRIPTOR");
     if (!is_split)
@@ -97,7 +98,8 @@ static void name_resharer(struct pl_problem *p, const char *maker)
     p->as = "";
     *p->command = '\0';
     append(p, *maker ? "; its application must reshare it with `pleiad key reshare`"
-                     : "; its writer has left the team, so only a new member with the same name and groups, or an administrator who may read it, can repair it");
+                     : "; its writer has left the team, so only a new member with the same name "
+                       "and groups, or an administrator who may read it, can repair it");
 }
 
 /* The vaults copy no key that has been frozen ever since a restore. Once its descriptor names the
@@ -111,9 +113,11 @@ static void add_frozen_copy(struct pl_problem *p, const struct pl_health_entry *
     }
     if (is_restored)
         *p->command = '\0';
-    append(p, is_restored ? "; it is frozen, and can get new copies only once it is unfrozen" : "; a repair copies it as frozen");
+    append(p, is_restored ? "; it is frozen, and can get new copies only once it is unfrozen"
+                          : "; a repair copies it as frozen");
     if (may_be_restored && !is_restored)
-        append(p, ", but a key that was restored frozen can get new copies only once it is unfrozen");
+        append(p,
+               ", but a key that was restored frozen can get new copies only once it is unfrozen");
 }
 
 /* The plan has an action, so the remedy is a repair. It remains to say who can make it. */
@@ -202,8 +206,7 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
     if (c)
-        say(p, "", "in the vault at %s, %s",
-            c->vault->place.endpoint,
+        say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
         say(p, "", "unavailable until more vaults serve");
@@ -303,7 +306,9 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
         return;
     if (pl_entry_missed_restriction(e))
         say(p, REPAIR, "a restriction has missed a vault%s",
-            pl_entry_is_held(e) ? ", whose copy does not serve until an administrator's repair has given it that change" : "");
+            pl_entry_is_held(e) ? ", whose copy does not serve until an administrator's repair has "
+                                  "given it that change"
+                                : "");
     else if (e->key.repairable)
         say_repair(p, e);
     else if (e->lost_versions)
@@ -350,16 +355,16 @@ static void add_unfinished_split(struct pl_problem *p, const struct pl_health_en
     bool lacks_share = false;
     PL_EACH_HOLDER(c, e)
         lacks_share |= pl_holder_is_absent(c);
-    if (!*p->text || !lacks_share || e->overlaps || pl_entry_rebuilds_any(e) || is_frozen_by(e, PL_FROZEN_BY_RESTORE))
+    if (!*p->text || !lacks_share || e->overlaps || pl_entry_rebuilds_any(e) ||
+        is_frozen_by(e, PL_FROZEN_BY_RESTORE))
         return;
     p->kind = PL_ADVICE_REPEAT;
     append(p, "; its record says that ");
-    append(p,
-                   e->history.stage == PL_SPLIT_ABANDONED
-                       ? "it is a discarded split, so if nothing uses it, have the quorum run "
-                         "`pleiad key delete --key NAME`"
-                       : "its split has not finished, so unless it is in use, repeat the command "
-                         "that created it");
+    append(p, e->history.stage == PL_SPLIT_ABANDONED
+                  ? "it is a discarded split, so if nothing uses it, have the quorum run "
+                    "`pleiad key delete --key NAME`"
+                  : "its split has not finished, so unless it is in use, repeat the command "
+                    "that created it");
 }
 
 static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e)
@@ -376,7 +381,8 @@ static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e
 bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     *out = (struct pl_problem){.status = PL_HEALTH_OK};
-    if (e->forecast.first_step && !e->key.repairable && !e->changing && !e->fresh && !e->key.outside && !e->kv_key)
+    if (e->forecast.first_step && !e->key.repairable && !e->changing && !e->fresh &&
+        !e->key.outside && !e->kv_key)
         say(out, REPAIR, "a repair has yet to %s", e->forecast.first_step);
     return *out->text != '\0';
 }

@@ -30,7 +30,9 @@ static pl_err add_record(struct pl_sources *s, struct pl_health_entry *item, uin
             continue;
         struct pl_copy_health *c = pl_entry_add_copy(e, v);
         const bool listed = s->listing.vaults >> i & 1;
-        c->is->state = holders >> i & 1 ? PL_COPY_ACTIVE : listed ? PL_COPY_ABSENT : PL_COPY_UNKNOWN;
+        c->is->state = holders >> i & 1 ? PL_COPY_ACTIVE
+                       : listed         ? PL_COPY_ABSENT
+                                        : PL_COPY_UNKNOWN;
         pl_holder_fail(&c->holder, v->error, v->detail);
         if (!listed || !(set.vaults >> i & 1))
             pl_holder_fail(&c->holder, PL_FAIL(RECORD_FEW), "it does not have the secret's record");

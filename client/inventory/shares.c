@@ -74,7 +74,8 @@ bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_co
 
 bool pl_entry_cards_allow_rebuild(const struct pl_health_entry *e)
 {
-    return e->kind == PL_KIND_SPLIT && is_in_use(e) && !obstacle(e) && !count_cards(e, PL_API_CARDS_MISSING) &&
+    return e->kind == PL_KIND_SPLIT && is_in_use(e) && !obstacle(e) &&
+           !count_cards(e, PL_API_CARDS_MISSING) &&
            count_cards(e, PL_API_CARDS_OUTDATED) >= e->need.to_survive;
 }
 

@@ -47,8 +47,7 @@ static bool has_unreadable_path(const struct pl_sources *s, const struct pl_name
 /* A restored record lacks the rotations that this folder has seen since the backup. */
 static void prefer_record(const struct pl_sources *s, struct pl_named *named)
 {
-    if (s->reader->reg.by.awaiting &&
-        named->local->plan.version > named->recorded->plan.version) {
+    if (s->reader->reg.by.awaiting && named->local->plan.version > named->recorded->plan.version) {
         named->recorded->plan.version = named->local->plan.version;
         named->recorded->plan.derived = named->local->plan.derived;
     }

@@ -32,8 +32,9 @@ struct pl_reach pl_entry_reach(const struct pl_health_entry *e)
 
 static bool is_newer(const struct pl_copy_health *a, const struct pl_copy_health *b)
 {
-    return a->is->share.generation != b->is->share.generation ? a->is->share.generation > b->is->share.generation
-                                                      : a->is->version > b->is->version;
+    return a->is->share.generation != b->is->share.generation
+               ? a->is->share.generation > b->is->share.generation
+               : a->is->version > b->is->version;
 }
 
 static bool takes_part(const struct pl_health_entry *e, const struct pl_copy_health *c)
@@ -125,8 +126,11 @@ void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void 
 {
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
-        const struct pl_copy *c = e->key.item_class == PL_ITEM_KEY ? pl_plan_newest_usable(&e->plan) : NULL;
-        const char *text = c && c->version > 1 && !e->ended ? say_remaining(h, e, &e->copy[c - e->plan.copy]) : NULL;
+        const struct pl_copy *c =
+            e->key.item_class == PL_ITEM_KEY ? pl_plan_newest_usable(&e->plan) : NULL;
+        const char *text = c && c->version > 1 && !e->ended
+                               ? say_remaining(h, e, &e->copy[c - e->plan.copy])
+                               : NULL;
         if (text)
             warn(arg, e->key.name,
                  pl_health_text(h, "%s; rotate it less often, or move to a new key", text));

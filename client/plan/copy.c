@@ -5,7 +5,8 @@ enum pl_copy_state pl_copy_state_of(const char *state, const char *frozen_by)
     if (strcmp(state, "active") == 0)
         return PL_COPY_ACTIVE;
     if (strcmp(state, "frozen") == 0)
-        return frozen_by && strcmp(frozen_by, "hand_over") == 0 ? PL_COPY_HANDED_OVER : PL_COPY_FROZEN;
+        return frozen_by && strcmp(frozen_by, "hand_over") == 0 ? PL_COPY_HANDED_OVER
+                                                                : PL_COPY_FROZEN;
     if (strcmp(state, "deleted") == 0)
         return PL_COPY_DELETED;
     return strcmp(state, "destroyed") == 0 ? PL_COPY_ABSENT : PL_COPY_HIDDEN;

@@ -110,7 +110,10 @@ static inline bool pl_copy_stays(const struct pl_copy *c)
     return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
 }
 
-static inline bool pl_copy_has_policy(const struct pl_copy *c) { return !pl_span_zero(PL_ARR(c->policy)); }
+static inline bool pl_copy_has_policy(const struct pl_copy *c)
+{
+    return !pl_span_zero(PL_ARR(c->policy));
+}
 
 static inline bool pl_copy_has_other_policy(const struct pl_copy *copy,
                                             const uint8_t policy[static 32])

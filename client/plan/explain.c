@@ -44,8 +44,14 @@ static const struct {
     enum pl_action_kind prevents; /* the action that a repair reports as failed, if any */
 } obstacles[PL_LEFT_KINDS] = {
     [PL_LEFT_SILENT] = {PL_E_NET_DEADLINE, "vault %s does not answer; try again when it does"},
-    [PL_LEFT_MEMBER_SILENT] = {PL_E_NET_CONNECT, "every new member must take part, and vault %s does not answer; try again when it does", PL_DO_RESHARE},
-    [PL_LEFT_NO_MEMBER] = {PL_E_SPLIT_FEW, "each member needs a machine of its own, and too few vaults can be members; start or add a vault", PL_DO_RESHARE},
+    [PL_LEFT_MEMBER_SILENT] =
+        {PL_E_NET_CONNECT,
+         "every new member must take part, and vault %s does not answer; try again when it does",
+         PL_DO_RESHARE},
+    [PL_LEFT_NO_MEMBER] = {PL_E_SPLIT_FEW,
+                           "each member needs a machine of its own, and too few vaults can be "
+                           "members; start or add a vault",
+                           PL_DO_RESHARE},
     [PL_LEFT_HIDDEN] = {PL_E_DENIED, "vault %s does not let this caller describe the key and read "
                                      "its policy; the key's owner can allow that"},
     [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "
@@ -80,7 +86,9 @@ static const struct {
     [PL_LEFT_NOT_OWNER] = {PL_E_DENIED,
                            "copies are missing, and only the key's owner can make them"},
     [PL_LEFT_INACTIVE] = {PL_E_STATE,
-                          "the key is frozen or deleted at vault %s, and gets new copies only once it is unfrozen; if somebody reshared or moved it, use their descriptor, and otherwise unfreeze or restore it first"},
+                          "the key is frozen or deleted at vault %s, and gets new copies only once "
+                          "it is unfrozen; if somebody reshared or moved it, use their descriptor, "
+                          "and otherwise unfreeze or restore it first"},
     [PL_LEFT_LOST] =
         {PL_E_RECOVER_FEW,
          "too few copies remain; start a vault that held the key, or restore a backup "
@@ -196,7 +204,8 @@ static bool explain_deletion(struct pl_left *out, const struct pl_plan *p)
         snprintf(out->text, sizeof(out->text), "%s", PL_DELETED_IN_PART);
     else if (pl_is_removal(p->state))
         snprintf(out->text, sizeof(out->text),
-                 "its record has a deletion that no vault has made; repeat that command if it was meant, and otherwise run `pleiad key unfreeze`");
+                 "its record has a deletion that no vault has made; repeat that command if it was "
+                 "meant, and otherwise run `pleiad key unfreeze`");
     return is_begun || pl_is_removal(p->state);
 }
 
@@ -232,8 +241,10 @@ void pl_plan_explain(struct pl_left *out, const struct pl_plan *p, struct pl_act
             holder = copy;
     pl_hex(id, pl_span(a.at->vault_id, 4));
     pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
-    *out = (struct pl_left){.error = pl_told_err(obstacles[a.obstacle].code), .obstacle = a.obstacle,
-                            .failed = obstacles[a.obstacle].prevents, .at = a.at};
+    *out = (struct pl_left){.error = pl_told_err(obstacles[a.obstacle].code),
+                            .obstacle = a.obstacle,
+                            .failed = obstacles[a.obstacle].prevents,
+                            .at = a.at};
     if (explain_difference(out, p))
         return;
     if (a.obstacle == PL_LEFT_HIDDEN && a.at->prepared)

@@ -14,9 +14,8 @@ static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
 {
     unsigned n = 0;
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || !pl_state_is_kept(c->state) ||
-            c->pending || c->differs || c->unusable || c->version < former->version ||
-            former->differs)
+        if (!pl_copy_stays(c) || !pl_state_is_kept(c->state) || c->pending || c->differs ||
+            c->unusable || c->version < former->version || former->differs)
             continue;
         n += p->insists && !pl_plan_has_members(p) && same_handle(c, former) ? p->needed : 1;
     }

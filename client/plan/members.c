@@ -245,7 +245,8 @@ struct pl_action pl_plan_rebuild(const struct pl_plan *p, struct pl_copy *succes
 struct pl_action pl_plan_complete_shares(const struct pl_plan *p)
 {
     PL_EACH_COPY(c, p)
-        if (p->rebuilds && !p->resharing && pl_copy_stays(c) && c->prepared && pl_plan_may_activate(p, c))
+        if (p->rebuilds && !p->resharing && pl_copy_stays(c) && c->prepared &&
+            pl_plan_may_activate(p, c))
             return act(PL_DO_ACTIVATE, c, NULL);
     PL_EACH_COPY(c, p) {
         const struct pl_action a = pl_plan_rebuild(p, c);

@@ -324,7 +324,7 @@ static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum pl
         return false;
     if (pl_plan_has_members(p))
         return respect == PL_IN_STATE ? missed_state
-                                   : respect == PL_IN_POLICY && missed_policy && p->of_team;
+                                      : respect == PL_IN_POLICY && missed_policy && p->of_team;
     if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         return false;
     if (respect == PL_IN_STATE)
@@ -336,7 +336,8 @@ static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum pl
 static enum pl_obstacle disagreement(struct pl_copy *first[static PL_RESPECTS],
                                      const struct pl_plan *p, struct pl_copy *c, bool excuses)
 {
-    static const enum pl_obstacle obstacles[PL_RESPECTS] = {PL_LEFT_STATE, PL_LEFT_POLICY, PL_LEFT_MIN_VERSION};
+    static const enum pl_obstacle obstacles[PL_RESPECTS] = {PL_LEFT_STATE, PL_LEFT_POLICY,
+                                                            PL_LEFT_MIN_VERSION};
     if (c->differs)
         return PL_LEFT_MATERIAL;
     for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++) {
@@ -712,7 +713,7 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
         return act(PL_DO_ABANDON, target, NULL);
     if (!pl_copy_is_known(target))
         return target->gone || (source && pl_plan_target(p)) ? act(PL_DO_ABANDON, target, NULL)
-                                                          : unanswered(target);
+                                                             : unanswered(target);
     /* The reference may itself have missed a rotation, so it does not vouch for the version. */
     if (!is_vacant(target) && target->version < pl_plan_newest(p))
         return act(PL_DO_ABANDON, target, NULL);

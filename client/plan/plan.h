@@ -67,8 +67,8 @@ struct pl_plan {
     bool moves; /* the transfer is a hand-over from the holder that is leaving */
 
     /* The key. */
-    unsigned needed; /* copies that give the key: k, or 1 */
-    unsigned limit;  /* lifecycle.replicas */
+    unsigned needed;    /* copies that give the key: k, or 1 */
+    unsigned limit;     /* lifecycle.replicas */
     unsigned vacancies; /* the members of a threshold key beyond its holders */
     enum pl_custody_kind kind;
     bool of_team;
@@ -81,7 +81,7 @@ struct pl_plan {
      * versions. */
     bool doubts_record;
     bool resharing;     /* a reshare was interrupted, or a threshold key has vacancies */
-    bool unsettled; /* a ceremony is unfinished, or the descriptor does not have its outcome */
+    bool unsettled;     /* a ceremony is unfinished, or the descriptor does not have its outcome */
     bool changing;      /* a change of policy is unfinished */
     bool reviewed;      /* it results in `policy`, so the owner has signed it */
     bool profiles_gone; /* PL_DO_UPDATE_PROFILES would remove a profile */
@@ -129,8 +129,8 @@ enum pl_obstacle {
     PL_LEFT_BLOB,           /* a wrapped_blob may need this former copy */
     PL_LEFT_STRAY,          /* a copy that nothing records */
     PL_LEFT_PREPARED,       /* a prepared member can be neither activated nor dropped */
-    PL_LEFT_MEMBER_SILENT, /* a ceremony needs this member */
-    PL_LEFT_NO_MEMBER, /* too few machines can have a member */
+    PL_LEFT_MEMBER_SILENT,  /* a ceremony needs this member */
+    PL_LEFT_NO_MEMBER,      /* too few machines can have a member */
     PL_LEFT_KINDS,
 };
 
@@ -165,8 +165,8 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a);
 
 /* ---- wanted.c: from a key's record to a plan that has its holders ---- */
 
-/* The copy of this handle at a vault; NULL if the plan has none. */
-struct pl_copy *pl_plan_copy_at(const struct pl_plan *p, const uint8_t *vault_id, const uint8_t *handle);
+/* Finds or adds the copy of this handle at a vault. p->copy must have room for another. */
+struct pl_copy *pl_plan_add(struct pl_plan *p, const uint8_t *vault_id, const uint8_t *handle);
 /* The holder in this vault; NULL if there is none. */
 struct pl_copy *pl_plan_holder_at(const struct pl_plan *p, const uint8_t *vault_id);
 /* Takes the transfer that *m records. Returns the end of it that the descriptor does not name, for
@@ -179,7 +179,8 @@ void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m);
 bool pl_names_vault(struct pl_spans ids, const uint8_t *vault_id);
 /* Lets a successor that was asked take this holder's place, unless it is known to have no copy.
  * Returns whether it has. */
-bool pl_plan_follow_successor(const struct pl_plan *p, struct pl_copy *holder, struct pl_copy *next);
+bool pl_plan_follow_successor(const struct pl_plan *p, struct pl_copy *holder,
+                              struct pl_copy *next);
 /* Withdraws a recorded move that no vault has begun, if a maintainer may have forged it. */
 void pl_plan_doubt_departure(struct pl_plan *p);
 
@@ -287,7 +288,8 @@ static inline bool pl_plan_has_own_handles(const struct pl_plan *p)
 /* Whether the holders differ from each other or from the record, so that a person must decide. */
 static inline bool pl_is_disagreement(enum pl_obstacle obstacle)
 {
-    return obstacle == PL_LEFT_STATE || obstacle == PL_LEFT_POLICY || obstacle == PL_LEFT_MIN_VERSION;
+    return obstacle == PL_LEFT_STATE || obstacle == PL_LEFT_POLICY ||
+           obstacle == PL_LEFT_MIN_VERSION;
 }
 
 static inline bool pl_lacks_vault(enum pl_obstacle obstacle)

@@ -3,12 +3,17 @@
 #include "client/plan/explain.h"
 #include "client/plan/shared.h"
 
-struct pl_copy *pl_plan_copy_at(const struct pl_plan *p, const uint8_t *vault_id, const uint8_t *handle)
+struct pl_copy *pl_plan_add(struct pl_plan *p, const uint8_t *vault_id, const uint8_t *handle)
 {
     PL_EACH_COPY(c, p)
-        if (memcmp(c->vault_id, vault_id, PL_ID_BYTES) == 0 && memcmp(c->handle, handle, sizeof(c->handle)) == 0)
+        if (memcmp(c->vault_id, vault_id, PL_ID_BYTES) == 0 &&
+            memcmp(c->handle, handle, sizeof(c->handle)) == 0)
             return c;
-    return NULL;
+    struct pl_copy *added = &p->copy[p->n++];
+    *added = (struct pl_copy){0};
+    memcpy(added->vault_id, vault_id, PL_ID_BYTES);
+    memcpy(added->handle, handle, sizeof(added->handle));
+    return added;
 }
 
 struct pl_copy *pl_plan_holder_at(const struct pl_plan *p, const uint8_t *vault_id)
@@ -80,7 +85,8 @@ bool pl_plan_follow_successor(const struct pl_plan *p, struct pl_copy *holder, s
     bool describes = false;
     PL_EACH_COPY(c, p)
         describes |= pl_copy_exists(c);
-    if (holder->leaving || next->state == PL_COPY_ABSENT || (next->state == PL_COPY_HIDDEN && describes))
+    if (holder->leaving || next->state == PL_COPY_ABSENT ||
+        (next->state == PL_COPY_HIDDEN && describes))
         return false;
     next->role = PL_ROLE_HOLDER;
     next->state_due |= holder->state_due;
@@ -97,6 +103,7 @@ void pl_plan_doubt_departure(struct pl_plan *p)
         return;
     PL_EACH_COPY(c, p) {
         const bool may_be_sealed = p->moves && !pl_copy_is_known(c);
-        c->leaving &= may_be_sealed || c->gone || c->state == PL_COPY_ABSENT || c->state == PL_COPY_HANDED_OVER;
+        c->leaving &= may_be_sealed || c->gone || c->state == PL_COPY_ABSENT ||
+                      c->state == PL_COPY_HANDED_OVER;
     }
 }

@@ -106,7 +106,8 @@ static void take_description(struct drill *d, size_t i)
         return;
     }
     pl_copy_describe(c->is, &o->key);
-    pl_holder_set_state(c, pl_health_text(d->report, "%s", o->key.state), o->key.has_handed_over ? "hand_over" : NULL);
+    pl_holder_set_state(c, pl_health_text(d->report, "%s", o->key.state),
+                        o->key.has_handed_over ? "hand_over" : NULL);
     v->policy_version = o->key.policy_version;
     memcpy(c->is->policy, o->common, sizeof(o->common));
     c->expires_s = o->policy ? pl_policy_lifecycle(o->policy)->expires_s : 0;

@@ -201,7 +201,8 @@ size_t pl_repair_tracked(struct repair *r)
         struct pl_health_entry *e = r->inventory->entry[i];
         if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
             freeze_tracked(r, e);
-        else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) && may_finish(r, e))
+        else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&
+                 may_finish(r, e))
             finish_restriction(r, e);
         else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             rebuild_shares(r, e);

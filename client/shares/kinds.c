@@ -23,8 +23,7 @@ static const struct pl_kind_row rows[PL_CUSTODY_KINDS] = {
                                       PL_API_CUSTODY_THRESHOLD},
     [PL_KIND_THRESHOLD_ECDSA] = {one_more_to_use, PL_BY_CEREMONY, false, "shares",
                                  PL_API_CUSTODY_THRESHOLD},
-    [PL_KIND_SPLIT] = {threshold, PL_BY_RESHARING, true, "shares",
-                       PL_API_CUSTODY_SPLIT},
+    [PL_KIND_SPLIT] = {threshold, PL_BY_RESHARING, true, "shares", PL_API_CUSTODY_SPLIT},
     [PL_KIND_RECORD] = {majority, PL_BY_REWRITING, false, "copies of its record",
                         PL_API_CUSTODY_REPLICATED},
 };

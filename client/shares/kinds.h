@@ -1,4 +1,5 @@
-/* The kinds of custody: what an item needs, and how a missing copy is restored. Planning and judging both read this table. Its functions are pure.
+/* The kinds of custody: what an item needs, and how a missing copy is restored. Planning and
+ * judging both read this table. Its functions are pure.
  *
  * Disks, applications' keys and KV values are no further kinds. They differ only in where their
  * descriptors are kept. */

@@ -28,15 +28,15 @@ static pl_err *outage_of(struct check *ck, const struct pl_health_vault *v)
 
 static bool is_at_older_vault(const struct pl_copy_health *c)
 {
-    return c->vault->is_older &&
-           (c->vault->error != PL_OK || pl_holder_shows_copy(c));
+    return c->vault->is_older && (c->vault->error != PL_OK || pl_holder_shows_copy(c));
 }
 
 static pl_err judge_copy(bool *recounted, struct check *ck, const struct pl_copy_health *c)
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct verdict *v = ck->known;
-    PL_REQUIRE(pl_copy_has_policy(c->is), DENIED); /* a vault lists the digest only to the policy's readers */
+    PL_REQUIRE(pl_copy_has_policy(c->is),
+               DENIED); /* a vault lists the digest only to the policy's readers */
     while (v && memcmp(v->policy, c->is->policy, sizeof(c->is->policy)) != 0)
         v = v->next;
     if (!v) {

@@ -49,17 +49,19 @@ static bool is_judged(struct item facts, enum pl_backup_lack first, enum pl_back
         .lineage.id = {8},
         .damaged = facts.damaged,
         .ended = facts.ended,
-        .wanted_state = facts.frozen_on_request ? "frozen" : NULL};
+        .plan.state = facts.frozen_on_request ? PL_HSM_FREEZE : 0};
     bool agrees = true;
     given = facts;
     reader.reg.crypto = shelf.team.app->crypto;
     pl_map_init(&s.gaps, sizeof(uint64_t), (uint64_t[]){1, 2});
-    for (unsigned i = 0; i < 3; i++)
-        copy[i] = (struct pl_copy_health){.holder.state = i < facts.frozen ? "frozen" : "active",
-                                          .min_version = 1 + i % 2,
-                                          .share.voted = i < facts.voted,
-                                          .recoverable = i >= facts.left_out,
-                                          .presence = i ? PL_HIDDEN : PL_HELD};
+    struct pl_copy listed[3];
+    for (unsigned i = 0; i < 3; i++) {
+        listed[i] = (struct pl_copy){.state = i < facts.frozen ? PL_COPY_FROZEN : PL_COPY_ACTIVE,
+                                     .min_version = 1 + i % 2,
+                                     .share.voted = i < facts.voted};
+        copy[i] = (struct pl_copy_health){
+            .is = &listed[i], .recoverable = i >= facts.left_out, .undescribed = i > 0};
+    }
     for (s.judgements = 1; s.judgements <= 2; s.judgements++) {
         indexed = PL_LACK_NONE;
         entered = (struct pl_saved_material){0};

@@ -16,7 +16,7 @@ static void leave_inventory(struct pl_health **unowned) { (void)unowned; }
 
 struct item {
     enum pl_item_verdict verdict;
-    const char *wanted_state;
+    enum pl_hsm_change wanted_state;
     uint32_t wanted_version, lost_value;
     bool is_path, ended, has_no_record;
     /* In a backup's index. */
@@ -33,8 +33,7 @@ static void reports(const char *expected, struct item item)
     struct pl_health_entry kept = {.value_version = 1, .next = &lost};
     struct pl_health_entry e = {
         .key = {.name = "item", .verdict = item.verdict, .is_path = item.is_path},
-        .wanted_state = item.wanted_state,
-        .wanted_version = item.wanted_version,
+        .plan = {.state = item.wanted_state, .version = item.wanted_version},
         .ended = item.ended,
         .last_value = item.is_path ? 3 : 0,
         .parts = item.lost_value ? &kept : NULL};
@@ -65,8 +64,8 @@ TEST(the_report_names_each_lost_item_and_version)
     REPORTS("behind 4-5;lost 6-6;", .wanted_version = 6);
     REPORTS("behind 4-5;lost 6-8;", .wanted_version = 6, .indexed_version = 8);
     REPORTS("lost 0-0;", .verdict = PL_VERDICT_LOST);
-    REPORTS("lost 0-0;", .verdict = PL_VERDICT_LOST, .wanted_state = "frozen");
-    REPORTS("", .verdict = PL_VERDICT_LOST, .wanted_state = "deleted");
+    REPORTS("lost 0-0;", .verdict = PL_VERDICT_LOST, .wanted_state = PL_HSM_FREEZE);
+    REPORTS("", .verdict = PL_VERDICT_LOST, .wanted_state = PL_HSM_DELETE);
     REPORTS("", .verdict = PL_VERDICT_LOST, .ended = true);
     REPORTS("removed 0-0;", .has_no_record = true);
     REPORTS("lost 0-0;", .has_no_record = true, .index_is_newer = true);

@@ -144,7 +144,8 @@ void create(struct world *w, bool is_split)
         add_vault(w, machine < 5 ? machine : (uint8_t)(1 + roll(w, 5)));
     if (!is_split || !split(w)) {
         w->copy->role = PL_ROLE_HOLDER;
-        *w->held = (struct held){.handle = 1, .state = PL_COPY_ACTIVE, .policy = 1, .version = 1, .min_version = 1};
+        *w->held = (struct held){
+            .handle = 1, .state = PL_COPY_ACTIVE, .policy = 1, .version = 1, .min_version = 1};
     }
     record(w);
     if (!is_split)

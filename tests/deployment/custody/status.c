@@ -78,8 +78,8 @@ static void take_record(struct pl_health *h, struct pl_health_entry *e, const st
         if (c->versions_due)
             versions_due[m.versions_due.n++] = PL_ARR(c->vault_id);
         if (c->role == PL_ROLE_FORMER)
-            former[m.formers.n++] =
-                (struct pl_api_former_copy){.vault_id = {c->vault_id[0]}, .handle = {c->handle[0]}};
+            former[m.formers.n++] = (struct pl_api_former_copy){
+                .vault_id = {c->vault_id[0]}, .handle = {c->handle[0]}, .machine = {c->machine[0]}};
         if (c->role == PL_ROLE_INCOMING)
             m.incoming[0] = c->vault_id[0];
         if (c->leaving)

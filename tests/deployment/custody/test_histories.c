@@ -186,6 +186,22 @@ static bool has_unforeseen_policy(struct world *w, struct advice advice)
     return false;
 }
 
+/* The lying vault shows a share of an earlier split, which the record has forgotten. */
+static bool has_unrecorded_share(struct world *w, struct advice advice)
+{
+    PL_EACH_COPY(c, &w->plan)
+        if (pl_plan_has_own_handles(&w->plan) && !w->recorded[c - w->copy].role &&
+            pl_copy_exists(c))
+            return !advice.repairs;
+    return false;
+}
+
+/* A repair of all keys then limits its goals, as the model's repair of one key does not. */
+static bool seems_deleted(struct world *w, struct advice advice)
+{
+    return !advice.repairs && !pl_is_narrowing(w->plan.state) && pl_plan_deletion(&w->plan);
+}
+
 /* Every case in which the status advises a repair without an action of the plan, or the reverse. */
 static struct {
     const char *name;
@@ -193,7 +209,10 @@ static struct {
     unsigned count;
 } exceptions[] = {
     {"only the record needs the repair", has_stale_record, 0},
-    {"a vault states a policy that the unfinished change does not replace", has_unforeseen_policy, 0},
+    {"a vault states a policy that the unfinished change does not replace", has_unforeseen_policy,
+     0},
+    {"a vault has a share whose handle nothing records", has_unrecorded_share, 0},
+    {"the copies show a deletion that the record lacks", seems_deleted, 0},
 };
 
 static void check_status(struct world *w)
@@ -212,7 +231,8 @@ static void check_status(struct world *w)
             exceptions[i].count++;
             return;
         }
-    printf("#DIS %d %d %d %s\n", advice.repairs, next.kind, next.at ? (int)next.at->role : -1, advice.text);
+    printf("#DIS %d %d %d %s\n", advice.repairs, next.kind, next.at ? (int)next.at->role : -1,
+           advice.text);
     expect(false, "the status advises a repair exactly when the plan has an action");
 }
 
@@ -381,7 +401,8 @@ TEST(random_histories_keep_the_invariants)
     for (unsigned kind = PL_DO_FREEZE; !only && kind < PL_DO_KINDS; kind++)
         CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES || kind >= PL_DO_REBUILD);
     CHECK(only || whole > n / 3);
-    printf("# of %u statuses, %u advised a repair\n", seen.advised[0] + seen.advised[1], seen.advised[1]);
+    printf("# of %u statuses, %u advised a repair\n", seen.advised[0] + seen.advised[1],
+           seen.advised[1]);
     for (size_t i = 0; i < sizeof(exceptions) / sizeof(*exceptions); i++) {
         printf("# %u exceptions: %s\n", exceptions[i].count, exceptions[i].name);
         CHECK(only || exceptions[i].count > 0);

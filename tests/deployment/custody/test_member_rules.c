@@ -22,7 +22,8 @@ static void members(void)
     for (size_t i = 0; i < LISTED; i++) {
         copy[i] = (struct pl_copy){
             .vault_id = {(uint8_t)(i + 1)}, .role = PL_ROLE_HOLDER, .state = PL_COPY_ACTIVE};
-        at[i].seen = (struct pl_observed){PL_OK, .key = {.generation = 2,
+        at[i].seen = (struct pl_observed){PL_OK, .key = {.state = "active",
+                                                         .generation = 2,
                                                          .has_member = true,
                                                          .member = i + 1,
                                                          .members = described.said[i].members,
@@ -41,6 +42,7 @@ static void reshared(unsigned vaults)
 static unsigned unusable(void)
 {
     unsigned set = 0;
+    AT(A | B | C | D, pl_copy_observe(&copy[i], &key.plan, &at[i].seen));
     pl_members_observe(&key);
     AT(A | B | C | D, set |= (unsigned)copy[i].unusable << i);
     return set;
@@ -56,7 +58,7 @@ TEST(the_membership_is_the_newest_that_k_vaults_know)
     ROW(members(), at[3].seen.key.has_member = false, unusable() == D && copy[3].empty);
     ROW(members(), at[3].seen.key.member = 1, !unusable() && key.plan.resharing);
     ROW(members(), key.stored.d.m.k = 3, !unusable() && key.plan.resharing);
-    ROW(members(), key.stored.d.vacancies = 1, !unusable() && key.plan.resharing);
+    ROW(members(), key.plan.vacancies = 1, !unusable() && key.plan.resharing);
     ROW(members(), copy[3].role = PL_ROLE_UNRECORDED,
         !unusable() && copy[3].role == PL_ROLE_FORMER);
 }

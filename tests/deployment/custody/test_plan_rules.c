@@ -408,7 +408,16 @@ TEST(lost_shares_return_only_from_enough_current_holders)
     ROW(lost_share(), p->maintains = true, pl_plan_want_state(p, PL_HSM_FREEZE), LEAVES(STATE));
     ROW(shares(), lose(c), BECOMES(a, FROZEN), BECOMES(b, FROZEN), LEAVES(INACTIVE));
     ROW(shares(), lose(c), d->accepted = false, LEAVES(NOT_ACCEPTED));
+    ROW(shares(), lose(c), d->machine[0] = a->machine[0], LEAVES(NO_VAULT));
+    ROW(shares(), lose(c), d->machine[0] = 0, d->vault_id[0] = a->vault_id[0], LEAVES(NO_VAULT));
     ROW(members(), lose(c), DOES(RESHARE, a));
+    ROW(members(), lose(c), d->eligible = false, LEAVES(NO_MEMBER));
+    ROW(members(), lose(c), d->machine[0] = a->machine[0], LEAVES(NO_MEMBER));
+    ROW(members(), lose(c), d->eligible = false, p->unsettled = true, DOES(RESHARE, a));
+    ROW(members(), p->resharing = true, p->vacancies = 1, DOES(RESHARE, a));
+    ROW(members(), p->resharing = true, p->vacancies = 2, LEAVES(NO_MEMBER));
+    ROW(members(), lose(c), BECOMES(b, UNKNOWN), LEAVES(MEMBER_SILENT));
+    ROW(members(), lose(c), BECOMES(b, UNKNOWN), p->unsettled = true, DOES(RESHARE, a));
     ROW(members(), lose(c), lose(b), LEAVES(LOST));
     ROW(members(), lose(c), BECOMES(a, DELETED), BECOMES(b, DELETED), LEAVES(INACTIVE));
 }
@@ -459,7 +468,7 @@ static void doubt(void)
 {
     p->doubts_record = true;
     pl_custody_doubt_rotation(&custody);
-    pl_custody_doubt_departure(&custody);
+    pl_plan_doubt_departure(p);
 }
 
 TEST(a_doubted_record_begins_no_change)
@@ -515,14 +524,16 @@ static void recall(const struct pl_copy *held)
 {
     static struct pl_health_vault vault[3];
     struct pl_copy_health shown[3] = {0};
-    struct pl_health_entry item = {.copy = shown};
+    struct pl_copy listed[3] = {0};
+    struct pl_health_entry item = {.copy = shown, .plan.copy = listed};
     for (size_t i = 0; i < 3; i++) {
         struct pl_copy_health *copy = pl_entry_add_copy(&item, &vault[i]);
         vault[i].place.vault_id[0] = copies[i].vault_id[0];
         copy->holder.handle[0] = copies[i].handle[0];
-        copy->holder.state = copies[i].state == PL_COPY_ACTIVE ? "active" : "";
-        copy->holder.frozen_by = copies[i].state == PL_COPY_FROZEN ? "request" : "";
-        copy->held = &copies[i] == held;
+        copy->is->state = copies[i].state;
+        if (copies[i].state == PL_COPY_FROZEN)
+            copy->is->frozen_by = PL_FROZEN_ON_REQUEST;
+        copy->is->held = &copies[i] == held;
     }
     gets_policy = NULL;
     CHECK_OK(pl_custody_recall(&custody, &item));

@@ -140,18 +140,22 @@ static struct pl_copy_health copy[VAULTS];
 /* A key of 3 of 4, whose members have these generations. The older ones have voted. */
 static struct pl_health_entry in_ceremony(const uint8_t generation[static VAULTS])
 {
-    struct pl_health_entry e = {.key = {.warning = ""}, .copy = copy};
+    static struct pl_copy listed[VAULTS];
+    struct pl_health_entry e = {.key = {.warning = ""}, .copy = copy, .plan.copy = listed};
     start();
     pl_entry_set_kind(&e, pl_kind_of(PL_KEY_ED25519, 3), 3, VAULTS);
     for (size_t i = 0; i < VAULTS; i++) {
         struct pl_copy_health *c = pl_entry_add_copy(&e, &vault[i]);
-        *c = (struct pl_copy_health){.holder = c->holder, .vault = c->vault, .presence = PL_HELD};
-        c->holder.version = generation[i];
-        c->share = (struct pl_share_health){.described = true,
+        *c = (struct pl_copy_health){.holder = c->holder, .vault = c->vault, .is = c->is};
+        *c->is = (struct pl_copy){.role = PL_ROLE_HOLDER,
+                                  .state = PL_COPY_ACTIVE,
+                                  .version = generation[i],
+                                  .share = {.described = true,
                                             .voted = generation[i] < 3,
-                                            .member = i + 1,
+                                            .has_membership = true,
+                                            .member = (uint8_t)(i + 1),
                                             .generation = generation[i],
-                                            .membership = {generation[i]}};
+                                            .membership = {generation[i]}}};
     }
     return e;
 }

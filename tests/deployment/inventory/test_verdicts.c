@@ -1,5 +1,6 @@
 /* From the vaults' holdings to an item's verdict, margin and backup, and to what a removal loses.
  */
+#include "client/inventory/holds.h"
 #include "client/inventory/owners.h"
 #include "vault/map.h"
 #include "threshold/membership.h"
@@ -64,6 +65,12 @@ TEST(each_kind_needs_its_number_of_copies)
     ROW(report_begin(PL_KEY_P256, 2, 4), empty(D), IS(DEGRADED, 0));
 }
 
+static void vacate(void)
+{
+    entry->total++;
+    entry->plan.vacancies = 1;
+}
+
 TEST(only_a_current_copy_that_serves_is_ready)
 {
     ROW(replicas(), held[2].held = true, IS(DEGRADED, 1));
@@ -83,7 +90,7 @@ TEST(only_a_current_copy_that_serves_is_ready)
     ROW(replicas(), report->witness_margin = -1, IS(UNAVAILABLE, -1));
     ROW(replicas(), entry->damaged = true, IS(UNKNOWN, 2));
     ROW(replicas(), empty(C), entry->fresh = true, IS(OK, 2));
-    ROW(replicas(), empty(C), entry->fresh = entry->copy[2].at_successor = true, IS(DEGRADED, 1));
+    ROW(replicas(), empty(C), entry->fresh = entry->copy[2].is->successor = true, IS(DEGRADED, 1));
     ROW(replicas(), item[0].version = 3, entry->changing = true, IS(OK, 2));
     ROW(replicas(), item[0].version = 4, entry->changing = true, IS(DEGRADED, 0));
     ROW(members(), item[3].member = 0, IS(DEGRADED, 1) && entry->key.repairable);
@@ -92,7 +99,8 @@ TEST(only_a_current_copy_that_serves_is_ready)
     ROW(members(), item[3].version = 1, IS(DEGRADED, 1));
     ROW(members(), item[3].version = 9, IS(OK, 2));
     ROW(members(), held[3].item = NULL, IS(UNKNOWN, 1));
-    ROW(members(), entry->total = 5, IS(DEGRADED, 2) && entry->key.repairable);
+    ROW(members(), vacate(), IS(DEGRADED, 2) && !entry->key.repairable);
+    ROW(report_begin(PL_KEY_ED25519, 2, 3), vacate(), IS(DEGRADED, 1) && entry->key.repairable);
     ROW(members(), AT(B | C | D, item[i].membership[0] = (uint8_t)i), IS(LOST, -1));
 }
 
@@ -110,7 +118,7 @@ static struct pl_spans only_c(void)
 static void restored(void)
 {
     replicas();
-    entry->copy[2].at_successor = entry->copy[2].at_restored = true;
+    entry->copy[2].is->successor = entry->copy[2].at_restored = true;
 }
 
 TEST(a_missed_change_and_a_near_expiry_are_reported)
@@ -143,6 +151,7 @@ TEST(a_missed_change_and_a_near_expiry_are_reported)
 static bool lacks_restriction(void)
 {
     held[2].held = true;
+    report->holds.roster = &client.roster;
     return pl_entry_missed_restriction(assessed());
 }
 
@@ -163,11 +172,11 @@ TEST(a_repair_learns_which_restrictions_are_unfinished)
     ROW(replicas(), delete_at(A | B), silence(C),
         !assessed()->ended && pl_inventory_is_deleted(&entry->key));
     ROW(replicas(), delete_at(A), silence(B | C), !pl_inventory_is_deleted(&assessed()->key));
-    ROW(replicas(), entry->wanted_state = "deleted", !assessed()->ended);
-    ROW(replicas(), entry->wanted_state = "frozen", empty(A | B | C), IS(LOST, -1));
+    ROW(replicas(), entry->plan.state = PL_HSM_DELETE, !assessed()->ended);
+    ROW(replicas(), entry->plan.state = PL_HSM_FREEZE, empty(A | B | C), IS(LOST, -1));
     ROW(replicas(), entry->key.outside = true, empty(A | B | C), assessed()->ended);
     ROW(replicas(), entry->key.outside = true, empty(A | B | C),
-        AT(A | B | C, entry->copy[i].at_successor = true), IS(LOST, -1));
+        AT(A | B | C, entry->copy[i].is->successor = true), IS(LOST, -1));
     ROW(replicas(), entry->key.outside = true, silence(A | B | C), client.list.m.vaults.n = 0,
         IS(LOST, -1));
 }
@@ -298,7 +307,8 @@ static void lost_share(void)
 {
     with_cards(PL_API_CARDS_OUTDATED);
     empty(D);
-    entry->copy[3].at_successor = true;
+    entry->copy[3].is->successor = true;
+    entry->copy[3].is->vault_id[0] = LISTED + 1;
 }
 
 static bool rebuilds(void) { return pl_entry_rebuilds_any(assessed()); }
@@ -307,7 +317,7 @@ TEST(a_share_is_rebuilt_only_for_a_successor_and_a_secret_in_use)
 {
     static const uint8_t had_share_0[PL_LINE_BYTES];
     ROW(lost_share(), rebuilds());
-    ROW(lost_share(), entry->copy[3].at_successor = false, !rebuilds());
+    ROW(with_cards(PL_API_CARDS_OUTDATED), empty(D), !rebuilds());
     ROW(lost_share(), entry->takes_cards = false, !rebuilds());
     ROW(lost_share(), entry->superseded = true, !rebuilds());
     ROW(lost_share(), delete_at(C), !rebuilds());
@@ -427,7 +437,7 @@ TEST(a_repair_passes_over_a_healthy_key_for_at_most_a_day)
     ROW(replicas(), entry->changing = true, !fingerprint().exists);
     ROW(replicas(), entry->fresh = true, !fingerprint().exists);
     ROW(replicas(), entry->unfinished = true, !fingerprint().exists);
-    ROW(replicas(), entry->key.repairable = true, !fingerprint().exists);
+    ROW(replicas(), item[2].version = 1, !fingerprint().exists);
     ROW(replicas(), entry->key.unpinned = true, !fingerprint().exists);
     ROW(replicas(), entry->partly_pinned = true, !fingerprint().exists);
     ROW(shares(), !fingerprint().exists);

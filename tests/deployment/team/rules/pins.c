@@ -64,7 +64,8 @@ static struct pl_health_entry key_of(const struct row *row)
         copy[v].vault = world_alloc(sizeof(*copy->vault));
         memcpy(copy[v].vault->place.vault_id, id_of_vault(v), PL_ID_BYTES);
         copy[v].pin_unknown = row->silent >> v & 1;
-        copy[v].presence = copy[v].pin_unknown ? PL_SILENT : PL_HELD;
+        copy[v].is = world_alloc(sizeof(*copy->is));
+        copy[v].is->state = copy[v].pin_unknown ? PL_COPY_UNKNOWN : PL_COPY_ACTIVE;
     }
     return (struct pl_health_entry){.key = {.name = "key", .holders = HOLDERS},
                                     .copy = copy,
