@@ -1,5 +1,7 @@
 #include "platform/failure.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 static _Thread_local struct pl_failure last;
@@ -45,6 +47,30 @@ pl_err pl_failure_restore(const struct pl_failure *kept)
 }
 
 void pl_failure_qualify(enum pl_caveat caveat) { last.diagnosis.caveat = caveat; }
+
+void pl_warning_add(struct pl_warning *w, enum pl_caveat caveat, const char *format, ...)
+{
+    char clause[PL_DETAIL_SIZE];
+    const size_t n = strlen(w->text);
+    va_list ap;
+    va_start(ap, format);
+    (void)vsnprintf(clause, sizeof(clause), format, ap);
+    va_end(ap);
+    (void)snprintf(w->text + n, sizeof(w->text) - n, "%s%s", n && *clause ? "; " : "", clause);
+    if (w->caveat == PL_CAVEAT_NONE)
+        w->caveat = caveat;
+}
+
+pl_err pl_warning_publish(const struct pl_warning *w, pl_err e)
+{
+    if (e != PL_OK)
+        return e;
+    pl_failure_clear();
+    if (*w->text)
+        (void)pl_failure_set(PL_FAIL(KEYS_SOME), w->text,
+                             (struct pl_diagnosis){.caveat = w->caveat});
+    return PL_OK;
+}
 
 bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32])
 {

@@ -55,6 +55,22 @@ pl_err pl_failure_restore(const struct pl_failure *kept);
 /* Adds a caveat to the thread's failure. */
 void pl_failure_qualify(enum pl_caveat caveat);
 
+/* What a call has left undone although it has succeeded. Internal functions return it through an
+ * argument, because any later step may overwrite the thread's failure. Zero means no warning. */
+struct pl_warning {
+    char text[PL_DETAIL_SIZE];
+    enum pl_caveat caveat;
+};
+
+/* Appends a clause to the text, after a semicolon if there is one already, and cuts the text to
+ * fit. The warning keeps the first caveat that it is given. */
+void pl_warning_add(struct pl_warning *w, enum pl_caveat caveat, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Ends a public function whose outcome is `e`, and returns `e`. After a success, the thread has the
+ * warning's text and caveat, and nothing of a failure that was handled. A failure stays as it is.
+ */
+pl_err pl_warning_publish(const struct pl_warning *w, pl_err e);
+
 /* Whether the diagnosis blames the vault with this id. */
 bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32]);
 

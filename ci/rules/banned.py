@@ -54,12 +54,21 @@ def memset_wipes(source):
             yield m.start()
 
 
+# In these folders a function returns its warning as a struct pl_warning. A statement that explains an error
+# without returning it would leave that warning in the thread, where the next step can overwrite it.
+RETURN_WARNINGS = ('client/admin/', 'client/custody/', 'client/holds/', 'client/shares/')
+IGNORED_FAILURE = re.compile(r'(?:[;{})]|\belse|\bdo)[\s!]*(pl_hsm_explain|pl_failure_set|pl_failure_qualify)\s*\(')
+
+
 def violations(file, exceptions):
     source = code(file)
     words = set(re.findall(r'\w+', source))
     rules = RULES * bool(words & WORDS) + CORE_RULES * file.startswith('core/')
     hits = [(m.start(), m[1], why) for pattern, why in rules for m in pattern.finditer(source)]
     hits += [(at, 'memset', 'the compiler may delete it: only pl_wipe wipes') for at in memset_wipes(source)]
+    if file.startswith(RETURN_WARNINGS):
+        hits += [(m.start(1), m[1], 'its result is ignored: return the error, or use pl_warning_add')
+                 for m in IGNORED_FAILURE.finditer(source)]
     for at, word, why in sorted(hits):
         if not (word in TESTS_MAY and file.startswith('tests/')) and not exceptions.allow(file, word):
             yield f'{file}:{source.count(chr(10), 0, at) + 1}: {word}: {why}'

@@ -104,7 +104,7 @@ static pl_err update_view(struct pl_admin *a, size_t i)
     return pl_admin_digest(v->seen, a->app->crypto, s->was);
 }
 
-static void explain_first_vault(const struct pl_admin *a, pl_err e)
+static pl_err explain_first_vault(const struct pl_admin *a, pl_err e)
 {
     char line[PL_REPORT_LINE];
     const enum pl_code code = pl_err_code(e);
@@ -112,9 +112,9 @@ static void explain_first_vault(const struct pl_admin *a, pl_err e)
          i++)
         if (a->report.vault[i].why) {
             pl_report_line(line, &a->report.vault[i]);
-            pl_hsm_explain(e, "%s", line);
-            return;
+            return pl_hsm_explain(e, "%s", line);
         }
+    return e;
 }
 
 pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
@@ -129,7 +129,7 @@ pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
         a->view[i].approvable =
             a->app->approvable && pl_err_code(a->report.vault[i].why) == PL_E_DENIED;
     a->app->owner_connects = false;
-    explain_first_vault(a, e);
+    e = explain_first_vault(a, e);
     if (a->hsm)
         return pl_hsm_unlock(a->hsm, e);
     if (a->borrowed)
@@ -415,6 +415,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct change c = {.admin = admin, .change = change};
+    struct pl_warning warning;
     const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();
     PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
@@ -424,8 +425,8 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
-    PL_TRY(pl_admin_check_approvals(admin, borrowed ? borrowed : admin->hsm, c.options.approval,
-                                    c.options.approvals));
+    struct pl_hsm *hsm = borrowed ? borrowed : admin->hsm;
+    PL_TRY(pl_admin_check_approvals(admin, hsm, c.options.approval, c.options.approvals));
     c.approved = *key;
     c.approved.approval = c.options.approval;
     c.approved.approvals = c.options.approvals;
@@ -437,7 +438,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                                          .reload = reload_descriptor,
                                          .arg = &c,
                                          .report = &admin->report};
-    return pl_custody_change_state(borrowed ? borrowed : admin->hsm, &order);
+    return pl_warning_publish(&warning, pl_custody_change_state(&warning, hsm, &order));
 }
 
 pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *options,

@@ -406,7 +406,7 @@ const struct pl_admin_plan *pl_admin_planned(const struct pl_admin *admin)
 }
 
 /* Leaves the handle. A hold may stand in for a vault that has missed the change. */
-static pl_err reach_other_copies(struct pl_admin *a, pl_err applied)
+static pl_err reach_other_copies(struct pl_warning *out, struct pl_admin *a, pl_err applied)
 {
     uint8_t digest[32];
     const bool has_result = !a->widens && has_begun(&a->update) && result_of(digest, a);
@@ -419,7 +419,7 @@ static pl_err reach_other_copies(struct pl_admin *a, pl_err applied)
     if ((a->update.op != PL_OP_UPDATE_POLICY && a->update.op != PL_OP_RETIRE) ||
         (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME))
         return e;
-    e = pl_custody_policy_changed(a->hsm, a->app, &order, e);
+    e = pl_custody_policy_changed(out, a->hsm, a->app, &order, e);
     if (e != PL_OK && !a->hsm)
         pl_app_say(a->app, pl_hsm_detail(), "");
     return e;
@@ -428,6 +428,7 @@ static pl_err reach_other_copies(struct pl_admin *a, pl_err applied)
 pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *options)
 {
     struct pl_admin_options o;
+    struct pl_warning warning = {0};
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
@@ -437,19 +438,14 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     PL_TRY(pl_admin_enter(admin));
     pl_err e = apply_leased(admin, &o);
     admin->apply = NULL;
-    PL_TRY(reach_other_copies(admin, e));
+    PL_TRY(reach_other_copies(&warning, admin, e));
     if (admin->remains) {
         pl_app_say(admin->app, "", admin->summary);
         return pl_hsm_explain(PL_FAIL(ACCESS_REMAINS), "%s", admin->summary);
     }
-    struct pl_failure caveat;
-    pl_failure_keep(&caveat, pl_failure_last()->error);
     noted = noted || pl_admin_note_template(admin) == PL_OK;
-    pl_hsm_enter();
-    if (caveat.error)
-        (void)pl_failure_restore(&caveat);
     if (noted || !pl_admin_removes_build(admin))
-        return PL_OK;
+        return pl_warning_publish(&warning, PL_OK);
     e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
                        "the build has lost this key, but its retirement may not be recorded, "
                        "so it may still write the application's records; follow `pleiad "

@@ -57,19 +57,19 @@ static pl_err retire_again(struct pl_hsm *hsm, const struct pl_review_order *ord
                            struct pl_hold_set *set, const struct pl_hold *lapsed,
                            const struct pl_build_id *build)
 {
-    char away[9], text[256];
+    struct pl_warning unused; /* the exchange below shows which vaults lack the hold */
+    char text[PL_DETAIL_SIZE];
     if (!pl_hold_signer(lapsed, set->roster)) {
-        const pl_err e =
-            pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                           "a restored key admits the build %s of %s, which a former administrator "
-                           "has retired; if that is right, freeze that application's keys until "
-                           "you have retired it again, and in either case use --force",
-                           build->name, build->application);
-        order->report(order->arg, "(builds)", pl_hsm_detail(), e);
+        (void)snprintf(text, sizeof(text),
+                       "a restored key admits the build %s of %s, which a former administrator "
+                       "has retired; if that is right, freeze that application's keys until "
+                       "you have retired it again, and in either case use --force",
+                       build->name, build->application);
+        order->report(order->arg, "(builds)", text, PL_FAIL(KEYS_SOME));
         return PL_OK;
     }
-    PL_TRY(
-        pl_hold_issue(away, hsm, pl_hold_retiring(build->application, build->name, build->sha256)));
+    PL_TRY(pl_hold_issue(&unused, hsm,
+                         pl_hold_retiring(build->application, build->name, build->sha256)));
     (void)snprintf(text, sizeof(text),
                    "%s of %s is retired again, because a restored key admits it and its retirement "
                    "had ended",

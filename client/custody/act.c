@@ -351,7 +351,7 @@ static pl_err reshare(struct pl_custody *c, struct pl_action a)
 /* If the vaults can never do it, the plan goes on to a reshare, and explains only that. */
 static pl_err rebuild(struct pl_custody *c, struct pl_action a)
 {
-    const pl_err e = pl_share_rebuild(c->run->hsm, &c->stored.d, a.at->handle);
+    const pl_err e = pl_share_rebuild(&c->rebuild_warning, c->run->hsm, &c->stored.d, a.at->handle);
     a.at->failed |= 1U << a.kind;
     if (e != PL_OK) {
         c->failure[a.kind].error = e;

@@ -158,6 +158,7 @@ struct pl_custody {
     struct pl_wr kept;     /* the paths that this command has written, with NULs */
     struct pl_wr profiles; /* the policy after PL_DO_UPDATE_PROFILES */
     char absent[PL_HSM_MEMBERS_MAX * sizeof(", 01234567")]; /* of a reshare that was forced */
+    struct pl_warning rebuild_warning;      /* of the last PL_DO_REBUILD, for order.acted */
     struct pl_failure failure[PL_DO_KINDS]; /* the most telling one of each action */
 };
 
@@ -282,9 +283,9 @@ PL_CHECKED pl_err pl_custody_freeze_further(struct pl_custody *c);
 PL_CHECKED pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change);
 /* A silent vault that a repair must ask for a further copy, or NULL. */
 const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c);
-/* After a search: names a silent vault in the thread's detail. KEYS_SOME if a holder has sent it a
- * replica, or if the key was destroyed. */
-PL_CHECKED pl_err pl_custody_require_searched(const struct pl_custody *c,
+/* After a search: adds a warning of a silent vault to *out. KEYS_SOME instead if a holder has sent
+ * that vault a replica, or if the key was destroyed. */
+PL_CHECKED pl_err pl_custody_require_searched(struct pl_warning *out, const struct pl_custody *c,
                                               enum pl_action_kind change);
 struct pl_policy_order {
     const struct pl_recover_order *key;
@@ -294,10 +295,11 @@ struct pl_policy_order {
     struct pl_report *report; /* of the change */
 };
 /* Opens the key and searches, after a change of its policy whose outcome was `applied`. It returns
- * the outcome of both. `hsm` may be NULL. A change that only widens succeeds although a vault that
- * should have no copy is silent. */
-PL_CHECKED pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
-                                            const struct pl_policy_order *order, pl_err applied);
+ * the outcome of both, and adds its warnings to *out. `hsm` may be NULL. A change that only widens
+ * succeeds although a vault that should have no copy is silent. */
+PL_CHECKED pl_err pl_custody_policy_changed(struct pl_warning *out, struct pl_hsm *hsm,
+                                            struct pl_app *app, const struct pl_policy_order *order,
+                                            pl_err applied);
 
 /* ---- transfer.c ------------------------------------------------------------------------------ */
 
@@ -396,7 +398,8 @@ struct pl_state_order {
     void *arg;
     struct pl_report *report;
 };
-PL_CHECKED pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *order);
+PL_CHECKED pl_err pl_custody_change_state(struct pl_warning *out, struct pl_hsm *hsm,
+                                          const struct pl_state_order *order);
 /* Records an unfreeze that every holder shows, since whoever made it may have been unable to. It
  * sends no change, and does nothing for a caller who cannot record either. */
 PL_CHECKED pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_order *key,

@@ -6,7 +6,6 @@
 #include "pleiad/changes.h"
 #include "private/inventory.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static bool has_generations(const struct pl_custody *c)
@@ -219,23 +218,21 @@ struct reach {
     struct pl_health_entry own;
     bool named; /* it has a record of its own */
     bool knows_first;
-    size_t generations; /* the others that the last pass has found */
-    pl_err outcome;     /* the first failure, with its detail */
-    char detail[PL_DETAIL_SIZE];
+    size_t generations;      /* the others that the last pass has found */
+    struct pl_failure first; /* its error is PL_OK while nothing has failed */
 };
 
 static bool removes(const struct reach *r) { return pl_is_removal((enum pl_hsm_change)r->change); }
 
 static void note(struct reach *r, pl_err e)
 {
-    if (e == PL_OK || r->outcome != PL_OK)
+    if (e == PL_OK || r->first.error != PL_OK)
         return;
-    r->outcome = PL_FAIL(KEYS_SOME);
-    (void)snprintf(r->detail, sizeof(r->detail), "%s%s",
-                   pl_err_code(e) == PL_E_KEYS_SOME
-                       ? ""
-                       : "shares from before or after a reshare may not have been reached: ",
-                   *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e));
+    const char *lead = pl_err_code(e) == PL_E_KEYS_SOME
+                           ? ""
+                           : "shares from before or after a reshare may not have been reached: ";
+    const char *cause = *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e);
+    pl_failure_keep(&r->first, pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s%s", lead, cause));
 }
 
 /* A copy of a named secret's descriptor leads to neither its later nor its former shares. */
@@ -335,11 +332,12 @@ bool pl_generation_is_absent(const struct pl_custody *c, const char *path)
     return true;
 }
 
-pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl_err so_far)
+pl_err pl_generations_reach(struct pl_warning *out, struct pl_custody *c,
+                            enum pl_action_kind change, pl_err so_far)
 {
-    struct reach r = {.c = c, .change = change, .outcome = so_far};
-    (void)snprintf(r.detail, sizeof(r.detail), "%s", pl_hsm_detail());
-    enum pl_caveat caveat = pl_failure_last()->diagnosis.caveat;
+    struct reach r = {.c = c, .change = change};
+    pl_failure_keep(&r.first, so_far);
+    pl_failure_clear(); /* or note() could take a handled failure for the cause of a later one */
     const bool outside = is_outside(c);
     r.named = !outside && has_generations(c);
     if (r.named)
@@ -351,15 +349,13 @@ pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl
         do {
             known = r.generations;
             note(&r, reach_all(&r));
-        } while (r.generations != known && r.outcome == PL_OK);
-    } else if (outside && !*r.detail) {
-        (void)snprintf(r.detail, sizeof(r.detail),
+        } while (r.generations != known && r.first.error == PL_OK);
+    } else if (outside) {
+        pl_warning_add(out, PL_CAVEAT_UNSEARCHED,
                        "the team's records could not be asked for a further copy; if the key was "
                        "ever reshared, have an administrator repeat the command");
-        caveat = PL_CAVEAT_UNSEARCHED;
     }
-    pl_failure_set(PL_FAIL(KEYS_SOME), r.detail, (struct pl_diagnosis){.caveat = caveat});
-    return r.outcome;
+    return pl_failure_restore(&r.first);
 }
 
 pl_err pl_generations_require_current(struct pl_custody *c)
@@ -408,15 +404,18 @@ static bool is_all_deleted(struct pl_custody *c)
     return all;
 }
 
-const char *pl_generation_update_tracking(struct pl_custody *c, enum pl_hsm_change change)
+void pl_generation_update_tracking(struct pl_warning *out, struct pl_custody *c,
+                                   enum pl_hsm_change change)
 {
     const struct pl_span descriptor = pl_wr_span(&c->stored.d.copy);
     if (c->record || !may_list(c->run))
-        return NULL;
+        return;
     if (change == PL_HSM_RESTORE && pl_tracking_is_absent(c->run->hsm, descriptor))
-        return "it is not tracked, so no backup checks it; give it to `pleiad key track`";
+        pl_warning_add(out, PL_CAVEAT_NONE,
+                       "it is not tracked, so no backup checks it; give it to `pleiad key track`");
     if (change == PL_HSM_DELETE && is_all_deleted(c) &&
         pl_tracking_end(c->run->hsm, descriptor) != PL_OK)
-        return "it may still be tracked, until an administrator runs `pleiad repair --all`";
-    return NULL;
+        pl_warning_add(
+            out, PL_CAVEAT_NONE,
+            "it may still be tracked, until an administrator runs `pleiad repair --all`");
 }

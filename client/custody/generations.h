@@ -13,9 +13,9 @@
 
 /* After the holders have made a change that takes access away, with the outcome `so_far`: gives it
  * to the other generations, or freezes them. KEYS_SOME names one that it has not reached. Otherwise
- * it returns `so_far`, with the thread's detail. */
-PL_CHECKED pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change,
-                                       pl_err so_far);
+ * it returns `so_far` with its detail. It adds a warning to *out if it cannot read the records. */
+PL_CHECKED pl_err pl_generations_reach(struct pl_warning *out, struct pl_custody *c,
+                                       enum pl_action_kind change, pl_err so_far);
 /* STATE if the shares are known to be replaced, since they may have missed changes of policy. */
 PL_CHECKED pl_err pl_generations_require_current(struct pl_custody *c);
 /* STATE if the shares may be lost, and their deletion would take earlier ones along. */
@@ -25,8 +25,9 @@ bool pl_generation_is_absent(const struct pl_custody *c, const char *path);
 /* Freezes the shares of one tracked item. KEYS_SOME names a vault that did not. */
 PL_CHECKED pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e);
 /* After a change that has succeeded. Once its vaults are lost, nothing shows that a tracked item
- * was deleted, so this stops tracking it if they all confirm that now. Returns advice, or NULL. */
-const char *pl_generation_update_tracking(struct pl_custody *c, enum pl_hsm_change change);
+ * was deleted, so this stops tracking it if they all confirm that now. Advice goes to *out. */
+void pl_generation_update_tracking(struct pl_warning *out, struct pl_custody *c,
+                                   enum pl_hsm_change change);
 
 /* unrecorded.c. KEYS_SOME if active shares without a record may be another generation of the key.
  * `knows_first`: those of generation 0 cannot be. */

@@ -1,7 +1,6 @@
 /* The commands that move a key or a share from one vault to another, and remove the old copy. */
 #include "client/custody/threshold.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* What the keys of one call have in common. */
@@ -135,7 +134,6 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
 
 static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
 {
-    char detail[PL_DETAIL_SIZE];
     const struct pl_failure *f = &c->failure[PL_DO_TRANSFER];
     if (e == PL_OK && f->error)
         e = pl_failure_restore(f);
@@ -147,12 +145,11 @@ static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
             "the key has changed at the source since the target received it, so "
             "it stays there; remove the target's copy with --destroy-source, with "
             "--from and --to exchanged");
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    return !c->marked ? e
-                      : pl_hsm_explain(e,
-                                       "%s%sthe source may have frozen the key: repeat the "
-                                       "command, or --abort",
-                                       detail, *detail ? "; " : "");
+    if (!c->marked)
+        return e;
+    return pl_hsm_explain(e,
+                          "%s%sthe source may have frozen the key: repeat the command, or --abort",
+                          pl_hsm_detail(), *pl_hsm_detail() ? "; " : "");
 }
 
 /* The descriptor may have been stored just before an interruption. */

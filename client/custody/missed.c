@@ -67,21 +67,20 @@ static bool is_teams_alone(const struct pl_custody *c)
     return is_alone;
 }
 
+/* Whether a hold would bind this key. The thread's failure stays, since the caller may return it.
+ */
 static bool can_hold(const struct pl_custody *c)
 {
     struct pl_missed *m = c->run->missed;
-    struct pl_failure kept;
     bool may;
     if (pl_descriptor_is_unlinkable(&c->stored.d)) /* a hold lists all handles for every vault */
         return false;
     if (m && m->team == MISSED_UNASKED) {
-        pl_failure_keep(&kept, pl_failure_last()->error);
+        const struct pl_failure before = *pl_failure_last();
         m->team = pl_hsm_may_hold(&may, c->run->hsm) == PL_OK && may && is_teams_alone(c)
                       ? MISSED_HOLDABLE
                       : MISSED_UNHOLDABLE;
-        pl_failure_clear();
-        if (kept.error)
-            (void)pl_failure_restore(&kept);
+        (void)pl_failure_restore(&before);
     }
     return m && m->team == MISSED_HOLDABLE;
 }
@@ -201,14 +200,14 @@ static pl_err issue(struct group *g, struct pl_hsm *hsm)
 {
     const size_t most = (size_t)PL_HOLD_KEYS * PL_HOLD_TAG;
     struct pl_api_hold m = g->result;
-    char away[9];
+    struct pl_warning unused; /* pl_missed_conclude() names the vault that missed the change */
     pl_ascending_make(&g->tags, PL_HOLD_TAG);
     m.has_keys = true;
     m.has_policy = m.subject == PL_API_HOLD_POLICY;
     m.has_min_version = m.subject == PL_API_HOLD_MIN_VERSION;
     for (size_t at = 0; at < g->tags.n; at += most) {
         m.keys = pl_span(g->tags.p + at, g->tags.n - at < most ? g->tags.n - at : most);
-        PL_TRY(pl_hold_issue(away, hsm, m));
+        PL_TRY(pl_hold_issue(&unused, hsm, m));
     }
     return PL_OK;
 }
@@ -224,42 +223,22 @@ static pl_err issue_all(struct group **groups, struct pl_hsm *hsm, pl_err e)
     return e;
 }
 
-/* Says that the vault has not confirmed the change, after any other warning of that change. */
-static void warn_of_vault(const struct pl_failure *other, const char *vault)
-{
-    pl_hold_explain_away(vault);
-    if (!*other->detail)
-        return;
-    struct pl_failure both = *pl_failure_last();
-    struct pl_wr text = pl_wr_fixed(both.detail, sizeof(both.detail) - 1);
-    pl_wr_str(&text, other->detail);
-    pl_wr_str(&text, "; ");
-    pl_wr_str(&text, pl_hsm_detail());
-    both.detail[text.n] = '\0';
-    if (other->diagnosis.caveat != PL_CAVEAT_NONE)
-        both.diagnosis = other->diagnosis;
-    (void)pl_failure_restore(&both);
-}
-
-pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
+pl_err pl_missed_conclude(struct pl_warning *out, struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
 {
     struct group *own = NULL, **groups = batch.hsm == hsm ? &batch.groups : &own;
     struct pl_failure kept;
     if (!*m->vault)
         return e;
-    pl_failure_keep(&kept, e != PL_OK ? e : pl_failure_last()->error);
+    pl_failure_keep(&kept, e);
     pl_err held = add_to(groups, &m->result, &m->tags);
     if (held == PL_OK)
         held =
             add_to(groups, &(struct pl_api_hold){.subject = PL_API_HOLD_FROZEN}, &m->frozen_tags);
     held = issue_all(&own, hsm, held);
-    if (e == PL_OK && held != PL_OK)
-        return held;
-    if (e != PL_OK)
-        (void)pl_failure_restore(&kept);
-    else
-        warn_of_vault(&kept, m->vault);
-    return e;
+    PL_TRY(pl_failure_restore(&kept));
+    PL_TRY(held);
+    pl_hold_warn_of_vault(out, m->vault);
+    return PL_OK;
 }
 
 bool pl_custody_hold_frozen(const struct pl_custody *c)

@@ -32,8 +32,10 @@ bool pl_missed_is_reported(const struct pl_missed *m, const struct pl_copy *copy
  * vaults have acknowledged one. */
 bool pl_custody_hold_frozen(const struct pl_custody *c);
 /* Signs the holds for what was noted, or leaves that to pl_restrictions_end(). It returns `e`, the
- * outcome of the restriction, with its detail, unless that is success and the holds fail. */
-PL_CHECKED pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e);
+ * outcome of the restriction, with its detail, unless that is success and the holds fail. After a
+ * success it adds a warning of the vault that was missed to *out. */
+PL_CHECKED pl_err pl_missed_conclude(struct pl_warning *out, struct pl_missed *m,
+                                     struct pl_hsm *hsm, pl_err e);
 
 /* For pl_restrictions_begin() and pl_restrictions_end(): keys with one result share their holds. */
 void pl_missed_collect(const struct pl_hsm *hsm);

@@ -68,20 +68,19 @@ static bool most_have_version(const struct pl_custody *c)
            !c->wanted.m.min_version && current > behind;
 }
 
-/* The failure of a request, or else why a replica was not asked. */
-static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_custody *c,
-                          const struct pl_copy *copy)
+/* Explains and returns the failure of a request, or else why a replica was not asked. */
+static pl_err first_cause(const struct pl_custody *c, const struct pl_copy *copy)
 {
     const struct pl_failure *f =
         &c->failure[c->failure[c->order.approved].error ? c->order.approved : PL_DO_ROTATE];
     const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
-    if (f->error || seen->error != PL_OK) {
-        snprintf(detail, PL_DETAIL_SIZE, "%s", f->error ? f->detail : seen->detail);
-        return f->error ? pl_failure_restore(f) : seen->error;
-    }
-    snprintf(detail, PL_DETAIL_SIZE, "it is %s in vault %s", seen->key.state,
-             pl_short_id(&pl_location_of(c, copy)->replica.place).text);
-    return copy->pending ? PL_FAIL(KEYS_PENDING) : PL_FAIL(STATE);
+    if (f->error)
+        return pl_failure_restore(f);
+    if (seen->error != PL_OK)
+        return pl_hsm_explain(seen->error, "%s", seen->detail);
+    return pl_hsm_explain(copy->pending ? PL_FAIL(KEYS_PENDING) : PL_FAIL(STATE),
+                          "it is %s in vault %s", seen->key.state,
+                          pl_short_id(&pl_location_of(c, copy)->replica.place).text);
 }
 
 struct lag {
@@ -92,7 +91,7 @@ struct lag {
 
 static pl_err judge_lag(struct lag *out, const struct pl_custody *c)
 {
-    char behind[PL_VAULTS_MAX * sizeof(", 01234567")] = "", detail[PL_DETAIL_SIZE];
+    char behind[PL_VAULTS_MAX * sizeof(", 01234567")] = "";
     const struct pl_copy *first = NULL;
     size_t n = 0;
     *out = (struct lag){.all = true};
@@ -106,12 +105,13 @@ static pl_err judge_lag(struct lag *out, const struct pl_custody *c)
     }
     if (!first && !out->all)
         return PL_OK;
-    const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
+    const pl_err e = first_cause(c, first ? first : c->plan.copy);
     out->away = !pl_has_declined(pl_standing_of(e)) || (first && pl_custody_is_away(c, first));
     if (out->all)
-        return pl_hsm_explain(e, "%s", detail);
+        return e;
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",
-                          (unsigned)pl_plan_newest(&c->plan), behind, detail, pl_error_name(e));
+                          (unsigned)pl_plan_newest(&c->plan), behind, pl_hsm_detail(),
+                          pl_error_name(e));
 }
 
 static pl_err require_same_material(const struct pl_custody *c)
@@ -232,14 +232,13 @@ static bool shows_version(const struct pl_custody *c)
 static pl_err allow_unseen(const struct pl_custody *c)
 {
     const struct pl_copy *silent = NULL;
-    char detail[PL_DETAIL_SIZE];
     bool answered = false;
     PL_EACH_COPY(copy, &c->plan) {
         answered |= pl_copy_stays(copy) && copy->state != PL_COPY_UNKNOWN;
         silent = pl_copy_stays(copy) && !silent ? copy : silent;
     }
     if (!answered && silent)
-        return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
+        return first_cause(c, silent);
     return silent && silent->state == PL_COPY_UNKNOWN ? require_principal(c) : PL_OK;
 }
 
@@ -354,7 +353,6 @@ static pl_err add_to_members(struct pl_custody *c, struct call *call)
     if (!rotated->resumed || rotated->version > c->plan.version)
         c->plan.version = rotated->version; /* a repair then notices if a restore has lost it */
     (void)!pl_custody_record(c);
-    pl_hsm_enter();
     return PL_OK;
 }
 
@@ -500,9 +498,9 @@ static pl_err add_version(struct pl_rotated *out, struct pl_hsm_key *key,
 /* ---- Retiring versions ----------------------------------------------------------------------- */
 
 struct retirement {
-    uint32_t newest;          /* of the key's versions */
-    bool is_sent;             /* so no further attempt may follow */
-    struct pl_failure caveat; /* what a success has left undone; it has no error if nothing */
+    uint32_t newest; /* of the key's versions */
+    bool is_sent;    /* so no further attempt may follow */
+    struct pl_warning warning;
 };
 
 static bool excuses_lagging(const struct pl_custody *c)
@@ -531,7 +529,7 @@ static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t
     PL_TRY(confirm(c));
     PL_TRY(pl_custody_search(c, PL_DO_SET_MIN_VERSION));
     out->newest = c->plan.version;
-    return pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION);
+    return pl_custody_require_searched(&out->warning, c, PL_DO_SET_MIN_VERSION);
 }
 
 static pl_err try_retiring(struct retirement *out, struct pl_hsm_key *key,
@@ -562,9 +560,7 @@ static pl_err try_retiring(struct retirement *out, struct pl_hsm_key *key,
         e = send_unseen(&out->newest, &c, min_version);
         pl_hsm_key_saw_version(key, out->newest);
     }
-    PL_TRY(pl_missed_conclude(&missed, key->hsm, e));
-    out->caveat = *pl_failure_last();
-    return PL_OK;
+    return pl_missed_conclude(&out->warning, &missed, key->hsm, e);
 }
 
 static pl_err retire_versions(struct retirement *out, struct pl_hsm_key *key,
@@ -588,10 +584,9 @@ static pl_err retire_versions(struct retirement *out, struct pl_hsm_key *key,
 /* Unlike the other changes, a rotation has a second effect if its caller repeats it. */
 static pl_err explain_doubt(pl_err e)
 {
-    char where[PL_DETAIL_SIZE];
+    const char *where = pl_hsm_detail();
     if (pl_err_outlook(e) != PL_OUTLOOK_UNKNOWN || !pl_err_is_about(e, PL_TOPIC_NETWORK))
         return e;
-    (void)snprintf(where, sizeof(where), "%s", pl_hsm_detail());
     return pl_hsm_explain(e,
                           "the rotation was not confirmed, but may have taken effect; see `pleiad "
                           "key status` before you try again%s%s%s",
@@ -605,8 +600,8 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     struct pl_rotated added = {0};
     if (options->min_version) {
         PL_TRY(explain_doubt(retire_versions(&retired, key, options)));
-        (void)pl_failure_restore(&retired.caveat);
-        return pl_result_deliver(out, pl_result_new(PL_LIT(""), retired.newest));
+        return pl_warning_publish(
+            &retired.warning, pl_result_deliver(out, pl_result_new(PL_LIT(""), retired.newest)));
     }
     PL_TRY(explain_doubt(add_version(&added, key, options)));
     struct pl_hsm_result *result =
@@ -615,7 +610,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
         result->fresh = added.fresh;
         memcpy(result->lagging, added.lagging.text, sizeof(result->lagging));
     }
-    return pl_result_deliver(out, result);
+    return pl_warning_publish(&(struct pl_warning){0}, pl_result_deliver(out, result));
 }
 
 const char *pl_rotation_lagging(const struct pl_hsm_result *r)

@@ -11,6 +11,7 @@
 #include "client/store/kv_names.h"
 #include "pleiad/team.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* A former descriptor exists to reach its own copies, and no others. */
@@ -204,24 +205,30 @@ static bool find_suspect(const struct pl_copy **out, const struct pl_custody *c)
 /* A vault that is down must not make every change fail, since a repair asks it later. A destruction
  * is not complete before that, because it frees the name. A repair does not look for further shares
  * of a split secret, which only the quorum can move to such a vault. */
-pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_kind change)
+pl_err pl_custody_require_searched(struct pl_warning *out, const struct pl_custody *c,
+                                   enum pl_action_kind change)
 {
+    char text[PL_DETAIL_SIZE];
     const struct pl_copy *silent = find_silent(c);
     if (!silent || pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_PART ||
         pl_custody_excuse(c, silent, false))
         return PL_OK;
     const bool is_due = pl_custody_unsearched(c) != NULL;
     const bool fails = is_due && (change == PL_DO_DESTROY || find_suspect(&silent, c));
-    const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                                    "the recorded copies have the change, but vault %s could not "
-                                    "be asked for a further copy; %s when it is back",
-                                    pl_short_id(&pl_location_of(c, silent)->replica.place).text,
-                                    is_due ? "run `pleiad repair`" : "repeat the command");
-    pl_failure_qualify(PL_CAVEAT_UNSEARCHED);
-    return fails ? e : PL_OK;
+    (void)snprintf(text, sizeof(text),
+                   "the recorded copies have the change, but vault %s could not be asked for a "
+                   "further copy; %s when it is back",
+                   pl_short_id(&pl_location_of(c, silent)->replica.place).text,
+                   is_due ? "run `pleiad repair`" : "repeat the command");
+    if (fails)
+        return pl_failure_set(PL_FAIL(KEYS_SOME), text,
+                              (struct pl_diagnosis){.caveat = PL_CAVEAT_UNSEARCHED});
+    pl_warning_add(out, PL_CAVEAT_UNSEARCHED, "%s", text);
+    return PL_OK;
 }
 
-static pl_err search_after(struct pl_custody *c, const struct pl_policy_order *o, pl_err applied)
+static pl_err search_after(struct pl_warning *out, struct pl_custody *c,
+                           const struct pl_policy_order *o, pl_err applied)
 {
     if (applied != PL_OK && !pl_custody_excuse_rows(c, o->report))
         return applied;
@@ -230,11 +237,11 @@ static pl_err search_after(struct pl_custody *c, const struct pl_policy_order *o
     if (!o->restricted)
         return e;
     if (e == PL_OK)
-        e = pl_custody_require_searched(c, PL_DO_SET_POLICY);
-    return pl_generations_reach(c, PL_DO_SET_POLICY, e);
+        e = pl_custody_require_searched(out, c, PL_DO_SET_POLICY);
+    return pl_generations_reach(out, c, PL_DO_SET_POLICY, e);
 }
 
-pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
+pl_err pl_custody_policy_changed(struct pl_warning *out, struct pl_hsm *hsm, struct pl_app *app,
                                  const struct pl_policy_order *o, pl_err applied)
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
@@ -262,8 +269,9 @@ pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
         run.missed = &missed;
     }
     pl_err e = pl_custody_open(&c, &run, &order);
-    e = e == PL_OK ? search_after(&c, o, applied) : e;
+    if (e == PL_OK)
+        e = search_after(out, &c, o, applied);
     if (applied != PL_OK && e != PL_OK && (e == applied || !*missed.vault))
         e = pl_failure_restore(&failure);
-    return pl_missed_conclude(&missed, run.hsm, e);
+    return pl_missed_conclude(out, &missed, run.hsm, e);
 }

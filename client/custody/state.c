@@ -9,7 +9,6 @@
 #include "policy/backup/backup.h"
 #include "pleiad/admin.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { SEARCH_MS = 1000 }; /* a freeze waits no longer for a vault that should have no copy */
@@ -318,50 +317,58 @@ static bool is_excused(const struct pl_custody *c, const struct pl_left *left)
                : pl_missed_is_reported(c->run->missed, left->at);
 }
 
-/* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
-static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
+/* Warns once of each vault that has left with a recorded copy, which no removal can reach. */
+static void warn_of_departed_vaults(struct pl_warning *out, const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_short_id id = pl_short_id(&pl_location_of(c, copy)->replica.place);
+        if (copy->role != PL_ROLE_UNRECORDED && copy->gone && !strstr(out->text, id.text))
+            pl_warning_add(out, PL_CAVEAT_NONE,
+                           "vault %s has left the constellation with a copy; erase its disk",
+                           id.text);
+    }
+}
+
+/* Fails if a restriction has missed a copy. It only warns of a copy that is out of reach for good,
+ * or is unrecorded but not active. */
+static pl_err require_reached(struct pl_warning *out, struct pl_custody *c,
+                              enum pl_hsm_change change)
 {
     struct pl_left left;
-    if (!pl_is_narrowing(change))
-        return PL_OK;
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
     if (pl_custody_left(&left, c, PL_PART_NARROWING) && !is_excused(c, &left))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                               "a further copy in vault %s was not reached: %s%s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
                               left.text, remedy_for(&c->plan, left.at));
-    PL_EACH_COPY(copy, &c->plan)
-        if (pl_is_removal(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
-            pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                           "vault %s has left the constellation with a copy; erase its disk",
-                           pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    if (pl_is_removal(change))
+        warn_of_departed_vaults(out, c);
     if (pl_plan_has_members(&c->plan) && c->plan.resharing)
-        pl_hsm_explain(PL_FAIL(KEYS_SOME), "the change has also reached any members that this "
-                                           "descriptor does not name; `pleiad repair` updates it");
-    if (!pl_custody_left(&left, c, PL_PART_FORMERS) || left.obstacle != PL_LEFT_STRAY)
-        return PL_OK;
-    const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);
-    return left.at->state == PL_COPY_ACTIVE ? e : PL_OK;
+        pl_warning_add(out, PL_CAVEAT_NONE,
+                       "the change has also reached any members that this descriptor does not "
+                       "name; `pleiad repair` updates it");
+    if (pl_custody_left(&left, c, PL_PART_FORMERS) && left.obstacle == PL_LEFT_STRAY) {
+        if (left.at->state == PL_COPY_ACTIVE)
+            return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);
+        pl_warning_add(out, PL_CAVEAT_NONE, "%s", left.text);
+    }
+    return pl_custody_require_searched(out, c, (enum pl_action_kind)change);
 }
 
-static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
+static pl_err conclude(struct pl_warning *out, struct pl_custody *c, enum pl_hsm_change change)
 {
-    char detail[PL_DETAIL_SIZE];
     bool removed;
-    pl_err e = outcome(c, change);
-    if (e == PL_OK && pl_is_narrowing(change))
-        e = pl_custody_require_searched(c, (enum pl_action_kind)change);
-    PL_TRY(pl_is_narrowing(change) ? pl_generations_reach(c, (enum pl_action_kind)change, e) : e);
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (pl_is_narrowing(change))
+        PL_TRY(pl_generations_reach(out, c, (enum pl_action_kind)change,
+                                    require_reached(out, c, change)));
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
-    const char *advice = pl_generation_update_tracking(c, change);
-    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s%s%s", detail, *detail && advice ? "; " : "",
-                   advice ? advice : "");
+    pl_generation_update_tracking(out, c, change);
     return PL_OK;
 }
 
-static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
+static pl_err follow_up(struct pl_warning *out, struct pl_custody *c,
+                        const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
     const bool refused = pl_report_is_refused(o->report, o->report->vaults, c->run->anchor);
@@ -377,7 +384,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         if (deletes) /* whether or not this works, conclude() reports those copies */
             (void)!pl_custody_describe_formers(c);
         PL_TRY(pl_custody_remove_files(c, false));
-        return wanted ? conclude(c, o->change) : PL_OK;
+        return wanted ? conclude(out, c, o->change) : PL_OK;
     }
     /* No vault has made the change, so it is withdrawn. */
     pl_custody_take_state(c, before);
@@ -462,6 +469,7 @@ static pl_err check_recorded(const struct pl_custody *c, const struct pl_failure
         return pl_failure_restore(busy);
     if (rest->error != PL_OK && pl_err_code(rest->error) != PL_E_KEYS_SOME)
         return pl_failure_restore(rest);
+    pl_failure_clear(); /* a failure that was handled is not the cause of the next one */
     PL_TRY(pl_sync_keep(c->record));
     return c->record && !c->records ? pl_hsm_explain(PL_FAIL(FILE_IO), "%s", c->path) : PL_OK;
 }
@@ -470,25 +478,16 @@ static pl_err check_recorded(const struct pl_custody *c, const struct pl_failure
 static pl_err require_recorded(const struct pl_custody *c, const struct pl_failure *busy,
                                const struct pl_failure *rest)
 {
-    char cause[PL_DETAIL_SIZE];
-    struct pl_failure caveat;
-    pl_failure_keep(&caveat, pl_failure_last()->error);
     const pl_err e = check_recorded(c, busy, rest);
-    if (e == PL_OK) {
-        pl_failure_clear();
-        if (caveat.error)
-            (void)pl_failure_restore(&caveat);
-        return PL_OK;
-    }
-    (void)snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
     return pl_hsm_explain(e,
                           "the vaults have the change, but the team's record lacks it, so repeat "
                           "the command%s%s",
-                          *cause ? "; " : "", cause);
+                          *pl_hsm_detail() ? "; " : "", pl_hsm_detail());
 }
 
 /* *out_unrecorded: a failure concerns only the team's record, and is not due to a lease. */
-static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct pl_state_order *o)
+static pl_err change_once(struct pl_warning *out, bool *out_unrecorded, struct pl_hsm *hsm,
+                          const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -498,6 +497,7 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     struct pl_api_wanted before = {0};
     struct pl_failure sent, rest, busy = {0};
     bool wanted = false;
+    *out = (struct pl_warning){0};
     pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
                        : open_where_it_is(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
@@ -514,9 +514,12 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
     if (e == PL_OK)
-        pl_failure_keep(&rest, follow_up(&c, o, wanted, &before));
+        pl_failure_keep(&rest, follow_up(out, &c, o, wanted, &before));
+    /* A failure after the sending is therefore only a warning, unless sum_up() returns it. */
+    if (rest.error != PL_OK && (freezes || e == PL_OK))
+        pl_warning_add(out, PL_CAVEAT_NONE, "%s", rest.detail);
     e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
-    e = pl_missed_conclude(&missed, hsm,
+    e = pl_missed_conclude(out, &missed, hsm,
                            sum_up(&c, o, &sent, e, busy.error && must_record(&run, o)));
     if (e != PL_OK || !must_record(&run, o))
         return e;
@@ -526,18 +529,18 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
 
 /* A freeze does not wait for the record, so it is repeated if the vaults were restarting. Its first
  * attempt is outside the loop, whose deadline would otherwise cut the wait for a hold short. */
-pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
+pl_err pl_custody_change_state(struct pl_warning *out, struct pl_hsm *hsm,
+                               const struct pl_state_order *o)
 {
     bool unrecorded = false;
-    pl_err e = change_once(&unrecorded, hsm, o);
+    pl_err e = change_once(out, &unrecorded, hsm, o);
     if (e == PL_OK || !unrecorded || o->change != PL_HSM_FREEZE || o->key->approvals ||
         !pl_err_may_pass(e))
         return e;
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     pl_attempts_begin(&attempts, o->key->deadline_ms);
-    pl_failure_clear();
     do
-        e = change_once(&unrecorded, hsm, o);
+        e = change_once(out, &unrecorded, hsm, o);
     while (pl_try_again(&attempts, hsm, &e));
     return e;
 }

@@ -110,19 +110,19 @@ bool pl_retirement_has_lapsed(const struct pl_hold *hold, const struct pl_roster
 
 /* Whether the roster has a manifest. It asks the vaults only for an annex that the folder lacks. */
 PL_CHECKED pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm);
-/* Signs a hold with this subject, and has enough vaults acknowledge it. If one has not, `out_away`
- * is the start of its id, and otherwise "". HOLD_FEW, HOLD_LIMIT. */
-PL_CHECKED pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m);
+/* Signs a hold with this subject, and has enough vaults acknowledge it. A success sets *out, which
+ * warns of a vault that has not. HOLD_FEW, HOLD_LIMIT. */
+PL_CHECKED pl_err pl_hold_issue(struct pl_warning *out, struct pl_hsm *hsm, struct pl_api_hold m);
 /* Its two steps, for a hold that a passkey signs. The first appends the statement for `m`, which
  * has its subject and signer. The second makes one attempt, under the lock. */
 PL_CHECKED pl_err pl_hold_write(struct pl_wr *out, const struct pl_roster *roster,
                                 struct pl_api_hold m);
-PL_CHECKED pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm,
+PL_CHECKED pl_err pl_hold_send(struct pl_warning *out, struct pl_hsm *hsm,
                                const struct pl_hold *hold);
 /* The subject of a hold on this build. It borrows the names. */
 struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
                                     const uint8_t sha256[static 32]);
-/* Sets the thread's detail to what a restriction means for a vault that has not confirmed it. */
-void pl_hold_explain_away(const char *vault);
+/* Adds to *out what a restriction means for a vault that has not confirmed it. */
+void pl_hold_warn_of_vault(struct pl_warning *out, const char *vault);
 
 #endif

@@ -9,7 +9,6 @@
 #include "private/builds.h"
 #include "private/holds.h"
 
-#include <stdio.h>
 #include <string.h>
 
 pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
@@ -65,14 +64,13 @@ static pl_err sign(struct pl_hold **out, struct pl_app *app, const struct pl_ros
 struct tally {
     size_t acknowledged, enough, full;
     bool reached; /* a vault may have logged it */
+    char away[9]; /* the start of the id of a vault that has not acknowledged it, or "" */
 };
 
 /* A faulty vault could ask for too few, so the highest number counts, and at least a majority. */
-static struct tally count_receipts(char out_away[static 9], const struct pl_roster_round *r,
-                                   size_t vaults)
+static struct tally count_receipts(const struct pl_roster_round *r, size_t vaults)
 {
     struct tally t = {.enough = vaults / 2 + 1};
-    *out_away = '\0';
     for (size_t i = 0; i < vaults; i++) {
         const struct pl_hsm_result *answer = r->round.answer[i];
         const enum pl_code code = pl_err_code(answer->error);
@@ -84,8 +82,8 @@ static struct tally count_receipts(char out_away[static 9], const struct pl_rost
         t.reached |= has_answered;
         if (answer->error != PL_OK || pl_parse(&parsed, PL_API_hold_receipt, &m,
                                                pl_span(answer->bytes, answer->n)) != PL_OK) {
-            if (!*out_away || !has_answered) /* a vault that is down explains the others */
-                pl_hex(out_away, pl_span(r->vault[i].place.vault_id, 4));
+            if (!*t.away || !has_answered) /* a vault that is down explains the others */
+                pl_hex(t.away, pl_span(r->vault[i].place.vault_id, 4));
             continue;
         }
         t.acknowledged++;
@@ -94,7 +92,7 @@ static struct tally count_receipts(char out_away[static 9], const struct pl_rost
     return t;
 }
 
-pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm, const struct pl_hold *hold)
+pl_err pl_hold_send(struct pl_warning *out, struct pl_hsm *hsm, const struct pl_hold *hold)
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
     const struct pl_document_sources from = pl_hsm_sources(hsm);
@@ -104,31 +102,34 @@ pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm, const struct pl
     r->round.body = hold->text;
     r->round.idempotent = true;
     PL_TRY(pl_roster_round_run(r, from));
-    const struct tally t = count_receipts(out_away, r, roster->m.vaults.n);
+    const struct tally t = count_receipts(r, roster->m.vaults.n);
     if (t.reached)
         pl_hold_keep(from.folder, hold);
+    *out = (struct pl_warning){0};
+    if (*t.away)
+        pl_hold_warn_of_vault(out, t.away);
     if (t.acknowledged >= t.enough)
         return PL_OK;
     PL_REQUIRE(t.full + t.enough <= roster->m.vaults.n, HOLD_LIMIT);
     return pl_hsm_explain(
         PL_FAIL(HOLD_FEW),
         "%zu of %zu have; start vault %s and any other that is down, and run the command again%s",
-        t.acknowledged, roster->m.vaults.n, out_away,
+        t.acknowledged, roster->m.vaults.n, t.away,
         t.reached ? "; those that have received it obey it already" : "");
 }
 
 /* Under the lock. It signs again only if the roster has changed. */
-static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hold **hold,
+static pl_err deliver(struct pl_warning *out, struct pl_hsm *hsm, struct pl_hold **hold,
                       const struct pl_api_hold *m)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     PL_REQUIRE(is_administrator(hsm), TEAM_ROLE);
     if (!*hold || (*hold)->m.serial != roster->m.serial)
         PL_TRY(sign(hold, hsm->app, roster, *m));
-    return pl_hold_send(out_away, hsm, *hold);
+    return pl_hold_send(out, hsm, *hold);
 }
 
-pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m)
+pl_err pl_hold_issue(struct pl_warning *out, struct pl_hsm *hsm, struct pl_api_hold m)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
@@ -136,20 +137,19 @@ pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_
     pl_attempts_begin(&attempts, 0);
     do {
         pl_hsm_lock(hsm);
-        e = pl_hsm_unlock(hsm, deliver(out_away, hsm, &hold, &m));
+        e = pl_hsm_unlock(hsm, deliver(out, hsm, &hold, &m));
     } while (pl_try_again(&attempts, hsm, &e));
     return e;
 }
 
-void pl_hold_explain_away(const char *vault)
+void pl_hold_warn_of_vault(struct pl_warning *out, const char *vault)
 {
-    char text[PL_DETAIL_SIZE];
-    snprintf(text, sizeof(text),
-             "vault %s has not confirmed this, but will get it before it serves again. If that "
-             "vault is running but cut off, stop it: by default it can allow up to 1,000 more uses "
-             "of its replicas, but no export",
-             vault);
-    (void)pl_failure_set(PL_FAIL(KEYS_SOME), text, (struct pl_diagnosis){.caveat = PL_CAVEAT_HELD});
+    pl_warning_add(
+        out, PL_CAVEAT_HELD,
+        "vault %s has not confirmed this, but will get it before it serves again. If that "
+        "vault is running but cut off, stop it: by default it can allow up to 1,000 more uses "
+        "of its replicas, but no export",
+        vault);
 }
 
 /* ---- Suspensions ----------------------------------------------------------------------------- */
@@ -183,7 +183,8 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
     PL_REQUIRE(roster, TEAM_FOLDER);
     if (!is_administrator(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
-    PL_TRY(member ? find_suspendable(&who, roster, member) : PL_OK);
+    if (member)
+        PL_TRY(find_suspendable(&who, roster, member));
     return require_manifest(hsm, "a team takes suspensions only after `pleiad team upgrade`; until "
                                  "then, freeze its keys with `pleiad key freeze --key '*'`");
 }
@@ -191,22 +192,17 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
 pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
 {
     struct pl_span credential[CREDENTIALS_MAX];
-    char away[9];
+    struct pl_warning warning;
     PL_TRY(pl_hsm_check_suspension(hsm, member));
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     const struct pl_roster_member *who =
         member ? pl_roster_named(roster, pl_span_str(member)) : NULL;
     PL_REQUIRE(who || !member, ROSTER_STALE);
     const size_t n = pl_roster_credentials(credential, CREDENTIALS_MAX, roster, who);
-    PL_TRY(pl_hold_issue(
-        away, hsm,
-        (struct pl_api_hold){.has_credentials = member != NULL,
-                             .credentials = {credential, n},
-                             .subject = member ? PL_API_HOLD_MEMBER : PL_API_HOLD_EVERYTHING}));
-    pl_hsm_enter();
-    if (*away)
-        pl_hold_explain_away(away);
-    return PL_OK;
+    const struct pl_api_hold m = {.has_credentials = member != NULL,
+                                  .credentials = {credential, n},
+                                  .subject = member ? PL_API_HOLD_MEMBER : PL_API_HOLD_EVERYTHING};
+    return pl_warning_publish(&warning, pl_hold_issue(&warning, hsm, m));
 }
 
 /* ---- Retirements ----------------------------------------------------------------------------- */
@@ -229,7 +225,7 @@ struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
 pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
                            const uint8_t sha256[32])
 {
-    char away[9];
+    struct pl_warning warning;
     pl_hsm_enter();
     PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
     PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
@@ -238,9 +234,6 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
     PL_TRY(require_manifest(hsm, "a team takes retirements only after `pleiad team upgrade`; until "
                                  "then, name the keys with --key"));
-    PL_TRY(pl_hold_issue(away, hsm, pl_hold_retiring(application, name, sha256)));
-    pl_hsm_enter();
-    if (*away)
-        pl_hold_explain_away(away);
-    return PL_OK;
+    const struct pl_api_hold m = pl_hold_retiring(application, name, sha256);
+    return pl_warning_publish(&warning, pl_hold_issue(&warning, hsm, m));
 }

@@ -35,17 +35,17 @@ void pl_job_report(struct job *j, enum pl_repair_news news, const char *action,
 
 void pl_job_on_action(void *arg, struct pl_action a)
 {
-    char text[PL_DETAIL_SIZE];
+    char text[2 * PL_DETAIL_SIZE];
     const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
     struct job *j = arg;
-    const char *absent = j->custody.absent;
+    const char *absent = j->custody.absent, *suspects = j->custody.rebuild_warning.text;
     pl_action_text(text, a);
     const size_t n = strlen(text);
     if (a.kind == PL_DO_RESHARE && *absent)
         snprintf(text + n, sizeof(text) - n,
                  "; the lost vaults %s could still use it together, so erase their disks", absent);
-    if (a.kind == PL_DO_REBUILD && *pl_hsm_detail())
-        snprintf(text + n, sizeof(text) - n, "; before that, %s", pl_hsm_detail());
+    if (a.kind == PL_DO_REBUILD && *suspects)
+        snprintf(text + n, sizeof(text) - n, "; before that, %s", suspects);
     j->event.replaces_shares = a.kind == PL_DO_RESHARE && !pl_plan_has_members(&j->custody.plan);
     pl_job_report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
     j->event.replaces_shares = false;

@@ -24,8 +24,9 @@ static void rebuild_shares(struct repair *r, struct pl_health_entry *e)
             continue;
         memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
         pl_hsm_enter();
-        const pl_err result =
-            r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
+        const pl_err result = r->order.dry_run ? PL_OK
+                                               : pl_share_rebuild(&j.custody.rebuild_warning,
+                                                                  r->run.hsm, &d, c->holder.handle);
         if (result == PL_OK)
             pl_job_on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
         else

@@ -344,13 +344,14 @@ static pl_err check_provider(const struct run *r, const struct pl_descriptor *d,
     return pl_hsm_explain(PL_FAIL(SHARE_CARDS), "that share would let %s read the secret", target);
 }
 
-pl_err pl_share_rebuild(struct pl_hsm *hsm, const struct pl_descriptor *d,
+pl_err pl_share_rebuild(struct pl_warning *out, struct pl_hsm *hsm, const struct pl_descriptor *d,
                         const uint8_t handle[static 16])
 {
     struct run r PL_CLEANUP(run_free) = {.hsm = hsm};
     char suspects[PL_DETAIL_SIZE] = "";
     struct pl_wr failed = pl_wr_fixed(suspects, sizeof(suspects) - 1);
     size_t lost = 0;
+    *out = (struct pl_warning){0};
     while (lost < d->m.vaults.n && memcmp(d->m.vaults.v[lost].handle, handle, 16) != 0)
         lost++;
     PL_REQUIRE(lost < d->m.vaults.n, CALL_ARGUMENT);
@@ -362,7 +363,6 @@ pl_err pl_share_rebuild(struct pl_hsm *hsm, const struct pl_descriptor *d,
     /* The target's offer decides, since a concurrent repair may have been first. */
     if (find_holders(&r, r.holders | bit(lost)) != PL_OK || !(r.holders & bit(lost)))
         return pl_hsm_explain(f.error == PL_OK ? PL_FAIL(VAULT_ANSWER) : f.error, "%s", f.detail);
-    PL_TRY(store_cards(&r));
-    (void)!pl_hsm_explain(PL_FAIL(SHARE_TAG), "%s", suspects);
-    return PL_OK;
+    pl_warning_add(out, PL_CAVEAT_NONE, "%s", suspects);
+    return store_cards(&r);
 }

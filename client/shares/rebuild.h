@@ -37,8 +37,8 @@ bool pl_share_would_expose(const char *const holder[static PL_CARDS_MAX], unsign
  * Has the holders store each other's cards and machines. The first time, it needs all of them. */
 PL_CHECKED pl_err pl_shares_exchange_cards(struct pl_hsm *hsm, const struct pl_descriptor *d);
 /* Rebuilds the share with this handle at its vault's successor. After a wrong contribution it tries
- * other helpers, and the thread's detail names those that failed, even if it then succeeds. */
-PL_CHECKED pl_err pl_share_rebuild(struct pl_hsm *hsm, const struct pl_descriptor *d,
-                                   const uint8_t handle[static 16]);
+ * other helpers. Those that failed are named in *out if it then succeeds, or else in the detail. */
+PL_CHECKED pl_err pl_share_rebuild(struct pl_warning *out, struct pl_hsm *hsm,
+                                   const struct pl_descriptor *d, const uint8_t handle[static 16]);
 
 #endif

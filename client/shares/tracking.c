@@ -149,22 +149,21 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
                             struct pl_report *report)
 {
     struct pl_tracking t = {0};
-    char warning[sizeof(app->detail)];
+    struct pl_warning warning = {0};
     PL_TRY(borrow_hsm(&t.hsm, app, order));
     const pl_err e =
         pl_split_again(app, order, &(struct pl_resplit){.announce = announce, .arg = &t}, report);
-    memcpy(warning, app->detail, sizeof(warning));
+    pl_warning_add(&warning, PL_CAVEAT_NONE, "%s", app->detail);
     /* A first split that stays recorded as unfinished is an ordinary item too. */
     if (e == PL_OK)
         (void)!pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
     pl_hsm_close(t.hsm);
     if (e == PL_OK && !order->bound)
-        (void)snprintf(
-            warning + strlen(warning), sizeof(warning) - strlen(warning),
-            "%sthis secret belongs to its descriptor file, so another machine that splits this "
-            "name gets another one; to share one, keep it in the folder, without --descriptor",
-            *warning ? "; " : "");
-    pl_app_say(app, warning, "");
+        pl_warning_add(
+            &warning, PL_CAVEAT_NONE,
+            "this secret belongs to its descriptor file, so another machine that splits this "
+            "name gets another one; to share one, keep it in the folder, without --descriptor");
+    pl_app_say(app, warning.text, "");
     return e;
 }
 

@@ -82,11 +82,11 @@ static pl_err assemble(struct pl_hold **out, struct pl_hsm *hsm, struct pl_bytes
 }
 
 /* Under the lock. */
-static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, const struct pl_hold *hold)
+static pl_err deliver(struct pl_warning *out, struct pl_hsm *hsm, const struct pl_hold *hold)
 {
     if (hold->m.serial != pl_anchor_roster(hsm->anchor)->m.serial)
         return pl_hsm_explain(PL_FAIL(HOLD_STALE), "the team has changed meanwhile; sign again");
-    return pl_hold_send(out_away, hsm, hold);
+    return pl_hold_send(out, hsm, hold);
 }
 
 pl_err pl_build_retire_by_passkey(struct pl_hsm *hsm, const struct pl_build *build,
@@ -95,7 +95,7 @@ pl_err pl_build_retire_by_passkey(struct pl_hsm *hsm, const struct pl_build *bui
 {
     struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
     struct pl_build_id named;
-    char away[9] = "";
+    struct pl_warning warning;
     pl_hsm_enter();
     pl_hsm_lock(hsm);
     pl_err e = pl_hsm_unlock(hsm, assemble(&hold, hsm, statement, assertion));
@@ -107,11 +107,7 @@ pl_err pl_build_retire_by_passkey(struct pl_hsm *hsm, const struct pl_build *bui
     pl_attempts_begin(&attempts, 0);
     do {
         pl_hsm_lock(hsm);
-        e = pl_hsm_unlock(hsm, deliver(away, hsm, hold));
+        e = pl_hsm_unlock(hsm, deliver(&warning, hsm, hold));
     } while (pl_try_again(&attempts, hsm, &e));
-    PL_TRY(e);
-    pl_hsm_enter();
-    if (*away)
-        pl_hold_explain_away(away);
-    return PL_OK;
+    return pl_warning_publish(&warning, e);
 }

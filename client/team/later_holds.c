@@ -347,7 +347,7 @@ pl_err pl_later_hold_keep(struct pl_hsm *hsm, const struct pl_approval *request,
     const struct pl_roster_member *self = pl_roster_by_key(r->next, hsm->app->spki_sha256);
     struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
     struct pl_span credential[CREDENTIALS_MAX];
-    char away[9];
+    struct pl_warning unused;
     pl_hsm_enter();
     if (!self || !self->admin_bit)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
@@ -357,5 +357,5 @@ pl_err pl_later_hold_keep(struct pl_hsm *hsm, const struct pl_approval *request,
     const struct pl_roster_member *member = pl_hold_member(hold, r->current);
     if (member)
         PL_TRY(list_credentials(&m, credential, r, member));
-    return pl_hold_issue(away, hsm, m);
+    return pl_hold_issue(&unused, hsm, m);
 }

@@ -29,6 +29,12 @@ endforeach
 test('converge_patience', simulated, args: files('patience.py'),
   env: reference_env,
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+test('custody_warnings', executable('test_custody_warnings', 'test_warnings.c',
+  link_args: ',--wrap='.join('-Wl', 'pl_anchor_member', 'pl_custody_close', 'pl_custody_hold', 'pl_custody_open',
+    'pl_custody_record', 'pl_custody_settle', 'pl_custody_survey', 'pl_engine_is_current', 'pl_hold_issue',
+    'pl_hsm_may_hold', 'pl_keys_delete', 'pl_keys_freeze', 'pl_keys_restore', 'pl_tracking_end',
+    'pl_tracking_is_absent'),
+  kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)
 test('custody_rules', executable('test_custody_rules',
   'test_absence_rules.c', 'test_ceremony_rules.c', 'test_change_rules.c', 'test_member_rules.c', 'test_plan_rules.c',
   'test_generation_rules.c', 'test_rotation_rules.c', 'test_transfer_rules.c', 'test_voucher_rules.c',

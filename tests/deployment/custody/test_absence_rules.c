@@ -15,10 +15,10 @@ static struct pl_report sent;
 static size_t frozen_handles, other_handles, holds;
 static pl_err issued;
 
-MOCK(pl_err, pl_hold_issue, (char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m))
+MOCK(pl_err, pl_hold_issue, (struct pl_warning * out, struct pl_hsm *hsm, struct pl_api_hold m))
 {
     (void)hsm;
-    *out_away = '\0';
+    *out = (struct pl_warning){0};
     *(m.subject == PL_API_HOLD_FROZEN ? &frozen_handles : &other_handles) += m.keys.n / PL_HOLD_TAG;
     holds++;
     return issued;
@@ -46,10 +46,15 @@ static void restricting(unsigned silent, unsigned refusing)
     issued = PL_OK;
 }
 
+static pl_err conclude(pl_err e)
+{
+    return pl_missed_conclude(&(struct pl_warning){0}, &missed, &client.hsm, e);
+}
+
 static bool succeeds(void)
 {
     const pl_err e = pl_custody_excuse_rows(&key, &sent) ? PL_OK : PL_FAIL(KEYS_SOME);
-    return pl_missed_conclude(&missed, &client.hsm, e) == PL_OK;
+    return conclude(e) == PL_OK;
 }
 
 static bool excuses(enum pl_copy_state state)
@@ -88,7 +93,7 @@ TEST(a_command_for_many_keys_holds_each_to_its_own_result)
         pl_missed_free(&missed);
         missed = (struct pl_missed){.result = results[i % n], .team = MISSED_HOLDABLE};
         memcpy(copy->handle, &i, sizeof(i));
-        CHECK(excuses(PL_COPY_UNKNOWN) && pl_missed_conclude(&missed, &client.hsm, PL_OK) == PL_OK);
+        CHECK(excuses(PL_COPY_UNKNOWN) && conclude(PL_OK) == PL_OK);
     }
     CHECK_OK(pl_missed_flush(&client.hsm));
     CHECK(other_handles == keys && holds == 2 * n);

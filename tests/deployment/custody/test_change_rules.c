@@ -12,6 +12,7 @@ static struct pl_plan *const p = &key.plan;
 static struct pl_copy copy[2 * LISTED], *const d = &copy[3];
 static struct pl_location location[2 * LISTED];
 static struct pl_recover_order asked;
+static struct pl_warning warning;
 static enum pl_hsm_change recorded; /* before the change was sent */
 static bool is_sent, refuses_freeze;
 static struct pl_copy *arriving; /* a survey shows it once d is frozen */
@@ -124,8 +125,9 @@ static pl_err change(enum pl_hsm_change kind)
 {
     static struct pl_report report;
     return pl_custody_change_state(
-        &client.hsm, &(struct pl_state_order){
-                         .key = &asked, .change = kind, .report = &report, .send = send_change});
+        &warning, &client.hsm,
+        &(struct pl_state_order){
+            .key = &asked, .change = kind, .report = &report, .send = send_change});
 }
 
 TEST(a_change_of_state_undoes_no_restriction_and_misses_no_copy)
@@ -190,9 +192,9 @@ TEST(a_further_copy_that_lacks_a_restriction_is_frozen)
     ROW(begin(), d->min_version = 1, FREEZES(ACTIVE, SET_MIN_VERSION, KEYS_SOME));
     ROW(frozen(), copies_sought("{}") == LISTED);
     ROW(frozen(), copies_sought("{\"typ\":\"pleiad-unlinkable-1\"}") == 2);
-    ROW(deleted(), pl_custody_require_searched(&key, PL_DO_DESTROY) == PL_OK);
+    ROW(deleted(), pl_custody_require_searched(&warning, &key, PL_DO_DESTROY) == PL_OK);
     ROW(deleted(), d->state = PL_COPY_UNKNOWN,
-        FAILS(pl_custody_require_searched(&key, PL_DO_DESTROY), KEYS_SOME));
+        FAILS(pl_custody_require_searched(&warning, &key, PL_DO_DESTROY), KEYS_SOME));
 }
 
 /* Four replicas have version 3, and these do not answer. */
