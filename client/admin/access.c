@@ -3,22 +3,10 @@
 #include "pleiad/mounts.h"
 #include "policy/team/builds.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 enum { JSON_MAX = 16 << 20 };
-
-pl_err pl_access_refuse(struct pl_app *app, pl_err e, const char *format, ...)
-{
-    char text[PL_DETAIL_SIZE];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    pl_app_say(app, "", text);
-    return e;
-}
 
 void pl_put_operations(struct pl_wr *w, uint64_t ops)
 {
@@ -85,16 +73,16 @@ static pl_err find_in_policy(struct pl_grantee *g, struct pl_app *app, const str
         g->kind = PL_KIND_KEY;
         if (g->own || !roster || !pl_policy_team_owner(p, roster->team))
             return PL_OK;
-        return pl_access_refuse(app, PL_FAIL(POLICY_NAME),
-                                "no member has this key; first run `pleiad team add`");
+        return pl_admin_refuse(app, PL_FAIL(POLICY_NAME),
+                               "no member has this key; first run `pleiad team add`");
     }
     if (!g->own)
-        return pl_access_refuse(app, PL_FAIL(POLICY_NAME), "%s %.64s",
-                                roster ? "neither the team nor the policy has a"
-                                       : "give a public key file, since the policy has no",
-                                spec->who);
+        return pl_admin_refuse(app, PL_FAIL(POLICY_NAME), "%s %.64s",
+                               roster ? "neither the team nor the policy has a"
+                                      : "give a public key file, since the policy has no",
+                               spec->who);
     if (g->own & (g->own - 1))
-        return pl_access_refuse(app, PL_FAIL(POLICY_TWICE), "write GROUP/%s", spec->who);
+        return pl_admin_refuse(app, PL_FAIL(POLICY_TWICE), "write GROUP/%s", spec->who);
     const struct pl_principal *pr = pl_policy_principal(p, (size_t)__builtin_ctzll(g->own));
     if (pr->kind == PL_KIND_MEMBER && is_of(pr, roster))
         g->all |=
@@ -258,8 +246,8 @@ static pl_err common_policy(const struct pl_policy **out, struct pl_admin *a)
             continue;
         PL_TRY(pl_admin_digest(*out ? other : first, a->app->crypto, s->was));
         if (*out && strcmp(first, other) != 0)
-            return pl_access_refuse(a->app, PL_FAIL(CHANGE_ALONE),
-                                    "the vaults have different policies; run `pleiad repair`");
+            return pl_admin_refuse(a->app, PL_FAIL(CHANGE_ALONE),
+                                   "the vaults have different policies; run `pleiad repair`");
         *out = *out ? *out : s->was;
     }
     PL_REQUIRE(*out, RECOVER_FEW);

@@ -23,9 +23,6 @@ PL_CHECKED pl_err pl_grantee_find(struct pl_grantee *out, struct pl_app *app,
 
 /* Appends "sign, describe and list". */
 void pl_put_operations(struct pl_wr *w, uint64_t ops);
-/* Sets the app's detail, and returns `e`. */
-__attribute__((format(printf, 3, 4))) pl_err pl_access_refuse(struct pl_app *app, pl_err e,
-                                                              const char *format, ...);
 
 /* ---- access_edit.c --------------------------------------------------------------------------- */
 

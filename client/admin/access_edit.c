@@ -63,7 +63,7 @@ static pl_err set_field(struct pl_access_edit *e, const char *field, struct pl_s
     PL_TRY(pl_json_with(&text, pl_policy_text(e->policy), field, value));
     const pl_err refused = pl_policy_load(&next, e->app->crypto, pl_wr_span(&text), &why);
     if (refused != PL_OK)
-        return pl_access_refuse(e->app, refused, "at %s: %s", why.pointer, why.text);
+        return pl_admin_refuse(e->app, refused, "at %s: %s", why.pointer, why.text);
     pl_policy_free(e->policy);
     e->policy = next;
     const pl_err found = pl_grantee_find(&e->who, e->app, e->policy, e->roster, e->spec);
@@ -218,9 +218,9 @@ static pl_err add_principal(struct pl_access_edit *e)
     if (!pl_has_a_say(e->policy, e->who.own) &&
         !(allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
         return PL_OK;
-    return pl_access_refuse(e->app, PL_FAIL(POLICY_WEAK),
-                            "a wildcard in the policy would give a new client more than this; "
-                            "change it with `pleiad policy set`");
+    return pl_admin_refuse(e->app, PL_FAIL(POLICY_WEAK),
+                           "a wildcard in the policy would give a new client more than this; "
+                           "change it with `pleiad policy set`");
 }
 
 static pl_err add_operations(struct pl_access_edit *e, uint64_t ops)
@@ -258,8 +258,8 @@ static void say_conditions(struct pl_access_edit *e)
 pl_err pl_access_allow(struct pl_access_edit *e)
 {
     if (e->ops & pl_policy_never(e->policy))
-        return pl_access_refuse(e->app, PL_FAIL(POLICY_UNUSABLE),
-                                "a rule denies this to everybody; see `pleiad key access`");
+        return pl_admin_refuse(e->app, PL_FAIL(POLICY_UNUSABLE),
+                               "a rule denies this to everybody; see `pleiad key access`");
     if (!e->who.own)
         PL_TRY(add_principal(e));
     const uint64_t wanted = (e->ops | implied) & ~pl_policy_never(e->policy);

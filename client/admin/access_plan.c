@@ -22,11 +22,11 @@ static pl_err parse_operation(enum pl_op *out, struct pl_app *app, struct pl_spa
         word[i] = (char)(given.p[i] == '-' ? '_' : given.p[i]);
     *out = pl_op_of(pl_span_str(word));
     if (*out == PL_OP_NONE)
-        return pl_access_refuse(app, PL_FAIL(POLICY_NAME), "there is no operation `%s`", word);
+        return pl_admin_refuse(app, PL_FAIL(POLICY_NAME), "there is no operation `%s`", word);
     if (pl_op_row(*out)->ruled != PL_RULED_OPERATIONS)
-        return pl_access_refuse(
-            app, PL_FAIL(POLICY_VALUE),
-            "no rule governs `%s`; change `mutability` with `pleiad policy set`", word);
+        return pl_admin_refuse(app, PL_FAIL(POLICY_VALUE),
+                               "no rule governs `%s`; change `mutability` with `pleiad policy set`",
+                               word);
     return PL_OK;
 }
 
@@ -43,8 +43,8 @@ static pl_err parse_operations(uint64_t *out, struct pl_admin *a, const char *li
             *out |= PL_OP_BIT(op);
     }
     return *out ? PL_OK
-                : pl_access_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",
-                                   pl_key_type_word(d.type));
+                : pl_admin_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",
+                                  pl_key_type_word(d.type));
 }
 
 static pl_err check_change(const struct pl_access_edit *e, const struct pl_policy *was,
@@ -53,13 +53,13 @@ static pl_err check_change(const struct pl_access_edit *e, const struct pl_polic
     const struct pl_policy_change change = pl_policy_change(was, e->policy, NULL, NULL);
     for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++)
         if ((change.changes >> g & 1) && !pl_policy_guard_is_open(was, g))
-            return pl_access_refuse(e->app, PL_FAIL(POLICY_UNUSABLE),
-                                    "`mutability` lets nobody change the key's %s",
-                                    g == PL_GUARD_CLIENTS ? "clients" : "rules");
+            return pl_admin_refuse(e->app, PL_FAIL(POLICY_UNUSABLE),
+                                   "`mutability` lets nobody change the key's %s",
+                                   g == PL_GUARD_CLIENTS ? "clients" : "rules");
     if (change.changes && !change.narrows && edit == pl_access_disallow)
-        return pl_access_refuse(e->app, PL_FAIL(ACCESS_REMAINS),
-                                "the rule's approvals also guard other acts, so removing it is no "
-                                "mere restriction; use `pleiad policy set`");
+        return pl_admin_refuse(e->app, PL_FAIL(ACCESS_REMAINS),
+                               "the rule's approvals also guard other acts, so removing it is no "
+                               "mere restriction; use `pleiad policy set`");
     return PL_OK;
 }
 
@@ -89,9 +89,9 @@ static pl_err edit_all(struct pl_access_edit *out, const struct pl_policy **out_
         PL_TRY(edit_one(e, s->was, edit));
         PL_TRY(pl_admin_digest(answered ? other : first, a->app->crypto, e->policy));
         if (answered && strcmp(first, other) != 0)
-            return pl_access_refuse(a->app, PL_FAIL(CHANGE_ALONE),
-                                    "the vaults have different policies; run `pleiad repair`, or "
-                                    "after a restore choose one with `pleiad policy set`");
+            return pl_admin_refuse(a->app, PL_FAIL(CHANGE_ALONE),
+                                   "the vaults have different policies; run `pleiad repair`, or "
+                                   "after a restore choose one with `pleiad policy set`");
         *out_base = answered++ ? *out_base : s->was;
     }
     PL_REQUIRE(answered > 0 && answered >= a->update.k, RECOVER_FEW);

@@ -6,6 +6,7 @@
 #include "client/shares/given.h"
 #include "policy/change.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,6 +82,17 @@ pl_err pl_admin_begin(struct pl_admin *a)
     PL_TRY(pl_admin_enter(a));
     forget(a);
     return PL_OK;
+}
+
+pl_err pl_admin_refuse(struct pl_app *app, pl_err e, const char *format, ...)
+{
+    char text[PL_DETAIL_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    pl_app_say(app, "", text);
+    return e;
 }
 
 pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c, const struct pl_policy *p)
@@ -289,12 +301,11 @@ static pl_err check_stays_given(struct pl_admin *a)
     struct pl_crypto *c = a->app->crypto;
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         if (s->was && s->next && pl_given_mark(c, s->was, a->info.name) == PL_GIVEN_THIS &&
-            pl_given_mark(c, s->next, a->info.name) != PL_GIVEN_THIS) {
-            pl_app_say(a->app, "",
-                       "the application would no longer accept this given secret; keep its "
-                       "principal apps/given-..., or else freeze or delete the secret");
-            return PL_FAIL(POLICY_UNUSABLE);
-        }
+            pl_given_mark(c, s->next, a->info.name) != PL_GIVEN_THIS)
+            return pl_admin_refuse(
+                a->app, PL_FAIL(POLICY_UNUSABLE),
+                "the application would no longer accept this given secret; keep its "
+                "principal apps/given-..., or else freeze or delete the secret");
     return PL_OK;
 }
 

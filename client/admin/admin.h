@@ -70,6 +70,9 @@ PL_CHECKED pl_err pl_admin_enter(struct pl_admin *a);
 PL_CHECKED pl_err pl_admin_begin(struct pl_admin *a);
 /* Ends a public function: updates the views, sets the thread's detail, and returns `e`. */
 pl_err pl_admin_leave(struct pl_admin *a, pl_err e);
+/* Sets the app's detail, which pl_admin_leave() gives to the thread, and returns `e`. */
+__attribute__((format(printf, 3, 4))) pl_err pl_admin_refuse(struct pl_app *app, pl_err e,
+                                                             const char *format, ...);
 /* The key with the approvals of `o`, which may be NULL. Selects the key that connects. */
 struct pl_recover_order pl_admin_order(struct pl_admin *a, const struct pl_admin_options *o);
 /* Takes the descriptor that is now at a->path, if it is genuine and has the same name. */

@@ -290,10 +290,9 @@ static pl_err plan_from_journal(struct pl_admin *a)
 {
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     PL_TRY(read_wanted(&w, a));
-    if (!pl_update_is_recorded(&a->update, &w)) {
-        pl_app_say(a->app, "", "no change of its policy is unfinished");
-        return PL_FAIL(FILE_MISSING);
-    }
+    if (!pl_update_is_recorded(&a->update, &w))
+        return pl_admin_refuse(a->app, PL_FAIL(FILE_MISSING),
+                               "no change of its policy is unfinished");
     pl_wr_bytes(&a->document, w.change.document);
     PL_TRY(pl_wr_end(&a->document));
     PL_TRY(pl_admin_compute(a, PL_OP_UPDATE_POLICY));

@@ -197,10 +197,9 @@ static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *
     PL_REQUIRE(spec->name && (spec->claim || !spec->claims), CALL_ARGUMENT);
     PL_TRY(check_name_if_new(a, spec->name));
     PL_TRY(pl_staged_compose(&a->document, spec));
-    if (pl_staged_is_placeholder(a->app->crypto, pl_wr_span(&a->document))) {
-        pl_app_say(a->app, "", "its measurement is all zeros, which no program has");
-        return PL_FAIL(POLICY_PLACEHOLDER);
-    }
+    if (pl_staged_is_placeholder(a->app->crypto, pl_wr_span(&a->document)))
+        return pl_admin_refuse(a->app, PL_FAIL(POLICY_PLACEHOLDER),
+                               "its measurement is all zeros, which no program has");
     PL_TRY(pl_sha256_one(a->app->crypto, a->id, pl_wr_span(&a->document)));
     if (out_id)
         pl_hex(out_id, PL_ARR(a->id));

@@ -12,8 +12,8 @@ static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)
     }
     if (a->app->owner && a->info.vaults == 1)
         return pl_owner_sha256_at(out, a->app, a->info.vault[0].place.vault_id);
-    pl_app_say(a->app, "", "an approval names a client key, and this caller has none");
-    return PL_FAIL(CALL_ARGUMENT);
+    return pl_admin_refuse(a->app, PL_FAIL(CALL_ARGUMENT),
+                           "an approval names a client key, and this caller has none");
 }
 
 static pl_err request(char **out_json, struct pl_admin *a, const struct pl_request_spec *spec)
@@ -22,10 +22,9 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
     struct pl_approval_order order = {
         .key = &key, .op = spec->op, .requester = spec->requester, .life_s = spec->life_s};
     uint8_t requester[32];
-    if (!order.op && !a->apply) {
-        pl_app_say(a->app, "", "name an operation, or make a plan first");
-        return PL_FAIL(CALL_ARGUMENT);
-    }
+    if (!order.op && !a->apply)
+        return pl_admin_refuse(a->app, PL_FAIL(CALL_ARGUMENT),
+                               "name an operation, or make a plan first");
     if (!order.op) {
         order.op = a->plan.op;
         order.document = a->plan.document.p;

@@ -44,8 +44,8 @@ pl_err pl_admin_check_members(struct pl_admin *a)
     PL_TRY(pl_admin_ask(a, &ask, NULL));
     if (outdated < a->info.k)
         return PL_OK;
-    pl_app_say(a->app, "",
-               "the key has other members than this descriptor names, so nothing was changed; use "
-               "the newest descriptor, or run `pleiad repair` on this one");
-    return PL_FAIL(NOT_A_MEMBER);
+    return pl_admin_refuse(
+        a->app, PL_FAIL(NOT_A_MEMBER),
+        "the key has other members than this descriptor names, so nothing was changed; use "
+        "the newest descriptor, or run `pleiad repair` on this one");
 }

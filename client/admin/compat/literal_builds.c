@@ -29,10 +29,9 @@ static pl_err plan_reference(struct pl_admin *a, const char *application)
             continue;
         PL_TRY(edit(answered ? &next : &result, a, s->was, application));
         PL_TRY(pl_admin_digest(answered ? other : first, a->app->crypto, answered ? next : result));
-        if (answered++ && strcmp(first, other) != 0) {
-            pl_app_say(a->app, "", "the vaults have different policies; run `pleiad repair`");
-            return PL_FAIL(CHANGE_ALONE);
-        }
+        if (answered++ && strcmp(first, other) != 0)
+            return pl_admin_refuse(a->app, PL_FAIL(CHANGE_ALONE),
+                                   "the vaults have different policies; run `pleiad repair`");
     }
     PL_REQUIRE(answered > 0 && answered >= a->update.k, RECOVER_FEW);
     PL_TRY(pl_update_owner(&owner, &a->update, a->app, result));
