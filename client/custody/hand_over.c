@@ -162,6 +162,26 @@ static pl_err confirm(struct pl_custody *c)
     return pl_custody_remove_files(c, false);
 }
 
+static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
+{
+    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
+                              .approval = o->approval, .approvals = o->approvals,
+                              .life_s = o->life_s);
+}
+
+/* A member's share does not travel; the members deal the target a new one. */
+static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
+{
+    const struct pl_threshold_order order = as_reshare(&m->o);
+    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
+    struct pl_run *run = c->run;
+    const char *key = c->order.key;
+    pl_custody_close(c);
+    PL_TRY(pl_threshold_reshare(&outcome, run, key, &order));
+    *out = PL_HANDED_OVER_MOVED;
+    return PL_OK;
+}
+
 static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
 {
     struct pl_copy *source = pl_custody_holder(c, m->o.from), *target;
@@ -173,6 +193,8 @@ static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct 
     }
     if (at_target)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
+    if (pl_plan_has_members(&c->plan))
+        return move_member(out, c, m);
     if (!resumes && pl_plan_find(&c->plan, PL_ROLE_INCOMING))
         return refuse_other_transfer(c);
     PL_EACH_COPY(copy, &c->plan)
@@ -203,32 +225,6 @@ static pl_err abort_move(enum pl_handed_over *out, struct pl_custody *c, const s
     PL_TRY(pl_custody_settle(c));
     PL_TRY(pl_custody_outcome(c, 1U << PL_PART_TRANSFER));
     *out = PL_HANDED_OVER_ABORTED;
-    return PL_OK;
-}
-
-static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
-{
-    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
-                              .approval = o->approval, .approvals = o->approvals,
-                              .life_s = o->life_s);
-}
-
-/* A member's share does not travel; the members deal the target a new one. */
-static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, struct mover *m,
-                          const char *key)
-{
-    const struct pl_threshold_order order = as_reshare(&m->o);
-    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
-    const bool at_target = pl_custody_holder(c, m->o.to);
-    if (!pl_custody_holder(c, m->o.from)) {
-        *out = at_target ? PL_HANDED_OVER_ALREADY : PL_HANDED_OVER_ABSENT;
-        return PL_OK;
-    }
-    if (at_target)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
-    pl_custody_close(c);
-    PL_TRY(pl_threshold_reshare(&outcome, &m->run, key, &order));
-    *out = PL_HANDED_OVER_MOVED;
     return PL_OK;
 }
 
@@ -317,7 +313,7 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
         if (is_left_out(&c, m))
             return PL_OK;
     }
-    return reshares ? move_member(out, &c, m, key) : actions[m->o.action](out, &c, m);
+    return actions[m->o.action](out, &c, m);
 }
 
 pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,

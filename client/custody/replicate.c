@@ -4,7 +4,6 @@
 #include "client/vault_list/team.h"
 #include "pleiad/replicas.h"
 
-#include <stdio.h>
 #include <string.h>
 
 size_t pl_hsm_key_replicas(const struct pl_hsm_key *key) { return key->replicas; }

@@ -24,11 +24,7 @@ bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version)
 static pl_err send_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t min_version)
 {
     const enum pl_action_kind kind = min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE;
-    pl_err e = PL_OK;
-    bool remains = false;
-    PL_EACH_COPY(copy, &c->plan)
-        remains |= pl_copy_stays(copy);
-    if (!remains)
+    if (pl_plan_staying(&c->plan) == 0)
         return pl_hsm_explain(PL_FAIL(REPLICA_FEW),
                               "none of the key's vaults remains; `pleiad status` says whether a "
                               "repair or a backup can bring it back");
@@ -38,7 +34,8 @@ static pl_err send_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t 
         if (!pl_copy_stays(copy))
             continue;
         copy->version = *out_version ? *out_version - 1 : 0;
-        e = pl_custody_send_rotation(out_version, c, (struct pl_action){kind, .at = copy});
+        const pl_err e =
+            pl_custody_send_rotation(out_version, c, (struct pl_action){kind, .at = copy});
         if (e != PL_OK && *out_version)
             return pl_hsm_explain(
                 PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s [%s]",

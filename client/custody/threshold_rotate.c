@@ -195,14 +195,6 @@ static pl_err begin(bool *out_resumed, struct rotation *r)
     return r->has_view ? PL_OK : pl_members_read(&r->view, c);
 }
 
-static bool has_active_member(const struct rotation *r)
-{
-    for (unsigned i = 0; i < r->view.m.n; i++)
-        if (has_version(r->view.copy[i], 0))
-            return true;
-    return false;
-}
-
 /* Without a lease, another caller may have derived the number that this one meant for an epoch. */
 static bool has_begun_version(const struct pl_rotated *out, const struct rotation *r, bool fresh)
 {
@@ -228,7 +220,7 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
     r->c = c;
     *out = (struct pl_rotated){.begun = out->begun, .derived = out->derived};
     PL_TRY(begin(&out->resumed, r));
-    if (!has_active_member(r))
+    if (count_with(r, 0) == 0)
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
