@@ -46,9 +46,7 @@ static pl_err locate(struct pl_audit_reader *r)
             pl_anchor_locate_info(place, a->key.anchor, &a->info, i);
         pl_key_prefix(r->vault[i].prefix, a->info.vault[i].handle, successor);
         r->vault[i].successor = successor != NULL;
-        for (size_t k = 0; k < a->key.places; k++)
-            if (memcmp(a->key.place[k].vault_id, place->vault_id, PL_ID_BYTES) == 0)
-                *place = a->key.place[k];
+        *place = pl_newest_place(*place, a->key.place, a->key.places);
     }
     pl_descriptor_follow(&a->info, a->key.anchor);
     return PL_OK;

@@ -171,27 +171,19 @@ void pl_audit_events_free(struct pl_audit_events *all)
     *all = (struct pl_audit_events){0};
 }
 
-static bool lists_vault(const struct pl_api_roster *m, const uint8_t *id)
-{
-    for (size_t i = 0; i < m->vaults.n; i++)
-        if (memcmp(m->vaults.v[i].vault_id, id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
-}
-
 void pl_audit_events_find_departures(struct pl_audit_events *all, const struct pl_admin *admin)
 {
     const struct pl_anchor *anchor = admin->key.anchor;
     all->departures = 0;
     for (size_t k = pl_anchor_roster(anchor) ? anchor->list->chain.n : 0; k-- > 1;) {
         const struct pl_api_roster *was = &anchor->list->chain.roster[k - 1]->m;
-        const struct pl_api_roster *is = &anchor->list->chain.roster[k]->m;
+        const struct pl_roster *is = anchor->list->chain.roster[k];
         for (size_t i = 0; i < was->vaults.n && all->departures < PL_VAULTS_MAX; i++) {
-            if (lists_vault(is, was->vaults.v[i].vault_id))
+            if (pl_roster_vault(is, was->vaults.v[i].vault_id))
                 continue;
             struct pl_audit_departure *d = &all->departure[all->departures++];
             memcpy(d->vault_id, was->vaults.v[i].vault_id, PL_ID_BYTES);
-            d->left_s = is->date;
+            d->left_s = is->m.date;
         }
     }
 }

@@ -3,7 +3,6 @@
 #include "policy/change.h"
 #include "policy/transfer.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { JSON_MAX = 64 << 20, CHANGE_MAX = 4 * PL_POLICY_BYTES };

@@ -13,7 +13,6 @@
 #include "policy/backup/backup.h"
 #include "policy/change.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,7 +1,6 @@
 /* Requesting an approval for an operation on a handle's key. */
 #include "client/admin/admin.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)

@@ -1,8 +1,6 @@
 /* The health of the constellation's vaults. */
 #include "client/admin/admin.h"
 
-#include <stdlib.h>
-
 const struct pl_place *pl_hsm_vault_at(const struct pl_hsm *hsm, size_t i)
 {
     return i < hsm->places ? &hsm->place[i] : NULL;
