@@ -207,30 +207,6 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, const struct pl_sta
     return require_later_policy(c);
 }
 
-static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
-                   const struct pl_state_order *o)
-{
-    const enum pl_hsm_change change = o->change;
-    const bool narrows = pl_is_narrowing(change);
-    if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
-        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
-                              "the key is getting new shares, or has got them; repeat the command");
-    /* The loop freezes the new holders, but would take any other change for one that has failed. */
-    if (c->moved && change != PL_HSM_FREEZE)
-        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
-                              "the key has moved meanwhile; repeat the command");
-    PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
-    *out_before = c->wanted.m;
-    PL_TRY(decide(out_wanted, c, o));
-    if (*out_wanted)
-        pl_plan_want_state(&c->plan, change);
-    /* Without a record nothing is finished later, which is safe. */
-    if (*out_wanted && pl_plan_records_first(&c->plan) && !is_lone_unfreeze(c, o) &&
-        pl_custody_record(c) != PL_OK)
-        c->records = false;
-    return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
-}
-
 static const char *how_to_delete(const struct pl_plan *p, const struct pl_copy *former)
 {
     return pl_plan_is_superseded(p, former)
@@ -253,6 +229,31 @@ static pl_err require_formers_deleted(struct pl_custody *c, const struct pl_stat
             return pl_hsm_explain(PL_FAIL(STATE), "a former copy is not deleted yet%s",
                                   how_to_delete(&c->plan, copy));
     return PL_OK;
+}
+
+static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
+                   const struct pl_state_order *o)
+{
+    const enum pl_hsm_change change = o->change;
+    const bool narrows = pl_is_narrowing(change);
+    PL_TRY(require_formers_deleted(c, o));
+    if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
+                              "the key is getting new shares, or has got them; repeat the command");
+    /* The loop freezes the new holders, but would take any other change for one that has failed. */
+    if (c->moved && change != PL_HSM_FREEZE)
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
+                              "the key has moved meanwhile; repeat the command");
+    PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
+    *out_before = c->wanted.m;
+    PL_TRY(decide(out_wanted, c, o));
+    if (*out_wanted)
+        pl_plan_want_state(&c->plan, change);
+    /* Without a record nothing is finished later, which is safe. */
+    if (*out_wanted && pl_plan_records_first(&c->plan) && !is_lone_unfreeze(c, o) &&
+        pl_custody_record(c) != PL_OK)
+        c->records = false;
+    return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
 
 /* Other local failures do not keep a change from the vaults. */
@@ -428,14 +429,16 @@ static bool drop_settled_vaults(struct pl_report *report, const struct pl_custod
     return made && dropped && made == kept;
 }
 
-/* Success must mean that every copy has been reached. */
-static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, pl_err e,
-                         const char *detail)
+/* Success must mean that every copy has been reached. A freeze also warns of the `cause`. */
+static pl_err unprepared(struct pl_warning *out, const struct pl_custody *c,
+                         enum pl_hsm_change change, const struct pl_failure *cause)
 {
+    if (change == PL_HSM_FREEZE)
+        pl_warning_add(out, PL_CAVEAT_NONE, "%s", cause->detail);
     if (!c->plan.n || !pl_is_narrowing(change))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "further copies may not have been reached: %s",
-                          *detail ? detail : pl_error_text(e));
+                          *cause->detail ? cause->detail : pl_error_text(cause->error));
 }
 
 static bool is_unrecorded(const struct pl_custody *c, pl_err e)
@@ -504,8 +507,6 @@ static pl_err change_once(struct pl_warning *out, bool *out_unrecorded, struct p
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)
-        e = require_formers_deleted(&c, o);
-    if (e == PL_OK)
         e = want(&wanted, &before, &c, o);
     pl_failure_keep(&rest, e);
     if (!freezes) {
@@ -513,12 +514,14 @@ static pl_err change_once(struct pl_warning *out, bool *out_unrecorded, struct p
         pl_failure_keep(&sent, o->send(o->arg));
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
-    if (e == PL_OK)
-        pl_failure_keep(&rest, follow_up(out, &c, o, wanted, &before));
-    /* A failure after the sending is therefore only a warning, unless sum_up() returns it. */
-    if (rest.error != PL_OK && (freezes || e == PL_OK))
-        pl_warning_add(out, PL_CAVEAT_NONE, "%s", rest.detail);
-    e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
+    if (e == PL_OK) {
+        e = follow_up(out, &c, o, wanted, &before);
+        pl_failure_keep(&rest, e);
+        if (e != PL_OK)
+            pl_warning_add(out, PL_CAVEAT_NONE, "%s", rest.detail);
+    } else {
+        e = unprepared(out, &c, o->change, &rest);
+    }
     e = pl_missed_conclude(out, &missed, hsm,
                            sum_up(&c, o, &sent, e, busy.error && must_record(&run, o)));
     if (e != PL_OK || !must_record(&run, o))

@@ -15,7 +15,7 @@ static struct pl_custody key;
 static struct pl_copy copy[LISTED], *const c = &copy[2], *const d = &copy[3];
 static struct pl_location location[LISTED];
 static struct given {
-    bool is_member, can_hold, disk_is_full;
+    bool is_member, can_hold, disk_is_full, is_unreadable;
 } given;
 
 /* ---- The steps around a warning -------------------------------------------------------------- */
@@ -25,6 +25,8 @@ static void handle_a_failure(void) { (void)pl_hsm_explain(PL_FAIL(FILE_IO), "it 
 MOCK(pl_err, pl_custody_open,
      (struct pl_custody * out, struct pl_run *run, const struct pl_custody_order *order))
 {
+    if (given.is_unreadable)
+        return pl_hsm_explain(PL_FAIL(FILE_IO), "db.json");
     *out = key;
     out->run = run;
     out->order = *order;
@@ -175,6 +177,7 @@ static void outside(void) { key.plan.kind = PL_KIND_SPLIT; }
 static void outside_c_departed(void) { outside(), depart(c); }
 static void by_member(void) { given.is_member = true; }
 static void disk_full(void) { given.disk_is_full = true; }
+static void unreadable(void) { given.is_unreadable = true; }
 
 #define DEPARTED(id) "vault " id " has left the constellation with a copy; erase its disk"
 #define SILENT \
@@ -235,6 +238,8 @@ static const struct row changes[] = {
     {"a restored key is not tracked", by_member, PL_HSM_RESTORE, PL_CAVEAT_NONE,
      "it is not tracked, so no backup checks it; give it to `pleiad key track`"},
     {"the disk is full afterwards", disk_full, PL_HSM_FREEZE, PL_CAVEAT_NONE, "db.wanted"},
+    {"a freeze cannot read the files", unreadable, PL_HSM_FREEZE, PL_CAVEAT_NONE, "db.json"},
+    {"a deletion cannot read the files", unreadable, PL_HSM_DELETE, PL_CAVEAT_NONE, ""},
 };
 
 static pl_err send_change(void *arg)

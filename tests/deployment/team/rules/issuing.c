@@ -88,6 +88,8 @@ TEST(a_hold_needs_a_majority_and_the_highest_number_that_a_vault_asks_for)
         CHECK_ROW(row, is_kept == row->is_kept);
         CHECK_ROW(row, row->code ||
                            !strchr(answers, '-') == !strstr(pl_hsm_detail(), "has not confirmed"));
+        CHECK_ROW(row, row->code || pl_failure_last()->diagnosis.caveat ==
+                                        (strchr(answers, '-') ? PL_CAVEAT_HELD : PL_CAVEAT_NONE));
     }
 }
 
@@ -114,12 +116,12 @@ TEST(a_hold_is_signed_again_under_a_new_roster)
     const struct pl_api_hold m = {.subject = PL_API_HOLD_EVERYTHING};
     struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
     struct pl_hsm *hsm = session_of('1', SPEC(0));
-    char away[9];
-    CHECK_OK(deliver(away, hsm, &hold, &m));
+    struct pl_warning warning;
+    CHECK_OK(deliver(&warning, hsm, &hold, &m));
     world_adopt(SPEC(0));
-    CHECK(deliver(away, hsm, &hold, &m) == PL_OK && hold->m.serial == SERIAL + 1);
+    CHECK(deliver(&warning, hsm, &hold, &m) == PL_OK && hold->m.serial == SERIAL + 1);
     world_adopt(SPEC(.people = "ann=c1"));
-    CHECK_ERR(deliver(away, hsm, &hold, &m), TEAM_ROLE);
+    CHECK_ERR(deliver(&warning, hsm, &hold, &m), TEAM_ROLE);
 }
 
 TEST(only_an_administrators_passkey_retires_the_build_that_it_has_signed_for)
