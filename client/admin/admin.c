@@ -6,6 +6,7 @@
 #include "client/shares/given.h"
 #include "policy/change.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,6 +84,17 @@ pl_err pl_admin_begin(struct pl_admin *a)
     return PL_OK;
 }
 
+pl_err pl_admin_refuse(struct pl_app *app, pl_err e, const char *format, ...)
+{
+    char text[PL_DETAIL_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    pl_app_say(app, "", text);
+    return e;
+}
+
 pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c, const struct pl_policy *p)
 {
     uint8_t common[32];
@@ -104,7 +116,7 @@ static pl_err update_view(struct pl_admin *a, size_t i)
     return pl_admin_digest(v->seen, a->app->crypto, s->was);
 }
 
-static void explain_first_vault(const struct pl_admin *a, pl_err e)
+static pl_err explain_first_vault(const struct pl_admin *a, pl_err e)
 {
     char line[PL_REPORT_LINE];
     const enum pl_code code = pl_err_code(e);
@@ -112,9 +124,9 @@ static void explain_first_vault(const struct pl_admin *a, pl_err e)
          i++)
         if (a->report.vault[i].why) {
             pl_report_line(line, &a->report.vault[i]);
-            pl_hsm_explain(e, "%s", line);
-            return;
+            return pl_hsm_explain(e, "%s", line);
         }
+    return e;
 }
 
 pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
@@ -129,7 +141,7 @@ pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
         a->view[i].approvable =
             a->app->approvable && pl_err_code(a->report.vault[i].why) == PL_E_DENIED;
     a->app->owner_connects = false;
-    explain_first_vault(a, e);
+    e = explain_first_vault(a, e);
     if (a->hsm)
         return pl_hsm_unlock(a->hsm, e);
     if (a->borrowed)
@@ -289,12 +301,11 @@ static pl_err check_stays_given(struct pl_admin *a)
     struct pl_crypto *c = a->app->crypto;
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         if (s->was && s->next && pl_given_mark(c, s->was, a->info.name) == PL_GIVEN_THIS &&
-            pl_given_mark(c, s->next, a->info.name) != PL_GIVEN_THIS) {
-            pl_app_say(a->app, "",
-                       "the application would no longer accept this given secret; keep its "
-                       "principal apps/given-..., or else freeze or delete the secret");
-            return PL_FAIL(POLICY_UNUSABLE);
-        }
+            pl_given_mark(c, s->next, a->info.name) != PL_GIVEN_THIS)
+            return pl_admin_refuse(
+                a->app, PL_FAIL(POLICY_UNUSABLE),
+                "the application would no longer accept this given secret; keep its "
+                "principal apps/given-..., or else freeze or delete the secret");
     return PL_OK;
 }
 
@@ -415,6 +426,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct change c = {.admin = admin, .change = change};
+    struct pl_warning warning;
     const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();
     PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
@@ -424,8 +436,8 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
-    PL_TRY(pl_admin_check_approvals(admin, borrowed ? borrowed : admin->hsm, c.options.approval,
-                                    c.options.approvals));
+    struct pl_hsm *hsm = borrowed ? borrowed : admin->hsm;
+    PL_TRY(pl_admin_check_approvals(admin, hsm, c.options.approval, c.options.approvals));
     c.approved = *key;
     c.approved.approval = c.options.approval;
     c.approved.approvals = c.options.approvals;
@@ -437,7 +449,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                                          .reload = reload_descriptor,
                                          .arg = &c,
                                          .report = &admin->report};
-    return pl_custody_change_state(borrowed ? borrowed : admin->hsm, &order);
+    return pl_warning_publish(&warning, pl_custody_change_state(&warning, hsm, &order));
 }
 
 pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *options,

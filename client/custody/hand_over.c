@@ -1,7 +1,6 @@
 /* The commands that move a key or a share from one vault to another, and remove the old copy. */
 #include "client/custody/threshold.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* What the keys of one call have in common. */
@@ -135,7 +134,6 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
 
 static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
 {
-    char detail[PL_DETAIL_SIZE];
     const struct pl_failure *f = &c->failure[PL_DO_TRANSFER];
     if (e == PL_OK && f->error)
         e = pl_failure_restore(f);
@@ -147,12 +145,11 @@ static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
             "the key has changed at the source since the target received it, so "
             "it stays there; remove the target's copy with --destroy-source, with "
             "--from and --to exchanged");
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    return !c->marked ? e
-                      : pl_hsm_explain(e,
-                                       "%s%sthe source may have frozen the key: repeat the "
-                                       "command, or --abort",
-                                       detail, *detail ? "; " : "");
+    if (!c->marked)
+        return e;
+    return pl_hsm_explain(e,
+                          "%s%sthe source may have frozen the key: repeat the command, or --abort",
+                          pl_hsm_detail(), *pl_hsm_detail() ? "; " : "");
 }
 
 /* The descriptor may have been stored just before an interruption. */
@@ -163,6 +160,26 @@ static pl_err confirm(struct pl_custody *c)
     PL_TRY(c->was_finished ? pl_stored_confirm(&c->stored) : PL_OK);
     PL_TRY(pl_custody_record(c));
     return pl_custody_remove_files(c, false);
+}
+
+static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
+{
+    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
+                              .approval = o->approval, .approvals = o->approvals,
+                              .life_s = o->life_s);
+}
+
+/* A member's share does not travel; the members deal the target a new one. */
+static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
+{
+    const struct pl_threshold_order order = as_reshare(&m->o);
+    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
+    struct pl_run *run = c->run;
+    const char *key = c->order.key;
+    pl_custody_close(c);
+    PL_TRY(pl_threshold_reshare(&outcome, run, key, &order));
+    *out = PL_HANDED_OVER_MOVED;
+    return PL_OK;
 }
 
 static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
@@ -176,6 +193,8 @@ static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct 
     }
     if (at_target)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
+    if (pl_plan_has_members(&c->plan))
+        return move_member(out, c, m);
     if (!resumes && pl_plan_find(&c->plan, PL_ROLE_INCOMING))
         return refuse_other_transfer(c);
     PL_EACH_COPY(copy, &c->plan)
@@ -206,32 +225,6 @@ static pl_err abort_move(enum pl_handed_over *out, struct pl_custody *c, const s
     PL_TRY(pl_custody_settle(c));
     PL_TRY(pl_custody_outcome(c, 1U << PL_PART_TRANSFER));
     *out = PL_HANDED_OVER_ABORTED;
-    return PL_OK;
-}
-
-static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
-{
-    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
-                              .approval = o->approval, .approvals = o->approvals,
-                              .life_s = o->life_s);
-}
-
-/* A member's share does not travel; the members deal the target a new one. */
-static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, struct mover *m,
-                          const char *key)
-{
-    const struct pl_threshold_order order = as_reshare(&m->o);
-    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
-    const bool at_target = pl_custody_holder(c, m->o.to);
-    if (!pl_custody_holder(c, m->o.from)) {
-        *out = at_target ? PL_HANDED_OVER_ALREADY : PL_HANDED_OVER_ABSENT;
-        return PL_OK;
-    }
-    if (at_target)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
-    pl_custody_close(c);
-    PL_TRY(pl_threshold_reshare(&outcome, &m->run, key, &order));
-    *out = PL_HANDED_OVER_MOVED;
     return PL_OK;
 }
 
@@ -320,7 +313,7 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
         if (is_left_out(&c, m))
             return PL_OK;
     }
-    return reshares ? move_member(out, &c, m, key) : actions[m->o.action](out, &c, m);
+    return actions[m->o.action](out, &c, m);
 }
 
 pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,

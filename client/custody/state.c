@@ -9,7 +9,6 @@
 #include "policy/backup/backup.h"
 #include "pleiad/admin.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { SEARCH_MS = 1000 }; /* a freeze waits no longer for a vault that should have no copy */
@@ -208,30 +207,6 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, const struct pl_sta
     return require_later_policy(c);
 }
 
-static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
-                   const struct pl_state_order *o)
-{
-    const enum pl_hsm_change change = o->change;
-    const bool narrows = pl_is_narrowing(change);
-    if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
-        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
-                              "the key is getting new shares, or has got them; repeat the command");
-    /* The loop freezes the new holders, but would take any other change for one that has failed. */
-    if (c->moved && change != PL_HSM_FREEZE)
-        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
-                              "the key has moved meanwhile; repeat the command");
-    PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
-    *out_before = c->wanted.m;
-    PL_TRY(decide(out_wanted, c, o));
-    if (*out_wanted)
-        pl_plan_want_state(&c->plan, change);
-    /* Without a record nothing is finished later, which is safe. */
-    if (*out_wanted && pl_plan_records_first(&c->plan) && !is_lone_unfreeze(c, o) &&
-        pl_custody_record(c) != PL_OK)
-        c->records = false;
-    return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
-}
-
 static const char *how_to_delete(const struct pl_plan *p, const struct pl_copy *former)
 {
     return pl_plan_is_superseded(p, former)
@@ -254,6 +229,31 @@ static pl_err require_formers_deleted(struct pl_custody *c, const struct pl_stat
             return pl_hsm_explain(PL_FAIL(STATE), "a former copy is not deleted yet%s",
                                   how_to_delete(&c->plan, copy));
     return PL_OK;
+}
+
+static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
+                   const struct pl_state_order *o)
+{
+    const enum pl_hsm_change change = o->change;
+    const bool narrows = pl_is_narrowing(change);
+    PL_TRY(require_formers_deleted(c, o));
+    if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
+                              "the key is getting new shares, or has got them; repeat the command");
+    /* The loop freezes the new holders, but would take any other change for one that has failed. */
+    if (c->moved && change != PL_HSM_FREEZE)
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
+                              "the key has moved meanwhile; repeat the command");
+    PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
+    *out_before = c->wanted.m;
+    PL_TRY(decide(out_wanted, c, o));
+    if (*out_wanted)
+        pl_plan_want_state(&c->plan, change);
+    /* Without a record nothing is finished later, which is safe. */
+    if (*out_wanted && pl_plan_records_first(&c->plan) && !is_lone_unfreeze(c, o) &&
+        pl_custody_record(c) != PL_OK)
+        c->records = false;
+    return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
 
 /* Other local failures do not keep a change from the vaults. */
@@ -318,50 +318,58 @@ static bool is_excused(const struct pl_custody *c, const struct pl_left *left)
                : pl_missed_is_reported(c->run->missed, left->at);
 }
 
-/* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
-static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
+/* Warns once of each vault that has left with a recorded copy, which no removal can reach. */
+static void warn_of_departed_vaults(struct pl_warning *out, const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_short_id id = pl_short_id(&pl_location_of(c, copy)->replica.place);
+        if (copy->role != PL_ROLE_UNRECORDED && copy->gone && !strstr(out->text, id.text))
+            pl_warning_add(out, PL_CAVEAT_NONE,
+                           "vault %s has left the constellation with a copy; erase its disk",
+                           id.text);
+    }
+}
+
+/* Fails if a restriction has missed a copy. It only warns of a copy that is out of reach for good,
+ * or is unrecorded but not active. */
+static pl_err require_reached(struct pl_warning *out, struct pl_custody *c,
+                              enum pl_hsm_change change)
 {
     struct pl_left left;
-    if (!pl_is_narrowing(change))
-        return PL_OK;
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
     if (pl_custody_left(&left, c, PL_PART_NARROWING) && !is_excused(c, &left))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                               "a further copy in vault %s was not reached: %s%s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
                               left.text, remedy_for(&c->plan, left.at));
-    PL_EACH_COPY(copy, &c->plan)
-        if (pl_is_removal(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
-            pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                           "vault %s has left the constellation with a copy; erase its disk",
-                           pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    if (pl_is_removal(change))
+        warn_of_departed_vaults(out, c);
     if (pl_plan_has_members(&c->plan) && c->plan.resharing)
-        pl_hsm_explain(PL_FAIL(KEYS_SOME), "the change has also reached any members that this "
-                                           "descriptor does not name; `pleiad repair` updates it");
-    if (!pl_custody_left(&left, c, PL_PART_FORMERS) || left.obstacle != PL_LEFT_STRAY)
-        return PL_OK;
-    const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);
-    return left.at->state == PL_COPY_ACTIVE ? e : PL_OK;
+        pl_warning_add(out, PL_CAVEAT_NONE,
+                       "the change has also reached any members that this descriptor does not "
+                       "name; `pleiad repair` updates it");
+    if (pl_custody_left(&left, c, PL_PART_FORMERS) && left.obstacle == PL_LEFT_STRAY) {
+        if (left.at->state == PL_COPY_ACTIVE)
+            return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);
+        pl_warning_add(out, PL_CAVEAT_NONE, "%s", left.text);
+    }
+    return pl_custody_require_searched(out, c, (enum pl_action_kind)change);
 }
 
-static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
+static pl_err conclude(struct pl_warning *out, struct pl_custody *c, enum pl_hsm_change change)
 {
-    char detail[PL_DETAIL_SIZE];
     bool removed;
-    pl_err e = outcome(c, change);
-    if (e == PL_OK && pl_is_narrowing(change))
-        e = pl_custody_require_searched(c, (enum pl_action_kind)change);
-    PL_TRY(pl_is_narrowing(change) ? pl_generations_reach(c, (enum pl_action_kind)change, e) : e);
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (pl_is_narrowing(change))
+        PL_TRY(pl_generations_reach(out, c, (enum pl_action_kind)change,
+                                    require_reached(out, c, change)));
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
-    const char *advice = pl_generation_update_tracking(c, change);
-    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s%s%s", detail, *detail && advice ? "; " : "",
-                   advice ? advice : "");
+    pl_generation_update_tracking(out, c, change);
     return PL_OK;
 }
 
-static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
+static pl_err follow_up(struct pl_warning *out, struct pl_custody *c,
+                        const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
     const bool refused = pl_report_is_refused(o->report, o->report->vaults, c->run->anchor);
@@ -377,7 +385,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         if (deletes) /* whether or not this works, conclude() reports those copies */
             (void)!pl_custody_describe_formers(c);
         PL_TRY(pl_custody_remove_files(c, false));
-        return wanted ? conclude(c, o->change) : PL_OK;
+        return wanted ? conclude(out, c, o->change) : PL_OK;
     }
     /* No vault has made the change, so it is withdrawn. */
     pl_plan_take_state(&c->plan, before);
@@ -421,14 +429,16 @@ static bool drop_settled_vaults(struct pl_report *report, const struct pl_custod
     return made && dropped && made == kept;
 }
 
-/* Success must mean that every copy has been reached. */
-static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, pl_err e,
-                         const char *detail)
+/* Success must mean that every copy has been reached. A freeze also warns of the `cause`. */
+static pl_err unprepared(struct pl_warning *out, const struct pl_custody *c,
+                         enum pl_hsm_change change, const struct pl_failure *cause)
 {
+    if (change == PL_HSM_FREEZE)
+        pl_warning_add(out, PL_CAVEAT_NONE, "%s", cause->detail);
     if (!c->plan.n || !pl_is_narrowing(change))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "further copies may not have been reached: %s",
-                          *detail ? detail : pl_error_text(e));
+                          *cause->detail ? cause->detail : pl_error_text(cause->error));
 }
 
 static bool is_unrecorded(const struct pl_custody *c, pl_err e)
@@ -462,6 +472,7 @@ static pl_err check_recorded(const struct pl_custody *c, const struct pl_failure
         return pl_failure_restore(busy);
     if (rest->error != PL_OK && pl_err_code(rest->error) != PL_E_KEYS_SOME)
         return pl_failure_restore(rest);
+    pl_failure_clear(); /* a failure that was handled is not the cause of the next one */
     PL_TRY(pl_sync_keep(c->record));
     return c->record && !c->records ? pl_hsm_explain(PL_FAIL(FILE_IO), "%s", c->path) : PL_OK;
 }
@@ -470,25 +481,16 @@ static pl_err check_recorded(const struct pl_custody *c, const struct pl_failure
 static pl_err require_recorded(const struct pl_custody *c, const struct pl_failure *busy,
                                const struct pl_failure *rest)
 {
-    char cause[PL_DETAIL_SIZE];
-    struct pl_failure caveat;
-    pl_failure_keep(&caveat, pl_failure_last()->error);
     const pl_err e = check_recorded(c, busy, rest);
-    if (e == PL_OK) {
-        pl_failure_clear();
-        if (caveat.error)
-            (void)pl_failure_restore(&caveat);
-        return PL_OK;
-    }
-    (void)snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
     return pl_hsm_explain(e,
                           "the vaults have the change, but the team's record lacks it, so repeat "
                           "the command%s%s",
-                          *cause ? "; " : "", cause);
+                          *pl_hsm_detail() ? "; " : "", pl_hsm_detail());
 }
 
 /* *out_unrecorded: a failure concerns only the team's record, and is not due to a lease. */
-static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct pl_state_order *o)
+static pl_err change_once(struct pl_warning *out, bool *out_unrecorded, struct pl_hsm *hsm,
+                          const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -498,13 +500,12 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     struct pl_api_wanted before = {0};
     struct pl_failure sent, rest, busy = {0};
     bool wanted = false;
+    *out = (struct pl_warning){0};
     pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
                        : open_where_it_is(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
-    if (e == PL_OK)
-        e = require_formers_deleted(&c, o);
     if (e == PL_OK)
         e = want(&wanted, &before, &c, o);
     pl_failure_keep(&rest, e);
@@ -513,10 +514,15 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
         pl_failure_keep(&sent, o->send(o->arg));
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
-    if (e == PL_OK)
-        pl_failure_keep(&rest, follow_up(&c, o, wanted, &before));
-    e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
-    e = pl_missed_conclude(&missed, hsm,
+    if (e == PL_OK) {
+        e = follow_up(out, &c, o, wanted, &before);
+        pl_failure_keep(&rest, e);
+        if (e != PL_OK)
+            pl_warning_add(out, PL_CAVEAT_NONE, "%s", rest.detail);
+    } else {
+        e = unprepared(out, &c, o->change, &rest);
+    }
+    e = pl_missed_conclude(out, &missed, hsm,
                            sum_up(&c, o, &sent, e, busy.error && must_record(&run, o)));
     if (e != PL_OK || !must_record(&run, o))
         return e;
@@ -526,18 +532,18 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
 
 /* A freeze does not wait for the record, so it is repeated if the vaults were restarting. Its first
  * attempt is outside the loop, whose deadline would otherwise cut the wait for a hold short. */
-pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
+pl_err pl_custody_change_state(struct pl_warning *out, struct pl_hsm *hsm,
+                               const struct pl_state_order *o)
 {
     bool unrecorded = false;
-    pl_err e = change_once(&unrecorded, hsm, o);
+    pl_err e = change_once(out, &unrecorded, hsm, o);
     if (e == PL_OK || !unrecorded || o->change != PL_HSM_FREEZE || o->key->approvals ||
         !pl_err_may_pass(e))
         return e;
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     pl_attempts_begin(&attempts, o->key->deadline_ms);
-    pl_failure_clear();
     do
-        e = change_once(&unrecorded, hsm, o);
+        e = change_once(out, &unrecorded, hsm, o);
     while (pl_try_again(&attempts, hsm, &e));
     return e;
 }
