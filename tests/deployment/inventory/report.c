@@ -29,13 +29,17 @@ void report_next(void)
                                            .version = is_typed ? 2 : 0,
                                            .min_version = is_typed,
                                            .has_policy_common = true,
+                                           .policy_common = {7},
                                            .member = entry->key.threshold ? i + 1 : 0};
     }
 }
 
 void report_begin(enum pl_key_type type, unsigned k, unsigned n)
 {
+    static struct pl_place place[LISTED];
     client_reset();
+    client.hsm.place = place;
+    client.hsm.places = LISTED;
     pl_health_free(report);
     report = malloc(sizeof(*report));
     PL_ASSERT(report);
@@ -45,9 +49,8 @@ void report_begin(enum pl_key_type type, unsigned k, unsigned n)
                                  .summary = {.members = LISTED, .vaults = LISTED}};
     CHECK_OK(pl_crypto_new(&report->crypto));
     for (size_t i = 0; i < LISTED; i++) {
-        struct pl_place place;
-        pl_listed_place(&place, &client.listed[i]);
-        NEED(CHECK_OK(pl_health_vault(&vault[i], report, &place)));
+        pl_listed_place(&place[i], &client.listed[i]);
+        NEED(CHECK_OK(pl_health_vault(&vault[i], report, &place[i])));
         vault[i]->member = vault[i]->answered = vault[i]->shown.listed = true;
         vault[i]->held = pl_wr_heap(1 << 16);
     }
