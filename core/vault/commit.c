@@ -253,6 +253,39 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     return t->call.explain ? only_explain(t, e) : e;
 }
 
+/* ---- the same checks during prepare, without the mutex ---- */
+
+static bool never_counts_on(void *arg, const struct pl_principal *who, uint32_t sign_count)
+{
+    (void)arg, (void)who, (void)sign_count;
+    return false;
+}
+
+/* Whether decide() could allow the request. Only the state has the quotas and the passkeys'
+ * counters. Every quota therefore counts as open here, and the policy counts as allowing the
+ * request if a strict counter could change the facts. */
+static bool could_be_allowed(struct pl_turn *t)
+{
+    struct pl_facts facts = t->facts;
+    memset(facts.room_is, 0xff, sizeof(facts.room_is));
+    pl_facts_doubt(&facts, t->policy->policy, never_counts_on, NULL);
+    t->decision = pl_turn_decide(t, &facts, t->asked, NULL);
+    if (facts.copied)
+        t->decision.verdict = PL_ALLOW;
+    const bool allowed = check_key(t) == PL_OK && !pl_holds_foresee_refusal(t);
+    t->decision = (struct pl_decision){0};
+    return allowed;
+}
+
+pl_err pl_turn_unseal(struct pl_span *out, struct pl_turn *t, const struct pl_env *env,
+                      const struct key_version *version)
+{
+    PL_REQUIRE(could_be_allowed(t), TURN_AGAIN);
+    if (version)
+        return pl_member_open(out, env, t->record, version);
+    return pl_record_share(out, env, t->record);
+}
+
 /* ---- repeated requests ---- */
 
 /* A request that was answered before: its outcome, which is told if it is allowed still. */

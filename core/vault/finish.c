@@ -1,4 +1,4 @@
-/* The only use of key material, under a permit. */
+/* The responses, under a permit. docs/review/UNSEALING.md lists where key material is opened. */
 #include "crypto/montgomery.h"
 #include "vault/data_owner.h"
 #include "vault/records/kv_key.h"

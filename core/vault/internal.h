@@ -591,8 +591,7 @@ bool pl_record_lapsed(const struct record *r, struct pl_interval now);
  * `floor_s` if it is higher, and never the clock's reading. */
 struct change pl_lapse_entry(const struct pl_vault *v, struct pl_interval now, int64_t floor_s);
 
-/* ---- turn.c
- * -------------------------------------------------------------------------------------- */
+/* ---- turn.c ---------------------------------------------------------------------------------- */
 
 /* Proof that policy, state and statements allowed exactly this, and that the log says so. Made by
  * commit alone, taken by finish alone, once. */
@@ -714,6 +713,7 @@ struct pl_turn {
     struct pl_retired_builds *retired; /* likewise */
     bool team_consents;         /* create */
     uint64_t holds;             /* pl_vault_holds_mark() when it was decided */
+    bool suspended, stopped;    /* the caller and the copy; see pl_holds_begin_turn() */
     uint64_t since[PL_BELIEFS]; /* of the vault */
     int64_t believed_s;
     struct policy_ref *policy; /* of the record, the new one of a create, or the decoy; counted */

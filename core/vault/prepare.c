@@ -692,7 +692,7 @@ static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
         PL_TRY(read_change(t, env, m));
     if (t->next && t->unfit == PL_OK)
         t->unfit = check_references(t, t->next);
-    if (t->unfit == PL_OK)
+    if (t->unfit == PL_OK || pl_err_code(t->unfit) == PL_E_TURN_AGAIN) /* see pl_turn_unseal() */
         PL_TRY(check_words(t));
     if (t->use.round >= 2) { /* round one has spent the statements and charged the quotas */
         t->change.spends = 0;

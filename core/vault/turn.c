@@ -93,6 +93,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
                        pl_oldest_share(v, t->record->birth.commitment) != t->record;
     if (call->op == PL_OP_CEREMONY)
         pl_open_rounds_get_ceremony(&t->opened, v, call->handle);
+    pl_holds_begin_turn(v, t);
     t->policy = t->record ? t->record->policy : pl_vault_decoy(v, call->handle);
     if (t->policy)
         t->policy->refs++;

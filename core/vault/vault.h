@@ -10,8 +10,9 @@
  *     lock;   pl_turn_end       gives the references back
  *
  * The answer leaves when the entry of turn->wait is durable. apply is the only writer of state:
- * replay is a loop over it. commit and finish are the one gate to a key: a permit comes only from
- * commit, names one record, operation and entry, and works once.
+ * replay is a loop over it. A request gets a result from a key only under a permit, which comes
+ * only from commit, names one record, operation and entry, and works once. Some requests open a key
+ * in prepare, and backups need no permit: docs/review/UNSEALING.md lists each place and its guard.
  *
  * Key material is sealed in memory and in the log under a key of its own, derived from the vault's
  * root and the handle; it is opened for one operation in the caller's locked arena.

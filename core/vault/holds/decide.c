@@ -323,6 +323,19 @@ pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
     return passes(t, obeys) ? PL_OK : refuse_held(h, t, named.applying);
 }
 
+void pl_holds_begin_turn(const struct pl_vault *v, struct pl_turn *t)
+{
+    if (t->call.op != PL_OP_ROTATE && t->call.op != PL_OP_CEREMONY)
+        return;
+    t->suspended = pl_copy_can_be_held(t->record) && pl_peer_is_suspended(v, &t->peer);
+    t->stopped = pl_copy_is_stopped(v, t->record);
+}
+
+bool pl_holds_foresee_refusal(const struct pl_turn *t)
+{
+    return t->suspended || (t->stopped && !passes(t, false));
+}
+
 /* ---- Requests about records ------------------------------------------------------------------ */
 
 /* A suspended member cannot even list secrets. Administrators and maintainers go on writing the

@@ -77,7 +77,11 @@ bool pl_maintainer_obeys_hold(const struct pl_vault *v, const struct pl_turn *t)
 /* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, TEAM_ROLE,
  * STATEMENT_FROZEN. */
 PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);
-/* Likewise for a request about a record. SUSPENDED, REPLICA_LAGS. */
+/* Sets t->suspended and t->stopped, if the turn's operation can call pl_turn_unseal(). */
+void pl_holds_begin_turn(const struct pl_vault *v, struct pl_turn *t);
+/* Without the mutex: whether those two facts make pl_holds_check() refuse the request. */
+bool pl_holds_foresee_refusal(const struct pl_turn *t);
+/* Like pl_holds_check(), for a request about a record. SUSPENDED, REPLICA_LAGS. */
 PL_CHECKED pl_err pl_holds_check_record(const struct pl_vault *v,
                                         const struct pl_register_call *call);
 

@@ -99,12 +99,12 @@ static pl_err leave(struct pl_turn *t, const struct pl_env *env)
 }
 
 static pl_err read_pending(struct pl_membership *out, struct pl_span *out_secrets,
-                           const struct pl_turn *t, const struct pl_env *env)
+                           struct pl_turn *t, const struct pl_env *env)
 {
     struct key_version v;
     PL_TRY(find_pending(&v, t, env));
     PL_TRY(pl_membership_read(out, pending_membership(t->ceremony, &v)));
-    return pl_member_open(out_secrets, env, t->record, &v);
+    return pl_turn_unseal(out_secrets, t, env, &v);
 }
 
 /* The relay's dates are only shown, and are kept between the epoch's and the ceremony's. */

@@ -165,20 +165,20 @@ static pl_err generate_shared(struct pl_key_material *out, struct pl_turn *t,
                               const struct pl_env *env)
 {
     const struct record *r = t->record;
-    const struct version_seal at = {env->crypto, env->keys, r->handle};
     struct key_version v;
+    struct pl_span shared;
     uint8_t info[32];
     struct pl_wr w = pl_wr_fixed(info, sizeof(info));
-    uint8_t *shared = pl_arena_take(env->secrets, REPLICA_SECRET_BYTES);
     uint8_t *entropy = pl_arena_take(env->secrets, PL_KEY_ENTROPY_BYTES);
-    PL_REQUIRE(shared && entropy, NO_MEMORY);
+    PL_REQUIRE(entropy, NO_MEMORY);
     PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), REPLICA_SECRET));
     PL_REQUIRE(pl_version_secret_bytes(&v) == REPLICA_SECRET_BYTES, BUG);
-    PL_TRY(pl_version_open(shared, &at, &v));
+    PL_TRY(pl_type_available(env->crypto, r->birth.type));
+    PL_TRY(pl_turn_unseal(&shared, t, env, &v));
     pl_wr_str(&w, "pleiad replica version 1");
     pl_wr_be32(&w, t->change.use.version);
-    PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES,
-                   pl_span(shared, REPLICA_SECRET_BYTES), PL_ARR(t->seed), pl_wr_span(&w)));
+    PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES, shared, PL_ARR(t->seed),
+                   pl_wr_span(&w)));
     return make_key(out, t, env, r->birth.type, entropy, true);
 }
 

@@ -182,6 +182,18 @@ PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_
                                  const struct pl_turn *t, const struct pl_env *env,
                                  const struct pl_api_create *m);
 
+/* ---- ../commit.c: stored material before the decision ---------------------------------------- */
+
+/* The only way in which a turn opens t->record while it is prepared. It opens `version` into the
+ * arena, or the share of a split secret if that is NULL. Call it for a principal's rotation or
+ * ceremony step, once t->facts is complete.
+ *
+ * It opens nothing and returns TURN_AGAIN if the policy, the key's state or a hold refuses the
+ * request. That error is for t->unfit: pl_turn_commit() then gives and logs its own refusal, or has
+ * the turn repeated if the obstacle has gone. See docs/review/UNSEALING.md. */
+PL_CHECKED pl_err pl_turn_unseal(struct pl_span *out, struct pl_turn *t, const struct pl_env *env,
+                                 const struct key_version *version);
+
 /* ---- create.c: new keys and new versions ----------------------------------------------------- */
 
 /* While a turn is prepared. A slow type may leave *out empty: see struct pl_generation. */

@@ -48,7 +48,7 @@ static bool is_genuine(const struct pl_turn *t, const struct pl_env *env, const 
            (at_origin || r->birth.received_share || pl_span_zero(PL_ARR(r->creator)));
 }
 
-static pl_err load_cards(struct pl_turn *t, const struct pl_env *env, uint8_t x)
+static pl_err load_cards(struct pl_turn *t, const struct pl_env *env)
 {
     struct rebuild *b = t->rebuild;
     struct cards *c = &b->cards;
@@ -67,7 +67,9 @@ static pl_err load_cards(struct pl_turn *t, const struct pl_env *env, uint8_t x)
     if (!is_genuine(t, env, c))
         return pl_rebuild_refuse(t, PL_FAIL(SHARE_CARDS), NULL,
                                  "the share may only have copied its commitment");
-    c->card[c->own].x = x;
+    struct pl_span share;
+    PL_TRY(pl_turn_unseal(&share, t, env, NULL));
+    c->card[c->own].x = share.p[0];
     memcpy(c->card[c->own].handle, r->handle, sizeof(r->handle));
     memcpy(c->card[c->own].tag, r->birth.tag, sizeof(r->birth.tag));
     return PL_OK;
@@ -146,8 +148,7 @@ static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env)
 {
     const struct rebuild *b = t->rebuild;
     struct pl_span share;
-    PL_TRY(pl_record_share(&share, env, t->record));
-    PL_TRY(load_cards(t, env, share.p[0]));
+    PL_TRY(load_cards(t, env));
     PL_TRY(pl_share_terms_digest(t, env));
     if (b->m.step == PL_API_STEP_OPEN && !b->m.has_lost)
         return PL_OK;
@@ -157,6 +158,7 @@ static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(b->m.step == PL_API_STEP_DEAL ? prepare_deal(t) : note_machines(t, env));
     if (b->m.has_lost)
         PL_TRY(check_target(t, env));
+    PL_TRY(pl_turn_unseal(&share, t, env, NULL));
     return pl_cards_seal(t, env, &b->cards, share);
 }
 

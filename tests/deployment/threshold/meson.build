@@ -60,7 +60,8 @@ endif
 
 # Vaults in memory, against a client that has broken one of them.
 test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
-  'guards/epochs.c', 'guards/frozen.c', 'guards/generations.c', 'guards/policies.c', 'guards/rsa.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
+  'guards/epochs.c', 'guards/frozen.c', 'guards/generations.c', 'guards/policies.c', 'guards/rsa.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c',
+  'guards/unsealing.c', c_args: test_args, include_directories: test_inc, link_args: '-Wl,--wrap=pl_gcm_open',
   link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: ['threshold', 'sweep'], protocol: 'tap', timeout: 120)
 if is_variable('siege_search')
   foreach name, type : {'threshold_no_key_anywhere': 'ed25519', 'threshold_no_nonce_anywhere': 'p256'}

@@ -76,7 +76,9 @@ TEST(a_holder_rebuilds_only_a_lost_share_for_its_successor)
     rows_of(open_rebuild, step);
     ROW(OK, UNCHANGED);
     CHECK(!run.frozen && !t.facts.beyond_transfer);
-    ROW(OK, copy->state = PL_STATE_FROZEN, as(CREATOR));
+    ROW(OK, copy->state = PL_STATE_FROZEN);
+    CHECK(run.frozen && !t.facts.beyond_transfer);
+    ROW(TURN_AGAIN, copy->state = PL_STATE_FROZEN, as(CREATOR)); /* the policy refuses them */
     CHECK(run.frozen && t.facts.beyond_transfer);
     ROW(STATE, copy->state = PL_STATE_DELETED);
     ROW(STATE, copy->state = PL_STATE_HANDED_OVER);
@@ -104,6 +106,34 @@ TEST(a_holder_rebuilds_only_a_lost_share_for_its_successor)
     ROW(PLATFORM_TWICE, targets_machine_had(PEER));
     CHECK_ERR(pl_cards_check_hand_over(&t), PLATFORM_TWICE);
     ROW(OK, targets_machine_had(LOST));
+}
+
+/* The policy's only auditor has approved with a passkey. */
+static void approved_by_passkey(const char *more)
+{
+    const char *key = passkey_principal(&passkey_of[USER], "\"" CONSOLE "\"", more);
+    set_policy(policy_with("'managers':{", edited("'auditors':{'a':@},'managers':{", "@", key)));
+    as(USER);
+    t.facts.approval[t.facts.approvals++].who =
+        pl_policy_group(t.policy->policy, PL_GROUP_AUDITORS);
+}
+
+/* TURN_AGAIN leaves the refusal to the commit. The new cards are sealed with the open share. */
+TEST(a_step_that_will_be_refused_does_not_unseal_the_share)
+{
+    rows_of(open_rebuild, step);
+    ROW(OK, t.stopped = true);
+    CHECK(t.sealed.n > 0);
+    ROW(TURN_AGAIN, as(USER));
+    CHECK(t.sealed.n == 0);
+    ROW(TURN_AGAIN, t.suspended = true);
+    ROW(TURN_AGAIN, approved_by_passkey(""));
+    ROW(OK, approved_by_passkey(",\"strict_counter\":true"));
+    rows_of(open_rebuild, step_without_cards);
+    ROW(OK, run.m.has_lost = false, as(USER), asks(PL_OP_CEREMONY));
+    CHECK(run.cards.card[SELF].x == 1);
+    ROW(TURN_AGAIN, run.m.has_lost = false, as(USER), asks(PL_OP_CEREMONY), t.stopped = true);
+    CHECK(run.cards.card[SELF].x == 0);
 }
 
 static void at_successor(void)

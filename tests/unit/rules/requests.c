@@ -154,6 +154,35 @@ TEST(a_restriction_counts_even_for_a_request_that_is_already_prepared)
     ROW(TURN_AGAIN, meanwhile = change_config);
 }
 
+/* The vault unseals a replica's secret to prepare its next version. */
+static bool was_unsealed;
+static void note_unsealing(void) { was_unsealed = w.turn->sealed.n > 0; }
+static void end_suspension(void) { note_unsealing(), v->holds.everything = false; }
+
+static void rotate_replica(void)
+{
+    use_key();
+    copy->birth.typed.replicated = true;
+    posts("/rotate", "");
+    meanwhile = note_unsealing;
+}
+
+TEST(a_hold_keeps_a_rotation_from_unsealing_and_the_commit_decides)
+{
+    rows_of(rotate_replica, send);
+    ROW(OK, UNCHANGED);
+    CHECK(was_unsealed);
+    ROW(SUSPENDED, suspend(CREATOR));
+    CHECK(!was_unsealed);
+    ROW(REPLICA_LAGS, add_hold(PL_API_HOLD_FROZEN));
+    CHECK(!was_unsealed);
+    ROW(SUSPENDED, meanwhile = suspend_creator);
+    ROW(TURN_AGAIN, add_hold(PL_API_HOLD_EVERYTHING), meanwhile = end_suspension);
+    CHECK(!was_unsealed && copy->birth.typed.versions == 1);
+    CHECK_OK(send());
+    CHECK(was_unsealed && copy->birth.typed.versions == 2);
+}
+
 static void updates(const char *policy)
 {
     posts("/policy", edited("{'policy':@}", "@", policy));
