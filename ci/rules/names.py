@@ -1,29 +1,28 @@
 #!/usr/bin/python3
 """Names: files and functions that the documents name are there.
 
-In README.md, CONTRIBUTING.md and docs/ a `path/with.ext` or `folder/` in backticks must exist; in
+Each file or folder that a page names must exist (mentions.py has the forms of such names); in
 ARCHITECTURE.md and the protocols an `identifier_like_this` must also stand in the code, in the file
 that follows it in brackets if there is one."""
 import functools
 import os
 import re
-from rule import Tap, code, files, text
+from mentions import mentions, without_code_blocks
+from rule import Exceptions, Tap, code, files, text
 
-TOP = ('core/', 'platform/', 'daemons/', 'client/', 'tools/', 'integrations/', 'tests/', 'bench/', 'ci/', 'docs/',
-       'include/', 'examples/')
-ARCHITECTURE = ('docs/ARCHITECTURE.md', 'docs/review/protocols/')
+ARCHITECTURE = ('docs/ARCHITECTURE.md', 'docs/review/UNSEALING.md', 'docs/review/protocols/')
 
 
 def quoted(name):
-    source = re.sub(r'^```.*?^```', lambda m: '\n' * m[0].count('\n'), text(name), flags=re.M | re.S)
+    source = without_code_blocks(text(name))
     for m in re.finditer(r'`([^`\n]+)`', source):
         yield m[1], source.count('\n', 0, m.start()) + 1, source[m.end():]
 
 
-def paths(name):
-    for word, line, _ in quoted(name):
-        if word.startswith(TOP) and re.fullmatch(r'[\w./-]+', word) and not os.path.exists(word):
-            yield f'{name}:{line}: there is no {word}'
+def paths(name, exceptions):
+    for line, path, _ in mentions(name, text(name)):
+        if not os.path.exists(path) and not exceptions.allow(name, path):
+            yield f'{name}:{line}: there is no {path}'
 
 
 @functools.cache
@@ -49,8 +48,8 @@ def identifiers(name):
 
 def main():
     tap = Tap()
-    documents = [f for f in files('.md') if f in ('README.md', 'CONTRIBUTING.md') or f.startswith('docs/')]
-    tap.check('files that documents name exist', [v for f in documents for v in paths(f)])
+    documents, exceptions = [f for f in files() if f.endswith('.md') or f.startswith('docs/man/')], Exceptions('names')
+    tap.check('files that documents name exist', [v for f in documents for v in paths(f, exceptions)] + exceptions.errors())
     tap.check('functions and tests that ARCHITECTURE.md and the protocols name exist',
               [v for f in documents if f.startswith(ARCHITECTURE) for v in identifiers(f)])
     tap.end()

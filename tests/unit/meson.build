@@ -104,6 +104,8 @@ test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
 test('argument_order', find_program('argument_order.py'), suite: ['unit', 'plain'], protocol: 'tap')
 test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain'], protocol: 'tap', timeout: 120)
 test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain', 'manual'], protocol: 'tap')
+test('review_rules', find_program('review_rules.py'), args: meson.project_build_root(), suite: ['unit', 'plain', 'manual'],
+  protocol: 'tap')
 subdir('rules')
 test('guarantees', find_program('guarantees.py'), args: meson.project_build_root(), suite: ['unit', 'plain', 'manual'],
   protocol: 'tap')
