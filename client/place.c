@@ -33,52 +33,6 @@ bool pl_same_vendor(const struct pl_vc *a, const struct pl_vc *b)
     return strcmp(vendor_of(a), vendor_of(b)) == 0;
 }
 
-static unsigned count_vendor(const struct pl_shareholders *h, const struct pl_vc *vc)
-{
-    unsigned count = 0;
-    for (size_t i = 0; i < h->n; i++)
-        count += pl_same_vendor(vc, h->vc[i]);
-    return count;
-}
-
-static bool is_rented(const struct pl_vc *vc)
-{
-    return pl_claim_get(pl_session_leaf_claims(&vc->session), PL_CLAIM_PROVIDER).n > 0;
-}
-
-bool pl_shareholders_admit(const struct pl_shareholders *h, const struct pl_vc *vc, bool new_vendor)
-{
-    for (size_t i = 0; i < h->n; i++)
-        if (pl_same_platform(vc, h->vc[i]))
-            return false;
-    return !new_vendor || count_vendor(h, vc) == 0;
-}
-
-const char *pl_shareholders_provider(const struct pl_shareholders *h)
-{
-    for (size_t i = 0; i < h->n; i++)
-        if (is_rented(h->vc[i]) && count_vendor(h, h->vc[i]) >= h->k)
-            return vendor_of(h->vc[i]);
-    return NULL;
-}
-
-bool pl_shareholders_exposed_by(const struct pl_shareholders *h, const struct pl_vc *vc)
-{
-    return is_rented(vc) && count_vendor(h, vc) + 1 >= h->k && !pl_shareholders_provider(h);
-}
-
-void pl_shareholders_warn(struct pl_app *app, const struct pl_shareholders *h)
-{
-    const char *provider = pl_shareholders_provider(h);
-    char text[256] = "";
-    if (provider)
-        (void)snprintf(text, sizeof(text),
-                       "%s alone can read this secret, because it hosts %u or more of its shares; "
-                       "a higher -k can prevent that",
-                       provider, h->k);
-    pl_app_say(app, text, "");
-}
-
 pl_err pl_place_parse(struct pl_place *out, const char *text)
 {
     memset(out, 0, sizeof(*out));

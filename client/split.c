@@ -4,7 +4,6 @@
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
 #include "client/shares/splitting.h"
-#include "client/place.h"
 #include "client/records/kinds/application.h"
 #include "client/records/sync/sync.h"
 #include "client/shares/resharer.h"
@@ -15,8 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-enum { NEWCOMER = 2 }; /* the first class of preference that is neither required nor has a share */
 
 static struct split *split_of(const struct pl_vc *vc) { return vc->fan->user; }
 static size_t index_of(const struct pl_vc *vc) { return (size_t)(vc - vc->fan->vc); }
@@ -32,39 +29,36 @@ static bool outranks(const struct split *s, size_t i, size_t j)
     return memcmp(s->c[i].rank, s->c[j].rank, sizeof(s->c[i].rank)) < 0;
 }
 
-/* The best ranked that is verified, not yet chosen, and fits; fan.n when there is none. With
- * `spread`, no newcomer may give a cloud provider k shares. */
-static size_t best(const struct split *s, bool spread)
+/* A vault that was named, or that has a share already, is never passed over for its provider. */
+static struct pl_candidate candidate_of(const struct split *s, size_t i)
 {
-    size_t found = s->w.fan.n;
-    for (size_t i = 0; i < s->w.fan.n; i++) {
-        const struct pl_vc *vc = &s->w.fan.vc[i];
-        bool free_ = vc->state == PL_VC_DONE && !s->c[i].chosen;
-        bool better = found == s->w.fan.n || outranks(s, i, found);
-        if (free_ && better && pl_shareholders_admit(&s->chosen, vc, s->chosen.n < s->o.vendors) &&
-            !(spread && s->c[i].rank[0] >= NEWCOMER && pl_shareholders_exposed_by(&s->chosen, vc)))
-            found = i;
-    }
-    return found;
+    struct pl_candidate v = pl_candidate_of(pl_session_leaf_claims(&s->w.fan.vc[i].session));
+    v.usable = true;
+    v.exempt = s->c[i].rank[0] <= PL_PREFER_HOLDER;
+    for (size_t j = 0; j < s->w.fan.n; j++)
+        v.rank += outranks(s, j, i);
+    return v;
 }
 
-/* Vendors first, as many as are asked for, then by rank. Returns how many were chosen. */
+/* Returns how many were chosen. While vendors are lacking, only one vault of each counts. */
 static unsigned choose(struct split *s)
 {
-    s->chosen = (struct pl_shareholders){.k = s->o.k};
+    struct pl_choice *c = &s->choice;
+    *c = (struct pl_choice){.rule = {.n = s->o.n,
+                                     .vendors = s->o.vendors,
+                                     .k = s->o.k,
+                                     .distinct_machines = true,
+                                     .keeps_apart = s->resplit.keeps_apart},
+                            .candidates = s->w.fan.n};
     for (size_t i = 0; i < s->w.fan.n; i++)
-        s->c[i].chosen = false;
-    while (s->chosen.n < s->o.n) {
-        size_t i = best(s, true);
-        if (i == s->w.fan.n && !s->resplit.keeps_apart)
-            i = best(s, false);
-        if (i == s->w.fan.n)
-            break;
-        s->c[i].chosen = true;
-        s->c[i].share = s->chosen.n;
-        s->chosen.vc[s->chosen.n++] = &s->w.fan.vc[i];
-    }
-    return s->chosen.n;
+        if (s->w.fan.vc[i].state == PL_VC_DONE)
+            c->candidate[i] = candidate_of(s, i);
+    pl_choose_vaults(c);
+    for (size_t i = 0; i < s->w.fan.n; i++)
+        s->c[i].chosen = c->set >> i & 1;
+    for (unsigned share = 0; share < c->n; share++)
+        s->c[c->chosen[share]].share = share;
+    return (unsigned)(c->vendors < s->o.vendors ? c->vendors : c->n);
 }
 
 static bool outranks_chosen(const struct split *s, size_t i)
@@ -90,7 +84,7 @@ static bool better_pending(struct split *s)
     for (size_t i = 0; i < f->n; i++) {
         int64_t until = patience(&f->vc[i]);
         if (pl_now_ms() >= until ||
-            !(outranks_chosen(s, i) || pl_shareholders_provider(&s->chosen)))
+            !(outranks_chosen(s, i) || pl_choice_provider(&s->choice)))
             continue;
         if (f->wake_ms == 0 || until < f->wake_ms)
             f->wake_ms = until;
@@ -370,7 +364,7 @@ static pl_err after_find(struct split *s)
     if (!settled && (n < s->o.n || better_pending(s)))
         return PL_OK;
     unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
-    if (n < least && best(s, false) < s->w.fan.n)
+    if (n < least && s->choice.kept_apart)
         pl_app_say(s->w.app, "the new shares would let one cloud provider read this secret",
                    "add a vault elsewhere, or accept that with `pleiad key reshare`");
     else if (n > 0 && n < s->o.vendors)
@@ -448,6 +442,19 @@ static pl_err commit(struct split *s)
     return e;
 }
 
+/* Sets the app's detail to a warning of a cloud provider that hosts k shares, or to "". */
+static void warn_of_provider(const struct split *s)
+{
+    const char *provider = pl_choice_provider(&s->choice);
+    char text[256] = "";
+    if (provider)
+        (void)snprintf(text, sizeof(text),
+                       "%s alone can read this secret, because it hosts %u or more of its shares; "
+                       "a higher -k can prevent that",
+                       provider, s->o.k);
+    pl_app_say(s->w.app, text, "");
+}
+
 static pl_err after_activate(struct split *s)
 {
     size_t active = 0;
@@ -459,7 +466,7 @@ static pl_err after_activate(struct split *s)
     /* Otherwise the descriptor stays: resume leads on. */
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : commit(s));
-    pl_shareholders_warn(s->w.app, &s->chosen);
+    warn_of_provider(s);
     if (exchanges_cards(s) && !pl_first_cards_come_early(s)) {
         pl_first_cards_begin(s, LATE_CARDS);
         return after_late_cards(s);
@@ -679,10 +686,8 @@ static pl_err find(struct split *s)
     for (size_t i = 0; i < n; i++) {
         const struct pl_span id = PL_ARR(place[i]->vault_id);
         s->c[i].grant = granted(s, place[i]->vault_id);
-        const size_t listed = (size_t)(place[i] - s->o.place);
-        s->c[i].rank[0] =
-            (uint8_t)((listed >= s->resplit.required) + (listed >= s->resplit.preferred) +
-                      (listed + s->resplit.successors >= s->resplit.preferred));
+        const enum pl_preference *preference = s->resplit.preference;
+        s->c[i].rank[0] = (uint8_t)(preference ? preference[place[i] - s->o.place] : PL_PREFER_NONE);
         PL_TRY(pl_hmac(s->w.app->crypto, s->c[i].rank + 1, PL_ARR(s->link_secret), &id, 1));
         pl_fan_place(&s->w.fan, i, place[i]);
         pl_fan_connect(&s->w.fan, i);

@@ -56,18 +56,16 @@ bool pl_descriptor_is_unlinkable(const struct pl_descriptor *d);
 /* Gives the text that pl_api_write_descriptor() has written the type of such a secret. */
 void pl_descriptor_make_unlinkable(struct pl_wr *text);
 
+/* Why a place is a candidate for a share. The earlier reasons are preferred. */
+enum pl_preference { PL_PREFER_NAMED, PL_PREFER_HOLDER, PL_PREFER_SUCCESSOR, PL_PREFER_NONE };
+
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
     bool unlinkable;             /* see pl_descriptor_is_unlinkable() */
     struct pl_vouchers vouchers; /* for the policy of a team's application; may be none */
-    /* Of the order's places, the first `required` are chosen before all others, and the first
-     * `preferred` before the rest. */
-    size_t required, preferred;
-    size_t successors; /* the last of the preferred ones have no share yet, and come after the
-                          others */
-    bool
-        keeps_apart; /* SPLIT_FEW unless the rest can be placed without exposing it to a provider */
+    const enum pl_preference *preference; /* for each of the order's places; NULL: none has any */
+    bool keeps_apart;                     /* as in struct pl_choice_rule; SPLIT_FEW */
     /* Stores the descriptor durably, before any share is activated. With it no file is written,
      * and shares that were only prepared are left to expire. May be NULL. */
     pl_err (*record)(void *arg, struct pl_span descriptor);

@@ -55,7 +55,7 @@ PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm 
                                          const struct pl_hsm_key_spec *spec,
                                          const struct pl_placement *placement,
                                          const struct pl_span *statement, size_t n);
-/* The vaults that spec->grant and spec->vault allow. */
+/* The vaults that spec->grant and spec->vault allow, with the silent ones last. */
 PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 

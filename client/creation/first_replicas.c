@@ -2,6 +2,7 @@
  * interrupted creation adopts the copies that have arrived. */
 #include "client/creation/first_replicas.h"
 #include "client/creation/new_key.h"
+#include "client/shares/choice.h"
 #include "policy/change.h"
 
 #include <stdlib.h>
@@ -94,13 +95,12 @@ pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_hsm *hsm,
  * vaults that the loop would choose, in its order. */
 static void choose_targets(struct pl_first_replicas *f, size_t wanted)
 {
-    for (size_t n = 0; n < f->run.places && wanted > 0; n++) {
-        const size_t i = (n + f->key->handle[0]) % f->run.places;
-        if (!f->offers.answer[i] || f->run.vault[i].refusal)
-            continue;
-        f->targets |= (uint64_t)has_answer(&f->offers, i) << i;
-        wanted--;
+    uint64_t usable = 0, offered = 0;
+    for (size_t i = 0; i < f->run.places; i++) {
+        usable |= (uint64_t)(f->offers.answer[i] && !f->run.vault[i].refusal) << i;
+        offered |= (uint64_t)has_answer(&f->offers, i) << i;
     }
+    f->targets = pl_choose_replicas(usable, f->run.places, f->key->handle[0], wanted) & offered;
 }
 
 static pl_err seal(struct pl_first_replicas *f, uint64_t targets, struct pl_meanwhile meanwhile)

@@ -3,13 +3,13 @@
 #include "client/hsm/silence.h"
 #include "client/creation/create.h"
 #include "client/identity/signing_key.h"
+#include "client/shares/choice.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 #include "private/expiry.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 void pl_placement_free(struct pl_placement *p)
 {
@@ -236,24 +236,6 @@ pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *hsm, const 
     return pl_hsm_unlock(hsm, e);
 }
 
-static bool has_prefix(const struct pl_place *place, const char *prefix)
-{
-    char id[2 * PL_ID_BYTES + 1];
-    pl_hex(id, PL_ARR(place->vault_id));
-    return !prefix || strncasecmp(id, prefix, strlen(prefix)) == 0;
-}
-
-static void put_silent_last(struct pl_place *place, size_t n, const struct pl_hsm *hsm)
-{
-    for (size_t i = n; i-- > 0;) {
-        const struct pl_place moved = place[i];
-        if (!pl_silence_is_down(hsm, &moved))
-            continue;
-        place[i] = place[--n];
-        place[n] = moved;
-    }
-}
-
 pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                              struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
@@ -265,12 +247,17 @@ pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *
         PL_TRY(pl_hsm_unlock(hsm, read_grant(&g, app, hsm->anchor, spec->grant)));
     }
     PL_TRY(pl_entropy(&first, sizeof(first))); /* spreads keys over the vaults */
-    for (size_t i = 0; i < hsm->places; i++) {
-        const struct pl_place *place = &hsm->place[(first + i) % hsm->places];
-        if (has_prefix(place, spec->vault) && (!g || granted(g, place)))
-            out[(*out_n)++] = *place;
+    const size_t places = hsm->places;
+    const struct pl_place *place = hsm->place;
+    struct pl_choice c = {.rule = {.n = places, .start = first}, .candidates = places};
+    for (size_t i = 0; i < places; i++) {
+        const bool named = !spec->vault || pl_id_starts_with(place[i].vault_id, spec->vault);
+        c.candidate[i].usable = named && (!g || granted(g, &place[i]));
+        c.candidate[i].rank = pl_silence_is_down(hsm, &place[i]);
     }
-    put_silent_last(out, *out_n, hsm);
+    pl_choose_vaults(&c);
+    for (; *out_n < c.n; ++*out_n)
+        out[*out_n] = place[c.chosen[*out_n]];
     if (*out_n)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "none of the %zu listed vaults %s", hsm->places,

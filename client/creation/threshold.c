@@ -51,30 +51,32 @@ static void creation_free(struct creation **p)
 
 /* Unless the caller has named the number of members, vaults that cannot take part become vacancies.
  */
-static pl_err choose(struct pl_selection *out, struct creation *c,
-                     const struct pl_hsm_key_spec *spec)
+static pl_err choose(struct pl_choice *out, struct creation *c, const struct pl_hsm_key_spec *spec)
 {
-    size_t n, able[PL_VAULTS_MAX], ables = 0, unable = 0;
+    size_t n, unable = 0;
     const size_t members = pl_threshold_members(c->run.hsm, spec);
+    const struct pl_choice_rule rule = {
+        .n = members, .vendors = spec->vendors, .k = spec->threshold, .balances = true};
     PL_TRY(pl_hsm_candidates(c->candidate, &n, c->run.hsm, spec));
     PL_TRY(pl_run_probe(&c->run));
+    pl_selection_begin(out, &c->run, rule);
     for (size_t i = 0; i < n; i++) {
         const size_t place = pl_run_find(&c->run, c->candidate[i].vault_id);
-        if (place < c->run.places && !c->run.vault[place].refusal)
-            able[ables++] = place;
-        else
+        if (place < c->run.places && !c->run.vault[place].refusal) {
+            out->candidate[place].usable = true;
+            out->candidate[place].rank = i;
+        } else {
             c->vacancy[unable++] = PL_ARR(c->candidate[i].vault_id);
+        }
     }
     size_t most = spec->members || c->outdated
                       ? 0
                       : pl_threshold_vacancies_max((unsigned)spec->threshold, (unsigned)members);
     most = most < unable ? most : unable;
-    *out = (struct pl_selection){.run = &c->run, .balances = true};
-    if (pl_selection_fill(out, able, ables, members, spec->vendors) != PL_OK)
-        PL_TRY(pl_selection_fill(out, able, ables, members - most, spec->vendors));
+    PL_TRY(pl_selection_fill(out, members - most));
     pl_hsm_enter();
     c->vacancies = members - out->n;
-    return pl_selection_check_threshold(out, c->crypto, spec->threshold);
+    return pl_selection_check_threshold(out, &c->run, c->crypto, spec->threshold);
 }
 
 /* The owner whose key differs between the members' policies, if there is one. */
@@ -104,8 +106,8 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
                        struct pl_span imported)
 {
     struct pl_ceremony *ceremony = &c->ceremony;
-    struct pl_selection chosen;
-    PL_TRY(choose(&chosen, c, spec));
+    struct pl_choice choice;
+    PL_TRY(choose(&choice, c, spec));
     *ceremony = (struct pl_ceremony){
         .hsm = c->run.hsm,
         .crypto = c->crypto,
@@ -117,13 +119,13 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
               .vacancies = {c->vacancy, c->vacancies},
               .has_vendors = spec->vendors > 1 && !c->outdated,
               .vendors = spec->vendors},
-        .parties = chosen.n,
+        .parties = choice.n,
         .imported = imported,
         .offers = &c->offers,
         .while_opening = {prepare_write, c->record}};
-    for (unsigned i = 0; i < chosen.n; i++) {
+    for (unsigned i = 0; i < choice.n; i++) {
         struct pl_placement *p = &c->placement[i];
-        PL_TRY(pl_hsm_place(p, c->run.hsm, spec, &c->run.place[chosen.place[i]]));
+        PL_TRY(pl_hsm_place(p, c->run.hsm, spec, &c->run.place[choice.chosen[i]]));
         ceremony->party[i] = (struct pl_party){.place = p->place,
                                                .member = i + 1,
                                                .dealer = imported.n ? 0 : i + 1,

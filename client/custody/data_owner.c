@@ -1,5 +1,6 @@
 #include "client/custody/data_owner.h"
 #include "client/custody/custody.h"
+#include "client/shares/choice.h"
 #include "client/vault_list/team.h"
 
 #include <inttypes.h>
@@ -91,9 +92,7 @@ void pl_owned_vaults_free(struct pl_owned_vaults *v) { pl_round_free(&v->offers)
 uint64_t pl_owned_take_vaults(uint64_t *untried, const struct pl_owned_vaults *v,
                               const struct pl_owned_key *key, size_t n)
 {
-    uint64_t taken = 0;
-    for (size_t i = 0; i < v->places && (size_t)__builtin_popcountll(taken) < n; i++)
-        taken |= *untried & UINT64_C(1) << (i + key->id[0]) % v->places;
+    const uint64_t taken = pl_choose_replicas(*untried, v->places, key->id[0], n);
     *untried &= ~taken;
     return taken;
 }

@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/shares/rebuild.h"
 #include "client/place.h"
+#include "client/shares/choice.h"
 #include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
@@ -198,7 +199,7 @@ static pl_err add_candidates(struct pl_custody *c)
     for (size_t n = 0; n < c->run->places; n++) {
         /* A handle is random, so this spreads new replicas over the vaults. */
         const struct pl_place *place =
-            &c->run->place[(n + d->m.vaults.v->handle[0]) % c->run->places];
+            &c->run->place[pl_vault_in_turn(n, d->m.vaults.v->handle[0], c->run->places)];
         const bool target = c->order.target &&
                             pl_id_starts_with(place->vault_id, c->order.target) &&
                             !pl_descriptor_is_unlinkable(d);

@@ -8,6 +8,7 @@
 #include "client/hsm/verdict.h"
 #include "client/store/kv_names.h"
 #include "pleiad/vault_list.h"
+#include "private/places.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -292,18 +293,19 @@ static pl_err resume(struct pl_reshare *r)
 
 struct candidates {
     struct pl_place place[2 * PL_VAULTS_MAX];
-    size_t n, added, holding, preferred;
+    enum pl_preference preference[2 * PL_VAULTS_MAX];
+    size_t n;
     struct pl_place listed[PL_VAULTS_MAX]; /* by the anchor's vault list */
 };
 
-static void add_candidate(struct candidates *c, const struct pl_reshare *r, struct pl_place place)
+static void add_candidate(struct candidates *c, const struct pl_reshare *r, struct pl_place place,
+                          enum pl_preference preference)
 {
-    bool skip =
-        c->n == sizeof(c->place) / sizeof(*c->place) || pl_reshare_replaces(r, place.vault_id);
-    for (size_t i = 0; i < c->n; i++)
-        skip |= memcmp(c->place[i].vault_id, place.vault_id, PL_ID_BYTES) == 0;
-    if (!skip)
-        c->place[c->n++] = place;
+    if (c->n == sizeof(c->place) / sizeof(*c->place) || pl_reshare_replaces(r, place.vault_id) ||
+        pl_place_find(c->place, c->n, place.vault_id))
+        return;
+    c->preference[c->n] = preference;
+    c->place[c->n++] = place;
 }
 
 /* Adds the descriptor's vaults, or else the successors that have taken their places. */
@@ -313,10 +315,11 @@ static void add_holders(struct candidates *c, const struct pl_reshare *r, bool s
     for (size_t i = 0; i < m->vaults.n; i++) {
         const struct pl_place place = pl_newest_place(place_now(r, i), r->o.place, r->o.places);
         if (successors == (memcmp(place.vault_id, m->vaults.v[i].vault_id, PL_ID_BYTES) != 0))
-            add_candidate(c, r, place);
+            add_candidate(c, r, place, successors ? PL_PREFER_SUCCESSOR : PL_PREFER_HOLDER);
     }
 }
 
+/* Describes the candidates for the split, which chooses among them. */
 static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
 {
     const size_t listed = r->o.anchor->follows ? pl_anchor_places(r->o.anchor, c->listed) : 0;
@@ -325,17 +328,14 @@ static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
         place = place ? place : pl_find_place(c->listed, listed, r->o.add[i]);
         if (!place)
             return refuse(r, PL_FAIL(CALL_ARGUMENT), r->o.add[i], "no such vault is listed");
-        add_candidate(c, r, *place);
+        add_candidate(c, r, *place, PL_PREFER_NAMED);
     }
-    c->added = c->n;
     add_holders(c, r, false);
-    c->holding = c->n;
     add_holders(c, r, true);
-    c->preferred = c->n;
     for (size_t i = 0; i < r->o.places && !r->o.added; i++)
-        add_candidate(c, r, r->o.place[i]);
+        add_candidate(c, r, r->o.place[i], PL_PREFER_NONE);
     for (size_t i = 0; i < listed && !r->o.added; i++)
-        add_candidate(c, r, c->listed[i]);
+        add_candidate(c, r, c->listed[i], PL_PREFER_NONE);
     return PL_OK;
 }
 
@@ -434,11 +434,13 @@ static pl_err announce(void *arg, struct pl_span descriptor)
     return e;
 }
 
-static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
+static pl_err make_shares(struct pl_reshare *r)
 {
+    struct candidates *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     struct pl_agreed_policy policy PL_CLEANUP(pl_agreed_policy_free) = {0};
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     struct pl_split_order order = split_order(r);
+    PL_REQUIRE(c, NO_MEMORY);
     PL_TRY(list_candidates(c, r));
     order.place = c->place;
     order.places = c->n < PL_VAULTS_MAX || order.grant ? c->n : PL_VAULTS_MAX;
@@ -457,9 +459,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
                                        .unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d),
                                        .vouchers = r->as.vouchers,
-                                       .required = c->added,
-                                       .preferred = c->preferred,
-                                       .successors = c->preferred - c->holding,
+                                       .preference = c->preference,
                                        .keeps_apart = r->keeps_apart,
                                        .announce = announces(r) ? announce : NULL,
                                        .arg = r};
@@ -469,10 +469,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
 static pl_err replace_shares(struct pl_reshare *r)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct candidates *c = calloc(1, sizeof(*c));
-    PL_REQUIRE(c, NO_MEMORY);
-    const pl_err e = make_shares(r, c);
-    free(c);
+    const pl_err e = make_shares(r);
     if (pl_err_code(e) == PL_E_SPLIT_STUCK)
         return refuse(r, PL_FAIL(KEYS_SOME), "", "the old shares still work; repeat the reshare");
     PL_TRY(e);

@@ -3,6 +3,7 @@
 #define PL_CLIENT_CUSTODY_THRESHOLD_H
 
 #include "client/custody/custody.h"
+#include "client/shares/choice.h"
 #include "client/threshold/ceremony.h"
 
 /* ---- Commands -------------------------------------------------------------------------------- */
@@ -42,25 +43,15 @@ PL_CHECKED pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custo
 
 /* ---- threshold_selection.c ------------------------------------------------------------------- */
 
-/* Vaults of a probed run, each on a machine of its own. */
-struct pl_selection {
-    const struct pl_run *run;
-    size_t place[PL_MEMBERS_MAX], n; /* indices of the run's places */
-    bool balances; /* each member is taken from the vendor that has the fewest so far */
-    unsigned k;    /* unless 0, a vault that would give a cloud provider k members is taken last */
-};
-/* Sets s->k for a reshare of `old`, unless passing over a successor would need the team's quorum:
- * for a key with subkeys, in a forced reshare, and while the predecessor is listed. */
-void pl_selection_spread(struct pl_selection *s, size_t k, const struct pl_membership *old,
-                         bool forced);
-bool pl_selection_admits(const struct pl_selection *s, size_t place);
-/* Adds candidates, in their order, until there are n. Those of a further vendor come first while
- * there are too few vendors. SPLIT_FEW, explained. */
-PL_CHECKED pl_err pl_selection_fill(struct pl_selection *s, const size_t *candidate,
-                                    size_t candidates, size_t n, size_t vendors);
+/* Begins a choice of members on distinct machines. Candidate i is place i of the probed run, and
+ * the caller says which are usable and ranks them. */
+void pl_selection_begin(struct pl_choice *out, const struct pl_run *run,
+                        struct pl_choice_rule rule);
+/* Chooses the members. SPLIT_FEW, explained, unless there are `least` and enough vendors. */
+PL_CHECKED pl_err pl_selection_fill(struct pl_choice *s, size_t least);
 /* UNLOCK_THRESHOLD if fewer than k vaults can open the others' roots. */
-PL_CHECKED pl_err pl_selection_check_threshold(const struct pl_selection *s, struct pl_crypto *c,
-                                               size_t k);
+PL_CHECKED pl_err pl_selection_check_threshold(const struct pl_choice *s, const struct pl_run *run,
+                                               struct pl_crypto *c, size_t k);
 
 /* ---- threshold_members.c: the members as the vaults have them -------------------------------- */
 

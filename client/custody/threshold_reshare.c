@@ -170,24 +170,15 @@ static size_t place_of(const struct reshare *r, const struct pl_copy *copy)
     return pl_run_find(r->c->run, copy->vault_id);
 }
 
-static pl_err select_member(struct pl_selection *s, const struct reshare *r,
+static pl_err select_member(struct pl_choice *s, const struct reshare *r,
                             const struct pl_copy *copy)
 {
-    if (!pl_selection_admits(s, place_of(r, copy)))
+    if (s->n == PL_MEMBERS_MAX || !pl_choice_add(s, place_of(r, copy)))
         return pl_hsm_explain(PL_FAIL(PLATFORM_TWICE), "vault %s", short_id(copy->vault_id).text);
-    s->place[s->n++] = place_of(r, copy);
     return PL_OK;
 }
 
-static bool is_selected(const struct pl_selection *s, size_t place)
-{
-    for (size_t i = 0; i < s->n; i++)
-        if (s->place[i] == place)
-            return true;
-    return false;
-}
-
-static pl_err select_added(struct pl_selection *s, const struct reshare *r)
+static pl_err select_added(struct pl_choice *s, const struct reshare *r)
 {
     const struct pl_run *run = r->c->run;
     for (size_t i = 0; i < r->o.added; i++) {
@@ -197,7 +188,7 @@ static pl_err select_added(struct pl_selection *s, const struct reshare *r)
                                   "exactly one listed vault must have an id that starts with %s",
                                   r->o.add[i]);
         const struct pl_copy *copy = copy_at(r->c, place->vault_id);
-        if (is_selected(s, (size_t)(place - run->place)))
+        if (s->set >> (place - run->place) & 1)
             continue;
         PL_TRY(copy && can_be_member(r, copy) ? select_member(s, r, copy)
                                               : explain_unable(r, place->vault_id, copy));
@@ -205,31 +196,44 @@ static pl_err select_added(struct pl_selection *s, const struct reshare *r)
     return PL_OK;
 }
 
-/* Successors come first, and last a replaced vault that has lost the key. A machine that has had a
- * member's subkeys can take only that place again. */
-static size_t list_candidates(size_t out[static 3 * PL_VAULTS_MAX], const struct reshare *r)
+/* Says whether this copy's vault may take a vacant place, and ranks it. Successors come first, and
+ * last a replaced vault that has lost the key; otherwise the plan's order decides. A machine that
+ * has had a member's subkeys can take only that place again. */
+static void describe_candidate(struct pl_choice *s, const struct reshare *r,
+                               const struct pl_copy *copy)
 {
-    size_t n = 0;
-    for (unsigned rank = 0; rank < 3; rank++)
-        PL_EACH_COPY(copy, &r->c->plan) {
-            bool succeeds = false, known = false, crosses = true;
-            uint8_t line[PL_LINE_BYTES];
-            memcpy(line + 1, copy->machine, PL_LINE_BYTES - 1);
-            for (unsigned i = 1; i <= r->view.m.n; i++) {
-                const uint8_t *id = pl_membership_id(&r->view.m, i);
-                line[0] = (uint8_t)i;
-                succeeds |= !r->next[i - 1] && successor_of(r->c, id) == copy;
-                known |=
-                    r->view.copy[i - 1] == copy || memcmp(id, copy->vault_id, PL_ID_BYTES) == 0;
-                crosses &= r->next[i - 1] || pl_lines_cross(r->view.m.lines, line);
-            }
-            known |= is_named(copy->vault_id, r->o.replace, r->o.replaced);
-            const unsigned own = succeeds ? 0 : !known ? 1 : copy->state == PL_COPY_ABSENT ? 2 : 3;
-            if (own == rank && can_be_member(r, copy) && !(r->view.m.encrypts && crosses) &&
-                (rank != 1 || !successor_of(r->c, copy->vault_id)))
-                out[n++] = place_of(r, copy);
-        }
-    return n;
+    bool succeeds = false, crosses = r->view.m.encrypts;
+    bool known = is_named(copy->vault_id, r->o.replace, r->o.replaced);
+    uint8_t line[PL_LINE_BYTES];
+    memcpy(line + 1, copy->machine, PL_LINE_BYTES - 1);
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        const uint8_t *id = pl_membership_id(&r->view.m, i);
+        line[0] = (uint8_t)i;
+        succeeds |= !r->next[i - 1] && successor_of(r->c, id) == copy;
+        known |= r->view.copy[i - 1] == copy || memcmp(id, copy->vault_id, PL_ID_BYTES) == 0;
+        crosses &= r->next[i - 1] || pl_lines_cross(r->view.m.lines, line);
+    }
+    const bool is_free =
+        known ? copy->state == PL_COPY_ABSENT : !successor_of(r->c, copy->vault_id);
+    if (crosses || !(succeeds || is_free) || !can_be_member(r, copy))
+        return;
+    struct pl_candidate *v = &s->candidate[place_of(r, copy)];
+    v->usable = true;
+    v->rank = (succeeds ? 0 : 1U + known) * r->c->plan.n + (size_t)(copy - r->c->plan.copy);
+}
+
+/* Whether passing over a successor would need the team's quorum. That is so for a key with subkeys,
+ * in a forced reshare, and while the predecessor is listed. */
+static bool must_take_successor(const struct reshare *r)
+{
+    const struct pl_run *run = r->c->run;
+    for (unsigned i = 1; run->anchor->team && run->anchor->follows && i <= r->view.m.n; i++) {
+        const uint8_t *id = pl_membership_id(&r->view.m, i);
+        if (pl_vault_list_successor(run->anchor->list, id) &&
+            (r->view.m.encrypts || r->ceremony.m.has_absent || pl_run_find(run, id) < run->places))
+            return true;
+    }
+    return false;
 }
 
 static bool has_had_place(const struct reshare *r, const struct pl_copy *copy, unsigned number)
@@ -242,13 +246,13 @@ static bool has_had_place(const struct reshare *r, const struct pl_copy *copy, u
 }
 
 /* Members that stay keep their numbers, as far as those remain. */
-static void number_members(struct reshare *r, const struct pl_selection *s)
+static void number_members(struct reshare *r, const struct pl_choice *s)
 {
     for (unsigned i = r->n; i < PL_MEMBERS_MAX; i++)
         r->next[i] = NULL;
     for (unsigned pass = 0; pass < 2; pass++)
         for (size_t at = 0; at < s->n; at++) {
-            struct pl_copy *copy = copy_at(r->c, s->run->place[s->place[at]].vault_id);
+            struct pl_copy *copy = copy_at(r->c, r->c->run->place[s->chosen[at]].vault_id);
             bool numbered = false;
             for (unsigned i = 0; i < r->n; i++)
                 numbered |= r->next[i] == copy;
@@ -271,8 +275,7 @@ static pl_err explain_vacancy(pl_err e, const struct reshare *r)
 
 static pl_err choose_members(struct reshare *r)
 {
-    struct pl_selection s = {.run = r->c->run};
-    size_t candidate[3 * PL_VAULTS_MAX];
+    struct pl_choice s;
     const size_t k = r->o.threshold ? r->o.threshold : r->view.m.k;
     const size_t n = r->o.members ? r->o.members : r->view.m.n;
     PL_REQUIRE(!r->view.m.encrypts || (k == r->view.m.k && n == r->view.m.n), SUBKEY_RESHARE);
@@ -281,11 +284,14 @@ static pl_err choose_members(struct reshare *r)
         return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
                                               "members; unfreeze it first");
     r->n = (unsigned)n;
-    pl_selection_spread(&s, k, &r->view.m, r->ceremony.m.has_absent);
+    const struct pl_choice_rule rule = {
+        .n = n, .vendors = r->ceremony.m.vendors, .k = must_take_successor(r) ? 0 : k};
+    pl_selection_begin(&s, r->c->run, rule);
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
         PL_TRY(keeper_of(&r->next[i], r, i + 1));
-        PL_TRY(r->next[i] ? select_member(&s, r, r->next[i]) : PL_OK);
+        if (r->next[i])
+            PL_TRY(select_member(&s, r, r->next[i]));
     }
     PL_TRY(select_added(&s, r));
     if (s.n > n)
@@ -293,14 +299,15 @@ static pl_err choose_members(struct reshare *r)
                               "%zu vaults would be members, and the key is to have %zu; name each "
                               "one that leaves with --replace",
                               s.n, n);
-    const pl_err e =
-        pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->ceremony.m.vendors);
+    PL_EACH_COPY(copy, &r->c->plan)
+        describe_candidate(&s, r, copy);
+    const pl_err e = pl_selection_fill(&s, n);
     if (e != PL_OK && s.n < n && r->view.m.encrypts)
         return explain_vacancy(e, r);
     PL_TRY(e);
     number_members(r, &s);
     r->ceremony.m.threshold = k;
-    return k == r->view.m.k ? PL_OK : pl_selection_check_threshold(&s, r->c->crypto, k);
+    return k == r->view.m.k ? PL_OK : pl_selection_check_threshold(&s, r->c->run, r->c->crypto, k);
 }
 
 /* ---- The terms ------------------------------------------------------------------------------ */

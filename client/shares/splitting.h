@@ -2,8 +2,8 @@
 #ifndef PL_CLIENT_SHARES_SPLITTING_H
 #define PL_CLIENT_SHARES_SPLITTING_H
 
+#include "client/shares/choice.h"
 #include "client/shares/rebuild.h"
-#include "client/place.h"
 #include "client/split.h"
 
 enum phase { FIND = 0, CREATE, CARDS, ACTIVATE, UNDO, LATE_CARDS };
@@ -11,7 +11,7 @@ enum phase { FIND = 0, CREATE, CARDS, ACTIVATE, UNDO, LATE_CARDS };
 /* A vault that could take a share. */
 struct candidate {
     const struct pl_grant_candidate *grant;
-    uint8_t rank[1 + 32]; /* its class of preference, then an HMAC; the smallest is best */
+    uint8_t rank[1 + 32]; /* its enum pl_preference, then an HMAC; the smallest is best */
     bool chosen, prepared;
     unsigned share; /* which one */
     uint8_t handle[16], policy_sha256[32];
@@ -28,7 +28,7 @@ struct split {
     struct pl_grant_file *grant;
     char *own_grant; /* made by the owner for himself: never sent */
     struct candidate c[PL_VAULTS_MAX];
-    struct pl_shareholders chosen;
+    struct pl_choice choice;
     enum phase phase;
     struct pl_journal journal;
     uint8_t link_secret[32], key_id[32], bound[32], members[32];

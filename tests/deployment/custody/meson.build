@@ -1,6 +1,6 @@
 # The custody loop: its plan on a model, and the programs on real vaults.
 test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
-  plan_sources, '../../../client/shares/kinds.c',
+  plan_sources, '../../../client/shares/choice.c', '../../../client/shares/kinds.c',
   c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
