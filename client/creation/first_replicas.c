@@ -14,8 +14,7 @@ void pl_first_replicas_free(struct pl_first_replicas *f)
 {
     creations -= f->is_counted;
     pl_round_free(&f->offers);
-    pl_round_free(&f->parcels);
-    pl_round_free(&f->copies);
+    pl_parcels_free(&f->parcels);
     free(f->self);
     pl_run_end(&f->run);
 }
@@ -23,45 +22,6 @@ void pl_first_replicas_free(struct pl_first_replicas *f)
 bool pl_first_replicas_apply(const struct pl_hsm *hsm, size_t copies)
 {
     return copies > 1 && !hsm->borrowed;
-}
-
-/* The requests of one round. */
-struct requests {
-    struct pl_replica replica[PL_VAULTS_MAX];
-    struct pl_round_request each[PL_VAULTS_MAX];
-    struct pl_wr body[PL_VAULTS_MAX];
-};
-
-static void requests_free(struct requests **q)
-{
-    for (size_t i = 0; *q && i < PL_VAULTS_MAX; i++)
-        pl_wr_free(&(*q)->body[i]);
-    free(*q);
-}
-
-static pl_err post(struct pl_round *r, struct requests *q, struct pl_hsm *hsm)
-{
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        q->each[i].body = pl_wr_span(&q->body[i]);
-    r->replica = q->replica;
-    r->each = q->each;
-    r->method = "POST";
-    r->as = PL_AS_OWNER;
-    r->repeatable = true;
-    const pl_err e = pl_round_run(r, hsm);
-    r->replica = NULL;
-    r->each = NULL;
-    return e;
-}
-
-static bool has_answer(const struct pl_round *r, size_t i)
-{
-    return r->answer[i] && r->answer[i]->error == PL_OK;
-}
-
-static struct pl_span answer_of(const struct pl_round *r, size_t i)
-{
-    return pl_span(r->answer[i]->bytes, r->answer[i]->n);
 }
 
 /* ---- Offers ---------------------------------------------------------------------------------- */
@@ -93,35 +53,12 @@ pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_hsm *hsm,
 
 /* A source counts each target as a holder, and only the quorum can take that back. So these are the
  * vaults that the loop would choose, in its order. */
-static void choose_targets(struct pl_first_replicas *f, size_t wanted)
+static uint64_t choose_targets(const struct pl_first_replicas *f, size_t wanted)
 {
-    uint64_t usable = 0, offered = 0;
-    for (size_t i = 0; i < f->run.places; i++) {
+    uint64_t usable = 0;
+    for (size_t i = 0; i < f->run.places; i++)
         usable |= (uint64_t)(f->offers.answer[i] && !f->run.vault[i].refusal) << i;
-        offered |= (uint64_t)has_answer(&f->offers, i) << i;
-    }
-    f->targets = pl_choose_replicas(usable, f->run.places, f->key->handle[0], wanted) & offered;
-}
-
-static pl_err seal(struct pl_first_replicas *f, uint64_t targets, struct pl_meanwhile meanwhile)
-{
-    struct requests *q PL_CLEANUP(requests_free) = calloc(1, sizeof(*q));
-    PL_REQUIRE(q, NO_MEMORY);
-    for (size_t i = 0; i < f->run.places; i++) {
-        if (!(targets >> i & 1))
-            continue;
-        struct pl_api_transfer m = {.offer = answer_of(&f->offers, i)};
-        memcpy(m.vault_id, f->run.place[i].vault_id, sizeof(m.vault_id));
-        q->replica[i] = *f->key->replica;
-        q->body[i] = pl_wr_heap(PL_NET_REQUEST_MAX);
-        if (pl_api_write_transfer(&q->body[i], &m) != PL_OK)
-            targets &= ~(UINT64_C(1) << i);
-    }
-    f->parcels.vaults = targets;
-    f->parcels.path = "/replicate";
-    f->parcels.deadline_ms = pl_round_ms(f->run.hsm, 0);
-    f->parcels.meanwhile = meanwhile;
-    return post(&f->parcels, q, f->run.hsm);
+    return pl_choose_replicas(usable, f->run.places, f->key->handle[0], wanted);
 }
 
 /* A vault seals a prepared key only if the targets will ask it to confirm the parcels. */
@@ -139,15 +76,23 @@ pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *ke
     f->key = key;
     PL_TRY(pl_crypto_new(&crypto));
     PL_TRY(pl_policy_common(crypto, f->policy, policy));
-    choose_targets(f, copies - 1);
-    return seal(f, seals_prepared(f) ? f->targets : 0, meanwhile);
+    f->targets = choose_targets(f, copies - 1) & pl_round_ended_with(&f->offers, PL_E_OK);
+    f->parcels = (struct pl_parcels){.hsm = f->run.hsm,
+                                     .place = f->run.place,
+                                     .offers = &f->offers,
+                                     .source = *key->replica,
+                                     .sealed = {.as = PL_AS_OWNER,
+                                                .deadline_ms = pl_round_ms(f->run.hsm, 0),
+                                                .meanwhile = meanwhile},
+                                     .delivered = {.as = PL_AS_OWNER}};
+    return pl_parcels_seal(&f->parcels, seals_prepared(f) ? f->targets : 0);
 }
 
 pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < f->run.places; i++) {
-        const struct pl_hsm_result *r = f->parcels.answer[i];
+        const struct pl_hsm_result *r = f->parcels.sealed.answer[i];
         if (r && !pl_err_is_outage(r->error))
             return PL_OK;
         e = r ? pl_result_check(r) : e;
@@ -192,23 +137,23 @@ bool pl_first_replicas_lost_source(const struct pl_first_replicas *f)
     return e != PL_OK && (pl_err_is_outage(e) || pl_err_code(e) == PL_E_DENIED);
 }
 
-/* Delivers the parcels that have not been sent, or that the source did not yet confirm. */
-static void deliver(void *arg)
+/* The targets for which a round has no answer yet, or a refusal with this code. */
+static uint64_t still_due(const struct pl_round *r, uint64_t targets, enum pl_code code)
 {
-    struct pl_first_replicas *f = arg;
-    struct requests *q PL_CLEANUP(requests_free) = calloc(1, sizeof(*q));
-    f->copies.vaults = 0;
-    for (size_t i = 0; q && i < f->run.places; i++) {
-        const struct pl_hsm_result *before = f->copies.answer[i];
-        q->replica[i].place = f->run.place[i];
-        if (has_answer(&f->parcels, i) && (!before || pl_err_code(before->error) == PL_E_PARCEL) &&
-            pl_parcel_delivery(&q->body[i], answer_of(&f->parcels, i), PL_LIT("")) == PL_OK)
-            f->copies.vaults |= UINT64_C(1) << i;
-    }
-    f->copies.path = "/v1/keys";
-    f->copies.self = f->self;
-    if (f->copies.vaults)
-        (void)!post(&f->copies, q, f->run.hsm);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        if (r->answer[i] && pl_err_code(r->answer[i]->error) != code)
+            targets &= ~(UINT64_C(1) << i);
+    return targets;
+}
+
+/* Delivers the parcels that have not been sent, or that the source did not yet confirm. */
+static void deliver(void *parcels)
+{
+    struct pl_parcels *p = parcels;
+    const uint64_t due =
+        still_due(&p->delivered, pl_round_ended_with(&p->sealed, PL_E_OK), PL_E_PARCEL);
+    if (due)
+        (void)!pl_parcels_deliver(p, due);
 }
 
 /* A target takes the quorum's parcel without asking the source whether it has activated the key. */
@@ -227,16 +172,14 @@ static bool delivers_early(const struct pl_first_replicas *f)
 
 pl_err pl_first_replicas_deliver(struct pl_first_replicas *f)
 {
-    uint64_t unsealed = 0;
-    f->self = calloc(f->run.places + 1, sizeof(*f->self));
+    struct pl_parcels *p = &f->parcels;
+    p->delivered.self = f->self = calloc(f->run.places + 1, sizeof(*f->self));
     PL_REQUIRE(f->self, NO_MEMORY);
     PL_TRY(pl_activate_source(f->key, patience_ms(f),
-                              (struct pl_meanwhile){delivers_early(f) ? deliver : NULL, f}));
-    for (size_t i = 0; i < f->run.places; i++)
-        if (!f->parcels.answer[i] || pl_err_code(f->parcels.answer[i]->error) == PL_E_STATE)
-            unsealed |= f->targets & UINT64_C(1) << i;
-    PL_TRY(seal(f, unsealed, (struct pl_meanwhile){0}));
-    deliver(f);
+                              (struct pl_meanwhile){delivers_early(f) ? deliver : NULL, p}));
+    p->sealed.meanwhile = (struct pl_meanwhile){0};
+    PL_TRY(pl_parcels_seal(p, still_due(&p->sealed, f->targets, PL_E_STATE)));
+    deliver(p);
     return PL_OK;
 }
 
@@ -250,7 +193,8 @@ void pl_first_replicas_describe(void *arg)
 static bool was_sent(const struct pl_first_replicas *f, size_t *out_i, const struct pl_copy *copy)
 {
     *out_i = pl_run_find(&f->run, copy->vault_id);
-    return copy->role == PL_ROLE_UNRECORDED && *out_i < f->run.places && f->copies.answer[*out_i];
+    return copy->role == PL_ROLE_UNRECORDED && *out_i < f->run.places &&
+           f->parcels.delivered.answer[*out_i];
 }
 
 /* Puts a target's answer in the place of a survey. Its statement is verified when it is adopted. */
@@ -259,8 +203,9 @@ static bool take_copy(struct pl_custody *c, struct pl_copy *copy, struct pl_firs
 {
     struct pl_observed *seen = &pl_location_of(c, copy)->seen;
     struct pl_api_created m;
-    if (!has_answer(&f->copies, i) ||
-        pl_parse(&seen->parsed, PL_API_created, &m, answer_of(&f->copies, i)) != PL_OK ||
+    if (f->parcels.delivered.answer[i]->error != PL_OK ||
+        pl_parse(&seen->parsed, PL_API_created, &m, pl_round_body(&f->parcels.delivered, i)) !=
+            PL_OK ||
         strcmp(m.state, "active") != 0)
         return false;
     seen->key.statement = m.statement;

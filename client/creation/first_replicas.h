@@ -12,11 +12,13 @@
 #define PL_CLIENT_CREATION_FIRST_REPLICAS_H
 
 #include "client/custody/custody.h"
+#include "client/custody/parcels.h"
 
 /* Zero it, and free it in any case. Bit i and element i are about run.place[i]. */
 struct pl_first_replicas {
     struct pl_run run;
-    struct pl_round offers, parcels, copies;
+    struct pl_round offers;
+    struct pl_parcels parcels;
     struct pl_vault_self *self;
     struct pl_hsm_key *key; /* borrowed; it has only the source */
     uint64_t targets;

@@ -1,5 +1,6 @@
 #include "client/custody/data_owner.h"
 #include "client/custody/custody.h"
+#include "client/custody/parcels.h"
 #include "client/shares/choice.h"
 #include "client/vault_list/team.h"
 
@@ -7,55 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A round with a vault and a body for each request. */
-struct requests {
-    struct pl_round round;
-    struct pl_replica replica[PL_VAULTS_MAX];
-    struct pl_round_request each[PL_VAULTS_MAX];
-    struct pl_wr body[PL_VAULTS_MAX];
-};
-
-static struct requests *requests_new(const char *method, const char *path)
-{
-    struct requests *q = calloc(1, sizeof(*q));
-    if (q)
-        q->round = (struct pl_round){.replica = q->replica,
-                                     .each = q->each,
-                                     .method = method,
-                                     .path = path,
-                                     .repeatable = true};
-    return q;
-}
-
-static void requests_free(struct requests **q)
-{
-    for (size_t i = 0; *q && i < PL_VAULTS_MAX; i++)
-        pl_wr_free(&(*q)->body[i]);
-    if (*q)
-        pl_round_free(&(*q)->round);
-    free(*q);
-}
-
-static void add_request(struct requests *q, size_t i, struct pl_replica vault)
-{
-    q->replica[i] = vault;
-    q->each[i].body = pl_wr_span(&q->body[i]);
-    q->round.vaults |= UINT64_C(1) << i;
-}
-
-static struct pl_span answer_of(const struct pl_round *r, size_t i)
-{
-    return pl_span(r->answer[i]->bytes, r->answer[i]->n);
-}
-
-static uint64_t ended_with(const struct pl_round *r, enum pl_code code)
-{
-    uint64_t vaults = 0;
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        vaults |= (uint64_t)(r->answer[i] && pl_err_code(r->answer[i]->error) == code) << i;
-    return vaults;
-}
 
 pl_err pl_owned_first_error(const struct pl_round *r, uint64_t vaults)
 {
@@ -83,7 +35,7 @@ pl_err pl_owned_vaults_ask(struct pl_owned_vaults *out, struct pl_hsm *hsm,
                                     .deadline_ms = pl_round_ms(hsm, 0)};
     const pl_err e = pl_round_run(&out->offers, hsm);
     out->offers.replica = NULL;
-    out->ready = ended_with(&out->offers, PL_E_OK);
+    out->ready = pl_round_ended_with(&out->offers, PL_E_OK);
     return e;
 }
 
@@ -97,48 +49,25 @@ uint64_t pl_owned_take_vaults(uint64_t *untried, const struct pl_owned_vaults *v
     return taken;
 }
 
-static pl_err seal(struct requests *q, const struct pl_owned_vaults *v, struct pl_replica source,
-                   uint64_t targets)
-{
-    source.grant = v->grant;
-    for (size_t i = 0; i < v->places; i++) {
-        if (!(targets >> i & 1))
-            continue;
-        struct pl_api_transfer m = {.offer = answer_of(&v->offers, i)};
-        memcpy(m.vault_id, v->place[i].vault_id, sizeof(m.vault_id));
-        q->body[i] = pl_wr_heap(PL_NET_REQUEST_MAX);
-        PL_TRY(pl_api_write_transfer(&q->body[i], &m));
-        add_request(q, i, source);
-    }
-    return pl_round_run(&q->round, v->hsm);
-}
-
-static pl_err deliver(struct requests *q, const struct pl_owned_vaults *v, size_t source,
-                      const struct pl_round *parcels)
-{
-    const uint64_t sealed = ended_with(parcels, PL_E_OK);
-    for (size_t i = 0; i < v->places; i++) {
-        if (!(sealed >> i & 1))
-            continue;
-        PL_TRY(
-            pl_parcel_delivery(&q->body[i], answer_of(parcels, i), answer_of(&v->offers, source)));
-        add_request(q, i, (struct pl_replica){.place = v->place[i], .grant = v->grant});
-    }
-    return pl_round_run(&q->round, v->hsm);
-}
-
 pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
                      const struct pl_owned_key *key, size_t source, uint64_t targets)
 {
-    struct requests *parcels PL_CLEANUP(requests_free) = requests_new("POST", "/replicate");
-    struct requests *copies PL_CLEANUP(requests_free) = requests_new("POST", "/v1/keys");
     PL_ASSERT(((targets | UINT64_C(1) << source) & ~v->ready) == 0);
-    PL_REQUIRE(parcels && copies, NO_MEMORY);
-    PL_TRY(seal(parcels, v, pl_owned_replica(key, &v->place[source]), targets));
-    PL_TRY(deliver(copies, v, source, &parcels->round));
-    *holders |= ended_with(&copies->round, PL_E_OK) | ended_with(&copies->round, PL_E_KEY_EXISTS);
-    PL_TRY(pl_owned_first_error(&parcels->round, targets));
-    return pl_owned_first_error(&copies->round, ~*holders);
+    struct pl_parcels p PL_CLEANUP(pl_parcels_free) = {
+        .hsm = v->hsm,
+        .place = v->place,
+        .offers = &v->offers,
+        .source = pl_owned_replica(key, &v->place[source]),
+        .source_offer = pl_round_body(&v->offers, source)};
+    p.source.grant = v->grant;
+    PL_TRY(pl_parcels_seal(&p, targets));
+    PL_TRY(pl_parcels_deliver(&p, pl_round_ended_with(&p.sealed, PL_E_OK)));
+    *holders |= pl_round_ended_with(&p.delivered, PL_E_OK) |
+                pl_round_ended_with(&p.delivered, PL_E_KEY_EXISTS);
+    if (p.malformed)
+        return p.malformed;
+    PL_TRY(pl_owned_first_error(&p.sealed, targets));
+    return pl_owned_first_error(&p.delivered, ~*holders);
 }
 
 /* ---- Relaying -------------------------------------------------------------------------------- */
@@ -172,7 +101,7 @@ static pl_err add_copy(struct found *f, const uint8_t id[static 32], const struc
 {
     struct pl_owned_key key = without_handle(id, 0);
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(answer_of(r, vault), "handle"));
+    pl_json_init(&j, pl_json_member(pl_round_body(r, vault), "handle"));
     PL_REQUIRE(pl_json_b64u_exact(&j, key.handle, sizeof(key.handle)), VAULT_ANSWER);
     const size_t i = index_of(f, &key);
     PL_REQUIRE(i < PL_VAULTS_MAX && !(f->holders[i] >> vault & 1), VAULT_ANSWER);
@@ -185,15 +114,15 @@ static pl_err add_copy(struct found *f, const uint8_t id[static 32], const struc
 
 static pl_err first_objection(const struct pl_round *r)
 {
-    return pl_owned_first_error(r, ended_with(r, PL_E_GRANT_OUTDATED) |
-                                       ended_with(r, PL_E_KEY_ACCEPT));
+    return pl_owned_first_error(r, pl_round_ended_with(r, PL_E_GRANT_OUTDATED) |
+                                       pl_round_ended_with(r, PL_E_KEY_ACCEPT));
 }
 
 /* A vault without the key denies the request. */
 static pl_err judge_relay(const struct pl_round *r, size_t copies)
 {
     PL_TRY(first_objection(r));
-    const pl_err e = pl_owned_first_error(r, ~ended_with(r, PL_E_DENIED));
+    const pl_err e = pl_owned_first_error(r, ~pl_round_ended_with(r, PL_E_DENIED));
     if (e != PL_OK)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu copies have the grant; %s: %s", copies,
                               pl_hsm_detail(), pl_code_text(pl_err_code(e)));
@@ -211,36 +140,40 @@ struct recipients {
     uint64_t vaults;
 };
 
-static pl_err send_grant(struct requests **out, struct recipients to, struct pl_owned_key key,
+/* Sends the grant to the copies of `key` at to.vaults. The answers are in *r, which may have those
+ * of an earlier call. */
+static pl_err send_grant(struct pl_round *r, struct recipients to, struct pl_owned_key key,
                          struct pl_span grant)
 {
-    struct requests *q = *out = requests_new("PUT", "/policy");
-    PL_REQUIRE(q, NO_MEMORY);
-    q->body[0] = pl_wr_heap(PL_NET_REQUEST_MAX);
-    PL_TRY(pl_api_write_update(&q->body[0], &(struct pl_api_update){.policy = grant}));
-    q->round.body = pl_wr_span(&q->body[0]);
+    struct pl_replica *copy PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*copy));
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    PL_REQUIRE(copy, NO_MEMORY);
+    PL_TRY(pl_api_write_update(&body, &(struct pl_api_update){.policy = grant}));
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
         if (to.vaults >> i & 1)
-            add_request(q, i, pl_owned_replica(&key, &to.place[i]));
-    return pl_round_run(&q->round, to.hsm);
+            copy[i] = pl_owned_replica(&key, &to.place[i]);
+    r->replica = copy;
+    r->vaults = to.vaults;
+    r->method = "PUT";
+    r->path = "/policy";
+    r->body = pl_wr_span(&body);
+    r->repeatable = true;
+    const pl_err e = pl_round_run(r, to.hsm);
+    r->replica = NULL;
+    return e;
 }
 
-/* Sends the grant to each vault's keys with this id in turn. *out has each vault's last answer,
- * which is a denial once all have the grant. */
-static pl_err relay_by_id(struct requests **out, struct found *found, struct recipients to,
+/* Sends the grant to each vault's keys with this id in turn. *r has each vault's last answer, which
+ * is a denial once all have the grant. */
+static pl_err relay_by_id(struct pl_round *r, struct found *found, struct recipients to,
                           const uint8_t id[static 32], struct pl_span grant)
 {
-    PL_TRY(send_grant(out, to, without_handle(id, 0), grant));
-    struct pl_round *r = &(*out)->round;
-    for (uint32_t slot = 1; (r->vaults = ended_with(r, PL_E_OK)); slot++) {
-        const struct pl_owned_key next = without_handle(id, slot);
-        for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
-            if (!(r->vaults >> i & 1))
-                continue;
-            PL_TRY(add_copy(found, id, r, i));
-            (*out)->replica[i] = pl_owned_replica(&next, &to.place[i]);
-        }
-        PL_TRY(pl_round_run(r, to.hsm));
+    for (uint32_t slot = 0; to.vaults; slot++) {
+        PL_TRY(send_grant(r, to, without_handle(id, slot), grant));
+        to.vaults = pl_round_ended_with(r, PL_E_OK);
+        for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+            if (to.vaults >> i & 1)
+                PL_TRY(add_copy(found, id, r, i));
     }
     return PL_OK;
 }
@@ -250,15 +183,14 @@ static pl_err relay_by_id(struct requests **out, struct found *found, struct rec
 static pl_err relay_by_handle(size_t *copies, struct recipients to, struct pl_owned_key key,
                               struct pl_span grant)
 {
-    struct requests *q PL_CLEANUP(requests_free) = NULL;
-    PL_TRY(send_grant(&q, to, key, grant));
-    while (q->round.vaults != ended_with(&q->round, PL_E_DENIED)) {
-        q->round.vaults = ended_with(&q->round, PL_E_DENIED);
-        PL_TRY(pl_round_run(&q->round, to.hsm));
-    }
-    const size_t reached = (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_OK));
+    struct pl_round r PL_CLEANUP(pl_round_free) = {0};
+    do {
+        PL_TRY(send_grant(&r, to, key, grant));
+        to.vaults = pl_round_ended_with(&r, PL_E_DENIED);
+    } while (to.vaults != r.vaults);
+    const size_t reached = (size_t)__builtin_popcountll(pl_round_ended_with(&r, PL_E_OK));
     *copies += reached;
-    return judge_relay(&q->round, reached);
+    return judge_relay(&r, reached);
 }
 
 /* The caller's handle is not trusted. Each vault resolves the id to handles, and the grant then
@@ -266,15 +198,15 @@ static pl_err relay_by_handle(size_t *copies, struct recipients to, struct pl_ow
 pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
                       struct pl_span grant)
 {
-    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {0};
     const size_t places = hsm->places;
     const struct recipients all = {hsm, hsm->place, pl_first_vaults(places)};
     const struct pl_owned_key unnamed = without_handle(key->id, 0);
     struct found found = {0};
-    const pl_err e = relay_by_id(&q, &found, all, key->id, grant);
+    const pl_err e = relay_by_id(&r, &found, all, key->id, grant);
     *out_copies = found.copies;
     PL_TRY(e);
-    PL_TRY(judge_relay(&q->round, found.copies));
+    PL_TRY(judge_relay(&r, found.copies));
     *out_copies = 0;
     for (size_t i = 0; i < found.keys; i++)
         PL_TRY(relay_by_handle(out_copies, all, found.key[i], grant));
@@ -304,7 +236,7 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
 
 /* Sends a grant that has only a serial, which is too short to count against the address's work. A
  * vault that has the key finds it invalid. Any other answers as it would to the whole grant. */
-static pl_err probe(struct requests **out, struct recipients to, const uint8_t id[static 32],
+static pl_err probe(struct pl_round *out, struct recipients to, const uint8_t id[static 32],
                     uint64_t serial)
 {
     char grant[64];
@@ -315,12 +247,12 @@ static pl_err probe(struct requests **out, struct recipients to, const uint8_t i
 pl_err pl_owned_check_undeleted(const struct pl_owned_vaults *v, uint64_t vaults,
                                 const struct pl_owned_key *key, uint64_t serial)
 {
-    struct requests *q PL_CLEANUP(requests_free) = NULL;
-    PL_TRY(probe(&q, (struct recipients){v->hsm, v->place, vaults}, key->id, serial));
+    struct pl_round r PL_CLEANUP(pl_round_free) = {0};
+    PL_TRY(probe(&r, (struct recipients){v->hsm, v->place, vaults}, key->id, serial));
     for (size_t i = 0; i < v->places; i++)
-        if (vaults >> i & 1 && pl_err_class(q->round.answer[i]->error) == PL_C_INVALID)
+        if (vaults >> i & 1 && pl_err_class(r.answer[i]->error) == PL_C_INVALID)
             vaults &= ~(UINT64_C(1) << i);
-    return pl_owned_first_error(&q->round, vaults & ~ended_with(&q->round, PL_E_DENIED));
+    return pl_owned_first_error(&r, vaults & ~pl_round_ended_with(&r, PL_E_DENIED));
 }
 
 /* The number of copies does not tell which key protects data. Only the single copy that the caller
@@ -360,19 +292,19 @@ static size_t tolerated_silence(const struct pl_owned_vaults *v, size_t replicas
 pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
                      struct pl_owned_key *key, size_t replicas)
 {
-    struct requests *probed PL_CLEANUP(requests_free) = NULL;
-    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    struct pl_round probed PL_CLEANUP(pl_round_free) = {0};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {0};
     const struct recipients to = {v->hsm, v->place,
-                                  v->ready | ended_with(&v->offers, PL_E_GRANT_VAULT)};
+                                  v->ready | pl_round_ended_with(&v->offers, PL_E_GRANT_VAULT)};
     struct found found = {0};
     *out_holders = 0;
     PL_TRY(probe(&probed, to, key->id, pl_policy_data_owner(v->grant)->serial));
-    if (ended_with(&probed->round, PL_E_DENIED) == pl_first_vaults(v->places))
+    if (pl_round_ended_with(&probed, PL_E_DENIED) == pl_first_vaults(v->places))
         return PL_OK;
-    PL_TRY(relay_by_id(&q, &found, to, key->id, pl_policy_text(v->grant)));
-    PL_TRY(first_objection(&q->round));
+    PL_TRY(relay_by_id(&r, &found, to, key->id, pl_policy_text(v->grant)));
+    PL_TRY(first_objection(&r));
     const size_t silent =
-        v->places - (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_DENIED));
+        v->places - (size_t)__builtin_popcountll(pl_round_ended_with(&r, PL_E_DENIED));
     /* What was found may be left from an interrupted creation, and the key in use be elsewhere. */
     if (silent <= tolerated_silence(v, replicas) ||
         (found.copies > found.keys && silent < replicas))

@@ -1,6 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
+#include "client/custody/parcels.h"
 #include "client/hsm/compat/older.h"
 #include "client/vault_list/team.h"
 
@@ -337,7 +338,6 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     struct reply sealed PL_CLEANUP(reply_free) = {0};
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
-    struct pl_api_transferred parcel;
     pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
     /* The administrators have changed since the target made its offer. */
     struct pl_retry retry =
@@ -351,14 +351,7 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
         pl_older_lacks(e, PL_NEW_MEMBER))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
-    PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));
-    const struct pl_api_create m = {.has_voucher = parcel.has_voucher,
-                                    .voucher = parcel.voucher,
-                                    .has_parcel = true,
-                                    .parcel = parcel.parcel,
-                                    .policy = parcel.policy,
-                                    .type = parcel.type};
-    PL_TRY(pl_api_write_create(&body, &m));
+    PL_TRY(pl_parcel_delivery(&body, reply_text(&sealed), (struct pl_span){0}));
     e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);
     /* A target accepts one parcel from each source for some time, so another source may do. */
     const bool spent = pl_err_code(e) == PL_E_IMPORT_USED;
@@ -432,20 +425,4 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     PL_TRY(pl_owner_cert_sign(&memory->certificate, c->crypto, &cert, c->wanted.owner));
     out->certificate = pl_wr_span(&memory->certificate);
     return PL_OK;
-}
-
-pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)
-{
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_transferred parcel;
-    PL_TRY(pl_parse(&memory, PL_API_transferred, &parcel, sealed));
-    *out = pl_wr_heap(PL_NET_REQUEST_MAX);
-    return pl_api_write_create(out, &(struct pl_api_create){.has_voucher = parcel.has_voucher,
-                                                            .voucher = parcel.voucher,
-                                                            .has_parcel = true,
-                                                            .parcel = parcel.parcel,
-                                                            .policy = parcel.policy,
-                                                            .has_source = source.n > 0,
-                                                            .source = source,
-                                                            .type = parcel.type});
 }
