@@ -413,9 +413,6 @@ PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], s
                                        const struct pl_replicate_order *order);
 /* Fails if the key lacks a replica. A silent holder keeps its place, and is no reason to fail. */
 PL_CHECKED pl_err pl_custody_require_replicas(struct pl_custody *c);
-/* transfer.c. Writes the target's request from a source's answer. Its offer may be empty. */
-PL_CHECKED pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed,
-                                     struct pl_span source);
 
 /* report.c. The thread's report, or NULL; see pl_hsm_report_changes(). */
 struct pl_hsm_change_report;
