@@ -496,6 +496,15 @@ static pl_err read_file(struct pl_crypto *c, struct pl_grant_file *out, struct p
     return PL_OK;
 }
 
+const struct pl_grant_candidate *pl_grant_for_vault(const struct pl_grant_file *g,
+                                                    const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < g->candidates; i++)
+        if (memcmp(g->candidate[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return &g->candidate[i];
+    return NULL;
+}
+
 pl_err pl_grant_read(struct pl_crypto *c, struct pl_grant_file *out, struct pl_span text)
 {
     const pl_err e = read_file(c, out, text);

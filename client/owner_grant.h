@@ -127,6 +127,9 @@ struct pl_grant_file {
     struct pl_grant_candidate candidate[PL_GRANT_VAULTS];
     uint8_t restored[PL_GRANT_BYTES + 1]; /* used only for a file that was reformatted */
 };
+/* The file's entry for this vault, or NULL. */
+const struct pl_grant_candidate *pl_grant_for_vault(const struct pl_grant_file *g,
+                                                    const uint8_t *vault_id);
 /* Reads and verifies all of it: every certificate and grant, that each grant's target covers the
  * policy of its vault, that all lead to one root. Compare owner_sha256 and instance_id with the
  * anchor. GRANT_FILE for what does not fit together, else the error of the part. The struct is too

@@ -200,9 +200,8 @@ static pl_err new_idempotency(struct pl_vc *vc)
 static pl_err list_members(struct split *s, unsigned n)
 {
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
-    for (size_t i = 0; i < s->w.fan.n; i++)
-        if (s->c[i].chosen)
-            memcpy(id[s->c[i].share], s->w.fan.vc[i].place.vault_id, PL_ID_BYTES);
+    for (unsigned share = 0; share < n; share++)
+        memcpy(id[share], s->w.fan.vc[s->choice.chosen[share]].place.vault_id, PL_ID_BYTES);
     return pl_members(s->w.app->crypto, s->members, s->o.k, pl_span(id, n * PL_ID_BYTES));
 }
 
@@ -573,8 +572,6 @@ static pl_err own_grant(struct split *s)
     return PL_OK;
 }
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static pl_err require_resharer(const struct split *s, const struct pl_policy *p)
 {
     const struct pl_roster_member *maker = pl_anchor_member(s->o.anchor, s->w.app);
@@ -593,7 +590,7 @@ static pl_err require_resharer(const struct split *s, const struct pl_policy *p)
 static pl_err team_policy(struct split *s)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_refusal why = {0};
     const struct pl_span given = s->o.grant ? pl_span(s->o.grant, s->o.grant_bytes)
                                             : pl_span(s->o.policy, s->o.policy_bytes);
@@ -652,20 +649,12 @@ static pl_err read_grant(struct split *s)
     return pl_anchor_key(c, a, s->o.name, s->key_id);
 }
 
-static const struct pl_grant_candidate *granted(const struct split *s, const uint8_t *vault_id)
-{
-    for (size_t i = 0; i < s->grant->candidates; i++)
-        if (memcmp(s->grant->candidate[i].vault_id, vault_id, 32) == 0)
-            return &s->grant->candidate[i];
-    return NULL;
-}
-
 /* Places that the owner listed, each vault once. */
 static size_t list_places(const struct split *s, const struct pl_place **out)
 {
     size_t n = 0;
     for (size_t i = 0; i < s->o.places && n < PL_VAULTS_MAX; i++) {
-        bool known = !granted(s, s->o.place[i].vault_id);
+        bool known = !pl_grant_for_vault(s->grant, s->o.place[i].vault_id);
         for (size_t j = 0; j < n; j++)
             known |= memcmp(out[j]->vault_id, s->o.place[i].vault_id, 32) == 0;
         if (!known)
@@ -685,9 +674,10 @@ static pl_err find(struct split *s)
     phase_deadline(s);
     for (size_t i = 0; i < n; i++) {
         const struct pl_span id = PL_ARR(place[i]->vault_id);
-        s->c[i].grant = granted(s, place[i]->vault_id);
+        s->c[i].grant = pl_grant_for_vault(s->grant, place[i]->vault_id);
         const enum pl_preference *preference = s->resplit.preference;
-        s->c[i].rank[0] = (uint8_t)(preference ? preference[place[i] - s->o.place] : PL_PREFER_NONE);
+        s->c[i].rank[0] =
+            (uint8_t)(preference ? preference[place[i] - s->o.place] : PL_PREFER_NONE);
         PL_TRY(pl_hmac(s->w.app->crypto, s->c[i].rank + 1, PL_ARR(s->link_secret), &id, 1));
         pl_fan_place(&s->w.fan, i, place[i]);
         pl_fan_connect(&s->w.fan, i);

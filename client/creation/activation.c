@@ -1,6 +1,6 @@
-/* The activation of a new threshold key's members, by its creator or after an interruption. */
+/* The activation of a new key's source or members, by its creator or after an interruption. */
 #include "client/creation/activation.h"
-#include "client/custody/custody.h"
+#include "client/creation/first_replicas.h"
 #include "client/hsm/verdict.h"
 #include "client/creation/create.h"
 #include "client/vault_list/team.h"
@@ -17,6 +17,23 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
     PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
     PL_REQUIRE(!m.pending, KEYS_PENDING);
     return PL_OK;
+}
+
+pl_err pl_activate_source(const struct pl_hsm_key *key, unsigned deadline_ms,
+                          struct pl_meanwhile meanwhile)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_exchange x = {.replica = key->replica,
+                            .replicas = 1,
+                            .method = "POST",
+                            .path = "/activate",
+                            .repeatable = true,
+                            .idempotent = true,
+                            .timeout_ms = deadline_ms,
+                            .body = PL_LIT("{}")};
+    pl_hsm_set_deadline(&x, key->hsm, deadline_ms);
+    PL_TRY(pl_hsm_exchange_with(key->hsm, &x, meanwhile, &r));
+    return read_receipt(r);
 }
 
 /* As with vacancies, these suffice to use the key and to give the missing members a share. */

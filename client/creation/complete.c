@@ -1,5 +1,6 @@
 /* Adding the replicas that a new key lacks, during its creation or before a later use. */
 #include "client/creation/first_replicas.h"
+#include "client/creation/new_key.h"
 
 enum { RETRY_MS = 1000 };
 
@@ -63,7 +64,8 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
     pl_run_begin(&run, hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     const pl_err e = complete(&c, copies, first, stage != PL_CREATION_LATER);
-    const struct pl_meanwhile describe = {first ? pl_first_replicas_describe : NULL, first};
+    const struct pl_meanwhile describe = {first ? pl_new_key_describe : NULL,
+                                          first ? first->key : NULL};
     pl_sync_defer(c.record, false);
     if (e != PL_OK && first && first->has_alternative && !pl_copy_is_known(c.plan.copy))
         return e; /* nobody can use a pending key, so its creator may still abandon it */

@@ -267,12 +267,6 @@ static pl_err record_pending(struct reservation *r, struct pl_hsm_key *key,
     return pl_sync_keep(r->record);
 }
 
-static void describe(void *arg)
-{
-    struct pl_hsm_key *key = arg;
-    pl_new_key_describe(key);
-}
-
 /* From the pending descriptor to the final one. `first` may be NULL. */
 static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
                         struct pl_first_replicas *first)
@@ -285,7 +279,7 @@ static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
         return pl_custody_complete(key->hsm, f->final, r->spec->replicas, PL_CREATION_PENDING,
                                    first);
     PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
-    return pl_sync_finish_with(r->record, (struct pl_meanwhile){describe, key});
+    return pl_sync_finish_with(r->record, (struct pl_meanwhile){pl_new_key_describe, key});
 }
 
 static bool has_key(const char *path, const struct pl_hsm_key *key)
@@ -397,7 +391,7 @@ static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key
 
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
-static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
                               const struct pl_hsm_key_spec *spec,
                               const struct pl_placement *placement, struct pl_spans statements,
                               struct pl_first_replicas *first)
@@ -425,14 +419,6 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return PL_OK;
 }
 
-pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                              const struct pl_hsm_key_spec *spec,
-                              const struct pl_placement *placement, const struct pl_span *statement,
-                              size_t n)
-{
-    return finish_creation(out, hsm, spec, placement, (struct pl_spans){statement, n}, NULL);
-}
-
 static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
                      const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
                      const struct pl_hsm_result *response, struct pl_first_replicas *first)
@@ -440,7 +426,8 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_created created;
     PL_TRY(pl_parse(&parsed, PL_API_created, &created, pl_span(response->bytes, response->n)));
-    return finish_creation(out, hsm, spec, p, (struct pl_spans){&created.statement, 1}, first);
+    return pl_hsm_finish_creation(out, hsm, spec, p, (struct pl_spans){&created.statement, 1},
+                                  first);
 }
 
 pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,

@@ -11,6 +11,9 @@
 
 #include "client/records/kinds/application.h"
 
+struct pl_first_replicas;
+struct pl_sync;
+
 /* What is fixed about a key before it exists. It holds no secret, and may be stored in between. */
 struct pl_placement {
     struct pl_place place;
@@ -50,11 +53,13 @@ PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_
 PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                    const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
                                    const struct pl_api_create *request, bool has_others);
-/* Writes the descriptor of a key that these vaults have prepared, and activates it. */
+/* Writes the descriptor of a key that these vaults have prepared, and activates it. `first`
+ * may be NULL. */
 PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                          const struct pl_hsm_key_spec *spec,
                                          const struct pl_placement *placement,
-                                         const struct pl_span *statement, size_t n);
+                                         struct pl_spans statements,
+                                         struct pl_first_replicas *first);
 /* The vaults that spec->grant and spec->vault allow, with the silent ones last. */
 PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
@@ -70,7 +75,6 @@ size_t pl_application_replicas(const struct pl_hsm *hsm, const struct pl_hsm_key
 
 /* ---- race.c ---------------------------------------------------------------------------------- */
 
-struct pl_sync;
 /* Opens the record's key if it is what creating `spec` would have given, apart from its creator's
  * name, and the caller may use it. NAME_TAKEN, with the difference. */
 PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
@@ -85,7 +89,6 @@ PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_
 /* The number of members for such a spec: spec->members, or by default what suits the vaults. */
 size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 
-struct pl_sync;
 /* Whether a key can be begun while its name's record is read, as far as the folder knows. */
 bool pl_hsm_seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 

@@ -1,7 +1,6 @@
 /* See first_replicas.h. The record says only that the key is being created, so whoever finishes an
  * interrupted creation adopts the copies that have arrived. */
 #include "client/creation/first_replicas.h"
-#include "client/creation/new_key.h"
 #include "client/shares/choice.h"
 #include "policy/change.h"
 
@@ -102,28 +101,6 @@ pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
 
 /* ---- Copies ---------------------------------------------------------------------------------- */
 
-pl_err pl_activate_source(const struct pl_hsm_key *key, unsigned deadline_ms,
-                          struct pl_meanwhile meanwhile)
-{
-    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_exchange x = {.replica = key->replica,
-                            .replicas = 1,
-                            .method = "POST",
-                            .path = "/activate",
-                            .repeatable = true,
-                            .idempotent = true,
-                            .timeout_ms = deadline_ms,
-                            .body = PL_LIT("{}")};
-    struct pl_api_receipt m;
-    pl_hsm_set_deadline(&x, key->hsm, deadline_ms);
-    PL_TRY(pl_hsm_exchange_with(key->hsm, &x, meanwhile, &r));
-    PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(r->bytes, r->n)));
-    PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
-    PL_REQUIRE(!m.pending, KEYS_PENDING);
-    return PL_OK;
-}
-
 static unsigned patience_ms(const struct pl_first_replicas *f)
 {
     return f->has_alternative ? pl_round_ms(f->run.hsm, 0) : 0;
@@ -181,11 +158,6 @@ pl_err pl_first_replicas_deliver(struct pl_first_replicas *f)
     PL_TRY(pl_parcels_seal(p, still_due(&p->sealed, f->targets, PL_E_STATE)));
     deliver(p);
     return PL_OK;
-}
-
-void pl_first_replicas_describe(void *arg)
-{
-    pl_new_key_describe(((struct pl_first_replicas *)arg)->key);
 }
 
 /* ---- The descriptor -------------------------------------------------------------------------- */

@@ -49,8 +49,6 @@ PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
  * leave the record deferred. `f` may be NULL. */
 PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_replicas *f);
-/* A struct pl_meanwhile for the last write of the record. */
-void pl_first_replicas_describe(void *f);
 
 /* complete.c. Records that a key which is being created at `path` is to have replicas. */
 PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
@@ -70,8 +68,8 @@ void pl_custody_inform(struct pl_hsm_key *key);
 /* Before a key makes something that depends on it: adds the replicas that its creation lacks. */
 PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
 
-/* Activates a prepared key that has one vault. KEYS_PENDING if that can still be undone. A deadline
- * of 0 is that of the key's pl_hsm. */
+/* activation.c. Activates a prepared key that has one vault. KEYS_PENDING if that can still be
+ * undone. A deadline of 0 is that of the key's pl_hsm. */
 PL_CHECKED pl_err pl_activate_source(const struct pl_hsm_key *key, unsigned deadline_ms,
                                      struct pl_meanwhile meanwhile);
 

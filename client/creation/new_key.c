@@ -90,8 +90,9 @@ static bool has_accepted_terms(void)
     return current && current->terms && current->terms == current->accepted;
 }
 
-void pl_new_key_describe(struct pl_hsm_key *key)
+void pl_new_key_describe(void *arg)
 {
+    struct pl_hsm_key *key = arg;
     if (!has_accepted_terms())
         pl_change_report_describe(key, key->replica);
 }

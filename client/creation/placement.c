@@ -166,15 +166,6 @@ static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
     return PL_OK;
 }
 
-static const struct pl_grant_candidate *granted(const struct pl_grant_file *g,
-                                                const struct pl_place *place)
-{
-    for (size_t i = 0; i < g->candidates; i++)
-        if (memcmp(g->candidate[i].vault_id, place->vault_id, PL_ID_BYTES) == 0)
-            return &g->candidate[i];
-    return NULL;
-}
-
 static pl_err check_granted_type(struct pl_crypto *c, struct pl_span carrier, const char *type)
 {
     struct pl_statement grant;
@@ -198,7 +189,7 @@ static pl_err place_by_grant(struct pl_placement *p, struct pl_app *app,
         return place_as_owner(p, app, anchor, &approved);
     }
     PL_TRY(read_grant(&g, app, anchor, spec->grant));
-    const struct pl_grant_candidate *c = granted(g, &p->place);
+    const struct pl_grant_candidate *c = pl_grant_for_vault(g, p->place.vault_id);
     PL_REQUIRE(c, SPLIT_GRANT);
     PL_TRY(check_granted_type(app->crypto, c->grant, spec->type));
     PL_TRY(pl_grant_policy(&p->policy, g->policy, g->owner_name, c->salt, c->owner_sha256));
@@ -252,7 +243,7 @@ pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *
     struct pl_choice c = {.rule = {.n = places, .start = first}, .candidates = places};
     for (size_t i = 0; i < places; i++) {
         const bool named = !spec->vault || pl_id_starts_with(place[i].vault_id, spec->vault);
-        c.candidate[i].usable = named && (!g || granted(g, &place[i]));
+        c.candidate[i].usable = named && (!g || pl_grant_for_vault(g, place[i].vault_id));
         c.candidate[i].rank = pl_silence_is_down(hsm, &place[i]);
     }
     pl_choose_vaults(&c);

@@ -208,6 +208,7 @@ pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     c->record = unread;
     PL_TRY(unread ? ask_beforehand(c, spec) : PL_OK);
     PL_TRY(generate_despite_failures(c, spec, imported));
-    return pl_hsm_finish_creation(out, hsm, spec, c->placement, c->ceremony.statement,
-                                  c->ceremony.parties);
+    return pl_hsm_finish_creation(out, hsm, spec, c->placement,
+                                  (struct pl_spans){c->ceremony.statement, c->ceremony.parties},
+                                  NULL);
 }

@@ -86,12 +86,19 @@ static const struct pl_copy *first_member(const struct reshare *r)
     return pl_members_first(r->c, &r->view);
 }
 
+/* The index of this vault among the ceremony's parties, or their number. */
+static size_t find_party(const struct pl_ceremony *c, const uint8_t *vault_id)
+{
+    size_t i = 0;
+    while (i < c->parties && memcmp(c->party[i].place.vault_id, vault_id, PL_ID_BYTES) != 0)
+        i++;
+    return i;
+}
+
 static bool deals(const struct reshare *r, const struct pl_copy *copy)
 {
-    for (size_t i = 0; i < r->ceremony.parties; i++)
-        if (memcmp(r->ceremony.party[i].place.vault_id, copy->vault_id, PL_ID_BYTES) == 0)
-            return r->ceremony.party[i].dealer != 0;
-    return false;
+    const size_t i = find_party(&r->ceremony, copy->vault_id);
+    return i < r->ceremony.parties && r->ceremony.party[i].dealer;
 }
 
 /* Frozen dealers give no share to another active copy. A repair prefers a frozen member to none. */
@@ -315,11 +322,11 @@ static pl_err choose_members(struct reshare *r)
 static struct pl_party *party_of(struct reshare *r, const struct pl_copy *copy)
 {
     struct pl_ceremony *c = &r->ceremony;
-    for (size_t i = 0; i < c->parties; i++)
-        if (memcmp(c->party[i].place.vault_id, copy->vault_id, PL_ID_BYTES) == 0)
-            return &c->party[i];
-    c->party[c->parties] = (struct pl_party){.place = pl_location_of(r->c, copy)->replica.place};
-    return &c->party[c->parties++];
+    const size_t i = find_party(c, copy->vault_id);
+    if (i == c->parties)
+        c->party[c->parties++] =
+            (struct pl_party){.place = pl_location_of(r->c, copy)->replica.place};
+    return &c->party[i];
 }
 
 /* A new member takes the dates of derived versions from the terms. */
@@ -609,10 +616,7 @@ static void note_outcome(struct reshare *r)
     for (unsigned i = 1; i <= pl_membership_present(&r->view.m); i++) {
         const uint8_t *id =
             r->view.copy[i - 1] ? r->view.copy[i - 1]->vault_id : pl_membership_id(&r->view.m, i);
-        bool took_part = false;
-        for (size_t p = 0; p < r->ceremony.parties; p++)
-            took_part |= memcmp(r->ceremony.party[p].place.vault_id, id, PL_ID_BYTES) == 0;
-        if (!took_part)
+        if (find_party(&r->ceremony, id) == r->ceremony.parties)
             memcpy(o->absent_id[o->absent++], id, PL_ID_BYTES);
     }
 }

@@ -21,9 +21,8 @@ void pl_first_cards_begin(struct split *s, enum phase phase)
     memcpy(terms->key_id, s->key_id, sizeof(terms->key_id));
     memcpy(terms->split_id, s->s.id, sizeof(terms->split_id));
     memcpy(terms->bound, s->bound, sizeof(terms->bound));
-    for (size_t i = 0; i < s->w.fan.n; i++)
-        if (s->c[i].chosen)
-            memcpy(terms->origin[s->c[i].share], s->w.fan.vc[i].place.vault_id, PL_ID_BYTES);
+    for (size_t i = 0; i < s->choice.n; i++)
+        memcpy(terms->origin[i], s->w.fan.vc[s->choice.chosen[i]].place.vault_id, PL_ID_BYTES);
     s->stored = s->w.report;
     s->phase = phase;
     s->card_rounds = 0;

@@ -23,9 +23,8 @@ static pl_err write_inner(struct split *s, struct pl_wr *out)
     struct pl_api_descriptor_vault v[PL_VAULTS_MAX];
     struct pl_span endpoint[PL_VAULTS_MAX];
     struct pl_api_descriptor m = {.k = s->o.k, .n = s->s.n, .name = s->o.name};
-    for (size_t i = 0; i < s->w.fan.n; i++)
-        if (s->c[i].chosen)
-            fill_place(s, i, &v[s->c[i].share], &endpoint[s->c[i].share]);
+    for (size_t share = 0; share < s->choice.n; share++)
+        fill_place(s, s->choice.chosen[share], &v[share], &endpoint[share]);
     m.generation = s->resplit.generation;
     m.vaults.v = v;
     m.vaults.n = s->s.n;

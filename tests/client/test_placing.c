@@ -31,7 +31,8 @@ static pl_err accept_grant(void)
 TEST(a_grant_is_for_one_owner_one_instance_its_vaults_and_its_own_policy)
 {
     struct pl_placement p = {.place.vault_id = {1}};
-    ROW(granting(), accept_grant() == PL_OK && granted(&issued, &p.place) == &issued.candidate[1]);
+    ROW(granting(), accept_grant() == PL_OK &&
+                        pl_grant_for_vault(&issued, p.place.vault_id) == &issued.candidate[1]);
     ROW(granting(), issued.owner_sha256[31]++, FAILS(accept_grant(), SPLIT_GRANT));
     ROW(granting(), issued.instance_id[31]++, FAILS(accept_grant(), SPLIT_GRANT));
     ROW(granting(), client.anchor.has_instance = false, FAILS(accept_grant(), SPLIT_GRANT));
