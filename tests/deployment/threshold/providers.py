@@ -45,6 +45,10 @@ def test():
     ok('all keys are healthy', status['keys']['ok'] == 3, status)
     warned = [piece['text'].partition(':')[0] for piece in status['advice'] if 'aws alone can' in piece['text']]
     ok('the status names only the exposed keys', warned == ['aes256_gcm, everywhere'], status['advice'])
+    later = [f'later-{i}' for i in range(6)]
+    for name in later:
+        team.does(*create, '--type', 'ed25519', '--name', name, '-n', '3')
+    ok('a creation gives the provider only one member', all(not {first, second} <= members(name) for name in later))
 
 
 play(test, end)
