@@ -43,6 +43,10 @@ PL_CHECKED pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custo
 
 /* ---- threshold_selection.c ------------------------------------------------------------------- */
 
+/* The rule's k for a reshare of `old`. It is 0 if passing over a successor would need the team's
+ * quorum: for a key with subkeys, in a forced reshare, and while the predecessor is listed. */
+size_t pl_selection_provider_limit(const struct pl_run *run, size_t k,
+                                   const struct pl_membership *old, bool forced);
 /* Begins a choice of members on distinct machines. Candidate i is place i of the probed run, and
  * the caller says which are usable and ranks them. */
 void pl_selection_begin(struct pl_choice *out, const struct pl_run *run,

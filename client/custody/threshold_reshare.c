@@ -229,20 +229,6 @@ static void describe_candidate(struct pl_choice *s, const struct reshare *r,
     v->rank = (succeeds ? 0 : 1U + known) * r->c->plan.n + (size_t)(copy - r->c->plan.copy);
 }
 
-/* Whether passing over a successor would need the team's quorum. That is so for a key with subkeys,
- * in a forced reshare, and while the predecessor is listed. */
-static bool must_take_successor(const struct reshare *r)
-{
-    const struct pl_run *run = r->c->run;
-    for (unsigned i = 1; run->anchor->team && run->anchor->follows && i <= r->view.m.n; i++) {
-        const uint8_t *id = pl_membership_id(&r->view.m, i);
-        if (pl_vault_list_successor(run->anchor->list, id) &&
-            (r->view.m.encrypts || r->ceremony.m.has_absent || pl_run_find(run, id) < run->places))
-            return true;
-    }
-    return false;
-}
-
 static bool has_had_place(const struct reshare *r, const struct pl_copy *copy, unsigned number)
 {
     uint8_t line[PL_LINE_BYTES] = {(uint8_t)number};
@@ -292,7 +278,9 @@ static pl_err choose_members(struct reshare *r)
                                               "members; unfreeze it first");
     r->n = (unsigned)n;
     const struct pl_choice_rule rule = {
-        .n = n, .vendors = r->ceremony.m.vendors, .k = must_take_successor(r) ? 0 : k};
+        .n = n,
+        .vendors = r->ceremony.m.vendors,
+        .k = pl_selection_provider_limit(r->c->run, k, &r->view.m, r->ceremony.m.has_absent)};
     pl_selection_begin(&s, r->c->run, rule);
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {

@@ -1,5 +1,19 @@
 /* Which vaults become members. */
 #include "client/custody/threshold.h"
+#include "client/vault_list/list.h"
+
+size_t pl_selection_provider_limit(const struct pl_run *run, size_t k,
+                                   const struct pl_membership *old, bool forced)
+{
+    const struct pl_anchor *a = run->anchor;
+    for (unsigned i = 1; a->team && a->follows && i <= old->n; i++) {
+        const uint8_t *id = pl_membership_id(old, i);
+        const bool listed = pl_run_find(run, id) < run->places;
+        if (pl_vault_list_successor(a->list, id) && (old->encrypts || forced || listed))
+            return 0;
+    }
+    return k;
+}
 
 void pl_selection_begin(struct pl_choice *out, const struct pl_run *run, struct pl_choice_rule rule)
 {
