@@ -84,7 +84,7 @@ TEST(the_report_names_each_lost_item_and_version)
 static int backup_for_lost(void)
 {
     struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    struct pl_copy_health copy = {.holder.frozen_by = "",
+    struct pl_copy_health copy = {.is = &(struct pl_copy){0},
                                   .vault = &(struct pl_health_vault){.place.vault_id = {11}}};
     struct pl_health_entry e[2], *entry[] = {e, e + 1};
     char path[PL_HSM_PATH_SIZE] = "";

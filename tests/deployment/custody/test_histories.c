@@ -231,7 +231,6 @@ static void check_status(struct world *w)
             exceptions[i].count++;
             return;
         }
-    printf("#DIS %d %d %d %s\n", advice.repairs, next.kind, next.at ? (int)next.at->role : -1,
            advice.text);
     expect(false, "the status advises a repair exactly when the plan has an action");
 }
