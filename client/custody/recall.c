@@ -18,13 +18,3 @@ pl_err pl_custody_recall(struct pl_custody *c, const struct pl_health_entry *ite
         return PL_OK;
     return pl_custody_want_policy(c, a.at, pl_policy_text(pl_location_of(c, a.other)->seen.policy));
 }
-
-pl_err pl_custody_recall_tracked(struct pl_custody *out, struct pl_run *run,
-                                 const struct pl_custody_order *order,
-                                 const struct pl_health_entry *item)
-{
-    PL_TRY(pl_custody_open(out, run, order));
-    PL_TRY(pl_custody_survey(out));
-    PL_TRY(pl_custody_recall(out, item));
-    return pl_custody_settle(out);
-}

@@ -10,9 +10,5 @@
 /* After a survey: makes the plan want at each held copy what the other holders have. `item` is the
  * key's entry in an inventory of a team that takes holds. */
 PL_CHECKED pl_err pl_custody_recall(struct pl_custody *c, const struct pl_health_entry *item);
-/* Opens a tracked item with this order, and gives its held copies what they have missed. */
-PL_CHECKED pl_err pl_custody_recall_tracked(struct pl_custody *out, struct pl_run *run,
-                                            const struct pl_custody_order *order,
-                                            const struct pl_health_entry *item);
 
 #endif

@@ -335,8 +335,7 @@ static void advise_on_items(struct advisor *a)
             if (!pl_problem_of(&p, e))
                 continue;
             pl_problem_name_resharer(&p, a->report, e);
-            const size_t n = strlen(p.text);
-            (void)snprintf(p.text + n, sizeof(p.text) - n, "%s", pl_lost_remedy(h->hsm, e));
+            APPEND(&p, "%s", pl_lost_remedy(h->hsm, e));
             add(a, h->entry[i]->key.name, p);
         }
 }

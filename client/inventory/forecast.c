@@ -66,6 +66,8 @@ static void assume(struct pl_copy *c, const struct pl_plan *p, const struct pl_h
     c->serves_blob = c->role == PL_ROLE_FORMER && p->kind == PL_KIND_REPLICAS &&
                      pl_copy_is_live(c) &&
                      pl_key_type_of(pl_span_str(e->key.type)) == PL_KEY_AES256_GCM;
+    if (c->state == PL_COPY_HIDDEN)
+        c->state = PL_COPY_ACTIVE;
     if (!pl_copy_is_live(c))
         return;
     c->counted = true;
@@ -131,15 +133,14 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
 
 /* ---- Reading it ------------------------------------------------------------------------------ */
 
-/* The status has advice of its own on a vault that is silent or hides its copies, and on a loss.
+/* The status has advice of its own on a vault that is silent, and on a loss.
  * A former copy that must be kept is no problem of the key. */
 static bool is_reported(enum pl_obstacle obstacle, enum pl_plan_part part,
                         const struct pl_health_entry *e)
 {
     if (obstacle == PL_LEFT_SILENT)
         return part != PL_PART_FORMERS && (e->unfinished || e->lacks_copy);
-    return obstacle && part != PL_PART_FORMERS && obstacle != PL_LEFT_HIDDEN &&
-           obstacle != PL_LEFT_LOST;
+    return obstacle && part != PL_PART_FORMERS && obstacle != PL_LEFT_LOST;
 }
 
 static void note_obstacle(struct pl_forecast *f, struct pl_health *h, const struct pl_plan *p,

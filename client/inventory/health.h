@@ -410,7 +410,8 @@ struct pl_tally pl_tally(const struct pl_health_entry *e);
 bool pl_entry_missed_freeze(const struct pl_health_entry *e);
 /* Whether most copies are frozen on request, and another is active. */
 bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e);
-bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
+/* Makes an item of these parts. It shows the weakest one, but a record only for a worse verdict. */
+void pl_entry_unite(struct pl_health_entry *item, struct pl_health_entry *parts);
 
 /* ---- problem.c, advice.c, summary.c, tracked.c ----------------------------------------------- */
 

@@ -115,7 +115,7 @@ bool pl_inventory_is_deleted(const struct pl_key_health *item)
     return false;
 }
 
-bool pl_is_worse(struct pl_judgement a, struct pl_judgement b)
+static bool is_worse(struct pl_judgement a, struct pl_judgement b)
 {
     static const unsigned gravity[PL_VERDICTS] = {[PL_VERDICT_SUSPENDED] = 1,
                                                   [PL_VERDICT_DEGRADED] = 2,
@@ -123,6 +123,27 @@ bool pl_is_worse(struct pl_judgement a, struct pl_judgement b)
                                                   [PL_VERDICT_UNAVAILABLE] = 4,
                                                   [PL_VERDICT_LOST] = 5};
     return a.verdict == b.verdict ? a.margin < b.margin : gravity[a.verdict] > gravity[b.verdict];
+}
+
+static struct pl_judgement judgement_of(const struct pl_health_entry *e)
+{
+    return (struct pl_judgement){.verdict = e->key.verdict, .margin = e->key.margin};
+}
+
+void pl_entry_unite(struct pl_health_entry *item, struct pl_health_entry *parts)
+{
+    const struct pl_health_entry *weakest = parts;
+    for (const struct pl_health_entry *e = parts; e; e = e->next)
+        if (is_worse(judgement_of(e), judgement_of(weakest)) &&
+            (e->kind != PL_KIND_RECORD || e->key.verdict != weakest->key.verdict))
+            weakest = e;
+    *item = *weakest;
+    item->parts = parts;
+    item->next = NULL;
+    PL_EACH_PART(e, item) {
+        item->key.repairable |= e->key.repairable;
+        item->key.not_backed_up |= e->key.not_backed_up;
+    }
 }
 
 struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct pl_key_health *item,
@@ -133,7 +154,7 @@ struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct p
     struct pl_judgement all = judge_part(h, e->parts ? e->parts : e, &a);
     for (e = e->parts ? e->parts->next : NULL; e; e = e->next) {
         const struct pl_judgement j = judge_part(h, e, &a);
-        all.verdict = pl_is_worse(j, all) ? j.verdict : all.verdict;
+        all.verdict = is_worse(j, all) ? j.verdict : all.verdict;
         all.margin = j.margin < all.margin ? j.margin : all.margin;
         all.affected |= j.affected;
         all.loses |= j.loses;

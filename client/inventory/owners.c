@@ -269,12 +269,6 @@ static pl_err add_cohorts(struct pl_health_entry **parts, size_t *at, struct pl_
     return PL_OK;
 }
 
-static struct pl_judgement judgement_of(const struct pl_health_entry *e)
-{
-    return (struct pl_judgement){.verdict = e->key.verdict, .margin = e->key.margin};
-}
-
-/* The item shows the holders of its weakest cohort. */
 static pl_err add_application(size_t *at, struct pl_health *h)
 {
     struct pl_owned_totals *totals = pl_health_alloc(h, sizeof(*totals));
@@ -284,19 +278,12 @@ static pl_err add_application(size_t *at, struct pl_health *h)
     do
         PL_TRY(add_cohorts(&parts, at, h, totals));
     while (*at < end);
-    const struct pl_health_entry *weakest = parts;
-    for (const struct pl_health_entry *e = parts; e; e = e->next)
-        weakest = pl_is_worse(judgement_of(e), judgement_of(weakest)) ? e : weakest;
-    struct pl_health_entry *item = pl_health_copy(h, weakest, sizeof(*weakest));
+    struct pl_health_entry *item = pl_health_alloc(h, sizeof(*item));
     PL_REQUIRE(item, NO_MEMORY);
-    item->parts = parts;
-    item->next = NULL;
+    pl_entry_unite(item, parts);
     item->source = item->key.name;
-    PL_EACH_PART(e, item) {
-        item->key.not_backed_up |= e->key.not_backed_up;
+    PL_EACH_PART(e, item)
         item->key.unrecoverable |= e->key.unrecoverable;
-        item->key.repairable |= e->key.repairable;
-    }
     pl_entry_conclude(h, item);
     return pl_health_add(h, item);
 }

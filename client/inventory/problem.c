@@ -26,13 +26,6 @@ static const struct pl_copy_health *find_failing(const struct pl_health_entry *e
     return NULL;
 }
 
-/* Adds to a problem whose text is begun. */
-static void append(struct pl_problem *p, const char *text)
-{
-    const size_t n = strlen(p->text);
-    (void)snprintf(p->text + n, sizeof(p->text) - n, "%s", text);
-}
-
 static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (e->key.outside)
@@ -51,24 +44,20 @@ static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
 static void leave_to_user(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const bool is_disk = e->key.item_class == PL_ITEM_DISK, is_split = e->kind == PL_KIND_SPLIT;
-    append(p, is_split && !is_disk
+    *p->command = '\0';
+    APPEND(p, is_split && !is_disk
                   ? "; its user must reshare it, with --grant if that is an application, and it "
                     "must then be tracked again"
                   : "; it must be repaired where it is used, and then tracked again");
-    (void)snprintf(p->command, sizeof(p->command), "pleiad repair --key DESCRIPTOR");
-    if (!is_split)
+    if (!is_split) {
+        APPEND_COMMAND(p, "pleiad repair --key DESCRIPTOR");
         return;
-    memset(p->command, 0, sizeof(p->command));
-    struct pl_wr w = pl_wr_fixed(p->command, sizeof(p->command) - 1);
-    pl_wr_str(&w, is_disk ? "pleiad luks reshare DISK --grant POLICY"
-                          : "pleiad key reshare --key DESCRIPTOR");
+    }
+    APPEND_COMMAND(p, is_disk ? "pleiad luks reshare DISK --grant POLICY"
+                              : "pleiad key reshare --key DESCRIPTOR");
     PL_EACH_HOLDER(c, e)
-        if (pl_holder_is_absent(c) || c->is->state == PL_COPY_DELETED) {
-            char id[9];
-            pl_hex(id, pl_span(c->is->vault_id, 4));
-            pl_wr_str(&w, " --replace ");
-            pl_wr_str(&w, id);
-        }
+        if (pl_holder_is_absent(c) || c->is->state == PL_COPY_DELETED)
+            APPEND_COMMAND(p, " --replace %s", pl_short_id_of(c->is->vault_id).text);
 }
 
 static unsigned copies_left(const struct pl_health_entry *e)
@@ -97,7 +86,7 @@ static void name_resharer(struct pl_problem *p, const char *maker)
         return;
     p->as = "";
     *p->command = '\0';
-    append(p, *maker ? "; its application must reshare it with `pleiad key reshare`"
+    APPEND(p, *maker ? "; its application must reshare it with `pleiad key reshare`"
                      : "; its writer has left the team, so only a new member with the same name "
                        "and groups, or an administrator who may read it, can repair it");
 }
@@ -113,10 +102,10 @@ static void add_frozen_copy(struct pl_problem *p, const struct pl_health_entry *
     }
     if (is_restored)
         *p->command = '\0';
-    append(p, is_restored ? "; it is frozen, and can get new copies only once it is unfrozen"
+    APPEND(p, is_restored ? "; it is frozen, and can get new copies only once it is unfrozen"
                           : "; a repair copies it as frozen");
     if (may_be_restored && !is_restored)
-        append(p,
+        APPEND(p,
                ", but a key that was restored frozen can get new copies only once it is unfrozen");
 }
 
@@ -127,25 +116,23 @@ static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
     const bool lacks_copies = copies_left(e) < e->total;
     const bool reshares = action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT && lacks_copies;
     say_lack(p, e);
-    (void)snprintf(p->command, sizeof(p->command), REPAIR);
+    APPEND_COMMAND(p, REPAIR);
     if (reshares && e->unlinkable)
-        append(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
+        APPEND(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
     if (action == PL_DO_REBUILD) {
-        append(p, "; any administrator can have the vaults rebuild the rest");
+        APPEND(p, "; any administrator can have the vaults rebuild the rest");
     } else if (pl_entry_is_users(e) || e->key.item_class == PL_ITEM_DISK) {
         leave_to_user(p, e);
     } else if (reshares && e->key.maker) {
         name_resharer(p, e->key.maker);
     } else if (e->unfinished && e->key.maker && (!lacks_copies || pl_tally(e).deleted)) {
-        append(p, "; if that change needs the quorum, repeat its command instead of a repair");
+        APPEND(p, "; if that change needs the quorum, repeat its command instead of a repair");
         p->kind = PL_ADVICE_REPEAT;
     } else if (!e->unfinished && pl_tally(e).suspended) {
         add_frozen_copy(p, e);
     }
-    if (e->forecast.obstacle) {
-        append(p, "; a repair does only a part of that, because ");
-        append(p, e->forecast.explanation);
-    }
+    if (e->forecast.obstacle)
+        APPEND(p, "; a repair does only a part of that, because %s", e->forecast.explanation);
 }
 
 /* The plan has no action, so the remedy is that of its obstacle. */
@@ -155,37 +142,7 @@ static void say_obstacle(struct pl_problem *p, const struct pl_health_entry *e)
     if (pl_is_disagreement(obstacle) || obstacle == PL_LEFT_UNREVIEWED || obstacle == PL_LEFT_AHEAD)
         p->kind = PL_ADVICE_REPEAT;
     say_lack(p, e);
-    append(p, *p->text ? "; no repair helps, because " : "");
-    append(p, e->forecast.explanation);
-}
-
-static const char *key_name(const struct pl_health_entry *e)
-{
-    return (e->kv_key ? e->kv_key : e)->key.name;
-}
-
-static void say_survivor_ahead(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    char command[sizeof("pleiad key reshare --force --key ") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s", key_name(e));
-    say(p, command,
-        "a surviving vault has a newer share than the restored ones; restore a newer backup, or "
-        "have the quorum give up that share and any versions that only it has");
-}
-
-static void say_lost_versions(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    char command[sizeof("pleiad key rotate --fresh --key ") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key rotate --fresh --key %s", key_name(e));
-    say(p, command, "%s; without one, go on with a fresh version", e->key.warning);
-}
-
-static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    char command[sizeof("pleiad key rotate --min-version 4294967295 --key ") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key rotate --min-version %u --key %s",
-                   (unsigned)e->plan.min_version, e->key.name);
-    say(p, command, "%s", e->key.warning);
+    APPEND(p, "%s%s", *p->text ? "; no repair helps, because " : "", e->forecast.explanation);
 }
 
 /* For a change that no repair can finish, since it is in no record or needs the quorum. */
@@ -195,17 +152,17 @@ static void say_repeat(struct pl_problem *p, const char *text)
     p->kind = PL_ADVICE_REPEAT;
 }
 
-/* No vault has made the recorded change, and a repair begins none that gives access. */
-static void say_unfinished(struct pl_problem *p, const struct pl_health_entry *e)
+static const char *key_name(const struct pl_health_entry *e)
 {
-    say_repeat(p, e->key.warning);
-    append(p, "; repeat its command, since no repair can finish it");
+    return (e->kv_key ? e->kv_key : e)->key.name;
 }
 
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
-    if (c)
+    if (e->lacks_copy)
+        say_lack(p, e);
+    else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
@@ -233,18 +190,16 @@ static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e
 /* Whoever froze or deleted a KV key may not know which secrets need it. */
 static bool say_if_key_stopped(struct pl_problem *p, const struct pl_health_entry *key)
 {
-    char command[sizeof("pleiad key unfreeze --key ") + PL_NAME_MAX];
     const struct pl_tally t = pl_tally(key);
     if (key->ended ? t.deleted + t.possible < key->need.to_survive
                    : key->key.verdict != PL_VERDICT_SUSPENDED)
         return false;
-    (void)snprintf(command, sizeof(command), "pleiad key %s --key %s",
-                   key->ended ? "restore" : "unfreeze", key->key.name);
     p->status = key->ended ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED;
-    say(p, command, "unreadable, because the KV key is %s",
+    say(p, "", "unreadable, because the KV key is %s",
         key->ended ? "deleted; the quorum must restore it within seven days of the deletion, and "
                      "then unfreeze it"
                    : "frozen; the quorum can unfreeze it");
+    APPEND_COMMAND(p, "pleiad key %s --key %s", key->ended ? "restore" : "unfreeze", key->key.name);
     return true;
 }
 
@@ -295,7 +250,11 @@ static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entr
                    "undone; run `pleiad key freeze`, and repeat any deletion, change of policy or "
                    "retirement of versions since the backup, or else run `pleiad key unfreeze`");
     } else if (e->survivor_ahead && !pl_tally(e).suspended) {
-        say_survivor_ahead(p, e);
+        say(p, "",
+            "a surviving vault has a newer share than the restored ones; restore a newer backup, "
+            "or "
+            "have the quorum give up that share and any versions that only it has");
+        APPEND_COMMAND(p, "pleiad key reshare --force --key %s", key_name(e));
     }
     return *p->text != '\0';
 }
@@ -304,23 +263,28 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (say_if_beyond_plan(p, e))
         return;
-    if (pl_entry_missed_restriction(e))
-        say(p, REPAIR, "a restriction has missed a vault%s",
-            pl_entry_is_held(e) ? ", whose copy does not serve until an administrator's repair has "
-                                  "given it that change"
-                                : "");
-    else if (e->key.repairable)
+    if (pl_entry_missed_restriction(e)) {
+        say(p, REPAIR, "a restriction has missed a vault");
+        if (pl_entry_is_held(e))
+            APPEND(p, ", whose copy does not serve until an administrator's repair has given it "
+                      "that change");
+    } else if (e->key.repairable) {
         say_repair(p, e);
-    else if (e->lost_versions)
-        say_lost_versions(p, e);
-    else if (e->revived)
-        say_revived(p, e);
-    else if (e->forecast.obstacle)
+    } else if (e->lost_versions) {
+        say(p, "", "%s; without one, go on with a fresh version", e->key.warning);
+        APPEND_COMMAND(p, "pleiad key rotate --fresh --key %s", key_name(e));
+    } else if (e->revived) {
+        say(p, "", "%s", e->key.warning);
+        APPEND_COMMAND(p, "pleiad key rotate --min-version %u --key %s",
+                       (unsigned)e->plan.min_version, e->key.name);
+    } else if (e->forecast.obstacle) {
         say_obstacle(p, e);
-    else if (e->unfinished)
-        say_unfinished(p, e);
-    else
+    } else if (e->unfinished) { /* no vault has made the change, and a repair begins none */
+        say_repeat(p, e->key.warning);
+        APPEND(p, "; repeat its command, since no repair can finish it");
+    } else {
         say_other(p, e);
+    }
 }
 
 static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
@@ -359,12 +323,12 @@ static void add_unfinished_split(struct pl_problem *p, const struct pl_health_en
         is_frozen_by(e, PL_FROZEN_BY_RESTORE))
         return;
     p->kind = PL_ADVICE_REPEAT;
-    append(p, "; its record says that ");
-    append(p, e->history.stage == PL_SPLIT_ABANDONED
-                  ? "it is a discarded split, so if nothing uses it, have the quorum run "
-                    "`pleiad key delete --key NAME`"
-                  : "its split has not finished, so unless it is in use, repeat the command "
-                    "that created it");
+    APPEND(p, "; its record says that %s",
+           e->history.stage == PL_SPLIT_ABANDONED
+               ? "it is a discarded split, so if nothing uses it, have the quorum run "
+                 "`pleiad key delete --key NAME`"
+               : "its split has not finished, so unless it is in use, repeat the command "
+                 "that created it");
 }
 
 static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e)

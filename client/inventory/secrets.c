@@ -67,28 +67,11 @@ static pl_err add_value(struct pl_sources *s, struct pl_health_entry *item,
     return PL_OK;
 }
 
-static struct pl_judgement judgement_of(const struct pl_health_entry *e)
-{
-    return (struct pl_judgement){.verdict = e->key.verdict, .margin = e->key.margin};
-}
-
-/* The item shows its weakest value, or its record if that has a worse verdict. */
 static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
                          const struct pl_named *path)
 {
     struct pl_health_entry *const parts = item->parts;
-    const struct pl_health_entry *weakest = parts;
-    bool repairable = false, not_backed_up = false;
-    for (const struct pl_health_entry *e = parts; e; e = e->next) {
-        if (pl_is_worse(judgement_of(e), judgement_of(weakest)) &&
-            (e->kind != PL_KIND_RECORD || e->key.verdict != weakest->key.verdict))
-            weakest = e;
-        repairable |= e->key.repairable;
-        not_backed_up |= e->key.not_backed_up;
-    }
-    *item = *weakest;
-    item->parts = parts;
-    item->next = NULL;
+    pl_entry_unite(item, parts);
     item->source = path->name;
     item->key.name = path->path;
     item->key.maker = path->guarded ? NULL : parts->key.maker; /* anybody repairs a guarded one */
@@ -97,8 +80,6 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
     item->key.item_class = PL_ITEM_SECRET;
     item->key.is_path = true;
     item->created_us = path->created_us;
-    item->key.repairable = repairable;
-    item->key.not_backed_up = not_backed_up;
     pl_entry_conclude(h, item);
 }
 

@@ -6,9 +6,6 @@
 #include "client/vault_list/team.h"
 #include "threshold/membership.h"
 
-#include <stdio.h>
-#include <string.h>
-
 static unsigned count_cards(const struct pl_health_entry *e, enum pl_api_cards cards)
 {
     unsigned n = 0;
@@ -58,18 +55,14 @@ static bool had_other_share(const struct pl_health_entry *e, const struct pl_cop
     return false;
 }
 
-static bool would_expose(const struct pl_health_entry *e, const struct pl_copy_health *lost)
+bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_copy_health *lost)
 {
     const char *holder[PL_CARDS_MAX] = {0};
     for (size_t i = 0; i < e->key.holders && i < PL_CARDS_MAX; i++)
         holder[i] = pl_holder_is_current(&e->copy[i]) ? e->copy[i].vault->vendor : NULL;
-    return !e->value_version &&
-           pl_share_would_expose(holder, e->need.to_survive, lost->vault->vendor);
-}
-
-bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_copy_health *lost)
-{
-    return had_other_share(e, lost) || would_expose(e, lost);
+    return had_other_share(e, lost) ||
+           (!e->value_version &&
+            pl_share_would_expose(holder, e->need.to_survive, lost->vault->vendor));
 }
 
 bool pl_entry_cards_allow_rebuild(const struct pl_health_entry *e)
@@ -130,23 +123,21 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
     const char *why = obstacle(e);
     if (!e->takes_cards &&
         count_cards(e, PL_API_CARDS_CURRENT) + count_cards(e, PL_API_CARDS_OUTDATED)) {
-        (void)snprintf(out->text, sizeof(out->text),
-                       "the vaults cannot rebuild a lost share safely, because a share was moved "
-                       "to a machine that the other holders do not know; unless its vault succeeds "
-                       "one that is about to leave, have somebody who may read it reshare it");
+        say(out, "",
+            "the vaults cannot rebuild a lost share safely, because a share was moved "
+            "to a machine that the other holders do not know; unless its vault succeeds "
+            "one that is about to leave, have somebody who may read it reshare it");
     } else if (why) {
-        (void)snprintf(out->text, sizeof(out->text),
-                       "the vaults cannot rebuild a lost share, because %s; after a loss, somebody "
-                       "who may read it must reshare it",
-                       why);
-    } else if (pl_entry_wants_cards(e) &&
-               (count_cards(e, PL_API_CARDS_MISSING) || has_unnoted_machine(e))) {
-        (void)snprintf(out->text, sizeof(out->text), "%s",
-                       count_cards(e, PL_API_CARDS_MISSING)
-                           ? "the vaults are not yet prepared to rebuild a lost share"
-                           : "a share has moved, and until the other holders have noted its new "
-                             "machine, that machine could be given a second share");
-        (void)snprintf(out->command, sizeof(out->command), "pleiad repair --all");
+        say(out, "",
+            "the vaults cannot rebuild a lost share, because %s; after a loss, somebody "
+            "who may read it must reshare it",
+            why);
+    } else if (pl_entry_wants_cards(e) && count_cards(e, PL_API_CARDS_MISSING)) {
+        say(out, REPAIR, "the vaults are not yet prepared to rebuild a lost share");
+    } else if (pl_entry_wants_cards(e) && has_unnoted_machine(e)) {
+        say(out, REPAIR,
+            "a share has moved, and until the other holders have noted its new "
+            "machine, that machine could be given a second share");
     }
     return *out->text != '\0';
 }
@@ -165,9 +156,8 @@ void pl_problem_name_resharer(struct pl_problem *p, struct pl_health *h,
     p->as = resharer ? pl_health_text(h, "%s", resharer) : "";
     if (resharer)
         return;
-    const size_t n = strlen(p->text);
     *p->command = '\0';
-    (void)snprintf(p->text + n, sizeof(p->text) - n, "; %s",
-                   policy ? "none of them may read it, so " PL_NO_RESHARER_REMEDY
-                          : "an administrator's `pleiad status` says who can");
+    APPEND(p, "; %s",
+           policy ? "none of them may read it, so " PL_NO_RESHARER_REMEDY
+                  : "an administrator's `pleiad status` says who can");
 }

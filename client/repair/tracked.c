@@ -54,6 +54,14 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
+static pl_err settle_restriction(struct job *j, const struct pl_custody_order *order)
+{
+    PL_TRY(pl_custody_open(&j->custody, &j->repair->run, order));
+    PL_TRY(pl_custody_survey(&j->custody));
+    PL_TRY(pl_custody_recall(&j->custody, j->item));
+    return pl_custody_settle(&j->custody);
+}
+
 static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
 {
     struct job j = {.repair = r, .event.key = e->key.name, .item = e};
@@ -64,7 +72,7 @@ static void finish_restriction(struct repair *r, const struct pl_health_entry *e
                                            .acted = pl_job_on_action,
                                            .arg = &j,
                                            .dry_run = r->order.dry_run};
-    const pl_err result = pl_custody_recall_tracked(&j.custody, &r->run, &order, e);
+    const pl_err result = settle_restriction(&j, &order);
     if (result == PL_OK)
         pl_job_report_left(&j, &j.custody);
     else

@@ -28,6 +28,12 @@ const char *pl_choice_provider(const struct pl_choice *c)
     return NULL;
 }
 
+/* Once one provider has k shares, no further choice can prevent that. */
+bool pl_choice_is_exposed_by(const struct pl_choice *c, const char *vendor)
+{
+    return reaches_k(c, vendor, 1) && !pl_choice_provider(c);
+}
+
 static bool is_taken(const struct pl_choice *c, size_t i)
 {
     for (size_t j = 0; c->rule.distinct_machines && j < c->n; j++)
@@ -49,11 +55,10 @@ bool pl_choice_add(struct pl_choice *c, size_t i)
     return true;
 }
 
-/* How much a candidate's vendor counts against it, before its rank is considered. Once one provider
- * has k shares, no further choice can prevent that. */
+/* How much a candidate's vendor counts against it, before its rank is considered. */
 static size_t penalty_of(const struct pl_choice *c, const struct pl_candidate *v)
 {
-    if (!v->exempt && reaches_k(c, v->vendor, 1) && !pl_choice_provider(c))
+    if (!v->exempt && pl_choice_is_exposed_by(c, v->vendor))
         return EXPOSING;
     return c->rule.balances || c->vendors < c->rule.vendors ? count_vendor(c, v->vendor) : 0;
 }

@@ -1,5 +1,5 @@
 #include "client/shares/rebuild.h"
-#include "attest/tpm/provider.h"
+#include "client/shares/choice.h"
 #include "client/hsm/round.h"
 #include "client/split.h"
 #include "client/store/kv_names.h"
@@ -82,21 +82,16 @@ bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descri
     return takes;
 }
 
-static unsigned count_rented(const char *const holder[static PL_CARDS_MAX], const char *vendor)
-{
-    unsigned n = 0;
-    for (size_t i = 0; vendor && pl_provider_parse(pl_span_str(vendor)) && i < PL_CARDS_MAX; i++)
-        n += holder[i] && strcmp(holder[i], vendor) == 0;
-    return n;
-}
-
 bool pl_share_would_expose(const char *const holder[static PL_CARDS_MAX], unsigned k,
                            const char *target)
 {
-    for (size_t i = 0; i < PL_CARDS_MAX; i++)
-        if (count_rented(holder, holder[i]) >= k)
-            return false;
-    return count_rented(holder, target) + 1 >= k;
+    struct pl_choice c = {.rule.k = k, .candidates = PL_CARDS_MAX};
+    for (size_t i = 0; i < PL_CARDS_MAX; i++) {
+        c.candidate[i].vendor = holder[i];
+        if (holder[i])
+            pl_choice_add(&c, i);
+    }
+    return target && pl_choice_is_exposed_by(&c, target);
 }
 
 /* ---- Rounds ---------------------------------------------------------------------------------- */

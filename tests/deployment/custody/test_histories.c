@@ -232,7 +232,7 @@ static void check_status(struct world *w)
             return;
         }
            advice.text);
-    expect(false, "the status advises a repair exactly when the plan has an action");
+           expect(false, "the status advises a repair exactly when the plan has an action");
 }
 
 /* ---- Histories ------------------------------------------------------------------------------- */

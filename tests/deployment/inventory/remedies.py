@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""For every kind of item and each loss of a vault: the status advises a repair exactly when one helps."""
+import json
+import re
+import shlex
+import sys
+
+from harness.reference import APP, Reference, constellation, end, ok, play, policy, said
+
+REPAIR = 'pleiad repair --all'
+NEEDS_VAULT = re.compile(r'start or add (one|a vault)$')
+# The options with which each item gets a copy in all four vaults.
+KEYS = {
+    'signer': ('create', '--type', 'ed25519', '--threshold', '2'),
+    'wrapper': ('create', '--type', 'aes256_gcm', '--threshold', '2'),
+    'ecdsa': ('create', '--type', 'p256', '--threshold', '2'),
+    'replicas': ('create', '--type', 'ed25519', '--replicas', '4'),
+    'secret': ('split', '-k', '2', '-n', '4'),
+    'unlinkable': ('split', '-k', '2', '-n', '4', '--unlinkable'),
+}
+FROZEN = {'frozen-signer': KEYS['signer'], 'frozen-replicas': KEYS['replicas']}
+
+
+class SoleOwner(Reference):
+    def __init__(self):
+        self.program, self.names = constellation.PLEIAD, iter(range(1000))
+        self.does('ann', 'dev', 'up', '-n', '4')
+
+
+def make_items(deployment):
+    is_team = not isinstance(deployment, SoleOwner)
+    keys = {**KEYS, **FROZEN} if is_team else {name: KEYS[name] for name in KEYS if name != 'unlinkable'}
+    for name, options in keys.items():
+        deployment.does('ann', 'key', *options, '--name', name, input='a secret')
+    if not is_team:
+        return list(keys)
+    deployment.does('ann', 'key', 'freeze', '--key', ','.join(FROZEN))
+    deployment.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
+    agent = deployment.agent()
+    assert agent.http('PUT', '/v1/secret/data/db', json.dumps({'data': {'value': 'password'}}))[0] == 200
+    assert agent.stop()
+    return [item['name'] for item in deployment.status()['items']]
+
+
+def problems(deployment):
+    return [piece for piece in deployment.status()['advice'] if piece['status'] != 'ok']
+
+
+def follow_advice(deployment):
+    for piece in problems(deployment):
+        values = {'DISK': 'disk.img', 'POLICY': policy('disk')}
+        words = [values.get(word, word) for word in shlex.split(piece['command'])[1:]]
+        if words:
+            deployment.at(APP if 'DISK' in piece['command'] else piece['as'] or 'ann', *words)
+
+
+def repair_once(deployment, name):
+    """Returns whether the drill has promised a repair, and the repair's own result."""
+    report = json.loads(deployment.at('ann', 'drill', '--key', name, '--json').stdout)
+    return report['repairable'], deployment.at('ann', 'repair', '--key', name)
+
+
+def lacks_vault(deployment, items, when):
+    deployment.at('ann', 'repair', '--all')  # It moves the team's records, and can do nothing else.
+    status, found = deployment.status(), problems(deployment)
+    ok(f'{when}, every item is degraded or unavailable', len(status['items']) >= len(items) and
+       all(item['verdict'] in ('degraded', 'unavailable') for item in status['items'] if item['name'] in items), status)
+    ok(f'{when}, the status asks only for a vault',
+       found and all(not piece['command'] and NEEDS_VAULT.search(piece['text']) for piece in found), found)
+    ok(f'{when}, the list of keys promises no repair', 'pleiad repair' not in said(deployment.at('ann', 'key', 'list')))
+    for name in sorted(items & {**KEYS, **FROZEN}.keys()):
+        promised, done = repair_once(deployment, name)
+        cause = next(piece['text'] for piece in found if NEEDS_VAULT.search(piece['text'])
+                     and piece['text'].partition('because ')[2] in said(done))
+        ok(f'{when}, the drill promises no repair of {name}, and the repair gives the same cause',
+           not promised and done.returncode and cause, said(done))
+
+
+def heals(deployment, items, when):
+    found = problems(deployment)
+    ok(f'{when}, each problem has a command', found and all(piece['command'] for piece in found), found)
+    follow_advice(deployment)
+    left = [piece for piece in problems(deployment) if any(piece['text'].startswith(f'{name}:') or
+                                                           f'{name},' in piece['text'] for name in items)]
+    verdicts = {item['name']: item['verdict'] for item in deployment.status()['items'] if item['name'] in items}
+    ok(f'{when}, those commands heal every item', not left and set(verdicts.values()) <= {'ok', 'suspended'}
+       and verdicts.keys() == items, left, verdicts)
+
+
+def awaits_vault(deployment):
+    constellation.stop(constellation.holders('signer')[0])
+    found = [piece for piece in problems(deployment) if ' left' in piece['text']]
+    waiting = [piece for piece in found if not piece['command']]
+    ok('while a further vault is silent, the status names it for whatever needs every vault',
+       waiting and all('does not answer' in piece['text'] for piece in waiting), found)
+    for name in 'signer', 'wrapper', 'ecdsa', 'secret', 'replicas':
+        promised, done = repair_once(deployment, name)
+        ok(f'the drill promises a repair of {name} exactly if that does something',
+           promised == ('done: ' in done.stdout) == (name == 'replicas'), promised, said(done))
+
+
+def test():
+    deployment = SoleOwner() if sys.argv[1] == 'sole' else Reference()
+    up = ['dev', 'up'] + ([] if sys.argv[1] == 'sole' else ['--team', '--no-maintainer'])
+    items = set(make_items(deployment))
+    constellation.replace(constellation.holders('signer')[3])
+    awaits_vault(deployment)
+    deployment.does('ann', *up)
+    heals(deployment, items, 'after a replacement')
+    deployment.does('ann', *up, '--drop', '3')
+    lacks_vault(deployment, items, 'after a vault was dropped')
+    deployment.does('ann', *up, '--add', '1')
+    heals(deployment, items, 'after a vault was added')
+
+
+play(test, end)
