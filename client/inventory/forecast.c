@@ -4,6 +4,7 @@
  * record says, and that the key's policy allows every copy and accepts every vault. */
 #include "client/inventory/health.h"
 #include "client/place.h"
+#include "client/vault_list/team.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -106,10 +107,12 @@ static void add_copies(struct pl_plan *p, const struct pl_health *h,
 static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
                                   const struct pl_health_entry *e)
 {
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     p->limit = UINT_MAX;
     p->goals = e->forecast.rests ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
     p->owner = true;
-    p->of_team = h->hsm->anchor->team;
+    p->of_team = roster != NULL;
+    p->lacks_quorum = roster && roster->m.quorum > 1;
     p->observes_placement = p->of_team && p->kind == PL_KIND_REPLICAS && !e->key.outside;
     p->is_value = e->value_version != 0;
     p->rebuilds = pl_entry_cards_allow_rebuild(e);

@@ -8,6 +8,12 @@
 
 #include <string.h>
 
+static struct pl_short_id pl_short_id_of(const uint8_t *id)
+{
+    struct pl_short_id s;
+    pl_hex(s.text, pl_span(id, 4));
+    return s;
+} // TEMP
 static bool is_frozen_by(const struct pl_health_entry *e, enum pl_freeze_cause cause)
 {
     PL_EACH_COPY(c, &e->plan)
@@ -135,6 +141,11 @@ static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
         APPEND(p, "; a repair does only a part of that, because %s", e->forecast.explanation);
 }
 
+static const char *key_name(const struct pl_health_entry *e)
+{
+    return (e->kv_key ? e->kv_key : e)->key.name;
+}
+
 /* The plan has no action, so the remedy is that of its obstacle. */
 static void say_obstacle(struct pl_problem *p, const struct pl_health_entry *e)
 {
@@ -143,6 +154,8 @@ static void say_obstacle(struct pl_problem *p, const struct pl_health_entry *e)
         p->kind = PL_ADVICE_REPEAT;
     say_lack(p, e);
     APPEND(p, "%s%s", *p->text ? "; no repair helps, because " : "", e->forecast.explanation);
+    if (obstacle == PL_LEFT_QUORUM)
+        APPEND_COMMAND(p, "pleiad key reshare --key %s", key_name(e));
 }
 
 /* For a change that no repair can finish, since it is in no record or needs the quorum. */
@@ -150,11 +163,6 @@ static void say_repeat(struct pl_problem *p, const char *text)
 {
     say(p, "", "%s", text);
     p->kind = PL_ADVICE_REPEAT;
-}
-
-static const char *key_name(const struct pl_health_entry *e)
-{
-    return (e->kv_key ? e->kv_key : e)->key.name;
 }
 
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)

@@ -52,6 +52,10 @@ static const struct {
                            "each member needs a machine of its own, and too few vaults can be "
                            "members; start or add a vault",
                            PL_DO_RESHARE},
+    [PL_LEFT_QUORUM] =
+        {PL_E_DENIED,
+         "vault %s has no successor, and only the quorum gives its place to another vault",
+         PL_DO_RESHARE},
     [PL_LEFT_HIDDEN] = {PL_E_DENIED, "vault %s does not let this caller describe the key and read "
                                      "its policy; the key's owner can allow that"},
     [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "

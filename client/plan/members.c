@@ -86,14 +86,21 @@ static bool may_be_member(const struct pl_copy *c)
     return pl_copy_stays(c) ? !c->successor || pl_copy_is_known(c) : c->eligible;
 }
 
-/* Every new member must take part in a ceremony, and each needs a machine of its own. */
+/* Every new member must take part in a ceremony, and each needs a machine of its own. The subkeys
+ * of an encryption key's member go only to its successor, unless the quorum says otherwise. */
 static struct pl_action find_ceremony_obstacle(const struct pl_plan *p)
 {
-    PL_EACH_COPY(c, p)
-        if (pl_copy_stays(c) && !c->successor && c->state == PL_COPY_UNKNOWN)
+    const bool needs_successors = p->lacks_quorum && p->kind == PL_KIND_THRESHOLD_ENCRYPTION;
+    unsigned successors = 0;
+    PL_EACH_COPY(c, p) {
+        if (pl_copy_stays(c) && c->state == PL_COPY_UNKNOWN && (!c->successor || needs_successors))
             return left(PL_LEFT_MEMBER_SILENT, c);
+        successors += c->successor && !is_holder(c);
+    }
     if (pl_plan_machines(p, may_be_member) < count_holders(p) + p->vacancies)
         return left(PL_LEFT_NO_MEMBER, p->copy);
+    if (needs_successors && pl_plan_staying(p) + successors < count_holders(p))
+        return left(PL_LEFT_QUORUM, pl_plan_departing(p));
     return nothing;
 }
 

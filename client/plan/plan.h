@@ -94,7 +94,8 @@ struct pl_plan {
     bool changes_state;    /* this command is the one that changes the state */
     bool sets_min_version; /* likewise */
     bool rebuilds;         /* the vaults may be able to rebuild a lost share for this caller */
-    bool assured;          /* this command has just made and checked the present shares */
+    bool lacks_quorum; /* the policy is taken to refuse what the vaults reserve for the quorum */
+    bool assured;      /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;
 
     struct pl_copy *copy;
@@ -131,6 +132,7 @@ enum pl_obstacle {
     PL_LEFT_PREPARED,       /* a prepared member can be neither activated nor dropped */
     PL_LEFT_MEMBER_SILENT,  /* a ceremony needs this member */
     PL_LEFT_NO_MEMBER,      /* too few machines can have a member */
+    PL_LEFT_QUORUM,         /* only the quorum gives a member's place to this other vault */
     PL_LEFT_KINDS,
 };
 

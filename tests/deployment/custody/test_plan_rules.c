@@ -394,6 +394,12 @@ static void lost_share(void)
     d->handle[0] = c->handle[0];
 }
 
+static void encrypting(void)
+{
+    begin(PL_KIND_THRESHOLD_ENCRYPTION, 2, 2);
+    p->lacks_quorum = true;
+}
+
 TEST(lost_shares_return_only_from_enough_current_holders)
 {
     ROW(lost_share(), DOES(REBUILD, d));
@@ -417,6 +423,10 @@ TEST(lost_shares_return_only_from_enough_current_holders)
     ROW(members(), p->resharing = true, p->vacancies = 1, DOES(RESHARE, a));
     ROW(members(), p->resharing = true, p->vacancies = 2, LEAVES(NO_MEMBER));
     ROW(members(), lose(c), BECOMES(b, UNKNOWN), LEAVES(MEMBER_SILENT));
+    ROW(members(), lose(c), p->lacks_quorum = true, DOES(RESHARE, a));
+    ROW(encrypting(), lose(c), LEAVES(QUORUM));
+    ROW(encrypting(), lose(c), d->successor = true, DOES(RESHARE, a));
+    ROW(encrypting(), lose(c), p->lacks_quorum = false, DOES(RESHARE, a));
     ROW(members(), lose(c), BECOMES(b, UNKNOWN), p->unsettled = true, DOES(RESHARE, a));
     ROW(members(), lose(c), lose(b), LEAVES(LOST));
     ROW(members(), lose(c), BECOMES(a, DELETED), BECOMES(b, DELETED), LEAVES(INACTIVE));

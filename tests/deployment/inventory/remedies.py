@@ -6,8 +6,8 @@ import shlex
 import sys
 
 from harness.reference import APP, Reference, constellation, end, ok, play, policy, said
+from harness.waiting import CODE, approve
 
-REPAIR = 'pleiad repair --all'
 NEEDS_VAULT = re.compile(r'start or add (one|a vault)$')
 # The options with which each item gets a copy in all four vaults.
 KEYS = {
@@ -22,8 +22,7 @@ FROZEN = {'frozen-signer': KEYS['signer'], 'frozen-replicas': KEYS['replicas']}
 
 
 class SoleOwner(Reference):
-    def __init__(self):
-        self.program, self.names = constellation.PLEIAD, iter(range(1000))
+    def set_up(self):
         self.does('ann', 'dev', 'up', '-n', '4')
 
 
@@ -50,8 +49,10 @@ def follow_advice(deployment):
     for piece in problems(deployment):
         values = {'DISK': 'disk.img', 'POLICY': policy('disk')}
         words = [values.get(word, word) for word in shlex.split(piece['command'])[1:]]
-        if words:
-            deployment.at(APP if 'DISK' in piece['command'] else piece['as'] or 'ann', *words)
+        who = APP if 'DISK' in piece['command'] else piece['as'] or 'ann'
+        for code in set(CODE.findall(said(deployment.at(who, *words)))):
+            approve(deployment, 'ben', code)
+            deployment.at(who, *words)
 
 
 def repair_once(deployment, name):
@@ -68,12 +69,11 @@ def lacks_vault(deployment, items, when):
     ok(f'{when}, the status asks only for a vault',
        found and all(not piece['command'] and NEEDS_VAULT.search(piece['text']) for piece in found), found)
     ok(f'{when}, the list of keys promises no repair', 'pleiad repair' not in said(deployment.at('ann', 'key', 'list')))
+    causes = {piece['text'].rpartition('because ')[2] for piece in found}
     for name in sorted(items & {**KEYS, **FROZEN}.keys()):
         promised, done = repair_once(deployment, name)
-        cause = next(piece['text'] for piece in found if NEEDS_VAULT.search(piece['text'])
-                     and piece['text'].partition('because ')[2] in said(done))
-        ok(f'{when}, the drill promises no repair of {name}, and the repair gives the same cause',
-           not promised and done.returncode and cause, said(done))
+        ok(f'{when}, the drill promises no repair of {name}, and the repair gives a cause that the status has',
+           not promised and done.returncode and any(cause in said(done) for cause in causes), said(done), causes)
 
 
 def heals(deployment, items, when):
