@@ -231,7 +231,6 @@ static void check_status(struct world *w)
             exceptions[i].count++;
             return;
         }
-           advice.text);
            expect(false, "the status advises a repair exactly when the plan has an action");
 }
 
