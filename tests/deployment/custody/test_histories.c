@@ -231,7 +231,7 @@ static void check_status(struct world *w)
             exceptions[i].count++;
             return;
         }
-           expect(false, "the status advises a repair exactly when the plan has an action");
+    expect(false, "the status advises a repair exactly when the plan has an action");
 }
 
 /* ---- Histories ------------------------------------------------------------------------------- */
