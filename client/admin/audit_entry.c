@@ -101,10 +101,8 @@ pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],
 
 static void write_vault(struct pl_wr *w, const char *before, const uint8_t *id)
 {
-    char hex[9];
-    pl_hex(hex, pl_span(id, 4));
     pl_wr_str(w, before);
-    pl_wr_str(w, hex);
+    pl_wr_str(w, pl_short_id_of(id).text);
 }
 
 static void write_transfer(char out[static USE_SIZE], const struct pl_entry_said *s)

@@ -1,5 +1,6 @@
 /* Tells the acts of a history as sentences, and finds those on which the vaults disagree. */
 #include "base/base.h"
+#include "client/base/common.h"
 #include "platform/input/input.h"
 #include "private/audit_events.h"
 
@@ -500,11 +501,8 @@ static void put_transfer(struct pl_wr *w, const struct pl_audit_event *entry)
 {
     static const char *const before[] = {" to the vault ",
                                          "; an owner declared the replica gone at "};
-    char id[9];
-    for (size_t i = 0; i < entry->transfer_ids; i++) {
-        pl_hex(id, pl_span(entry->transfer + i * PL_ID_BYTES, 4));
-        put(w, i < 2 ? before[i] : ", ", id);
-    }
+    for (size_t i = 0; i < entry->transfer_ids; i++)
+        put(w, i < 2 ? before[i] : ", ", pl_short_id_of(entry->transfer + i * PL_ID_BYTES).text);
 }
 
 /* The last approver of a waiting request presents it, and the vaults log them as its caller. */
@@ -540,7 +538,6 @@ static void put_what(struct pl_wr *w, const struct act *a)
 static void put_vaults(struct pl_wr *w, const struct act *a)
 {
     int64_t apart_s = 0;
-    char id[9];
     pl_wr_str(w, a->disputed ? "THE VAULTS DISAGREE: " : "");
     pl_wr_str(w, a->n < a->expected ? "ONLY " : "");
     if (a->n > 1 && !a->disputed && a->n >= a->expected) {
@@ -551,10 +548,8 @@ static void put_vaults(struct pl_wr *w, const struct act *a)
         pl_wr_str(w, apart_s > PL_AUDIT_NEAR_S ? " vaults, " : " vaults agree");
     } else {
         pl_wr_str(w, a->n > 1 ? "vaults" : "vault");
-        for (size_t i = 0; i < a->n; i++) {
-            pl_hex(id, pl_span(a->entry[i].vault_id, 4));
-            put(w, i ? ", " : " ", id);
-        }
+        for (size_t i = 0; i < a->n; i++)
+            put(w, i ? ", " : " ", pl_short_id_of(a->entry[i].vault_id).text);
     }
     if (apart_s > PL_AUDIT_NEAR_S) {
         pl_wr_decimal(w, (uint64_t)apart_s);

@@ -141,30 +141,27 @@ static void tell_members(const struct telling *t)
 static void tell_lagging_vault(const struct telling *t, const uint8_t id[static PL_ID_BYTES])
 {
     const struct pl_hold_list *list = pl_hold_lists_find(t->list, t->lists, id);
-    char vault[9];
+    const struct pl_short_id vault = pl_short_id_of(id);
     size_t copies = 0;
-    pl_hex(vault, pl_span(id, 4));
     for (size_t i = 0; list && i < pl_hold_list_items(list); i++) {
         const struct pl_hold_item item = pl_hold_list_item(list, t->now, i);
         copies += pl_ids_have(pl_wr_span(&t->lagging), item.id) ? item.lagging : 0;
     }
     if (!list)
         pl_display_line(t->w, "  Vault %s has not answered, so any of its copies may be one.",
-                        vault);
+                        vault.text);
     else if (copies)
-        pl_display_line(t->w, "  Vault %s has missed %zu such change%s.", vault, copies,
+        pl_display_line(t->w, "  Vault %s has missed %zu such change%s.", vault.text, copies,
                         plural(copies));
 }
 
 static void tell_silent_leaver(const struct telling *t, const uint8_t id[static PL_ID_BYTES])
 {
-    char vault[9];
-    pl_hex(vault, pl_span(id, 4));
     if (!pl_hold_lists_find(t->list, t->lists, id))
         pl_display_line(t->w,
                         "  Vault %s leaves without answering, and may have copies without "
                         "those changes; ERASE its disk.",
-                        vault);
+                        pl_short_id_of(id).text);
 }
 
 static void tell_keys(const struct telling *t)

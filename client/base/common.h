@@ -87,6 +87,7 @@ struct pl_short_id {
     char text[9];
 };
 struct pl_short_id pl_short_id(const struct pl_place *place);
+struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES]);
 /* Whether the text is 8 to 64 hex digits. NULL is not. */
 bool pl_is_id_prefix(const char *text);
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix);

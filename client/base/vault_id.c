@@ -7,11 +7,16 @@
 
 enum { ID_DIGITS = 2 * PL_ID_BYTES, ID_DIGITS_MIN = 8 };
 
-struct pl_short_id pl_short_id(const struct pl_place *place)
+struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES])
 {
     struct pl_short_id id;
-    pl_hex(id.text, pl_span(place->vault_id, sizeof(id.text) / 2));
+    pl_hex(id.text, pl_span(vault_id, sizeof(id.text) / 2));
     return id;
+}
+
+struct pl_short_id pl_short_id(const struct pl_place *place)
+{
+    return pl_short_id_of(place->vault_id);
 }
 
 bool pl_is_id_prefix(const char *text)

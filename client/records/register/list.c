@@ -304,14 +304,12 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
 
 void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e)
 {
-    char id[9];
     l->vaults &= ~(UINT64_C(1) << vault);
     l->error[vault] = e;
     if (l->failure && pl_err_class(e) != PL_C_DENIED && pl_err_code(e) != PL_E_RECORD_ROSTER)
         return;
-    pl_hex(id, pl_span(reg->vault_id[vault], 4));
     l->failure = e;
-    snprintf(l->detail, sizeof(l->detail), "vault %s", id);
+    snprintf(l->detail, sizeof(l->detail), "vault %s", pl_short_id_of(reg->vault_id[vault]).text);
 }
 
 /* Released vaults refuse the member `guarded`, so a plain listing sends it only to those that ask

@@ -230,12 +230,10 @@ pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static 
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", text);
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_code code = pl_err_code(error[i]);
-        char id[9];
-        pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (code != PL_E_OK && !pl_code_is_silence(code))
             return pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                                  "the team's record is unavailable: %s: vault %s: %s", count, id,
-                                  pl_code_text(code));
+                                  "the team's record is unavailable: %s: vault %s: %s", count,
+                                  pl_short_id_of(reg->vault_id[i]).text, pl_code_text(code));
     }
     return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", count);
 }
@@ -247,10 +245,9 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
     char count[PL_DETAIL_SIZE];
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_class c = pl_err_class(error[i]);
-        char id[9];
-        pl_hex(id, pl_span(reg->vault_id[i], 4));
+        const struct pl_short_id id = pl_short_id_of(reg->vault_id[i]);
         if (pl_err_code(error[i]) == PL_E_RECORD_ALTERED)
-            return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+            return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id.text);
         if (pl_err_code(error[i]) == PL_E_SUSPENDED)
             return pl_hsm_explain(PL_FAIL(DENIED), "%s", pl_error_text(error[i]));
         if (pl_err_code(error[i]) == PL_E_TEAM_CONSENT)
@@ -259,7 +256,7 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
             return pl_hsm_explain(error[i], "this key is not a member of the team; ask an "
                                             "administrator to run `pleiad team add`");
         if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(error[i]) == PL_E_RECORD_ROSTER)
-            return pl_hsm_explain(error[i], "vault %s", id);
+            return pl_hsm_explain(error[i], "vault %s", id.text);
     }
     snprintf(count, sizeof(count), "%d of %zu answer, and it needs %s",
              __builtin_popcountll(answered), reg->n, needed);
