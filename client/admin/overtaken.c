@@ -75,10 +75,8 @@ static uint64_t find_start(struct pl_audit_reader *reader, size_t vault, uint64_
 
 static bool find_mark(uint64_t *out, struct pl_span marks, const uint8_t *vault_id)
 {
-    char id[2 * PL_ID_BYTES + 1];
     struct pl_json j;
-    pl_hex(id, pl_span(vault_id, PL_ID_BYTES));
-    pl_json_init(&j, pl_json_member(marks, id));
+    pl_json_init(&j, pl_json_member(marks, pl_hex32(vault_id).text));
     return pl_json_u53(&j, PL_U53_MAX, out);
 }
 
@@ -144,15 +142,12 @@ pl_err pl_log_marks_write(struct pl_wr *out, struct pl_hsm *hsm)
 {
     struct pl_changes *changes PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*changes));
     struct pl_jw j = pl_jw(out);
-    char id[2 * PL_ID_BYTES + 1];
     PL_REQUIRE(changes, NO_MEMORY);
     PL_TRY(pl_hsm_changes(changes, hsm));
     pl_jw_open(&j, '{');
-    for (size_t i = 0; i < changes->vaults; i++) {
-        pl_hex(id, PL_ARR(changes->vault[i].vault_id));
+    for (size_t i = 0; i < changes->vaults; i++)
         if (changes->vault[i].starts)
-            pl_jw_put_u64(&j, id, changes->vault[i].changed);
-    }
+            pl_jw_put_u64(&j, pl_hex32(changes->vault[i].vault_id).text, changes->vault[i].changed);
     pl_jw_close(&j, '}');
     return pl_wr_end(out);
 }

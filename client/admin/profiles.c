@@ -165,12 +165,10 @@ pl_err pl_staged_compose(struct pl_wr *out, const struct pl_stage_spec *spec)
 
 static bool matches(const struct pl_api_pending_profile *p, const char *name_or_id)
 {
-    char id[65];
     const size_t n = strlen(name_or_id);
     const struct pl_span name = pl_json_member(p->document, "name");
-    pl_hex(id, PL_ARR(p->id));
     return (name.n == n + 2 && memcmp(name.p + 1, name_or_id, n) == 0) ||
-           (n >= ID_DIGITS_MIN && strncmp(id, name_or_id, n) == 0);
+           (n >= ID_DIGITS_MIN && strncmp(pl_hex32(p->id).text, name_or_id, n) == 0);
 }
 
 /* Reading needs more rights than staging, so the vaults are asked only if the answer matters. */

@@ -1,5 +1,6 @@
 /* How a roster changes the applications' lists of builds. A new build is always shown whole. */
 #include "client/approvals/roster_display.h"
+#include "client/base/common.h"
 #include "policy/team/builds.h"
 #include "vault/team/policy_voucher.h"
 
@@ -63,13 +64,11 @@ static void compare(struct pl_wr *w, const struct pl_listed_build *b, const stru
 static void tell_build(struct pl_wr *w, const struct pl_listed_build *b,
                        const struct pl_roster *was)
 {
-    char digest[2 * sizeof(b->id.sha256) + 1];
-    pl_hex(digest, PL_ARR(b->id.sha256));
     pl_display_line(w, "Let the build %s use ALL keys, disks and secrets of the application %s:",
                     b->id.name, b->id.application);
     pl_display_paths(w, (struct pl_span){0}, b->profile, NULL);
     compare(w, b, was);
-    pl_display_line(w, "  Its profile has the digest %s.", digest);
+    pl_display_line(w, "  Its profile has the digest %s.", pl_hex32(b->id.sha256).text);
 }
 
 void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,

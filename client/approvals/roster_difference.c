@@ -23,25 +23,15 @@ struct page {
     struct pl_overseers *overseers; /* only in the summary of a whole roster; see tell_whole() */
 };
 
-struct hex {
-    char text[65];
-};
-
-static struct hex hex(const uint8_t bytes[static 32])
-{
-    struct hex h;
-    pl_hex(h.text, pl_span(bytes, 32));
-    return h;
-}
-
-static struct hex digest_of(const struct page *p, struct pl_span bytes)
+static struct pl_hex32 digest_of(const struct page *p, struct pl_span bytes)
 {
     uint8_t digest[32] = {0};
     p->w->bad |= pl_sha256_one(p->c, digest, bytes) != PL_OK;
-    return hex(digest);
+    return pl_hex32(digest);
 }
 
-static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, const void *entry)
+static struct pl_hex32 digest_of_entry(const struct page *p, enum pl_api_msg kind,
+                                       const void *entry)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     p->w->bad |= pl_api_write(kind, &text, entry) != PL_OK;
@@ -49,9 +39,9 @@ static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, co
 }
 
 /* An id is abbreviated only if a roster lists that vault, whose whole id its signers then see. */
-static struct hex vault_name(const struct page *p, const uint8_t id[static 32])
+static struct pl_hex32 vault_name(const struct page *p, const uint8_t id[static 32])
 {
-    struct hex h = hex(id);
+    struct pl_hex32 h = pl_hex32(id);
     if (pl_roster_vault(p->was, id) || pl_roster_vault(p->is, id))
         h.text[16] = '\0';
     return h;
@@ -224,16 +214,17 @@ static void tell_vaults(const struct page *p)
     for (size_t i = 0; i < p->was->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
         if (!pl_roster_vault(p->is, v->vault_id))
-            pl_display_line(p->w, "Remove the vault %.16s at %s.", hex(v->vault_id).text,
+            pl_display_line(p->w, "Remove the vault %.16s at %s.", pl_hex32(v->vault_id).text,
                             v->endpoint);
     }
     for (size_t i = 0; i < p->is->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
         const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);
         if (!was)
-            pl_display_line(p->w, "Add the vault %s at %s.", hex(v->vault_id).text, v->endpoint);
+            pl_display_line(p->w, "Add the vault %s at %s.", pl_hex32(v->vault_id).text,
+                            v->endpoint);
         else if (strcmp(was->endpoint, v->endpoint) != 0)
-            pl_display_line(p->w, "Move the vault %.16s to %s.", hex(v->vault_id).text,
+            pl_display_line(p->w, "Move the vault %.16s to %s.", pl_hex32(v->vault_id).text,
                             v->endpoint);
     }
 }
@@ -334,7 +325,8 @@ static pl_err tell_config(const struct page *p)
     if (!is.n && !same_config(p->request->current, p->is))
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
                               "it lacks the configuration that it authorises");
-    pl_display_line(p->w, "Give the vaults the configuration %s, %s", hex(p->is->m.config).text,
+    pl_display_line(p->w, "Give the vaults the configuration %s, %s",
+                    pl_hex32(p->is->m.config).text,
                     was.n  ? "which differs in:"
                     : is.n ? "with:"
                            : "which this request LACKS.");
@@ -411,7 +403,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     pl_display_line(
         p->w,
         "Let keys be created under the policy %s, of which the roster keeps only the digest %s.",
-        one->name, hex(one->sha256).text);
+        one->name, pl_hex32(one->sha256).text);
     return PL_OK;
 }
 
@@ -427,7 +419,7 @@ static void tell_withdrawal(const struct page *p, const struct pl_api_team_polic
         pl_display_line(p->w, "Withdraw the approval of the policy %s.", one->name);
     else
         pl_display_line(p->w, "Withdraw the approval of version %.8s of the policy %s%s.",
-                        hex(one->sha256).text, one->name,
+                        pl_hex32(one->sha256).text, one->name,
                         count_kept(p->is, p->was, one->name) ? "; another version stays approved"
                                                              : "");
 }
@@ -435,13 +427,13 @@ static void tell_withdrawal(const struct page *p, const struct pl_api_team_polic
 /* Appends a document with one string for each approved policy. */
 static void list_policies(struct pl_wr *out, const struct pl_roster *r)
 {
-    char text[PL_POLICY_NAME + sizeof(struct hex) + 1];
+    char text[PL_POLICY_NAME + sizeof(struct pl_hex32) + 1];
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     pl_jw_put_open(&j, "policies", '[');
     for (size_t i = 0; i < r->approved.n; i++) {
         const struct pl_api_team_policy *one = &r->approved.v[i];
-        (void)snprintf(text, sizeof(text), "%s %s", one->name, hex(one->sha256).text);
+        (void)snprintf(text, sizeof(text), "%s %s", one->name, pl_hex32(one->sha256).text);
         if (strcmp(one->name, PL_ANNEX_POLICY) != 0)
             pl_jw_text(&j, text);
     }
@@ -595,7 +587,7 @@ static void tell_descent(const struct page *p)
     for (size_t i = 0; i < is->previous.n; i++)
         if (!pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
             pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
-                            hex(is->previous.v[i].p).text);
+                            pl_hex32(is->previous.v[i].p).text);
     if (is->new_basis && pl_roster_same_admins(p->was, p->is))
         pl_display_line(
             p->w, "Have the vaults renew their secrets now, as after a change of administrators.");
@@ -728,11 +720,11 @@ static pl_err tell_request(struct page change, bool with_whole)
     const bool founds = change.brief && is_founding(r->current, r->next);
     if (founds)
         pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
-                        r->next->m.name, hex(r->current->team).text, date);
+                        r->next->m.name, pl_hex32(r->current->team).text, date);
     else
         pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                         (unsigned long long)r->current->m.serial, r->current->m.name,
-                        hex(r->current->team).text, date);
+                        pl_hex32(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
     pl_display_providers(out, r);
@@ -771,8 +763,8 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     static const struct pl_roster_request none;
     const struct page p = {out, c, &none, was, is, true, NULL};
     pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
-                    (unsigned long long)was->m.serial, hex(was->sha256).text,
-                    (unsigned long long)is->m.serial, hex(is->sha256).text);
+                    (unsigned long long)was->m.serial, pl_hex32(was->sha256).text,
+                    (unsigned long long)is->m.serial, pl_hex32(is->sha256).text);
     tell_people(&p);
     tell_custodians(&p);
     tell_vaults(&p);
@@ -785,7 +777,7 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     for (size_t i = 0; i < is->approved.n; i++)
         if (is_changed_policy(&is->approved.v[i], was))
             pl_display_line(out, "Approve version %.8s of the policy %s.",
-                            hex(is->approved.v[i].sha256).text, is->approved.v[i].name);
+                            pl_hex32(is->approved.v[i].sha256).text, is->approved.v[i].name);
     if (pl_roster_lacks_policies(was) || pl_roster_lacks_policies(is))
         pl_display_line(out, "The lists of policies may differ otherwise than shown, because the "
                              "file with the rest of one is missing.");

@@ -117,9 +117,8 @@ void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span
 
 static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
 {
-    char id[HEX_SIZE], text[512];
-    pl_hex(id, PL_ARR(v->vault_id));
-    (void)snprintf(text, sizeof(text), "\"pleiad/vault/%s+", id);
+    char text[512];
+    (void)snprintf(text, sizeof(text), "\"pleiad/vault/%s+", pl_hex32(v->vault_id).text);
     const bool is_named = pl_span_contains(pl_json_member(entry, "key"), text) &&
                           pl_span_contains(pl_json_member(entry, "log"), text);
     (void)snprintf(text, sizeof(text), "\"https://%s/witness\"", v->endpoint);
@@ -165,9 +164,8 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
 void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
                        struct pl_span config)
 {
-    char id[HEX_SIZE], authority[HEX_SIZE + 16];
-    pl_hex(id, PL_ARR(r->team));
-    (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", id);
+    char authority[HEX_SIZE + 16];
+    (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", pl_hex32(r->team).text);
     const struct pl_span witnesses = pl_json_member(config, "witnesses");
     const bool is_mutual = are_witnesses(r, pl_json_member(witnesses, "list"));
     const struct usual usual[] = {{"authority", authority},

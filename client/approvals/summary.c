@@ -103,7 +103,6 @@ static void put_effects(struct pl_wr *w, const struct pl_approval *a)
     struct pl_wr text[PL_STATEMENT_TARGETS] = {0};
     size_t first[PL_STATEMENT_TARGETS] = {0}; /* the first vault with the same effect */
     bool differ = false;
-    char vault[17];
     for (size_t i = 0; i < f->vaults; i++) {
         text[i] = pl_wr_heap(TEXT_MAX);
         put_effect_at(&text[i], a, i);
@@ -113,10 +112,10 @@ static void put_effects(struct pl_wr *w, const struct pl_approval *a)
         differ |= first[i] != 0;
     }
     for (size_t i = 0; i < f->vaults; i++) {
-        pl_hex(vault, pl_span(f->at[i].act.vault_id, 8));
         if (first[i] == i && text[i].n) {
             if (differ)
-                pl_display_line(w, "The vaults' policies DIFFER. At %s and those like it:", vault);
+                pl_display_line(w, "The vaults' policies DIFFER. At %.16s and those like it:",
+                                pl_hex32(f->at[i].act.vault_id).text);
             pl_wr_u8(w, '\n');
             pl_wr_bytes(w, pl_wr_span(&text[i]));
         }
@@ -142,12 +141,10 @@ static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
 {
     const struct pl_act *act = &c->file.at[0].act;
     const struct pl_span document = pl_span_of(c->info.document);
-    char vault[65];
-    pl_hex(vault, PL_ARR(act->params.to_vault));
     if (*act->params.summary)
         pl_display_line(w, "with       %s", act->params.summary);
     else if (pl_op_row(act->op)->binds == PL_BINDS_TARGET)
-        pl_display_line(w, "goes       to vault %s", vault);
+        pl_display_line(w, "goes       to vault %s", pl_hex32(act->params.to_vault).text);
     if (*c->info.signs)
         pl_display_line(w, "signs      %s", c->info.signs);
     if (pl_op_is_use(act->op))
@@ -167,10 +164,8 @@ static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
 
 static void put_client(struct pl_wr *w, const uint8_t spki_sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(spki_sha256, 32));
     pl_wr_str(w, "The client with key ");
-    pl_wr_str(w, hex);
+    pl_wr_str(w, pl_hex32(spki_sha256).text);
 }
 
 static void put_requester(struct pl_wr *w, const struct pl_approval *a)
@@ -185,16 +180,14 @@ static void put_requester(struct pl_wr *w, const struct pl_approval *a)
 
 static void put_signature(struct pl_wr *w, const struct pl_approval_signature *s)
 {
-    char hex[65];
-    pl_hex(hex, PL_ARR(s->authenticator));
     if (s->error != PL_OK)
         pl_display_line(w, "approved   NOT PROVED by %s", pl_error_name(s->error));
     else if (s->iss[0])
         pl_display_line(w, "claimed    %s of %s, by a token that the vaults will verify", s->sub,
                         s->iss);
     else
-        pl_display_line(w, "approved   %s %.16s%s%s", s->form, hex, s->principal[0] ? "  " : "",
-                        s->principal);
+        pl_display_line(w, "approved   %s %.16s%s%s", s->form, pl_hex32(s->authenticator).text,
+                        s->principal[0] ? "  " : "", s->principal);
 }
 
 static void put_claim(struct pl_wr *w, const char *label, const char *text)

@@ -412,11 +412,10 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
 
 static bool has_only_teams_vaults(const struct pl_policy *p, const struct pl_roster *roster)
 {
-    char id[65], own[80];
+    char own[80];
     struct pl_span name, profile;
     struct pl_json j;
-    pl_hex(id, PL_ARR(roster->team));
-    (void)snprintf(own, sizeof(own), "{\"team\":\"%s\"}", id);
+    (void)snprintf(own, sizeof(own), "{\"team\":\"%s\"}", pl_hex32(roster->team).text);
     pl_json_init(&j, pl_json_member(pl_policy_text(p), "vault_profiles"));
     for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
         if (!pl_span_is(profile, own))

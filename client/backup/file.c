@@ -95,9 +95,8 @@ bool pl_backup_is_config(struct pl_crypto *c, const struct pl_roster *roster, st
 pl_err pl_backup_vault_path(char out[static PL_HSM_PATH_SIZE], const char *backup,
                             const uint8_t vault_id[static 32])
 {
-    char id[65], name[80];
-    pl_hex(id, pl_span(vault_id, 32));
-    snprintf(name, sizeof(name), "/%s.backup", id);
+    char name[80];
+    snprintf(name, sizeof(name), "/%s.backup", pl_hex32(vault_id).text);
     return pl_hsm_join(out, backup, name);
 }
 

@@ -116,9 +116,8 @@ static pl_err add_config(struct taking *t)
                                                        pl_first_vaults(t->d.roster->m.vaults.n),
                                                    .method = "GET",
                                                    .path = "/v1/config"};
-    char root[65], name[96], path[PL_HSM_PATH_SIZE];
-    pl_hex(root, PL_ARR(t->d.roster->m.config));
-    snprintf(name, sizeof(name), "/configs/%s.json", root);
+    char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
+    pl_config_file_name(name, t->d.roster);
     PL_TRY(pl_hsm_join(path, t->d.hsm->folder, name));
     if (pl_file_read(&text, path, PL_LIMIT_CONFIG_BYTES) == PL_OK &&
         pl_backup_is_config(t->d.crypto, t->d.roster, pl_wr_span(&text)))

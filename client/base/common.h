@@ -82,6 +82,12 @@ PL_CHECKED pl_err pl_update_lock(int *out_fd, const char *descriptor);
 
 /* ---- vault_id.c ------------------------------------------------------------------------------ */
 
+/* The 64 hex digits of an id or a digest. Like a short id, the text of a result that is not stored
+ * lasts until the end of the expression. */
+struct pl_hex32 {
+    char text[65];
+};
+struct pl_hex32 pl_hex32(const uint8_t bytes[static 32]);
 /* The first 8 hex digits of a vault's id. */
 struct pl_short_id {
     char text[9];

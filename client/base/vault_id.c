@@ -7,6 +7,13 @@
 
 enum { ID_DIGITS = 2 * PL_ID_BYTES, ID_DIGITS_MIN = 8 };
 
+struct pl_hex32 pl_hex32(const uint8_t bytes[static 32])
+{
+    struct pl_hex32 hex;
+    pl_hex(hex.text, pl_span(bytes, 32));
+    return hex;
+}
+
 struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES])
 {
     struct pl_short_id id;
@@ -27,9 +34,7 @@ bool pl_is_id_prefix(const char *text)
 
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix)
 {
-    char hex[ID_DIGITS + 1];
-    pl_hex(hex, pl_span(id, PL_ID_BYTES));
-    return strncasecmp(hex, prefix, strlen(prefix)) == 0;
+    return strncasecmp(pl_hex32(id).text, prefix, strlen(prefix)) == 0;
 }
 
 const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix)

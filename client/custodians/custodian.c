@@ -81,11 +81,9 @@ struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault
 static pl_err signed_text(struct pl_wr *out, const uint8_t team[static 32],
                           struct pl_api_team_custodian entry)
 {
-    char id[65];
-    pl_hex(id, pl_span(team, 32));
     entry.has_signature = false;
     pl_wr_str(out, "pleiad-custodian-1\n");
-    pl_wr_str(out, id);
+    pl_wr_str(out, pl_hex32(team).text);
     pl_wr_u8(out, '\n');
     PL_TRY(pl_api_write_team_custodian(out, &entry));
     pl_wr_u8(out, '\n');

@@ -242,12 +242,10 @@ pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c)
 
 pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m)
 {
-    char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES];
+    char text[JOURNAL_BYTES];
     if (c->marked == m->moves || (c->record && m->moves)) /* no such program knows teams */
         return PL_OK;
-    pl_hex(from, PL_ARR(m->leaving));
-    pl_hex(to, PL_ARR(m->incoming));
-    snprintf(text, sizeof(text), "%s %s\n", from, to);
+    snprintf(text, sizeof(text), "%s %s\n", pl_hex32(m->leaving).text, pl_hex32(m->incoming).text);
     PL_TRY(m->moves ? pl_store_replace(c->path, PL_STORE_HAND_OVER, pl_span_str(text))
                     : pl_store_remove(c->path, PL_STORE_HAND_OVER));
     c->marked = m->moves;

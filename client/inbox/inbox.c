@@ -56,9 +56,8 @@ static pl_err post(struct pl_inbox *inbox, const struct pl_inbox_config *config,
                    const struct pl_approval *request)
 {
     struct pl_wr answer PL_CLEANUP(pl_wr_free) = {0};
-    char id[65];
-    pl_hex(id, PL_ARR(pl_approval_about(request)->challenge));
-    snprintf(inbox->path, sizeof(inbox->path), "/inbox/%s", id);
+    snprintf(inbox->path, sizeof(inbox->path), "/inbox/%s",
+             pl_hex32(pl_approval_about(request)->challenge).text);
     PL_TRY(pl_inbox_http_open(&inbox->http, config));
     PL_TRY(call(&answer, inbox, "/inbox", pl_span_of(pl_approval_bytes(request))));
     if (!member_text(inbox->link, sizeof(inbox->link), pl_wr_span(&answer), "link"))

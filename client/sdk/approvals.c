@@ -78,10 +78,8 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
 {
     struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_signing_key *key;
-    char digest[2 * PL_SHA256_BYTES + 1];
     PL_TRY(open_request(&a, c));
-    pl_hex(digest, PL_ARR(pl_approval_about(a)->challenge));
-    if (strcmp(digest, c->in.seen) != 0)
+    if (strcmp(pl_hex32(pl_approval_about(a)->challenge).text, c->in.seen) != 0)
         return pl_hsm_explain(
             PL_FAIL(APPROVAL_FILE),
             "`seen` is not this request's statement_sha256; read it with approval.show");

@@ -69,13 +69,11 @@ static pl_err draft(struct promotion *p, struct pl_manage_call *c)
 {
     const struct pl_manage_arguments *in = &c->in;
     const struct pl_build *b;
-    char digest[2 * PL_SHA256_BYTES + 1];
     if (!c->hsm->folder)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "a promotion needs an administrator's folder");
     PL_TRY(pl_builds_read(&p->builds, c->hsm, in->app, PL_BUILDS_AND_PROPOSALS));
     PL_TRY(pl_builds_find_promotable(&b, p->builds, in->app, in->name));
-    pl_hex(digest, PL_ARR(b->sha256));
-    if (strcmp(digest, in->seen) != 0)
+    if (strcmp(pl_hex32(b->sha256).text, in->seen) != 0)
         return pl_hsm_explain(PL_FAIL(POLICY_VERSION),
                               "`seen` is not the sha256 of %s; read it again with build.list",
                               b->name);

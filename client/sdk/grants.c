@@ -32,11 +32,9 @@ static pl_err check_seen(const struct pl_manage_call *c)
 {
     struct pl_data_grant draft PL_CLEANUP(pl_data_grant_free) = {0};
     struct pl_data_statement statement;
-    char digest[2 * PL_SHA256_BYTES + 1];
     PL_TRY(pl_data_grant_parse(&draft, pl_span_of(c->in.grant), "the draft"));
     PL_TRY(pl_data_owner_statement(&statement, draft.crypto, draft.policy));
-    pl_hex(digest, PL_ARR(statement.sha256));
-    if (strcmp(digest, c->in.seen) != 0)
+    if (strcmp(pl_hex32(statement.sha256).text, c->in.seen) != 0)
         return pl_hsm_explain(
             PL_FAIL(CALL_ARGUMENT),
             "`seen` is not this draft's statement_sha256; read it with grant.show");

@@ -221,10 +221,8 @@ const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
 
 static bool is_called(const struct pl_build *b, const char *application, const char *name)
 {
-    char digest[2 * sizeof(b->sha256) + 1];
-    pl_hex(digest, PL_ARR(b->sha256));
     return strcmp(b->application, application) == 0 &&
-           (strcmp(b->name, name) == 0 || strcmp(digest, name) == 0);
+           (strcmp(b->name, name) == 0 || strcmp(pl_hex32(b->sha256).text, name) == 0);
 }
 
 static pl_err refuse_unknown(pl_err e, const struct pl_builds *builds, const char *application,

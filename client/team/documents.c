@@ -84,9 +84,7 @@ struct pl_document_sources pl_team_sources(const struct pl_team *team)
 
 void pl_config_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const struct pl_roster *of)
 {
-    char root[65];
-    pl_hex(root, PL_ARR(of->m.config));
-    (void)snprintf(out, PL_DOCUMENT_NAME_SIZE, "/configs/%s.json", root);
+    (void)snprintf(out, PL_DOCUMENT_NAME_SIZE, "/configs/%s.json", pl_hex32(of->m.config).text);
 }
 
 pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,

@@ -340,11 +340,11 @@ pl_err pl_team_state_abandon(const char *folder, const struct pl_team_state *sta
 {
     struct pl_vault_list *own PL_CLEANUP(pl_vault_list_free) = NULL;
     struct anchor a PL_CLEANUP(anchor_free) = {0};
-    char digest[17], path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE];
     pl_hsm_enter();
     PL_TRY(read_own(&own, folder, state));
-    pl_hex(digest, pl_span(pl_chain_head(&own->chain)->sha256, 8));
-    (void)snprintf(path, sizeof(path), "/abandoned.%s.json", digest);
+    (void)snprintf(path, sizeof(path), "/abandoned.%.16s.json",
+                   pl_hex32(pl_chain_head(&own->chain)->sha256).text);
     PL_TRY(pl_folder_write_trusted(folder, path, pl_wr_span(&own->text)));
     PL_TRY(read_anchor(&a, folder));
     a.m.has_roster = false;

@@ -214,13 +214,11 @@ static pl_err check_auditor(const struct pl_roster *r, const struct pl_reply *re
 pl_err pl_reply_check(const struct pl_reply *reply, const struct pl_team *team,
                       pl_keyring_verify_fn *verify)
 {
-    char id[17];
     pl_hsm_enter();
-    pl_hex(id, pl_span(reply->info.team, 8));
     if (memcmp(reply->info.team, team->info.id, PL_ID_BYTES) != 0)
-        return REFUSE("this replies to the invitation of another team, %s; send its sender this "
+        return REFUSE("this replies to the invitation of another team, %.16s; send its sender this "
                       "team's invitation",
-                      id);
+                      pl_hex32(reply->info.team).text);
     PL_TRY(check_place(pl_anchor_roster(team->anchor), reply->name, reply->role,
                        reply->info.key_sha256));
     PL_TRY(reply->info.auditor ? check_auditor(pl_anchor_roster(team->anchor), reply) : PL_OK);

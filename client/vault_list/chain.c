@@ -114,9 +114,8 @@ pl_err pl_team_list_extend(struct pl_vault_list **out, const struct pl_vault_lis
 pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
                           const uint8_t team[static 32])
 {
-    char id[17], name[48];
-    pl_hex(id, pl_span(team, 8));
-    snprintf(name, sizeof(name), "/rosters.%s.json", id);
+    char name[48];
+    snprintf(name, sizeof(name), "/rosters.%.16s.json", pl_hex32(team).text);
     return pl_hsm_join(out, folder, name);
 }
 

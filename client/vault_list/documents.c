@@ -127,17 +127,13 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
 
 const char *pl_annex_route(char out[static PL_DOCUMENT_ROUTE_SIZE], const uint8_t sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(sha256, 32));
-    snprintf(out, PL_DOCUMENT_ROUTE_SIZE, PL_ANNEX_ROUTE "%s", hex);
+    snprintf(out, PL_DOCUMENT_ROUTE_SIZE, PL_ANNEX_ROUTE "%s", pl_hex32(sha256).text);
     return out;
 }
 
 void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(sha256, 32));
-    snprintf(out, PL_DOCUMENT_NAME_SIZE, "/annex.%s.json", hex);
+    snprintf(out, PL_DOCUMENT_NAME_SIZE, "/annex.%s.json", pl_hex32(sha256).text);
 }
 
 static pl_err obtain_part(struct pl_wr *out, struct pl_document_sources from,

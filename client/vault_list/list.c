@@ -95,9 +95,7 @@ pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
 
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(owner_sha256, 32));
-    snprintf(out, 96, "/v1/vault-lists/%s", hex);
+    snprintf(out, 96, "/v1/vault-lists/%s", pl_hex32(owner_sha256).text);
 }
 
 void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v)

@@ -179,11 +179,10 @@ static pl_err add_source(struct search *s, const char *source)
 static pl_err read_saved(struct search *s)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    char owner[17];
     if (!s->app->list_folder)
         return PL_OK;
-    pl_hex(owner, pl_span(s->anchor->owner_sha256, 8));
-    snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%s.seen", s->app->list_folder, owner);
+    snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%.16s.seen", s->app->list_folder,
+             pl_hex32(s->anchor->owner_sha256).text);
     if (s->anchor->team)
         PL_TRY(pl_team_chain_path(s->saved, s->app->list_folder, s->anchor->owner_sha256));
     /* An application's copy is only a cache. In a member's folder it may be the only one. */

@@ -83,12 +83,10 @@ static pl_err put_default(struct pl_wr *w, const struct user *u, uint64_t ops, b
 static void put_replaced(struct pl_wr *out, struct pl_span text, const char *what, const char *with,
                          const uint8_t team[static 32])
 {
-    char id[65];
-    pl_hex(id, pl_span(team, 32));
     for (const uint8_t *at; text.n && (at = memmem(text.p, text.n, what, strlen(what)));) {
         const size_t before = (size_t)(at - text.p), after = before + strlen(what);
         pl_wr_bytes(out, pl_span(text.p, before));
-        PUT(out, with, id);
+        PUT(out, with, pl_hex32(team).text);
         text = pl_span_sub(text, after, text.n - after);
     }
     pl_wr_bytes(out, text);

@@ -97,7 +97,7 @@ static void on_value(void *arg, const struct pl_value *v)
 {
     struct search *s = arg;
     const struct pl_register *reg = &s->reader->reg;
-    char name[PL_HSM_NAME_MAX + 1], record[65];
+    char name[PL_HSM_NAME_MAX + 1];
     uint8_t id[32];
     if (v->removed || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
         pl_kv_entry_parse(s->reader, v) != PL_OK)
@@ -106,8 +106,7 @@ static void on_value(void *arg, const struct pl_value *v)
     if (!is_text(path) || pl_kv_entry_name(name, reg->crypto, path) != PL_OK ||
         pl_guarded_id(id, reg, name) != PL_OK)
         return;
-    pl_hex(record, PL_ARR(id));
-    s->each(s->arg, record, s->reader->path);
+    s->each(s->arg, pl_hex32(id).text, s->reader->path);
 }
 
 pl_err pl_secret_paths(struct pl_hsm *hsm, pl_secret_path_callback *each, void *arg)
