@@ -10,14 +10,6 @@
 
 #include <string.h>
 
-static bool is_declared_lost(const struct pl_roster *roster, const uint8_t *vault_id)
-{
-    for (size_t i = 0; i < roster->m.lost.n; i++)
-        if (pl_span_eq(roster->m.lost.v[i], pl_span(vault_id, PL_ID_BYTES)))
-            return true;
-    return false;
-}
-
 /* Vaults that are declared lost have no pins left to lose. */
 static bool ends_pins(const struct pl_approval *a)
 {
@@ -27,7 +19,7 @@ static bool ends_pins(const struct pl_approval *a)
                (!a->team || pl_roster_has_annex(a->team));
     for (size_t i = 0; pl_roster_has_annex(r->current) && i < r->current->m.vaults.n; i++) {
         const uint8_t *id = r->current->m.vaults.v[i].vault_id;
-        if (!pl_roster_vault(r->next, id) && !is_declared_lost(r->next, id))
+        if (!pl_roster_vault(r->next, id) && !pl_roster_has_lost(r->next, id))
             return true;
     }
     return false;

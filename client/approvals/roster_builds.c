@@ -15,24 +15,13 @@ static bool same_member(struct pl_span a, struct pl_span b, const char *name)
     return pl_span_eq(pl_json_member(a, name), pl_json_member(b, name));
 }
 
-static bool has_element(struct pl_span array, struct pl_span wanted)
-{
-    struct pl_span element;
-    struct pl_json j;
-    pl_json_init(&j, array);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &element);)
-        if (pl_span_eq(element, wanted))
-            return true;
-    return false;
-}
-
 static bool is_subset(struct pl_span array, struct pl_span of)
 {
     struct pl_span element;
     struct pl_json j;
     pl_json_init(&j, array);
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &element);)
-        if (!has_element(of, element))
+        if (!pl_json_array_has(of, element))
             return false;
     return pl_json_end(&j) == PL_OK;
 }

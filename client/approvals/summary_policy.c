@@ -362,17 +362,6 @@ static void tell_rest(struct change *c, struct pl_span words)
         put_words(c->is.w, without_first(words, end));
 }
 
-static bool has_item(struct pl_span array, struct pl_span item)
-{
-    struct pl_json j;
-    struct pl_span other;
-    pl_json_init(&j, array);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &other);)
-        if (pl_span_eq(other, item))
-            return true;
-    return false;
-}
-
 static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
 {
     pl_display_line(w, "removes    %.*s from %s", (int)value.n, (const char *)value.p, pointer);
@@ -391,7 +380,7 @@ static void put_losses(void *w, const struct pl_difference *d)
     }
     pl_json_init(&j, d->was);
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
-        if (!has_item(d->is, item))
+        if (!pl_json_array_has(d->is, item))
             put_loss(w, item, d->pointer);
 }
 

@@ -18,3 +18,22 @@ void pl_parsed_free(struct pl_parsed *p)
     free(p->scratch);
     p->scratch = NULL;
 }
+
+bool pl_json_array_has(struct pl_span array, struct pl_span element)
+{
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
+        if (pl_span_eq(item, element))
+            return true;
+    return false;
+}
+
+bool pl_spans_have(struct pl_spans list, struct pl_span element)
+{
+    for (size_t i = 0; i < list.n; i++)
+        if (pl_span_eq(list.v[i], element))
+            return true;
+    return false;
+}

@@ -10,10 +10,7 @@
 
 static bool was_due(const struct pl_custody *c, const struct pl_copy *copy)
 {
-    for (size_t i = 0; i < c->wanted.m.versions_due.n; i++)
-        if (pl_span_eq(c->wanted.m.versions_due.v[i], PL_ARR(copy->vault_id)))
-            return true;
-    return false;
+    return pl_spans_have(c->wanted.m.versions_due, PL_ARR(copy->vault_id));
 }
 
 /* The oldest version on which the holders that have had the change agree, or 0. The folder has an

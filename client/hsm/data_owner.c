@@ -66,8 +66,7 @@ pl_err pl_owned_descriptor_read(struct pl_owned_key *out, uint64_t *out_first,
     memcpy(out->handle, m.handle, sizeof(out->handle));
     memcpy(out->id, m.key_id, sizeof(out->id));
     for (size_t i = 0; i < places; i++)
-        for (size_t k = 0; k < m.vaults.n; k++)
-            *out_first |= (uint64_t)pl_span_eq(m.vaults.v[k], PL_ARR(place[i].vault_id)) << i;
+        *out_first |= (uint64_t)pl_spans_have(m.vaults, PL_ARR(place[i].vault_id)) << i;
     return PL_OK;
 }
 

@@ -279,10 +279,9 @@ static pl_err verify_name(const struct attestation *a, struct pl_crypto *c,
         return mismatch("the statement is about a key of another name");
     if (cert.has_handle && memcmp(cert.handle, s->handle, sizeof(cert.handle)) != 0)
         return mismatch("the owner's certificate is for another key");
-    for (size_t i = 0; i < s->owners.n; i++)
-        if (pl_span_eq(s->owners.v[i], PL_ARR(cert.owner_sha256)))
-            return PL_OK;
-    return mismatch("the anchor's owner is not an owner of the key");
+    if (!pl_spans_have(s->owners, PL_ARR(cert.owner_sha256)))
+        return mismatch("the anchor's owner is not an owner of the key");
+    return PL_OK;
 }
 
 static pl_err write_spki(struct attestation *a)

@@ -4,14 +4,6 @@
 
 #include <string.h>
 
-static bool contains(struct pl_spans ids, const struct pl_place *place)
-{
-    for (size_t i = 0; i < ids.n; i++)
-        if (pl_span_eq(ids.v[i], PL_ARR(place->vault_id)))
-            return true;
-    return false;
-}
-
 /* The listed vaults, and which of them have a copy according to those in the descriptor. */
 struct holders {
     const struct pl_recover_order *key;
@@ -24,8 +16,8 @@ static pl_err note_holders(struct pl_reply *reply)
     struct pl_api_key m;
     PL_TRY(pl_api_read_key(&m, &reply->in));
     for (size_t i = 0; i < h->key->places; i++)
-        h->holds[i] |=
-            contains(m.holders, &h->key->place[i]) || contains(m.members, &h->key->place[i]);
+        h->holds[i] |= pl_spans_have(m.holders, PL_ARR(h->key->place[i].vault_id)) ||
+                       pl_spans_have(m.members, PL_ARR(h->key->place[i].vault_id));
     return PL_OK;
 }
 

@@ -256,10 +256,8 @@ void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *rost
 
 static bool is_or_replaces(const struct pl_roster *r, const uint8_t sha256[static 32])
 {
-    for (size_t i = 0; i < r->m.previous.n; i++)
-        if (pl_span_eq(r->m.previous.v[i], pl_span(sha256, 32)))
-            return true;
-    return memcmp(r->sha256, sha256, sizeof(r->sha256)) == 0;
+    return pl_spans_have(r->m.previous, pl_span(sha256, 32)) ||
+           memcmp(r->sha256, sha256, sizeof(r->sha256)) == 0;
 }
 
 /* A request stays in the records if its roster was published from a file. */
