@@ -66,10 +66,7 @@ static pl_err inspect(struct pl_health **out, struct pl_hsm *hsm, const struct p
     PL_TRY(pl_health_new(out, hsm, pl_round_ms(hsm, 0)));
     for (size_t i = 0; i < roster->m.vaults.n; i++) {
         struct pl_health_vault *v;
-        struct pl_place place = {0};
-        memcpy(place.vault_id, roster->m.vaults.v[i].vault_id, sizeof(place.vault_id));
-        (void)snprintf(place.endpoint, sizeof(place.endpoint), "%s",
-                       roster->m.vaults.v[i].endpoint);
+        const struct pl_place place = pl_roster_place(&roster->m.vaults.v[i]);
         PL_TRY(pl_health_vault(&v, *out, &place));
         v->inspected = true;
         (void)snprintf(v->path, sizeof(v->path), "/v1/status");

@@ -56,9 +56,7 @@ struct pl_replica *pl_backup_vaults(const struct pl_hsm *hsm, const struct pl_ro
 {
     struct pl_replica *vault = calloc(roster->m.vaults.n + 1, sizeof(*vault));
     for (size_t i = 0; vault && i < roster->m.vaults.n; i++) {
-        struct pl_place listed = {0};
-        memcpy(listed.vault_id, roster->m.vaults.v[i].vault_id, PL_ID_BYTES);
-        snprintf(listed.endpoint, sizeof(listed.endpoint), "%s", roster->m.vaults.v[i].endpoint);
+        const struct pl_place listed = pl_roster_place(&roster->m.vaults.v[i]);
         vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
     }
     return vault;

@@ -2,6 +2,7 @@
 #include "client/history/history.h"
 #include "base/message.h"
 #include "client/admin/audit.h"
+#include "client/place.h"
 #include "platform/platform.h"
 #include "private/archive.h"
 
@@ -187,11 +188,7 @@ static bool is_former(const struct pl_history_source *s) { return s->retired || 
 
 static bool is_listed(const struct pl_history *h, const uint8_t id[static PL_ID_BYTES])
 {
-    const struct pl_place *listed;
-    for (size_t i = 0; (listed = pl_hsm_vault_at(h->hsm, i)); i++)
-        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
+    return pl_place_find(h->hsm->place, h->hsm->places, id) != NULL;
 }
 
 /* A vault denies the log of a copy that it has destroyed. Another may have left for good. */

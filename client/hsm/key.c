@@ -89,9 +89,7 @@ bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struc
                    size_t at)
 {
     const struct pl_api_listed_vault *successor = pl_anchor_locate(&out->place, hsm->anchor, d, at);
-    for (size_t i = 0; i < hsm->places; i++)
-        if (memcmp(hsm->place[i].vault_id, out->place.vault_id, PL_ID_BYTES) == 0)
-            out->place = hsm->place[i];
+    out->place = pl_newest_place(out->place, hsm->place, hsm->places);
     pl_key_prefix(out->prefix, d->m.vaults.v[at].handle, successor);
     out->successor = successor != NULL;
     return out->successor;

@@ -42,12 +42,8 @@ static pl_err peers_new(struct peers **out, struct pl_app *app, const struct pl_
     PL_REQUIRE(p, NO_MEMORY);
     p->app = app;
     p->n = roster->m.vaults.n;
-    for (size_t i = 0; i < p->n; i++) {
-        struct pl_place *place = &p->vault[i].place;
-        memcpy(place->vault_id, roster->m.vaults.v[i].vault_id, PL_ID_BYTES);
-        (void)snprintf(place->endpoint, sizeof(place->endpoint), "%s",
-                       roster->m.vaults.v[i].endpoint);
-    }
+    for (size_t i = 0; i < p->n; i++)
+        p->vault[i].place = pl_roster_place(&roster->m.vaults.v[i]);
     return PL_OK;
 }
 

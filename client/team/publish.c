@@ -35,10 +35,8 @@ static uint64_t add_vaults(struct delivery *d, const struct pl_roster *r)
             i++;
         if (i == PL_VAULTS_MAX)
             continue;
-        struct pl_place *place = &d->vault[i].place;
-        memcpy(place->vault_id, v->vault_id, PL_ID_BYTES);
-        snprintf(place->endpoint, sizeof(place->endpoint), "%s", v->endpoint);
-        d->report.vault[i] = pl_report_row(place);
+        d->vault[i].place = pl_roster_place(v);
+        d->report.vault[i] = pl_report_row(&d->vault[i].place);
         d->vaults += i == d->vaults;
         set |= UINT64_C(1) << i;
     }

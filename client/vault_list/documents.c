@@ -20,11 +20,8 @@ pl_err pl_roster_round_new(struct pl_roster_round **out, struct pl_document_sour
     const struct pl_api_roster *m = from.vaults;
     struct pl_roster_round *r = *out = calloc(1, sizeof(*r));
     PL_REQUIRE(r, NO_MEMORY);
-    for (size_t i = 0; i < m->vaults.n; i++) {
-        struct pl_place *place = &r->vault[i].place;
-        memcpy(place->vault_id, m->vaults.v[i].vault_id, PL_ID_BYTES);
-        snprintf(place->endpoint, sizeof(place->endpoint), "%s", m->vaults.v[i].endpoint);
-    }
+    for (size_t i = 0; i < m->vaults.n; i++)
+        r->vault[i].place = pl_roster_place(&m->vaults.v[i]);
     r->round = (struct pl_round){.replica = r->vault,
                                  .vaults = pl_first_vaults(m->vaults.n),
                                  .method = "GET",

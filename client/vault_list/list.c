@@ -104,6 +104,14 @@ void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v)
     snprintf(out->endpoint, sizeof(out->endpoint), "%s", v->endpoint);
 }
 
+struct pl_place pl_roster_place(const struct pl_api_team_vault *v)
+{
+    struct pl_place place = {0};
+    memcpy(place.vault_id, v->vault_id, PL_ID_BYTES);
+    (void)snprintf(place.endpoint, sizeof(place.endpoint), "%s", v->endpoint);
+    return place;
+}
+
 const char *pl_anchor_vault_list(const struct pl_anchor *anchor)
 {
     return anchor->list ? (const char *)anchor->list->text.p : NULL;

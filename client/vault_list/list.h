@@ -33,6 +33,7 @@ const struct pl_api_listed_vault *pl_vault_list_find(const struct pl_vault_list 
 const struct pl_api_listed_vault *pl_vault_list_successor(const struct pl_vault_list *list,
                                                           const uint8_t vault_id[static 32]);
 void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v);
+struct pl_place pl_roster_place(const struct pl_api_team_vault *v);
 
 /* Makes an anchor follow a list, which it takes over even on error. */
 PL_CHECKED pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app,
