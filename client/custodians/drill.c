@@ -1,51 +1,31 @@
 /* A custodian's drill, and the vaults' record of it. */
 #include "attest/carrier.h"
 #include "base/message.h"
-#include "client/hsm/round.h"
 #include "client/custodians/custodian.h"
 #include "client/custodians/unlock.h"
+#include "client/vault_list/roster_round.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { SURVEY_MS = 2000, CLOCK_SKEW_S = 300 };
 
-/* One request to all of the roster's vaults. The statements verify themselves. */
-struct exchange {
-    struct pl_replica vault[PL_VAULTS_MAX];
-    struct pl_round round;
-};
-
-static void exchange_free(struct exchange **x)
-{
-    if (*x)
-        pl_round_free(&(*x)->round);
-    free(*x);
-}
-
-/* A PUT of `body`, or a GET. If none succeeds, a refusal says more than a silence. */
-static pl_err exchange(struct exchange **out, const struct pl_team *team, struct pl_span body)
+/* Sends a PUT of `body`, or a GET, to all of the roster's vaults. The statements verify themselves.
+ * If no request succeeds, a refusal says more than a silence. */
+static pl_err exchange(struct pl_roster_round **out, const struct pl_team *team,
+                       struct pl_span body)
 {
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
-    struct exchange *x = *out = calloc(1, sizeof(*x));
-    PL_REQUIRE(x, NO_MEMORY);
-    for (size_t i = 0; i < roster->m.vaults.n; i++) {
-        struct pl_place *place = &x->vault[i].place;
-        memcpy(place->vault_id, roster->m.vaults.v[i].vault_id, PL_ID_BYTES);
-        snprintf(place->endpoint, sizeof(place->endpoint), "%s", roster->m.vaults.v[i].endpoint);
-    }
-    x->round = (struct pl_round){.replica = x->vault,
-                                 .vaults = pl_first_vaults(roster->m.vaults.n),
-                                 .method = body.n ? "PUT" : "GET",
-                                 .path = PL_DRILLS_PATH,
-                                 .body = body,
-                                 .deadline_ms = body.n ? PL_RECOVER_MS : SURVEY_MS,
-                                 .as = PL_AS_OBSERVER,
-                                 .repeatable = true};
+    const struct pl_document_sources from = {
+        .app = team->app, .vaults = &roster->m, .deadline_ms = body.n ? PL_RECOVER_MS : SURVEY_MS};
+    PL_TRY(pl_roster_round_new(out, from, PL_DRILLS_PATH));
+    struct pl_roster_round *x = *out;
+    x->round.method = body.n ? "PUT" : "GET";
+    x->round.body = body;
+    x->round.as = PL_AS_OBSERVER;
     if (!x->round.vaults)
         return PL_OK;
-    PL_TRY(pl_round_run_as(&x->round, team->app, NULL));
+    PL_TRY(pl_roster_round_run(x, from));
     pl_err e = x->round.answer[0]->error;
     for (size_t i = 1; e != PL_OK && i < roster->m.vaults.n; i++)
         if (!pl_code_is_silence(pl_err_code(x->round.answer[i]->error)))
@@ -57,7 +37,7 @@ pl_err pl_custodian_drills(const struct pl_team *team,
                            struct pl_custodian_drilled out[PL_CUSTODIANS_MAX])
 {
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
-    struct exchange *x PL_CLEANUP(exchange_free) = NULL;
+    struct pl_roster_round *x PL_CLEANUP(pl_roster_round_free) = NULL;
     struct pl_drills drills = {0};
     pl_hsm_enter();
     memset(out, 0, PL_CUSTODIANS_MAX * sizeof(*out));
@@ -97,7 +77,7 @@ static pl_err record(const struct pl_team *team, const struct pl_holder_keys *ke
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    struct exchange *x PL_CLEANUP(exchange_free) = NULL;
+    struct pl_roster_round *x PL_CLEANUP(pl_roster_round_free) = NULL;
     struct pl_api_custodian_drill m = {.vaults = vaults};
     memcpy(m.team, team->info.id, sizeof(m.team));
     PL_TRY(pl_clock_wall(&m.date));

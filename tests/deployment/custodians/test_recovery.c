@@ -3,7 +3,7 @@
 #include "client/approvals/approval.h"
 #include "client/custodians/custodian.h"
 #include "client/custodians/unlock.h"
-#include "client/hsm/round.h"
+#include "client/vault_list/roster_round.h"
 #include "deployment/backup/rows.h"
 
 enum { VAULTS = 2, SERIAL = 5 };
@@ -71,7 +71,7 @@ static pl_err store_drill(struct pl_round *round)
 #define pl_custodian_entry_keys(out, ...) (*(out) = NULL, FAILS_IF(described[1].lost_key, CUSTODIAN_KEY))
 #define pl_api_write_custodian_drill(out, m) (drilled = (m)->vaults.n, PL_OK)
 #define pl_signed_make(...)              PL_OK
-#define pl_round_run_as(round, ...)      store_drill(round)
+#define pl_roster_round_run(r, from)     store_drill(&(r)->round)
 #include "client/custodians/drill.c"   // NOLINT(bugprone-suspicious-include)
 #include "client/custodians/recover.c" // NOLINT(bugprone-suspicious-include)
 
