@@ -300,10 +300,10 @@ pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name)
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_anchor *anchor = admin->key.anchor;
-    const struct pl_roster_member *caller = pl_anchor_member(anchor, admin->app);
     struct pl_place place[PL_VAULTS_MAX];
     pl_hsm_enter();
-    if (!pl_roster_has_annex(pl_anchor_roster(anchor)) || !caller || !caller->admin_bit)
+    if (!pl_roster_has_annex(pl_anchor_roster(anchor)) ||
+        !pl_anchor_is_administrator(anchor, admin->app))
         return PL_OK;
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&hsm, admin->app, anchor, place, pl_anchor_places(anchor, place)));

@@ -15,8 +15,7 @@ static bool can_tell(const struct pl_admin *a)
     const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
     if (!pl_roster_has_annex(roster) || pl_roster_awaits_restore(roster))
         return false;
-    const struct pl_roster_member *member = pl_anchor_member(a->key.anchor, a->app);
-    return member && member->admin_bit;
+    return pl_anchor_is_administrator(a->key.anchor, a->app);
 }
 
 /* Returns the successors that have failed, or nothing if any other vault has failed too. */

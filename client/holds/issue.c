@@ -19,16 +19,10 @@ pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
     return e;
 }
 
-static bool is_administrator(const struct pl_hsm *hsm)
-{
-    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
-    return who && who->admin_bit;
-}
-
 pl_err pl_hsm_may_hold(bool *out, struct pl_hsm *hsm)
 {
     pl_hsm_lock(hsm);
-    *out = pl_anchor_roster(hsm->anchor) && is_administrator(hsm);
+    *out = pl_anchor_is_administrator(hsm->anchor, hsm->app);
     (void)pl_hsm_unlock(hsm, PL_OK);
     return *out ? pl_hsm_takes_holds(out, hsm) : PL_OK;
 }
@@ -123,7 +117,7 @@ static pl_err deliver(struct pl_warning *out, struct pl_hsm *hsm, struct pl_hold
                       const struct pl_api_hold *m)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    PL_REQUIRE(is_administrator(hsm), TEAM_ROLE);
+    PL_REQUIRE(pl_anchor_is_administrator(hsm->anchor, hsm->app), TEAM_ROLE);
     if (!*hold || (*hold)->m.serial != roster->m.serial)
         PL_TRY(sign(hold, hsm->app, roster, *m));
     return pl_hold_send(out, hsm, *hold);
@@ -181,7 +175,7 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
     const struct pl_roster_member *who;
     pl_hsm_enter();
     PL_REQUIRE(roster, TEAM_FOLDER);
-    if (!is_administrator(hsm))
+    if (!pl_anchor_is_administrator(hsm->anchor, hsm->app))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
     if (member)
         PL_TRY(find_suspendable(&who, roster, member));
@@ -230,7 +224,7 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
     PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
     PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
                POLICY_NAME);
-    if (!is_administrator(hsm))
+    if (!pl_anchor_is_administrator(hsm->anchor, hsm->app))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
     PL_TRY(require_manifest(hsm, "a team takes retirements only after `pleiad team upgrade`; until "
                                  "then, name the keys with --key"));

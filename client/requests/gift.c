@@ -176,8 +176,7 @@ pl_err pl_waiting_check_gift(struct pl_hsm *hsm, const struct pl_gift_spec *spec
     pl_hsm_refresh(hsm);
     if (!pl_anchor_roster(hsm->anchor))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "only a team gives secrets to applications");
-    const struct pl_roster_member *caller = pl_anchor_member(hsm->anchor, hsm->app);
-    if (!caller || !caller->admin_bit)
+    if (!pl_anchor_is_administrator(hsm->anchor, hsm->app))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
                               "only an administrator gives an application a secret");
     PL_TRY(check_builds(hsm, spec->application));

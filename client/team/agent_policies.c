@@ -110,8 +110,7 @@ pl_err pl_repair_agent_policies(struct pl_hsm *hsm)
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     const struct pl_anchor *anchor = hsm->anchor;
     const struct pl_roster *roster = pl_anchor_roster(anchor);
-    const struct pl_roster_member *self = roster ? pl_anchor_member(anchor, hsm->app) : NULL;
-    if (!self || !self->admin_bit)
+    if (!pl_anchor_is_administrator(anchor, hsm->app))
         return PL_OK;
     PL_TRY(pl_crypto_new(&c));
     for (size_t i = 0; i < roster->approved.n; i++) {

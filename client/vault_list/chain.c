@@ -20,6 +20,12 @@ const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const
     return app->own_key ? pl_roster_by_key(pl_anchor_roster(a), app->spki_sha256) : NULL;
 }
 
+bool pl_anchor_is_administrator(const struct pl_anchor *a, const struct pl_app *app)
+{
+    const struct pl_roster_member *member = pl_anchor_member(a, app);
+    return member && member->admin_bit;
+}
+
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app)
 {
     if (!a->team)

@@ -43,6 +43,8 @@ PL_CHECKED pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, 
 /* The member whose key the app has, or NULL. */
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a,
                                                 const struct pl_app *app);
+/* Whether that member exists and is an administrator. */
+bool pl_anchor_is_administrator(const struct pl_anchor *a, const struct pl_app *app);
 /* Whether the caller creates keys and looks after their copies: a sole owner, or a team's creator.
  */
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app);
