@@ -60,15 +60,9 @@ static const char *role_text(const struct pl_roster *r, const char *name)
                                          : "a user";
 }
 
-static const struct pl_api_team_member *member_in(const struct pl_roster *r, const char *name)
-{
-    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
-    return who ? &r->m.members.v[who - r->member] : NULL;
-}
-
 static void tell_member(const struct page *p, const struct pl_api_team_member *is)
 {
-    const struct pl_api_team_member *was = member_in(p->was, is->name);
+    const struct pl_api_team_member *was = pl_roster_entry(p->was, is->name);
     if (!was && pl_member_maintains(pl_roster_named(p->is, pl_span_str(is->name))))
         pl_display_line(p->w, "Add %s as %s.", is->name, role_text(p->is, is->name));
     else if (!was)
@@ -129,7 +123,7 @@ static void tell_groups(const struct page *p, const struct pl_roster *of,
 static void tell_people(const struct page *p)
 {
     for (size_t i = 0; i < p->was->m.members.n; i++)
-        if (!member_in(p->is, p->was->member[i].name))
+        if (!pl_roster_entry(p->is, p->was->member[i].name))
             pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
                             role_text(p->was, p->was->member[i].name));
     for (size_t i = 0; i < p->is->m.members.n; i++)
@@ -342,11 +336,7 @@ static pl_err tell_config(const struct page *p)
 
 static bool has_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
-    for (size_t i = 0; i < r->approved.n; i++)
-        if (memcmp(r->approved.v[i].sha256, one->sha256, sizeof(one->sha256)) == 0 &&
-            strcmp(r->approved.v[i].name, one->name) == 0)
-            return true;
-    return false;
+    return pl_approved_find(r->approved, one) < r->approved.n;
 }
 
 /* How many policies of this name the roster keeps from the other one. */
@@ -700,7 +690,7 @@ bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roste
 {
     for (size_t i = 0; i < next->m.members.n; i++) {
         const struct pl_api_team_member *is = &next->m.members.v[i],
-                                        *was = member_in(now, is->name);
+                                        *was = pl_roster_entry(now, is->name);
         if (is->role == PL_API_ROLE_ADMIN &&
             (!was || was->role != is->role || !pl_span_eq(was->key, is->key)))
             return true;

@@ -1,6 +1,7 @@
 /* What a change of logins means, beyond the paths at which the documents differ. */
 #include "client/approvals/logins_warnings.h"
 #include "client/approvals/roster_display.h"
+#include "client/vault_list/team.h"
 #include "policy/team/annex.h"
 
 #include <stdio.h>
@@ -9,11 +10,6 @@ struct logins {
     struct pl_wr *w;
     const struct pl_roster *was, *is;
 };
-
-static struct pl_span key_of(const struct pl_roster *r, const char *member)
-{
-    return r->m.members.v[pl_roster_named(r, pl_span_str(member)) - r->member].key;
-}
 
 /* The group whose members issue the tokens of a logins document. */
 static struct pl_span agents_of(struct pl_span document)
@@ -36,7 +32,7 @@ static void tell_token_issuers(const struct logins *p, const char *name, struct 
         const struct pl_api_team_member *is = &p->is->m.members.v[i];
         if (issues_tokens(p->is, agents, is->name) &&
             !(issues_tokens(p->was, old, is->name) &&
-              pl_span_eq(key_of(p->was, is->name), is->key)))
+              pl_span_eq(pl_roster_entry(p->was, is->name)->key, is->key)))
             pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
                             name);
     }

@@ -151,17 +151,9 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     return PL_OK;
 }
 
-static size_t count_templates(const struct pl_roster *roster, const char *application)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < roster->approved.n; i++)
-        n += strcmp(roster->approved.v[i].name, application) == 0;
-    return n;
-}
-
 bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
 {
-    return count_templates(builds->holds.roster, application) > 1;
+    return pl_approved_count(builds->holds.roster->approved, application) > 1;
 }
 
 static void put_build(struct pl_jw *j, const struct pl_build *b)
@@ -358,7 +350,7 @@ static void note_names(struct known_names *known, const struct pl_build_id *id,
 static pl_err check_new_names(const struct edit *e, const struct pl_proposals *all)
 {
     const struct pl_roster *r = e->holds.roster;
-    struct known_names known = {count_templates(r, e->id.application) > 0,
+    struct known_names known = {pl_approved_count(r->approved, e->id.application) > 0,
                                 pl_roster_lists(r, e->id.application, e->id.sha256) != NULL};
     struct pl_build_id retired;
     for (size_t i = 0; i < r->listed.n; i++)

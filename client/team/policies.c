@@ -107,11 +107,7 @@ bool pl_team_approved(const struct pl_team *team, size_t i, struct pl_template *
 
 size_t pl_team_versions_of(const struct pl_team *team, const char *name)
 {
-    const struct pl_approved_policies all = pl_anchor_roster(team->anchor)->approved;
-    size_t n = 0;
-    for (size_t i = 0; i < all.n; i++)
-        n += strcmp(all.v[i].name, name) == 0;
-    return n;
+    return pl_approved_count(pl_anchor_roster(team->anchor)->approved, name);
 }
 
 pl_err pl_team_require_policies(const struct pl_team *team)

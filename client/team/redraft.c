@@ -75,12 +75,6 @@ static pl_err check_kind(const struct merge *m)
 
 /* ---- People ---------------------------------------------------------------------------------- */
 
-static const struct pl_api_team_member *entry_of(const struct pl_roster *r, const char *name)
-{
-    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
-    return who ? &r->m.members.v[who - r->member] : NULL;
-}
-
 static bool same_member(const struct pl_api_team_member *a, const struct pl_api_team_member *b)
 {
     return a && b ? a->role == b->role && pl_span_eq(a->key, b->key) : a == b;
@@ -89,8 +83,9 @@ static bool same_member(const struct pl_api_team_member *a, const struct pl_api_
 static pl_err merge_member(const struct merge *m, const char *name)
 {
     struct pl_roster_draft *d = m->team->draft;
-    const struct pl_api_team_member *was = entry_of(m->was, name), *is = entry_of(m->is, name),
-                                    *ours = entry_of(m->ours, name);
+    const struct pl_api_team_member *was = pl_roster_entry(m->was, name),
+                                    *is = pl_roster_entry(m->is, name),
+                                    *ours = pl_roster_entry(m->ours, name);
     size_t at = 0;
     if (same_member(was, is) || same_member(ours, is))
         return PL_OK;
@@ -118,9 +113,9 @@ static pl_err merge_passkeys(const struct merge *m)
         if (pl_roster_has_passkey(m->was, k) || pl_roster_has_passkey(m->ours, k))
             continue;
         /* A member gets a new key after a theft, and the thief may have enrolled this passkey. */
-        const struct pl_api_team_member *owner = entry_of(m->ours, k->member);
-        if (!same_member(owner, entry_of(m->was, k->member)) &&
-            !same_member(owner, entry_of(m->is, k->member)))
+        const struct pl_api_team_member *owner = pl_roster_entry(m->ours, k->member);
+        if (!same_member(owner, pl_roster_entry(m->was, k->member)) &&
+            !same_member(owner, pl_roster_entry(m->is, k->member)))
             return conflict("the member ", k->member);
         PL_REQUIRE(n < PL_ROSTER_LIST, TEAM_CHANGE);
         d->passkey[n++] = *k;
@@ -158,7 +153,7 @@ static pl_err merge_people(const struct merge *m)
     for (size_t g = 0; g < m->was->m.groups.n; g++)
         PL_TRY(merge_group(m, &m->was->m.groups.v[g], true));
     for (size_t i = 0; i < m->was->m.members.n; i++)
-        if (!entry_of(m->is, m->was->member[i].name))
+        if (!pl_roster_entry(m->is, m->was->member[i].name))
             PL_TRY(merge_member(m, m->was->member[i].name));
     for (size_t i = 0; i < m->is->m.members.n; i++)
         PL_TRY(merge_member(m, m->is->member[i].name));
@@ -169,20 +164,10 @@ static pl_err merge_people(const struct merge *m)
 
 /* ---- Policies -------------------------------------------------------------------------------- */
 
-/* Returns all.n if it is not there. */
-static size_t find_policy(struct pl_approved_policies all, const struct pl_api_team_policy *one)
-{
-    size_t i = 0;
-    while (i < all.n && (strcmp(all.v[i].name, one->name) != 0 ||
-                         memcmp(all.v[i].sha256, one->sha256, sizeof(one->sha256)) != 0))
-        i++;
-    return i;
-}
-
 static bool lacks_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
     return strcmp(one->name, PL_ANNEX_POLICY) != 0 &&
-           find_policy(r->approved, one) == r->approved.n;
+           pl_approved_find(r->approved, one) == r->approved.n;
 }
 
 /* The draft may have no version of this name that the request does not know. */
@@ -233,8 +218,8 @@ static pl_err merge_policies(const struct merge *m)
         if (!lacks_policy(m->is, one))
             continue;
         PL_TRY(check_versions(m, one->name));
-        if (find_policy(all, one) < all.n)
-            PL_TRY(pl_team_draft_withdrawal(m->team, find_policy(all, one)));
+        if (pl_approved_find(all, one) < all.n)
+            PL_TRY(pl_team_draft_withdrawal(m->team, pl_approved_find(all, one)));
     }
     return PL_OK;
 }

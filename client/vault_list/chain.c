@@ -185,3 +185,26 @@ const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_rost
             return &roster->custodians.v[i];
     return NULL;
 }
+
+const struct pl_api_team_member *pl_roster_entry(const struct pl_roster *r, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    return who ? &r->m.members.v[who - r->member] : NULL;
+}
+
+size_t pl_approved_find(struct pl_approved_policies all, const struct pl_api_team_policy *one)
+{
+    size_t i = 0;
+    while (i < all.n && (strcmp(all.v[i].name, one->name) != 0 ||
+                         memcmp(all.v[i].sha256, one->sha256, sizeof(one->sha256)) != 0))
+        i++;
+    return i;
+}
+
+size_t pl_approved_count(struct pl_approved_policies all, const char *name)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < all.n; i++)
+        n += strcmp(all.v[i].name, name) == 0;
+    return n;
+}

@@ -59,6 +59,12 @@ unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
 /* NULL if the roster has no custodian with this fingerprint. */
 const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
                                                         const char *fingerprint);
+/* The entry of the member with this name, or NULL. */
+const struct pl_api_team_member *pl_roster_entry(const struct pl_roster *r, const char *name);
+/* The index of the policy with this name and digest, or all.n. */
+size_t pl_approved_find(struct pl_approved_policies all, const struct pl_api_team_policy *one);
+/* How many of the policies have this name. */
+size_t pl_approved_count(struct pl_approved_policies all, const char *name);
 
 /* ---- team_folder.c --------------------------------------------------------------------------- */
 
