@@ -62,19 +62,6 @@ static size_t hint_of(const uint8_t id[static 32])
     return 1 + ((size_t)id[0] << 8 | id[1]) % (PL_ROUND_HINTS - 1);
 }
 
-static uint64_t recall(const struct pl_register *reg, size_t hint)
-{
-    const uint64_t seen = reg->hints ? reg->hints[hint] : 0;
-    return seen >> 32 == reg->by.serial ? seen & UINT32_MAX : 0;
-}
-
-/* Records share hints, so a very high promise would keep others from being dropped. */
-static void remember(const struct pl_register *reg, size_t hint, uint64_t round)
-{
-    if (reg->hints && round > recall(reg, hint) && round < PL_ROUND_DROPPED / 2)
-        reg->hints[hint] = reg->by.serial << 32 | round;
-}
-
 static uint64_t larger(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
 /* ---- The last committed value that this process has read ------------------------------------- */
@@ -123,8 +110,8 @@ static void take_promises(struct pl_poll *v, size_t i)
         return;
     cell->promised[i] = m->slots.n ? m->slots.v->promised : unused;
     cell->dropped = larger(cell->dropped, unused);
-    remember(reg, hint_of(v->id), cell->promised[i]);
-    remember(reg, 0, unused);
+    pl_hint_remember(reg, hint_of(v->id), cell->promised[i]);
+    pl_hint_remember(reg, 0, unused);
 }
 
 /* A guarded value has the same key at every vault, so equal answers are opened once. */
@@ -470,7 +457,7 @@ pl_err pl_proposal_prepare(struct pl_proposal *p)
     struct pl_poll *v = p->prepared;
     /* A later attempt skips rounds, or it would always trail a writer who does not pause. */
     const uint64_t lead = p->attempt > 1 ? UINT64_C(8) * p->attempt : 0;
-    const uint64_t hinted = larger(recall(reg, 0), recall(reg, hint_of(v->id))) + 1;
+    const uint64_t hinted = larger(pl_hint_recall(reg, 0), pl_hint_recall(reg, hint_of(v->id))) + 1;
     struct pl_api_record_request m = {
         .round = larger(hinted, pl_register_next_round(reg, p->cell, p->attempt)) + lead,
         .has_copies = p->copies != NULL};

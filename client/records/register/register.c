@@ -77,19 +77,24 @@ static size_t hint_of(const char *name)
     return 1 + pl_register_name_hash(name) % (PL_ROUND_HINTS - 1);
 }
 
-static uint64_t recall(const struct pl_register *reg, size_t hint)
+uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint)
 {
     const uint64_t seen = reg->hints ? reg->hints[hint] : 0;
     return seen >> 32 == reg->by.serial ? seen & UINT32_MAX : 0;
 }
 
+/* Records share hints, so a very high promise would keep others from being dropped. */
+void pl_hint_remember(const struct pl_register *reg, size_t hint, uint64_t round)
+{
+    if (reg->hints && round > pl_hint_recall(reg, hint) && round < PL_ROUND_DROPPED / 2)
+        reg->hints[hint] = reg->by.serial << 32 | round;
+}
+
 static void remember(const struct pl_register *reg, const char *name,
                      const struct pl_api_record_page *m, uint64_t round)
 {
-    const size_t hint = m->slots.n ? hint_of(name) : 0;
-    if (reg->hints && m->serial == reg->by.serial && round > recall(reg, hint) &&
-        round < PL_ROUND_DROPPED / 2)
-        reg->hints[hint] = reg->by.serial << 32 | round;
+    if (m->serial == reg->by.serial)
+        pl_hint_remember(reg, m->slots.n ? hint_of(name) : 0, round);
 }
 
 /* ---- Outlines -------------------------------------------------------------------------------- */
@@ -435,7 +440,7 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
 pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *cell)
 {
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
-    const uint64_t unused = recall(reg, 0), own = recall(reg, hint_of(cell->name));
+    const uint64_t unused = pl_hint_recall(reg, 0), own = pl_hint_recall(reg, hint_of(cell->name));
     const uint64_t seen = own > unused ? own : unused;
     const uint64_t round = seen < PL_ROUND_FIRST ? PL_ROUND_FIRST : seen + 1;
     uint64_t counted;

@@ -181,6 +181,9 @@ PL_CHECKED pl_err pl_register_no_majority(const struct pl_register *reg,
                                           uint64_t answered);
 /* For spreading names over a table. */
 size_t pl_register_name_hash(const char *name);
+/* The highest round that was seen under this hint and the present roster, or 0. */
+uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint);
+void pl_hint_remember(const struct pl_register *reg, size_t hint, uint64_t round);
 /* The round that outbids the promises that the cell has seen. */
 uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_cell *cell,
                                 unsigned attempt);
