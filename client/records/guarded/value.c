@@ -26,12 +26,7 @@ static void wipe_keys(struct keys *k) { pl_wipe(k, sizeof(*k)); }
 
 static pl_err derive(struct keys *out, const struct pl_register *reg, const uint8_t id[static 32])
 {
-    static const char label[] = "pleiad guarded record 1";
-    uint8_t info[sizeof(label) + 32];
-    memcpy(info, label, sizeof(label));
-    memcpy(info + sizeof(label), id, 32);
-    return pl_hkdf(reg->crypto, (uint8_t *)out, sizeof(*out), PL_ARR(reg->instance),
-                   PL_ARR(reg->team), PL_ARR(info));
+    return pl_register_derive(out, sizeof(*out), reg, "pleiad guarded record 1", id);
 }
 
 pl_err pl_guarded_id(uint8_t out[static 32], const struct pl_register *reg, const char *name)

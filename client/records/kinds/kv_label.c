@@ -16,12 +16,7 @@ static void wipe_key(struct key *k) { pl_wipe(k, sizeof(*k)); }
 
 static pl_err derive(struct key *out, const struct pl_register *reg, const uint8_t id[static 32])
 {
-    static const char purpose[] = "pleiad record label 1";
-    uint8_t info[sizeof(purpose) + 32];
-    memcpy(info, purpose, sizeof(purpose));
-    memcpy(info + sizeof(purpose), id, 32);
-    return pl_hkdf(reg->crypto, out->bytes, sizeof(out->bytes), PL_ARR(reg->instance),
-                   PL_ARR(reg->team), PL_ARR(info));
+    return pl_register_derive(out->bytes, sizeof(out->bytes), reg, "pleiad record label 1", id);
 }
 
 pl_err pl_kv_label_seal(struct pl_wr *out, const struct pl_register *reg, const char *name,

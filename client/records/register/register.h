@@ -181,6 +181,9 @@ PL_CHECKED pl_err pl_register_no_majority(const struct pl_register *reg,
                                           uint64_t answered);
 /* For spreading names over a table. */
 size_t pl_register_name_hash(const char *name);
+/* Derives keys from the team's instance. The HKDF info is `label`, its NUL, and `id`. */
+PL_CHECKED pl_err pl_register_derive(void *out, size_t size, const struct pl_register *reg,
+                                     const char *label, const uint8_t id[static 32]);
 /* The highest round that was seen under this hint and the present roster, or 0. */
 uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint);
 void pl_hint_remember(const struct pl_register *reg, size_t hint, uint64_t round);

@@ -134,14 +134,16 @@ struct keys {
 
 static void wipe_keys(struct keys *k) { pl_wipe(k, sizeof(*k)); }
 
-static pl_err derive_again(struct keys *out, const struct pl_register *reg, size_t vault)
+pl_err pl_register_derive(void *out, size_t size, const struct pl_register *reg, const char *label,
+                          const uint8_t id[static 32])
 {
-    static const char label[] = "pleiad records 1";
-    uint8_t info[sizeof(label) + PL_ID_BYTES];
-    memcpy(info, label, sizeof(label));
-    memcpy(info + sizeof(label), reg->vault_id[vault], PL_ID_BYTES);
-    return pl_hkdf(reg->crypto, (uint8_t *)out, sizeof(*out), PL_ARR(reg->instance),
-                   PL_ARR(reg->team), PL_ARR(info));
+    uint8_t room[64];
+    struct pl_wr info = pl_wr_fixed(room, sizeof(room));
+    pl_wr_bytes(&info, pl_span(label, strlen(label) + 1));
+    pl_wr_bytes(&info, pl_span(id, 32));
+    PL_ASSERT(!info.bad);
+    return pl_hkdf(reg->crypto, out, size, PL_ARR(reg->instance), PL_ARR(reg->team),
+                   pl_wr_span(&info));
 }
 
 struct derived {
@@ -163,7 +165,8 @@ static pl_err derive(struct keys *out, const struct pl_register *reg, size_t vau
         const struct pl_span bytes = pl_span(&d, sizeof(d));
         memcpy(d.team, reg->team, sizeof(d.team));
         memcpy(d.instance, reg->instance, sizeof(d.instance));
-        PL_TRY(derive_again(&d.keys, reg, vault));
+        PL_TRY(pl_register_derive(&d.keys, sizeof(d.keys), reg, "pleiad records 1",
+                                  reg->vault_id[vault]));
         pl_recent_put(reg->recent, reg->vault_id[vault], &bytes, 1);
     }
     *out = d.keys;
