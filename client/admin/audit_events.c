@@ -55,9 +55,7 @@ static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, cons
 
 static pl_err append(struct pl_audit_events *all, const struct pl_audit_event *event)
 {
-    struct pl_audit_event *more = all->event;
-    if ((all->n & (all->n - 1)) == 0) /* the room doubles at each power of two */
-        more = reallocarray(more, all->n ? 2 * all->n : 1, sizeof(*more));
+    struct pl_audit_event *more = pl_array_grow(all->event, all->n, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     all->event = more;
     more[all->n] = *event;

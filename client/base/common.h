@@ -52,6 +52,13 @@ PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *give
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
 
+/* Makes room for one more element after the n of an array that only this function allocates. The
+ * room doubles at each power of two. NULL leaves the array as it is. */
+static inline void *pl_array_grow(void *array, size_t n, size_t each)
+{
+    return n & (n - 1) ? array : reallocarray(array, n ? 2 * n : 1, each);
+}
+
 /* ---- parse.c --------------------------------------------------------------------------------- */
 
 /* A message of api.def with the memory behind it. */

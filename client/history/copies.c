@@ -27,7 +27,7 @@ pl_err pl_history_copies_add(struct pl_history_copies *all, const char *name,
                              const struct pl_descriptor_info *key)
 {
     for (const struct pl_descriptor_place *v = key->vault; v < key->vault + key->vaults; v++) {
-        struct pl_history_copy *more = pl_history_grow(all->copy, all->n, sizeof(*more));
+        struct pl_history_copy *more = pl_array_grow(all->copy, all->n, sizeof(*more));
         PL_REQUIRE(more, NO_MEMORY);
         all->copy = more;
         struct pl_history_copy *added = &more[all->n];

@@ -12,13 +12,6 @@
 /* A stored name as people see it, until the end of the enclosing block. */
 #define PL_HISTORY_SHOWN(stored) pl_team_key_name((char[PL_HSM_NAME_MAX + 1]){0}, stored)
 
-/* Makes room for one more element after the n of a growing array. NULL leaves the array as it is.
- */
-static inline void *pl_history_grow(void *array, size_t n, size_t each)
-{
-    return n & (n - 1) ? array : reallocarray(array, n ? 2 * n : 1, each);
-}
-
 /* ---- copies.c -------------------------------------------------------------------------------- */
 
 /* Adds the descriptors that the folder has set aside, such as those of destroyed keys, and those of

@@ -60,7 +60,7 @@ static pl_err add(struct pl_history_sources *s, const char *name, struct pl_span
             s->source[i].error = error;
             return PL_OK;
         }
-    struct pl_history_source *more = pl_history_grow(s->source, s->n, sizeof(*more));
+    struct pl_history_source *more = pl_array_grow(s->source, s->n, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     s->source = more;
     struct pl_history_source *source = &more[s->n];
@@ -108,7 +108,7 @@ pl_err pl_history_sources_add(struct pl_history_sources *s, const char *name, bo
 static pl_err add_file(struct pl_history_files *list, const char *key, size_t key_length,
                        const char *path)
 {
-    struct pl_history_file *more = pl_history_grow(list->file, list->n, sizeof(*more));
+    struct pl_history_file *more = pl_array_grow(list->file, list->n, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     list->file = more;
     struct pl_history_file *added = &more[list->n++];

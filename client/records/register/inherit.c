@@ -37,12 +37,9 @@ static pl_err open_as(struct pl_value *out, struct pl_shown_pin *out_pin,
 
 static pl_err add(struct pl_inherited **out, struct pl_listing *l)
 {
-    if (l->inheritances % 1024 == 0) {
-        struct pl_inherited *more =
-            reallocarray(l->inherited, l->inheritances + 1024, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        l->inherited = more;
-    }
+    struct pl_inherited *more = pl_array_grow(l->inherited, l->inheritances, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->inherited = more;
     *out = &l->inherited[l->inheritances++];
     return PL_OK;
 }

@@ -46,11 +46,9 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
     *out = node ? *node : NULL;
     if (node)
         return PL_OK;
-    if (l->names % 1024 == 0) {
-        void *more = reallocarray((void *)l->name, l->names + 1024, sizeof(struct pl_listed *));
-        PL_REQUIRE(more, NO_MEMORY);
-        l->name = (struct pl_listed **)more;
-    }
+    void *more = pl_array_grow((void *)l->name, l->names, sizeof(struct pl_listed *));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->name = (struct pl_listed **)more;
     struct pl_listed *listed = calloc(1, sizeof(*listed));
     PL_REQUIRE(listed, NO_MEMORY);
     snprintf(listed->name, sizeof(listed->name), "%s", name);
@@ -65,11 +63,9 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
 
 static pl_err add_stray(struct pl_listing *l, size_t vault, const struct pl_api_record_slot *slot)
 {
-    if (l->strays % 1024 == 0) {
-        struct pl_stray *more = reallocarray(l->stray, l->strays + 1024, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        l->stray = more;
-    }
+    struct pl_stray *more = pl_array_grow(l->stray, l->strays, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->stray = more;
     struct pl_stray *s = &l->stray[l->strays++];
     *s = (struct pl_stray){.vault = vault, .promised = slot->promised, .altered = slot->serial > 0};
     memcpy(s->address, slot->address, sizeof(s->address));
