@@ -45,8 +45,6 @@ struct pl_admin {
     int lock; /* on the descriptor's file; -1: none */
 };
 
-static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
-
 /* app_template.c. After a change of policy: keeps the text of the key's template in the team's
  * records, and notes there if it admits a build that the key has lost. */
 PL_CHECKED pl_err pl_admin_note_template(struct pl_admin *a);

@@ -182,6 +182,6 @@ bool pl_archive_must_wait(struct pl_hsm *hsm, const struct pl_place *vault, uint
     struct pl_note note;
     struct pl_checkpoint checkpoint;
     return pl_round_get(&r, hsm, vault, 1) == PL_OK && r.answer[0]->error == PL_OK &&
-           pl_note_read(&note, pl_span(r.answer[0]->bytes, r.answer[0]->n)) == PL_OK &&
+           pl_note_read(&note, pl_result_span(r.answer[0])) == PL_OK &&
            pl_checkpoint_read(&checkpoint, note.text) == PL_OK && checkpoint.head.size <= index;
 }

@@ -12,7 +12,7 @@ static pl_err take_state(struct pl_report_vault *row, const struct pl_hsm_key *k
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
-    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_result_span(answer)));
     PL_REQUIRE(memcmp(m.handle, key->handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
     PL_REQUIRE(m.has_commitment && memcmp(m.commitment, key->commitment, sizeof(m.commitment)) == 0,
                GRANT_OTHER);
@@ -95,7 +95,7 @@ pl_err pl_admin_owned_get(struct pl_answer *out, struct pl_admin *a, size_t i, c
     PL_TRY(pl_round_run_as(&r, a->app, a->key.anchor));
     a->report.vault[i] = a->step.vault[0];
     PL_TRY(pl_result_check(r.answer[0]));
-    return pl_answer_keep(out, r.answer[0]->status, pl_span(r.answer[0]->bytes, r.answer[0]->n));
+    return pl_answer_keep(out, r.answer[0]->status, pl_result_span(r.answer[0]));
 }
 
 pl_err pl_admin_owned_explain(struct pl_admin *a, const char *refused)
@@ -121,7 +121,7 @@ pl_err pl_admin_owned_explain(struct pl_admin *a, const char *refused)
         const struct pl_hsm_result *got = r.answer[i];
         pl_answer_free(&a->answer[i]);
         if (!a->step.vault[i].why)
-            PL_TRY(pl_answer_keep(&a->answer[i], got->status, pl_span(got->bytes, got->n)));
+            PL_TRY(pl_answer_keep(&a->answer[i], got->status, pl_result_span(got)));
     }
     return PL_OK;
 }

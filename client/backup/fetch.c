@@ -162,7 +162,7 @@ static pl_err take_answer(bool *out_more, struct fetching *f, size_t i,
         return set_request(f, i);
     }
     PL_TRY(pl_result_check(a));
-    PL_TRY(take_batch(out_more, f, i, pl_span(a->bytes, a->n)));
+    PL_TRY(take_batch(out_more, f, i, pl_result_span(a)));
     if (*out_more && s->spare <= 0)
         return pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE),
                               "the vault's records change faster than they can be copied");

@@ -106,7 +106,7 @@ static pl_err take_answer(bool *out_more, struct rehearsing *r, size_t i,
     if (pl_err_code(a->error) == PL_E_BACKUP_PARTIAL)
         return s->starts < STARTS ? start(r, i) : PL_FAIL(PEER_BUDGET);
     PL_TRY(explain_refusal(s, a));
-    PL_REQUIRE(pl_parse(&memory, PL_API_backup_opened, &m, pl_span(a->bytes, a->n)) == PL_OK &&
+    PL_REQUIRE(pl_parse(&memory, PL_API_backup_opened, &m, pl_result_span(a)) == PL_OK &&
                    m.has_contents != s->file.page.m.continues,
                VAULT_ANSWER);
     if (m.has_contents)

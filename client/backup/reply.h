@@ -13,7 +13,7 @@ struct pl_reply {
 static inline pl_err pl_reply_parse(struct pl_reply *reply, enum pl_api_msg kind, void *out)
 {
     const struct pl_hsm_result *a = reply->round.answer[0];
-    PL_REQUIRE(pl_parse(&reply->memory, kind, out, pl_span(a->bytes, a->n)) == PL_OK, VAULT_ANSWER);
+    PL_REQUIRE(pl_parse(&reply->memory, kind, out, pl_result_span(a)) == PL_OK, VAULT_ANSWER);
     return PL_OK;
 }
 

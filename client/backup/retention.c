@@ -396,9 +396,8 @@ static int64_t ask_vaults_for_time(struct pl_hsm *hsm, const struct pl_roster *r
         struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
         const struct pl_hsm_result *a = r.answer[i];
         struct pl_api_status m;
-        if (a->error == PL_OK &&
-            pl_parse(&memory, PL_API_status, &m, pl_span(a->bytes, a->n)) == PL_OK && m.health.n &&
-            m.health.v->clock > latest_s)
+        if (a->error == PL_OK && pl_parse(&memory, PL_API_status, &m, pl_result_span(a)) == PL_OK &&
+            m.health.n && m.health.v->clock > latest_s)
             latest_s = m.health.v->clock;
     }
     return latest_s;

@@ -25,7 +25,7 @@ static pl_err take_status(struct pl_restored *out, size_t *n, const struct pl_pl
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_restore_status m;
     PL_TRY(pl_hsm_explain(a->error, "the vault at %s may know of later changes", place->endpoint));
-    PL_REQUIRE(pl_parse(&memory, PL_API_restore_status, &m, pl_span(a->bytes, a->n)) == PL_OK,
+    PL_REQUIRE(pl_parse(&memory, PL_API_restore_status, &m, pl_result_span(a)) == PL_OK,
                VAULT_ANSWER);
     if (m.has_parts && !m.complete)
         return pl_hsm_explain(PL_FAIL(BACKUP_UNRESTORED), "the vault at %s waits for %s",

@@ -122,7 +122,7 @@ static pl_err add_config(struct taking *t)
         return add_file(t, name, pl_wr_span(&text));
     PL_TRY(pl_round_run(&r, t->d.hsm));
     for (size_t i = 0; i < t->d.roster->m.vaults.n; i++) {
-        const struct pl_span answer = pl_span(r.answer[i]->bytes, r.answer[i]->n);
+        const struct pl_span answer = pl_result_span(r.answer[i]);
         if (r.answer[i]->error == PL_OK && pl_backup_is_config(t->d.crypto, t->d.roster, answer))
             return add_file(t, name, answer);
     }

@@ -66,8 +66,7 @@ pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy)
     const struct pl_hsm_result *a = round.answer[0];
     PL_TRY(pl_hsm_explain(a->error, "it must stay frozen, and vault %s refuses that",
                           pl_short_id(&copy->place).text));
-    PL_REQUIRE(pl_span_is(pl_json_member(pl_span(a->bytes, a->n), "pending"), "false"),
-               WITNESSES_AWAY);
+    PL_REQUIRE(pl_span_is(pl_json_member(pl_result_span(a), "pending"), "false"), WITNESSES_AWAY);
     return PL_OK;
 }
 

@@ -51,6 +51,11 @@ void pl_hsm_enter(void);
 PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
+static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
+static inline struct pl_span pl_result_span(const struct pl_hsm_result *r)
+{
+    return pl_span(r->bytes, r->n);
+}
 
 /* Makes room for one more element after the n of an array that only this function allocates. The
  * room doubles at each power of two. NULL leaves the array as it is. */

@@ -29,8 +29,6 @@ static const struct pl_chain *chain_of(const struct pl_team *team)
     return &team->anchor->list->chain;
 }
 
-static struct pl_bytes bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
-
 /* ---- In the rosters -------------------------------------------------------------------------- */
 
 static bool is_among(const char *const *texts, size_t n, const char *text)
@@ -97,8 +95,8 @@ pl_err pl_custodian_verify(const struct pl_team *team, const struct pl_api_team_
     if (!entry->has_signature)
         return PL_OK;
     PL_TRY(signed_text(&text, team->info.id, *entry));
-    const pl_err e = openpgp->verify(openpgp->arg, entry->fingerprint, bytes_of(pl_wr_span(&text)),
-                                     bytes_of(entry->signature));
+    const pl_err e = openpgp->verify(openpgp->arg, entry->fingerprint,
+                                     pl_bytes_of(pl_wr_span(&text)), pl_bytes_of(entry->signature));
     const char *cause = pl_failure_detail(e);
     return pl_hsm_explain(e, "%s%s%s", PL_NAME_SHOWN(entry->name), *cause ? ": " : "", cause);
 }
@@ -120,7 +118,7 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     struct secrets *s = (struct secrets *)locked.base;
     PL_TRY(pl_entropy(s->seed, sizeof(s->seed)));
     PL_TRY(pl_custodian_keys(&s->keys, team->app->crypto, s->seed));
-    PL_TRY(openpgp->encrypt(openpgp->arg, who.fingerprint, bytes_of(PL_ARR(s->seed)), sealed,
+    PL_TRY(openpgp->encrypt(openpgp->arg, who.fingerprint, pl_bytes_of(PL_ARR(s->seed)), sealed,
                             &m.sealed.n));
     memcpy(m.key, s->keys.x25519_public.key, sizeof(m.key));
     memcpy(m.signing_key, s->keys.signing_public.raw, sizeof(m.signing_key));
@@ -130,8 +128,8 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a custodian's name is UTF-8 text of 1 to 127 "
                                                     "bytes, and their fingerprint has 40 to 64");
     if (signs)
-        PL_TRY(openpgp->sign(openpgp->arg, who.fingerprint, bytes_of(pl_wr_span(&text)), signature,
-                             &m.signature.n));
+        PL_TRY(openpgp->sign(openpgp->arg, who.fingerprint, pl_bytes_of(pl_wr_span(&text)),
+                             signature, &m.signature.n));
     m.has_signature = signs;
     PL_TRY(pl_custodian_verify(team, &m, openpgp));
     return pl_api_write_team_custodian(out, &m);
@@ -148,8 +146,8 @@ pl_err pl_custodian_verify_with(const uint8_t team[static 32],
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
     PL_REQUIRE(keyring.n, CUSTODIAN_UNKNOWN);
     PL_TRY(signed_text(&text, team, *entry));
-    return verify(keyring, entry->fingerprint, bytes_of(pl_wr_span(&text)),
-                  bytes_of(entry->signature));
+    return verify(keyring, entry->fingerprint, pl_bytes_of(pl_wr_span(&text)),
+                  pl_bytes_of(entry->signature));
 }
 
 static pl_err verify_in_request(const struct pl_roster_request *r,
@@ -162,7 +160,7 @@ static pl_err verify_in_request(const struct pl_roster_request *r,
         struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
         struct pl_api_custodian_certificate m;
         if (pl_parse(&parsed, PL_API_custodian_certificate, &m, r->m.policies.v[i]) == PL_OK)
-            e = pl_custodian_verify_with(r->next->team, entry, bytes_of(m.certificate), verify);
+            e = pl_custodian_verify_with(r->next->team, entry, pl_bytes_of(m.certificate), verify);
     }
     return e;
 }
@@ -238,8 +236,8 @@ pl_err pl_custodian_entry_keys(const struct pl_holder_keys **out, struct pl_cust
     if (s->has_keys && keys_match(&s->keys, entry))
         return PL_OK;
     pl_wipe(s, sizeof(*s));
-    pl_err e =
-        c->openpgp->decrypt(c->openpgp->arg, c->fingerprint, bytes_of(entry->sealed), s->seed, &n);
+    pl_err e = c->openpgp->decrypt(c->openpgp->arg, c->fingerprint, pl_bytes_of(entry->sealed),
+                                   s->seed, &n);
     if (e == PL_OK)
         e = pl_custodian_keys(&s->keys, c->team->app->crypto, s->seed);
     pl_wipe(s->seed, sizeof(s->seed));

@@ -45,7 +45,7 @@ pl_err pl_custodian_drills(const struct pl_team *team,
     for (size_t i = 0; i < roster->m.vaults.n; i++) {
         const struct pl_hsm_result *a = x->round.answer[i];
         if (a->error == PL_OK)
-            pl_drills_merge(&drills, team->app->crypto, roster, pl_span(a->bytes, a->n),
+            pl_drills_merge(&drills, team->app->crypto, roster, pl_result_span(a),
                             pl_clock_about(CLOCK_SKEW_S).latest_s);
     }
     for (size_t i = 0; i < PL_CUSTODIANS_MAX; i++)

@@ -47,7 +47,7 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     PL_TRY(pl_round_run(&r->round, c->run->hsm));
     const struct pl_hsm_result *answer = r->round.answer[0];
     PL_TRY(pl_result_check(answer));
-    return pl_parse(&r->memory, kind, out, pl_span(answer->bytes, answer->n));
+    return pl_parse(&r->memory, kind, out, pl_result_span(answer));
 }
 
 /* These do no harm when they are repeated, so only approvals need an idempotency key. */
@@ -99,7 +99,7 @@ static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struc
     PL_TRY(pl_round_get(&r->round, c->run->hsm, &pl_location_of(c, holder)->replica.place, 1));
     const struct pl_hsm_result *answer = r->round.answer[0];
     PL_TRY(answer->error);
-    PL_TRY(pl_parse(&r->memory, PL_API_identity, &identity, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&r->memory, PL_API_identity, &identity, pl_result_span(answer)));
     m->has_shown = m->has_shown_by = true;
     m->shown = pl_location_of(c, holder)->seen.key.statement;
     m->shown_by = identity.key_list;
@@ -455,7 +455,7 @@ static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_rotated m;
     PL_TRY(pl_result_check(answer));
-    PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_result_span(answer)));
     pl_wr_be64(out, m.version);
     pl_wr_bytes(out, pl_span(m.seed, m.has_seed ? sizeof(m.seed) : 0));
     pl_wr_bytes(out, pl_json_member(pl_json_member(m.statement, "statement"), "public_key"));

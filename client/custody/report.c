@@ -24,7 +24,7 @@ static bool confirms(const struct pl_hsm_result *answer, const struct pl_api_key
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
     bool same = answer->error == PL_OK &&
-                pl_parse(&memory, PL_API_key, &m, pl_span(answer->bytes, answer->n)) == PL_OK &&
+                pl_parse(&memory, PL_API_key, &m, pl_result_span(answer)) == PL_OK &&
                 m.min_version == first->min_version && m.versions.n == first->versions.n &&
                 memcmp(m.commitment, first->commitment, sizeof(m.commitment)) == 0;
     for (size_t i = 0; same && i < m.versions.n; i++)
@@ -48,7 +48,7 @@ void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *
     if (!current || !pl_roster_has_annex(pl_anchor_roster(key->anchor)) ||
         pl_round_run(&r, key->hsm) != PL_OK || r.answer[0]->error != PL_OK)
         return;
-    const struct pl_span text = pl_span(r.answer[0]->bytes, r.answer[0]->n);
+    const struct pl_span text = pl_result_span(r.answer[0]);
     if (pl_parse(&memory, PL_API_key, &m, text) != PL_OK || !m.versions.n ||
         memcmp(m.handle, key->handle, sizeof(m.handle)) != 0 ||
         memcmp(m.commitment, key->commitment, sizeof(m.commitment)) != 0)
@@ -67,7 +67,7 @@ const struct pl_hsm_result *pl_change_report_of(const struct pl_hsm_key *key)
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     const struct pl_hsm_result *d = current ? current->description : NULL;
     struct pl_api_key m;
-    const bool same = d && pl_parse(&memory, PL_API_key, &m, pl_span(d->bytes, d->n)) == PL_OK &&
+    const bool same = d && pl_parse(&memory, PL_API_key, &m, pl_result_span(d)) == PL_OK &&
                       memcmp(m.handle, key->handle, sizeof(m.handle)) == 0;
     return same ? d : NULL;
 }

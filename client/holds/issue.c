@@ -74,8 +74,8 @@ static struct tally count_receipts(const struct pl_roster_round *r, size_t vault
         const bool has_answered =
             code == PL_E_OK || code == PL_E_WITNESSES_AWAY || code == PL_E_OUTCOME_UNKNOWN;
         t.reached |= has_answered;
-        if (answer->error != PL_OK || pl_parse(&parsed, PL_API_hold_receipt, &m,
-                                               pl_span(answer->bytes, answer->n)) != PL_OK) {
+        if (answer->error != PL_OK ||
+            pl_parse(&parsed, PL_API_hold_receipt, &m, pl_result_span(answer)) != PL_OK) {
             if (!*t.away || !has_answered) /* a vault that is down explains the others */
                 pl_hex(t.away, pl_span(r->vault[i].place.vault_id, 4));
             continue;

@@ -267,7 +267,7 @@ static size_t count_common(struct pl_span ids, struct pl_span others)
 static pl_err read_answer(struct side *s, const struct pl_hsm_result *answer)
 {
     PL_TRY(answer->error);
-    PL_TRY(pl_parse(&s->parsed, PL_API_hold_exchange, &s->m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&s->parsed, PL_API_hold_exchange, &s->m, pl_result_span(answer)));
     PL_REQUIRE(pl_is_ascending(s->m.have, PL_HOLD_ID), HOLD_FORM);
     return PL_OK;
 }

@@ -148,7 +148,7 @@ static bool answered(struct pl_round *r, size_t i)
                              &a->key,
                              i,
                              &r->report->vault[i],
-                             {.body = pl_span(answer->bytes, answer->n), .scratch = scratch}};
+                             {.body = pl_result_span(answer), .scratch = scratch}};
     const size_t mark = pl_arena_mark(scratch);
     if (answer->error == PL_OK)
         pl_round_reject(r, i, take(a, &reply, answer->status));

@@ -29,7 +29,7 @@ static pl_err get(struct response *r, struct pl_hsm *hsm, const struct pl_replic
 {
     struct pl_exchange x = {.replica = vault, .replicas = 1, .method = "GET", .path = path};
     PL_TRY(pl_hsm_exchange(hsm, &x, &r->body));
-    return pl_parse(&r->parsed, kind, out_message, pl_span(r->body->bytes, r->body->n));
+    return pl_parse(&r->parsed, kind, out_message, pl_result_span(r->body));
 }
 
 /* An older vault knows no such query. */

@@ -122,7 +122,7 @@ static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_
     if (pl_older_lacks(e, PL_NEW_ROUTE))
         e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key");
     PL_TRY(e);
-    PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_span(r->bytes, r->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_result_span(r)));
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(
         hsm, read_import_key(&t->to, app->crypto, m.import_key, &signer, place->vault_id)));
@@ -230,7 +230,7 @@ static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app,
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
     struct pl_api_import_consent consent;
-    PL_TRY(pl_jcs(&offer, pl_span(t->offer->bytes, t->offer->n)));
+    PL_TRY(pl_jcs(&offer, pl_result_span(t->offer)));
     const struct pl_api_import_terms m = {.exportable = t->spec.exportable,
                                           .fault_check = t->spec.fault_check,
                                           .name = t->spec.name,

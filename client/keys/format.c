@@ -73,7 +73,7 @@ static pl_err key_set(struct pl_hsm_key *key, const struct pl_hsm_options *o,
     struct pl_api_key m;
     const char *separator = "";
     PL_TRY(pl_hsm_describe(key, &PL_HSM_OPTIONS(.deadline_ms = o->deadline_ms), &r));
-    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_span(r->bytes, r->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_result_span(r)));
     pl_wr_str(&w, "{\"keys\":[");
     for (size_t i = 0; i < m.versions.n; i++) {
         const struct pl_api_key_version *v = &m.versions.v[i];

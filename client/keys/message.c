@@ -337,7 +337,7 @@ pl_err pl_hsm_message_call(struct pl_hsm_message *m, struct pl_hsm_call *out)
 static pl_err write_signature(struct pl_wr *w, struct pl_hsm_message *m,
                               const struct pl_hsm_result *r)
 {
-    const struct pl_span raw = pl_span(r->bytes, r->n);
+    const struct pl_span raw = pl_result_span(r);
     if (m->format == PL_HSM_SSH) {
         struct pl_known_version signer = {.version = r->version};
         const pl_err e = pl_hsm_find_version(m->key, &signer, m->options.deadline_ms);

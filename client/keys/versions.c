@@ -78,7 +78,7 @@ uint32_t pl_hsm_retired_signer(bool *out_is_proved, struct pl_hsm_key *key,
     *out_is_proved = false;
     if (pl_encode(&e, key, call, 1, false) != PL_OK || e.options.version ||
         pl_hsm_describe(key, &PL_HSM_OPTIONS(.deadline_ms = e.options.deadline_ms), &r) != PL_OK ||
-        pl_undecimal(&min_version, pl_json_member(pl_span(r->bytes, r->n), "min_version")) != PL_OK)
+        pl_undecimal(&min_version, pl_json_member(pl_result_span(r), "min_version")) != PL_OK)
         return 0;
     uint32_t unchecked = 0;
     for (uint32_t version = 1; version < min_version && version < r->version; version++) {

@@ -49,7 +49,7 @@ pl_err pl_kv_box_finish(struct pl_kv_boxing *b)
     PL_TRY(pl_result_deliver(&wrapped, pl_waiter_finish(&b->waiter, started)));
     PL_REQUIRE(wrapped->n <= PL_KV_WRAPPED_MAX, RECORD_SIZE);
     b->box = pl_wr_heap(BOX_MAX);
-    pl_wr_vec(&b->box, pl_span(wrapped->bytes, wrapped->n));
+    pl_wr_vec(&b->box, pl_result_span(wrapped));
     pl_wr_bytes(&b->box, pl_wr_span(&b->ciphertext));
     pl_wr_free(&b->ciphertext);
     b->slot.key_version = (uint16_t)wrapped->version;

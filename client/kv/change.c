@@ -177,7 +177,7 @@ static pl_err open_writer(struct change *c)
     struct pl_kv *kv = c->request->kv;
     if (!kv->policy.n && !c->request->value.n) {
         PL_TRY(pl_kv_find_edit_policy(&recorded, kv, c->request->path));
-        pl_kv_policy_read(&c->found, kv->hsm, pl_span(recorded->bytes, recorded->n));
+        pl_kv_policy_read(&c->found, kv->hsm, pl_result_span(recorded));
     }
     return pl_kv_writer_open(&c->writer, kv, recorded ? &c->found : &kv->own);
 }

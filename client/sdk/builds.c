@@ -12,7 +12,7 @@ static pl_err put_builds(struct pl_manage_call *c, enum pl_builds_scope scope)
     struct pl_hsm_result *json PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(pl_builds_read(&builds, c->hsm, c->in.app, scope));
     PL_TRY(pl_builds_json(&json, builds));
-    pl_jw_put_raw(&c->json, "builds", pl_span(json->bytes, json->n));
+    pl_jw_put_raw(&c->json, "builds", pl_result_span(json));
     return PL_OK;
 }
 

@@ -6,7 +6,7 @@
 
 static void put_grant(struct pl_manage_call *c, const struct pl_hsm_result *grant)
 {
-    pl_jw_put_str(&c->json, "grant", pl_span(grant->bytes, grant->n));
+    pl_jw_put_str(&c->json, "grant", pl_result_span(grant));
 }
 
 pl_err pl_manage_grant_draft(struct pl_manage_call *c)

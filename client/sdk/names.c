@@ -61,7 +61,7 @@ static pl_err check_differs(struct pl_hsm *hsm, const struct pl_place *place,
     const pl_err e = pl_hsm_exchange(hsm, &x, &r);
     if (e != PL_OK) /* a policy may allow listing alone */
         return pl_has_declined(pl_standing_of(e)) ? PL_OK : e;
-    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_span(r->bytes, r->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_key, &m, pl_result_span(r)));
     if (!m.has_commitment || memcmp(m.commitment, commitment, sizeof(m.commitment)) != 0)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(NAME_TAKEN),

@@ -65,7 +65,7 @@ static pl_err generate(struct creation *c)
                             .body = pl_wr_span(&body)};
     PL_TRY(pl_hsm_exchange(c->vaults.hsm, &x, &answer));
     PL_TRY(pl_key_statement_peek(c->grant.crypto, c->key.handle, policy_sha256,
-                                 pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
+                                 pl_json_member(pl_result_span(answer), "statement")));
     source = pl_owned_replica(&c->key, &source.place);
     source.grant = c->grant.policy;
     return pl_activate_source(&(struct pl_hsm_key){.hsm = c->vaults.hsm, .replica = &source}, 0,

@@ -151,13 +151,12 @@ pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
     if (!o.descriptor.n)
         (void)!pl_hsm_sync(hsm, name);
     if (find_descriptor(&again, hsm, name, &o) != PL_OK ||
-        (anchor == hsm->anchor &&
-         pl_span_eq(pl_span(first->bytes, first->n), pl_span(again->bytes, again->n)))) {
-        return pl_lost_explain_secret(pl_hsm_explain(e, "%s", detail), hsm,
-                                      pl_span(first->bytes, first->n), name);
+        (anchor == hsm->anchor && pl_span_eq(pl_result_span(first), pl_result_span(again)))) {
+        return pl_lost_explain_secret(pl_hsm_explain(e, "%s", detail), hsm, pl_result_span(first),
+                                      name);
     }
-    return pl_lost_explain_secret(recover(out, hsm, name, again, &o), hsm,
-                                  pl_span(again->bytes, again->n), name);
+    return pl_lost_explain_secret(recover(out, hsm, name, again, &o), hsm, pl_result_span(again),
+                                  name);
 }
 
 /* ---- Secrets that the quorum has given to an application ------------------------------------- */

@@ -59,7 +59,7 @@ static pl_err ask_for_lists(struct drafting *d, struct pl_wr *documents)
         struct pl_wr *canonical = &d->text[i];
         *canonical = pl_wr_heap((size_t)2 * PL_CARRIER_MAX);
         const bool has_text =
-            answer->error == PL_OK && pl_jcs(canonical, pl_span(answer->bytes, answer->n)) == PL_OK;
+            answer->error == PL_OK && pl_jcs(canonical, pl_result_span(answer)) == PL_OK;
         const struct pl_span text = pl_wr_span(canonical);
         if (has_text && pl_is_hold_list(text) &&
             pl_hold_list_read(list, from.app->crypto, d->now, text) == PL_OK &&

@@ -72,7 +72,7 @@ static bool take_status(struct pl_round *r, size_t i)
     if (p->request[i].path || a->error != PL_OK)
         return false;
     const bool witnessed =
-        pl_parse(&parsed, PL_API_status, &m, pl_span(a->bytes, a->n)) == PL_OK && m.witnesses;
+        pl_parse(&parsed, PL_API_status, &m, pl_result_span(a)) == PL_OK && m.witnesses;
     p->witnessed |= witnessed;
     p->dependent |= (uint64_t)(witnessed || !pl_span_zero(PL_ARR(p->claims[i].pleiad.unlock))) << i;
     p->request[i].path = "/v1/attestation";
@@ -114,7 +114,7 @@ static bool offer_next_peer(struct peers *p, size_t i)
     if (!p->unverified[i])
         return false;
     const struct pl_hsm_result *evidence = p->evidence.answer[__builtin_ctzll(p->unverified[i])];
-    p->request[i] = (struct pl_round_request){.body = pl_span(evidence->bytes, evidence->n)};
+    p->request[i] = (struct pl_round_request){.body = pl_result_span(evidence)};
     return true;
 }
 

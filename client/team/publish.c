@@ -94,7 +94,7 @@ pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
     PL_TRY(pl_round_run_as(&r, team->app, NULL));
     for (size_t i = 0; i < d->vaults && out->n < PL_RIVALS_MAX; i++)
         if (r.answer[i]->error == PL_OK)
-            add_rival(out, team, pl_span(r.answer[i]->bytes, r.answer[i]->n));
+            add_rival(out, team, pl_result_span(r.answer[i]));
     return PL_OK;
 }
 

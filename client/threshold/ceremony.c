@@ -53,7 +53,7 @@ static pl_err keep(struct pl_span *out, struct pl_relay *r, struct pl_span bytes
         return PL_OK;
     PL_ASSERT(r->kept_n < sizeof(r->kept) / sizeof(struct pl_hsm_result *));
     const struct pl_hsm_result *copy = r->kept[r->kept_n++] = pl_result_new(bytes, 0);
-    *out = pl_span(copy->bytes, copy->n);
+    *out = pl_result_span(copy);
     return copy->error;
 }
 
@@ -64,7 +64,7 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
     struct pl_relay *r = c->relay;
     struct pl_api_contribution m;
     PL_TRY(pl_result_check(answer));
-    PL_TRY(pl_parse(&parsed, PL_API_contribution, &m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_contribution, &m, pl_result_span(answer)));
     PL_TRY(keep(&r->data[step][i], r, m.data));
     PL_TRY(r->voucher.n ? PL_OK : keep(&r->voucher, r, m.voucher));
     PL_TRY(step == PL_API_STEP_COMMIT ? keep(&c->statement[i], r, m.statement) : PL_OK);
@@ -354,7 +354,7 @@ static pl_err gather_evidence(struct pl_ceremony *c, struct identities *ids)
         const struct pl_pub *key = &round->self[ids->at[i]].use[PL_USE_ATTESTATION];
         c->culprit = offer->error == PL_OK ? c->parties : i;
         PL_TRY(pl_result_check(offer));
-        c->relay->evidence[i] = pl_span(offer->bytes, offer->n);
+        c->relay->evidence[i] = pl_result_span(offer);
         p->key = pl_span(ids->spki[i], pl_pub_to_spki(ids->spki[i], key));
         PL_TRY(pl_sha256_one(c->crypto, p->machine,
                              pl_span(claims->platform_id, claims->platform_id_n)));

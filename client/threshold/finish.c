@@ -83,8 +83,7 @@ void pl_joint_finish_ceremony(struct pl_hsm_key *key, struct pl_hsm *through)
         const struct pl_hsm_result *answer = s->round.answer[i];
         struct pl_api_ceremony_state m;
         if (!answer || answer->error != PL_OK ||
-            pl_parse(&s->parsed[i], PL_API_ceremony_state, &m, pl_span(answer->bytes, answer->n)) !=
-                PL_OK)
+            pl_parse(&s->parsed[i], PL_API_ceremony_state, &m, pl_result_span(answer)) != PL_OK)
             continue;
         s->live[n] = s->replica[i].place;
         s->proof[n++] = m.proof;

@@ -75,7 +75,7 @@ static bool answered(struct pl_round *r, size_t i)
 {
     const struct search *s = r->user;
     if (r->answer[i]->error == PL_OK)
-        consider(s->out, s->crypto, s->wanted, pl_span(r->answer[i]->bytes, r->answer[i]->n));
+        consider(s->out, s->crypto, s->wanted, pl_result_span(r->answer[i]));
     r->stop = s->out->n > 0;
     return false;
 }

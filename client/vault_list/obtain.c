@@ -52,9 +52,9 @@ static bool answered(struct pl_round *r, size_t i)
     const struct pl_hsm_result *answer = r->answer[i];
     const enum pl_code code = pl_err_code(answer->error);
     if (b->answer && answer->error == PL_OK)
-        pl_wr_bytes(b->answer, pl_span(answer->bytes, answer->n));
+        pl_wr_bytes(b->answer, pl_result_span(answer));
     if (b->owner && answer->error == PL_OK)
-        pl_round_reject(r, i, take_list(b, pl_span(answer->bytes, answer->n)));
+        pl_round_reject(r, i, take_list(b, pl_result_span(answer)));
     /* A vault that has no list, or whose build stores none, knows no newer one. */
     if (b->owner && !b->owner->team &&
         (code == PL_E_VAULT_LIST_NONE || pl_older_lacks(answer->error, PL_NEW_ROUTE)))

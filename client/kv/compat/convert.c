@@ -67,7 +67,7 @@ static pl_err another_policy(const struct conversion *c)
 static bool was_approved(const struct conversion *c, const struct pl_hsm_result *answer)
 {
     const struct pl_chain *chain = &c->entry->reg.anchor->list->chain;
-    const struct pl_span policy = pl_json_member(pl_span(answer->bytes, answer->n), "policy");
+    const struct pl_span policy = pl_json_member(pl_result_span(answer), "policy");
     uint8_t digest[PL_SHA256_BYTES];
     return pl_policy_common(c->entry->reg.crypto, digest, policy) == PL_OK &&
            pl_chain_has_approved(chain, digest, c->writer->as.name);
@@ -129,7 +129,7 @@ static pl_err convert_value(struct conversion *c, const struct pl_kv_slot *slot)
     c->done = v;
     PL_TRY(pl_entropy(v->to.slot.sealed.id, PL_KV_ID_BYTES));
     memcpy(v->to.slot.sealed.id, slot->sealed.id, PL_KV_KEPT_ID_BYTES);
-    PL_TRY(pl_kv_box_start(&v->to, c->entry, c->key, pl_span(old->bytes, old->n)));
+    PL_TRY(pl_kv_box_start(&v->to, c->entry, c->key, pl_result_span(old)));
     PL_TRY(pl_kv_box_finish(&v->to));
     PL_TRY(pl_kv_unbox(&again, c->entry, &v->to.slot, c->writer->as.name));
     PL_REQUIRE(again.n == old->n && pl_ct_eq(again.p, old->bytes, old->n), VAULT_ANSWER);

@@ -157,7 +157,7 @@ static pl_err read_page(struct pl_poll *v, size_t i)
     const size_t other = v->answered ? (size_t)__builtin_ctzll(v->answered) : i;
     const struct pl_hsm_result *known = v->x.answer[other];
     if (other == i || answer->error != PL_OK ||
-        !pl_span_eq(pl_span(answer->bytes, answer->n), pl_span(known->bytes, known->n)))
+        !pl_span_eq(pl_result_span(answer), pl_result_span(known)))
         return pl_page_read(&v->reply[i].page, &v->reply[i].memory, answer);
     v->reply[i].page = v->reply[other].page;
     v->reply[i].same = &v->reply[other];

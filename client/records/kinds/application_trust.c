@@ -104,8 +104,8 @@ static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_
         enum pl_tri own = PL_UNKNOWN;
         if (!answer)
             continue;
-        const pl_err e = answer->error == PL_OK ? judge(&own, q, pl_span(answer->bytes, answer->n))
-                                                : answer->error;
+        const pl_err e =
+            answer->error == PL_OK ? judge(&own, q, pl_result_span(answer)) : answer->error;
         uint64_t *set = own == PL_TRUE ? &q->confirmed : own == PL_FALSE ? &q->foreign : holders;
         if (e == PL_OK)
             *set |= UINT64_C(1) << i;

@@ -332,7 +332,7 @@ pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
     memory->scratch = malloc(size);
     PL_REQUIRE(memory->scratch, NO_MEMORY);
     struct pl_arena scratch = pl_arena(memory->scratch, size);
-    struct pl_api_in in = {.body = pl_span(answer->bytes, answer->n), .scratch = &scratch};
+    struct pl_api_in in = {.body = pl_result_span(answer), .scratch = &scratch};
     PL_REQUIRE(pl_api_read_record_page(out, &in) == PL_OK, VAULT_ANSWER);
     return PL_OK;
 }

@@ -200,7 +200,7 @@ static enum pl_tri is_deleted(const struct pl_hsm_result *answer)
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
     if (answer->error != PL_OK ||
-        pl_parse(&memory, PL_API_key, &m, pl_span(answer->bytes, answer->n)) != PL_OK)
+        pl_parse(&memory, PL_API_key, &m, pl_result_span(answer)) != PL_OK)
         return PL_UNKNOWN;
     return strcmp(m.state, "deleted") == 0 ? PL_TRUE : PL_FALSE;
 }
