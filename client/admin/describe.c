@@ -89,8 +89,7 @@ void pl_put_current(struct pl_jw *j, struct pl_span policy, struct pl_span stage
     const struct pl_span apps = pl_json_member(pl_json_member(policy, "principals"), "apps");
     char app[PL_POLICY_NAME + 1] = "", name[PL_POLICY_NAME + 1];
     struct pl_json in;
-    pl_json_init(&in, pl_json_member(staged, "app"));
-    pl_json_str(&in, app, sizeof(app), 1, NULL);
+    pl_json_str(pl_json_at(&in, staged, "app"), app, sizeof(app), 1, NULL);
     if (strcmp(app, PL_STAGED_VAULT) == 0) {
         const struct pl_span vaults = pl_json_member(policy, "vault_profiles");
         pl_put_json(j, "current", pl_bytes_of(vaults.n ? vaults : PL_LIT("{}")));

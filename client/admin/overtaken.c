@@ -76,8 +76,7 @@ static uint64_t find_start(struct pl_audit_reader *reader, size_t vault, uint64_
 static bool find_mark(uint64_t *out, struct pl_span marks, const uint8_t *vault_id)
 {
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(marks, pl_hex32(vault_id).text));
-    return pl_json_u53(&j, PL_U53_MAX, out);
+    return pl_json_u53(pl_json_at(&j, marks, pl_hex32(vault_id).text), PL_U53_MAX, out);
 }
 
 /* A minimum version undoes nothing at a vault whose own is no higher. */

@@ -115,8 +115,7 @@ static bool find_in_openssh_private(struct pl_pub *out, struct pl_span file)
 static bool read_coordinate(uint8_t *out, struct pl_span jwk, const char *name)
 {
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(jwk, name));
-    return pl_json_b64u_exact(&j, out, COORDINATE_BYTES);
+    return pl_json_b64u_exact(pl_json_at(&j, jwk, name), out, COORDINATE_BYTES);
 }
 
 static bool find_jwk(struct pl_pub *out, struct pl_span text)

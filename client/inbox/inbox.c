@@ -20,8 +20,7 @@ struct pl_inbox {
 static bool member_text(char *out, size_t cap, struct pl_span object, const char *name)
 {
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(object, name));
-    const bool found = pl_json_str(&j, out, cap, 1, NULL);
+    const bool found = pl_json_str(pl_json_at(&j, object, name), out, cap, 1, NULL);
     if (!found)
         out[0] = '\0';
     for (char *p = out; *p; p++)

@@ -126,8 +126,7 @@ static size_t missing_of(const struct pl_approval *a, struct pl_span approvals)
     const struct pl_approval_signature *s;
     struct pl_json j;
     uint64_t missing = 0;
-    pl_json_init(&j, pl_json_member(approvals, "at_least"));
-    if (!pl_json_u53(&j, UINT32_MAX, &missing))
+    if (!pl_json_u53(pl_json_at(&j, approvals, "at_least"), UINT32_MAX, &missing))
         return 0;
     for (size_t i = 0; missing > 0 && (s = pl_approval_signature_at(a, i)); i++)
         missing -= s->error == PL_OK &&

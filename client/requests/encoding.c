@@ -140,8 +140,7 @@ static bool decode(struct pl_wr *out, struct pl_span file, const char *name)
 {
     struct pl_span digits;
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(file, name));
-    if (!pl_json_plain(&j, &digits) || !digits.n)
+    if (!pl_json_plain(pl_json_at(&j, file, name), &digits) || !digits.n)
         return false;
     const size_t n = digits.n * 3 / 4;
     uint8_t *bytes = pl_wr_take(out, n);

@@ -114,8 +114,7 @@ static pl_err add_proposals(struct pl_builds *all, struct pl_hsm *hsm, const cha
         b.was_retired = pl_hold_set_retirement(&all->holds, &p->id) != NULL;
         b.by_suspended = pl_hold_set_suspension(&all->holds, b.by) != NULL;
         b.claims = pl_bytes_of(pl_json_member(p->staged, "claims"));
-        pl_json_init(&j, pl_json_member(p->staged, "note"));
-        if (!pl_json_str(&j, b.note, sizeof(b.note), 1, NULL))
+        if (!pl_json_str(pl_json_at(&j, p->staged, "note"), b.note, sizeof(b.note), 1, NULL))
             *b.note = '\0';
         if (is_pending(&all->holds, p))
             add(all, application, &b);

@@ -203,8 +203,7 @@ static struct pl_span word_of(struct pl_span object, const char *name)
 {
     struct pl_span word = PL_LIT("");
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(object, name));
-    return pl_json_plain(&j, &word) ? word : PL_LIT("");
+    return pl_json_plain(pl_json_at(&j, object, name), &word) ? word : PL_LIT("");
 }
 
 static pl_err set_root(const char *folder, struct pl_span root, bool trusted)

@@ -88,8 +88,7 @@ static bool take_anchor(struct pl_team_state *s, struct pl_span anchor)
     s->has_instance = instance.n > 0;
     if (s->has_instance && !pl_json_b64u_exact(&j, s->instance, sizeof(s->instance)))
         return false;
-    pl_json_init(&j, pl_json_member(anchor, "team"));
-    return pl_json_hex_exact(&j, s->info.team, sizeof(s->info.team));
+    return pl_json_hex_exact(pl_json_at(&j, anchor, "team"), s->info.team, sizeof(s->info.team));
 }
 
 static pl_err take_chain(struct pl_team_state *s, struct pl_span text)
@@ -133,8 +132,7 @@ static pl_err parse_files(struct pl_team_state *s, struct pl_span list)
     pl_json_init(&j, list);
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
         struct pl_wr content PL_CLEANUP(pl_wr_free) = {0};
-        pl_json_init(&name, pl_json_member(item, "path"));
-        if (!pl_json_str(&name, path, sizeof(path), 1, NULL) ||
+        if (!pl_json_str(pl_json_at(&name, item, "path"), path, sizeof(path), 1, NULL) ||
             !decode(&content, pl_json_member(item, "content")))
             return damaged("files");
         PL_TRY(add_file(s, path, pl_wr_span(&content)));
