@@ -207,11 +207,6 @@ static void put_reader(void *json, const struct pl_extraction *way)
     pl_jw_text(json, sentence);
 }
 
-static void put_hex(struct pl_jw *j, const char *name, const uint8_t digest[static 32])
-{
-    pl_jw_put_hex(j, name, pl_span(digest, 32));
-}
-
 static void put_field(struct pl_jw *j, const struct pl_policy *p, const char *name)
 {
     const struct pl_span value = pl_json_member(pl_policy_text(p), name);
@@ -224,8 +219,8 @@ static pl_err describe_policy(struct pl_jw *j, const struct pl_data_grant *g)
     uint8_t template[PL_SHA256_BYTES];
     PL_TRY(pl_data_owner_template_sha256(g->crypto, template, g->policy));
     pl_put_text(j, "app", g->terms->app);
-    put_hex(j, "team", g->terms->team);
-    put_hex(j, "template_sha256", template);
+    pl_jw_put_hex(j, "team", pl_span(g->terms->team, 32));
+    pl_jw_put_hex(j, "template_sha256", pl_span(template, 32));
     pl_jw_put_bool(j, "sealed", g->terms->sealed);
     put_field(j, g->policy, "profiles");
     put_field(j, g->policy, "vault_profiles");
@@ -251,10 +246,10 @@ static pl_err describe_terms(struct pl_jw *j, const struct pl_data_grant *g)
     pl_put_text(j, "type", pl_key_type_word(g->terms->type));
     pl_put_text(j, "state", pl_state_word(g->terms->state));
     pl_put_json(j, "owner", pl_bytes_of(pl_data_owner_principal(g->policy)));
-    put_hex(j, "key_id", g->terms->key_id);
+    pl_jw_put_hex(j, "key_id", pl_span(g->terms->key_id, 32));
     pl_jw_put_u64(j, "serial", g->terms->serial);
     pl_jw_put_time(j, "create_until", g->terms->create_until_s);
-    put_hex(j, "statement_sha256", statement.sha256);
+    pl_jw_put_hex(j, "statement_sha256", pl_span(statement.sha256, 32));
     pl_jw_put_b64u(j, "challenge", PL_ARR(statement.sha256));
     return PL_OK;
 }

@@ -5,18 +5,13 @@
 
 enum { JSON_MAX = 16 << 20 };
 
-static void put_hex(struct pl_jw *j, const char *name, const uint8_t value[static 32])
-{
-    pl_jw_put_hex(j, name, pl_span(value, 32));
-}
-
 static void put_signatures(struct pl_jw *j, const struct pl_approval_content *c)
 {
     pl_jw_put_open(j, "approvals", '[');
     for (size_t i = 0; i < c->info.signatures; i++) {
         const struct pl_approval_signature *s = &c->signature[i];
         pl_jw_open(j, '{');
-        put_hex(j, "authenticator", s->authenticator);
+        pl_jw_put_hex(j, "authenticator", pl_span(s->authenticator, 32));
         pl_put_text(j, "error", s->error == PL_OK ? "" : pl_error_name(s->error));
         pl_put_text(j, "form", s->form);
         pl_put_text(j, "iss", s->iss[0] ? s->iss : NULL);
@@ -81,9 +76,9 @@ static void put_targets(struct pl_jw *j, const struct pl_approval_content *c)
         const struct pl_approval_target *t = &c->target[i];
         pl_jw_open(j, '{');
         pl_jw_put_b64u(j, "handle", PL_ARR(t->handle));
-        put_hex(j, "policy_sha256", t->policy_sha256);
+        pl_jw_put_hex(j, "policy_sha256", pl_span(t->policy_sha256, 32));
         pl_jw_put_u64(j, "policy_version", t->policy_version);
-        put_hex(j, "vault_id", t->vault_id);
+        pl_jw_put_hex(j, "vault_id", pl_span(t->vault_id, 32));
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');
@@ -118,12 +113,12 @@ pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **
     pl_put_text(&j, "name", info->key);
     pl_put_text(&j, "op", info->op);
     put_passkeys(&j, a);
-    put_hex(&j, "requester", info->requester);
+    pl_jw_put_hex(&j, "requester", pl_span(info->requester, 32));
     pl_put_text(&j, "reason", *info->reason ? info->reason : NULL);
     pl_put_text(&j, "file_name", *info->file_name ? info->file_name : NULL);
     pl_put_text(&j, "signs", info->signs[0] ? info->signs : NULL);
     pl_put_text(&j, "state", pl_approval_state(a));
-    put_hex(&j, "statement_sha256", info->challenge);
+    pl_jw_put_hex(&j, "statement_sha256", pl_span(info->challenge, 32));
     put_targets(&j, c);
     pl_jw_close(&j, '}');
     return pl_result_of(out, &w, 0);

@@ -1,4 +1,5 @@
 /* Public keys and bare signatures in the formats that other programs read. */
+#include "client/admin/admin.h"
 #include "client/base/ssh.h"
 #include "client/keys/keys.h"
 
@@ -7,13 +8,6 @@ enum { TEXT_MAX = 4096, JWKS_MAX = 512 * 1024 };
 pl_err pl_hsm_no_format(const struct pl_hsm_key *key)
 {
     return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "the key has type %s", pl_hsm_key_type(key));
-}
-
-static void put_text(struct pl_jw *j, const char *name, const char *text)
-{
-    if (!text)
-        return;
-    pl_jw_put_text(j, name, text);
 }
 
 /* RFC 7518 section 6, RFC 8037, RFC 8812 and, for ML-DSA, the key type AKP. Without `kid`, it is
@@ -30,12 +24,12 @@ static void write_jwk(struct pl_wr *w, const struct pl_type_row *row, const uint
     const size_t n = ec ? row->public_n / 2 : row->public_n;
     struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
-    put_text(&j, "alg", akp ? row->jws : NULL);
-    put_text(&j, "crv", row->curve);
+    pl_put_text(&j, "alg", akp ? row->jws : NULL);
+    pl_put_text(&j, "crv", row->curve);
     if (rsa)
         pl_jw_put_b64u(&j, "e", pl_public_to_rsa(row, pub).e);
-    put_text(&j, "kid", kid);
-    put_text(&j, "kty", kty[row->family]);
+    pl_put_text(&j, "kid", kid);
+    pl_put_text(&j, "kty", kty[row->family]);
     if (rsa)
         pl_jw_put_b64u(&j, "n", pl_public_to_rsa(row, pub).n);
     else
