@@ -19,11 +19,6 @@ void pl_put_operations(struct pl_wr *w, uint64_t ops)
 
 /* ---- Names ----------------------------------------------------------------------------------- */
 
-static bool is_of(const struct pl_principal *pr, const struct pl_roster *roster)
-{
-    return roster && pl_is_of_team(pr) && memcmp(pr->spki_sha256, roster->team, 32) == 0;
-}
-
 /* A group has the rights that all its members get from the same principals. */
 static void find_in_roster(struct pl_grantee *g, const struct pl_policy *p,
                            const struct pl_roster *r)
@@ -33,9 +28,10 @@ static void find_in_roster(struct pl_grantee *g, const struct pl_policy *p,
     bool any = false, admins = true;
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *pr = pl_policy_principal(p, i);
-        if (pr->kind == g->kind && is_of(pr, r) && pl_span_eq(pl_principal_team_name(p, pr), name))
+        if (pr->kind == g->kind && pl_principal_is_of(pr, r) &&
+            pl_span_eq(pl_principal_team_name(p, pr), name))
             g->own = UINT64_C(1) << i;
-        g->jointly |= (uint64_t)(pr->kind == PL_KIND_TEAM && is_of(pr, r)) << i;
+        g->jointly |= (uint64_t)(pr->kind == PL_KIND_TEAM && pl_principal_is_of(pr, r)) << i;
     }
     for (const struct pl_roster_member *m = r->member; m < r->member + r->m.members.n; m++) {
         if (g->kind == PL_KIND_MEMBER ? !pl_span_is(name, m->name)
@@ -84,7 +80,7 @@ static pl_err find_in_policy(struct pl_grantee *g, struct pl_app *app, const str
     if (g->own & (g->own - 1))
         return pl_admin_refuse(app, PL_FAIL(POLICY_TWICE), "write GROUP/%s", spec->who);
     const struct pl_principal *pr = pl_policy_principal(p, (size_t)__builtin_ctzll(g->own));
-    if (pr->kind == PL_KIND_MEMBER && is_of(pr, roster))
+    if (pr->kind == PL_KIND_MEMBER && pl_principal_is_of(pr, roster))
         g->all |=
             pl_member_principals(p, roster, pl_roster_named(roster, pl_principal_team_name(p, pr)));
     return PL_OK;
@@ -162,7 +158,7 @@ static void begin_right(struct view *v, size_t principal)
     pl_wr_str(&v->text, "/");
     pl_wr_str(&v->text, pr->name);
     put_text(v, "principal");
-    if (is_of(pr, v->roster))
+    if (pl_principal_is_of(pr, v->roster))
         put_members(v, principal);
     if (pr->kind == PL_KIND_TEE)
         put_builds(v, pr->profiles);

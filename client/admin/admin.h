@@ -147,6 +147,9 @@ void pl_put_text(struct pl_jw *j, const char *name, const char *text);
 
 /* The JSON object that defines a principal in its policy. */
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who);
+/* Whether the principal is the roster's team, or one of its members or groups. `roster` may be
+ * NULL. */
+bool pl_principal_is_of(const struct pl_principal *pr, const struct pl_roster *roster);
 /* Appends the signed envelope of an assertion. `key` is the COSE key as a JSON string. */
 PL_CHECKED pl_err pl_passkey_envelope(struct pl_wr *out,
                                       const struct pl_passkey_assertion *assertion,

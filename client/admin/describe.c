@@ -27,6 +27,11 @@ struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_prin
     return pl_json_member(pl_json_member(all, pl_group_word(who->group)), who->name);
 }
 
+bool pl_principal_is_of(const struct pl_principal *pr, const struct pl_roster *roster)
+{
+    return roster && pl_is_of_team(pr) && memcmp(pr->spki_sha256, roster->team, 32) == 0;
+}
+
 /* ---- Changes --------------------------------------------------------------------------------- */
 
 static void put_difference(void *arg, const struct pl_difference *d)

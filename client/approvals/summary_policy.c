@@ -26,11 +26,6 @@ static void write_reference(char out[static REFERENCE_SIZE], const struct pl_pri
     (void)snprintf(out, REFERENCE_SIZE, "%s/%s", pl_group_word(pr->group), pr->name);
 }
 
-static bool is_of(const struct pl_principal *pr, const struct pl_roster *roster)
-{
-    return roster && pl_is_of_team(pr) && memcmp(pr->spki_sha256, roster->team, 32) == 0;
-}
-
 static void put_group(const struct rights *r, struct pl_span group)
 {
     size_t n = 0;
@@ -50,7 +45,7 @@ static void put_principal(const struct rights *r, size_t i)
 {
     const struct pl_principal *pr = pl_policy_principal(r->p, i);
     char reference[REFERENCE_SIZE];
-    if (!is_of(pr, r->roster)) {
+    if (!pl_principal_is_of(pr, r->roster)) {
         write_reference(reference, pr);
         pl_wr_str(r->w, reference);
         pl_wr_str(r->w, r->altered & BIT(i) ? " (see below)" : "");
@@ -259,7 +254,7 @@ static bool is_in_condition(const struct change *c, const struct pl_principal *p
 static bool is_plain_client(const struct change *c, size_t i)
 {
     const struct pl_principal *pr = pl_policy_principal(c->is.p, i);
-    return pr->group == PL_GROUP_CLIENTS && is_of(pr, c->is.roster) &&
+    return pr->group == PL_GROUP_CLIENTS && pl_principal_is_of(pr, c->is.roster) &&
            !pl_has_a_say(c->is.p, BIT(i)) && !is_in_condition(c, pr);
 }
 
@@ -420,7 +415,7 @@ static bool stays_in_team(const struct pl_policy *p, const struct pl_roster *ros
     bool stays = owner == pl_policy_group(p, PL_GROUP_OWNER) && has_only_teams_vaults(p, roster) &&
                  (!life->has_unlock || memcmp(life->unlock, roster->team, 32) == 0);
     for (size_t i = 0; i < pl_policy_principals(p); i++)
-        stays &= is_of(pl_policy_principal(p, i), roster);
+        stays &= pl_principal_is_of(pl_policy_principal(p, i), roster);
     for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
         stays &= (pl_policy_guard_by(p, g) & ~owner) == 0;
     return stays;
