@@ -23,13 +23,6 @@ static pl_err only_pull(struct pl_custody *c)
     return pl_err_code(e) == PL_E_RECORD_OTHER_KEY && !c->order.urgent ? e : PL_OK;
 }
 
-static pl_err note_file(void *arg, const char *path, bool temporary)
-{
-    if (!temporary)
-        pl_sync_note(((struct pl_custody *)arg)->record, path);
-    return PL_OK;
-}
-
 static pl_err pull_and_take(struct pl_custody *c, unsigned patience_ms)
 {
     const struct pl_custody_order *o = &c->order;
@@ -63,7 +56,7 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     if (o->displaces)
         pl_sync_displace(c->record);
     if (pl_custody_seeks_formers(c))
-        PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
+        PL_TRY(pl_store_leftovers(&c->run->files, c->path, pl_sync_note_leftover, c->record));
     const bool is_synced = c->run->synced && !o->rereads && !pl_sync_is_leased(c->record);
     const bool fresh = o->unread || (o->lazy && is_synced);
     return fresh ? PL_OK : pull_and_take(c, patience_ms);

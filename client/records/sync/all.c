@@ -91,7 +91,7 @@ static pl_err write_cursors(const struct pass *s, struct pl_span before)
 
 /* ---- One name -------------------------------------------------------------------------------- */
 
-static pl_err note_former(void *record, const char *path, bool temporary)
+pl_err pl_sync_note_leftover(void *record, const char *path, bool temporary)
 {
     if (!temporary)
         pl_sync_note(record, path);
@@ -105,7 +105,9 @@ static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
     PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
     (*out)->reg.accept_loss = s->order->accept_loss;
     (*out)->pins_restored = s->order->pins_restored;
-    return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
+    if (s->order->only_listed)
+        return PL_OK;
+    return pl_store_leftovers(&s->formers, path, pl_sync_note_leftover, *out);
 }
 
 struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,

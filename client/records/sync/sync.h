@@ -37,6 +37,8 @@ void pl_sync_displace(struct pl_sync *r);
 /* A DESCRIPTOR.removed-ID or DESCRIPTOR.retired-ID that may be new. The others are found by name.
  */
 void pl_sync_note(struct pl_sync *r, const char *path);
+/* The same as a pl_store_leftover_fn, which skips temporary files. */
+pl_err pl_sync_note_leftover(void *record, const char *path, bool temporary);
 
 /* One vault is enough. After an error the files are as before. RECORD_*. */
 PL_CHECKED pl_err pl_sync_pull(struct pl_sync *r);
