@@ -294,7 +294,7 @@ static size_t count_replaced(const struct pl_chain *chain)
 }
 
 /* The rosters remember replaced vaults, and the folder any record that it has seen. */
-enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
+static enum pl_founding founding_of(const struct pl_register *reg, const struct pl_cache *cache)
 {
     struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
     const bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n ||
@@ -307,7 +307,7 @@ pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache
     struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
     struct pl_filled filled;
     PL_TRY(pl_register_list(reg, &listing));
-    return pl_register_fill(&filled, reg, &listing, pl_cache_founding(reg, cache));
+    return pl_register_fill(&filled, reg, &listing, founding_of(reg, cache));
 }
 
 static pl_err list_again(struct pass *s)
@@ -364,7 +364,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
         note(s, pl_store_index_read(&s->formers, hsm->folder));
     }
     const enum pl_founding founding =
-        order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
+        order->fills ? founding_of(&s->reg, &s->cache) : PL_FOUND_NEVER;
     PL_TRY(list(s));
     if (order->fills) {
         accept_signed_loss(s);

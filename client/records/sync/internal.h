@@ -171,6 +171,5 @@ struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_r
                                  const char *name, const uint8_t *id);
 /* pl_register_fill() after a listing of its own. */
 PL_CHECKED pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache);
-enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache);
 
 #endif
