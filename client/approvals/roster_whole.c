@@ -134,8 +134,7 @@ static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
         for (size_t i = 0; i < r->m.vaults.n; i++)
             found |= (uint64_t)is_witness(entry, &r->m.vaults.v[i]) << i;
-    return found && count_items(list) == r->m.vaults.n &&
-           (size_t)__builtin_popcountll(found) == r->m.vaults.n;
+    return found && count_items(list) == r->m.vaults.n && pl_count_bits(found) == r->m.vaults.n;
 }
 
 /* A certificate appears as its digest. */

@@ -65,7 +65,7 @@ bool pl_position_is_saved(const char *descriptor, const struct pl_roster *roster
             saved |= UINT64_C(1) << (v - order->vault);
         }
     /* One vault may have been down, and one vault's word is not enough. */
-    const size_t agreeing = (size_t)__builtin_popcountll(saved);
+    const size_t agreeing = pl_count_bits(saved);
     return agreeing == order->vaults || (agreeing > 1 && agreeing + 1 == order->vaults);
 }
 

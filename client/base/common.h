@@ -51,6 +51,7 @@ void pl_hsm_enter(void);
 PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
+static inline size_t pl_count_bits(uint64_t set) { return (size_t)__builtin_popcountll(set); }
 static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
 static inline struct pl_span pl_result_span(const struct pl_hsm_result *r)
 {

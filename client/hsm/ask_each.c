@@ -209,7 +209,7 @@ static pl_err ask_patiently(struct asking *a, struct pl_round *r, const struct p
     do {
         PL_TRY(pl_round_run_as(r, a->app, anchor));
         r->vaults = worth_asking(a, r, attempts.start_ms);
-        const size_t done = pl_answered(r->report), open = (size_t)__builtin_popcountll(r->vaults);
+        const size_t done = pl_answered(r->report), open = pl_count_bits(r->vaults);
         /* Once too few have answered, the vaults are restarting, and the others will follow. */
         const bool is_enough = done >= needed && !attempts.failed;
         e = is_enough || (a->ask->lifts && done) || !open || done + open < r->need

@@ -178,7 +178,7 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN && x->repeatable;
     const bool absent =
         code == PL_E_REPLICA_LAGS || (code == PL_E_DENIED && x->replica[x->at].successor);
-    if (absent && (size_t)__builtin_popcountll(x->absent) + 1 < x->replicas) {
+    if (absent && pl_count_bits(x->absent) + 1 < x->replicas) {
         x->absent |= UINT64_C(1) << x->at;
         x->failed = x->absent; /* the outcome is that of the other replicas */
         pl_channels_route(ch->all, x);

@@ -120,7 +120,7 @@ static bool listen_to(struct flight *f, const struct pl_quorum_round *r, struct 
 static uint64_t first_to_ask(const struct pl_quorum_round *r, int64_t now_ms)
 {
     const uint64_t first = r->hint->first & r->vaults;
-    if (now_ms < r->hint->at_ms + HINT_MS && (size_t)__builtin_popcountll(first) >= r->fewest)
+    if (now_ms < r->hint->at_ms + HINT_MS && pl_count_bits(first) >= r->fewest)
         return first;
     r->hint->at_ms = now_ms;
     return r->vaults;
@@ -150,7 +150,7 @@ static void run(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm
 pl_err pl_quorum_round_run(const struct pl_quorum_round *r, struct pl_hsm *hsm)
 {
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    const size_t n = (size_t)__builtin_popcountll(r->vaults);
+    const size_t n = pl_count_bits(r->vaults);
     struct flight *f = calloc(1, sizeof(*f) + n * sizeof(*f->request));
     PL_REQUIRE(f, NO_MEMORY);
     f->refs = 1;

@@ -55,7 +55,7 @@ bool pl_redial_is_due(struct pl_hsm *hsm, struct pl_exchange *x)
 {
     const bool doubts = x->unexpected && !x->list_checked && pl_hsm_can_refresh(hsm);
     const uint64_t out = x->silent | x->unwitnessed | x->unconfirmed;
-    const bool outage = x->silent && (size_t)__builtin_popcountll(out) == x->replicas;
+    const bool outage = x->silent && pl_count_bits(out) == x->replicas;
     if (outage && x->redial_until_ms && pl_now_ms() >= x->redial_until_ms &&
         !pl_hsm_expects_restart(hsm))
         return false;

@@ -39,10 +39,11 @@ struct findings {
     uint64_t named, answered, done, changed, inactive, denied;
 };
 
-static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
-
 /* One vault may lie, or may only now have been repaired, so it takes half of them. */
-static bool is_shown(uint64_t by, uint64_t among) { return by && 2 * count(by) >= count(among); }
+static bool is_shown(uint64_t by, uint64_t among)
+{
+    return by && 2 * pl_count_bits(by) >= pl_count_bits(among);
+}
 
 static const struct pl_approval_target *target_at(const struct pl_approval *item,
                                                   const struct pl_admin *key, size_t vault)

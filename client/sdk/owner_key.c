@@ -22,8 +22,6 @@ static void creation_free(struct creation *c)
     pl_data_grant_free(&c->grant);
 }
 
-static size_t count(uint64_t vaults) { return (size_t)__builtin_popcountll(vaults); }
-
 static uint64_t take_vaults(struct creation *c, size_t n)
 {
     return pl_owned_take_vaults(&c->untried, &c->vaults, &c->key, n);
@@ -37,12 +35,12 @@ static pl_err ask_vaults(struct creation *c, struct pl_hsm *hsm)
     PL_REQUIRE(c->vaults.places, DEV_LIST);
     c->wanted = replicas < c->vaults.places ? replicas : c->vaults.places;
     c->untried = c->vaults.ready;
-    if (count(c->untried) >= c->wanted)
+    if (pl_count_bits(c->untried) >= c->wanted)
         return PL_OK;
     const pl_err e = pl_owned_first_error(&c->vaults.offers, UINT64_MAX);
     return pl_hsm_explain(e,
                           "the key needs %zu vaults and %zu can take it, so none was created; %s",
-                          c->wanted, count(c->untried), pl_hsm_detail());
+                          c->wanted, pl_count_bits(c->untried), pl_hsm_detail());
 }
 
 /* A request that is repeated leaves a prepared key, which lapses. An idempotency key would limit
@@ -77,14 +75,14 @@ static bool exists_already(pl_err e) { return pl_err_code(e) == PL_E_GRANT_USED;
 static pl_err add_replicas(struct creation *c)
 {
     pl_err e = PL_OK;
-    while (count(c->holders) < c->wanted && c->untried && !exists_already(e))
+    while (pl_count_bits(c->holders) < c->wanted && c->untried && !exists_already(e))
         e = pl_owned_copy(&c->holders, &c->vaults, &c->key, c->source,
-                          take_vaults(c, c->wanted - count(c->holders)));
-    if (count(c->holders) >= c->wanted)
+                          take_vaults(c, c->wanted - pl_count_bits(c->holders)));
+    if (pl_count_bits(c->holders) >= c->wanted)
         return PL_OK;
     return pl_hsm_explain(e == PL_OK ? PL_FAIL(REPLICA_FEW) : e,
-                          "the key has only %zu of %zu replicas; %s", count(c->holders), c->wanted,
-                          pl_hsm_detail());
+                          "the key has only %zu of %zu replicas; %s", pl_count_bits(c->holders),
+                          c->wanted, pl_hsm_detail());
 }
 
 static pl_err make_key(struct creation *c)
@@ -94,7 +92,7 @@ static pl_err make_key(struct creation *c)
         c->holders = take_vaults(c, 1);
         c->source = (size_t)__builtin_ctzll(c->holders);
         e = generate(c);
-    } while (e != PL_OK && !exists_already(e) && count(c->untried) >= c->wanted);
+    } while (e != PL_OK && !exists_already(e) && pl_count_bits(c->untried) >= c->wanted);
     return e == PL_OK ? add_replicas(c) : e;
 }
 

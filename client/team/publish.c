@@ -22,8 +22,6 @@ struct delivery {
     struct pl_report report, last;
 };
 
-static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
-
 /* Returns the set of the roster's vaults. A later roster's addresses replace an earlier one's. */
 static uint64_t add_vaults(struct delivery *d, const struct pl_roster *r)
 {
@@ -186,13 +184,13 @@ static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
     PL_REQUIRE(d->logged || !refusing(d, d->deciding & ~left) || !is_outdated(d->team, next),
                ROSTER_STALE);
     PL_TRY(deliver(d, &list->chain, left));
-    const size_t logged = count(d->logged & d->deciding);
-    if (!d->deciding || 2 * logged > count(d->deciding))
+    const size_t logged = pl_count_bits(d->logged & d->deciding);
+    if (!d->deciding || 2 * logged > pl_count_bits(d->deciding))
         return PL_OK;
     const bool has_rival = refusing(d, d->deciding);
     return pl_hsm_explain(has_rival ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_UNCONFIRMED),
                           "%zu of %zu vaults have logged roster %llu, and it needs a majority%s",
-                          logged, count(d->deciding), (unsigned long long)next->m.serial,
+                          logged, pl_count_bits(d->deciding), (unsigned long long)next->m.serial,
                           has_rival ? "; compare `pleiad team show` with another administrator, "
                                       "and make the change again if it is missing"
                                     : "");

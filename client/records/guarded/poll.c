@@ -196,7 +196,7 @@ static bool loses_nothing(const struct pl_poll *v, size_t vault)
  * a copy. It is the member if a majority has that body, or half of the vaults have such a MAC. */
 static uint64_t credible(const struct pl_poll *v, uint64_t among)
 {
-    if (v->p->reg->accept_loss || 2 * (size_t)__builtin_popcountll(v->unproven) >= v->n)
+    if (v->p->reg->accept_loss || 2 * pl_count_bits(v->unproven) >= v->n)
         return among;
     for (size_t i = 0; i < v->n; i++) {
         uint64_t same = 0;
@@ -356,7 +356,7 @@ static pl_err too_few(struct pl_poll *v)
     /* During an update, a majority may need vaults of both releases. */
     const bool mixed =
         !pl_is_majority(v->answered, v->n) && pl_is_majority(v->answered | outdated, v->n);
-    PL_REQUIRE(2 * (size_t)__builtin_popcountll(outdated) < v->n && !mixed, RECORD_UNSUPPORTED);
+    PL_REQUIRE(2 * pl_count_bits(outdated) < v->n && !mixed, RECORD_UNSUPPORTED);
     return pl_register_no_majority(v->p->reg, v->error, v->answered);
 }
 

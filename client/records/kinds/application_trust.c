@@ -169,7 +169,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "recover --application`, and otherwise the quorum frees the name "
                               "with `pleiad key destroy`",
                               q->application, key, q->application);
-    if ((size_t)__builtin_popcountll(q->confirmed) >= holders_needed(d) && q->confirmed)
+    if (pl_count_bits(q->confirmed) >= holders_needed(d) && q->confirmed)
         return PL_OK;
     const struct pl_round_verdict v = pl_verdict_of(&q->answers, holders_needed(d));
     if (pl_failure_is_absence(v.error))

@@ -60,7 +60,7 @@ bool pl_sets_are_current(const struct pl_register *reg, struct pl_span sets)
 pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg, struct pl_span sets,
                     uint64_t answered)
 {
-    const bool forgets = reg->accept_loss && (size_t)__builtin_popcountll(answered) == reg->n;
+    const bool forgets = reg->accept_loss && pl_count_bits(answered) == reg->n;
     *out = pl_wr_heap(PL_SETS_BYTES);
     for (struct pl_rd r = pl_rd(sets); !forgets && pl_rd_left(&r);) {
         const struct pl_record_set set = pl_sets_next(reg, &r);
