@@ -120,15 +120,18 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
     return PL_OK;
 }
 
+pl_err pl_descriptor_check(struct pl_app *app, const struct pl_recover_order *order)
+{
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    return pl_descriptor_verify(info, app, order);
+}
+
 static pl_err verify_descriptor(struct pl_hsm_key *key, struct pl_app *app, const char *name)
 {
     struct pl_recover_order order = order_of(key, &PL_HSM_OPTIONS());
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
     order.name = name;
-    const pl_err e = pl_descriptor_verify(info, app, &order);
-    free(info);
-    return e;
+    return pl_descriptor_check(app, &order);
 }
 
 static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)

@@ -124,12 +124,7 @@ static pl_err verify(const struct pl_register *reg, const char *name, struct pl_
                                            .descriptor_bytes = descriptor.n,
                                            .anchor = reg->anchor,
                                            .name = name};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    const pl_err e =
-        pl_hsm_unlock(reg->arg, pl_descriptor_verify(info, pl_hsm_lock(reg->arg), &order));
-    free(info);
-    return e;
+    return pl_hsm_unlock(reg->arg, pl_descriptor_check(pl_hsm_lock(reg->arg), &order));
 }
 
 struct pl_entry_verdicts pl_register_judge_entries(const struct pl_register *reg,
