@@ -154,14 +154,13 @@ static pl_err attempt_edit(struct editor *ed, struct pl_proposal *p)
     return propose(ed, p, pl_wr_span(&next));
 }
 
-static pl_err give_up(struct editor *ed, pl_err why)
+static pl_err give_up(const struct editor *ed, pl_err why)
 {
     if (!ed->first.serial || pl_err_code(why) == PL_E_RECORD_OUTCOME)
         return why;
-    snprintf(ed->detail, sizeof(ed->detail), "%s", pl_hsm_detail());
     const enum pl_code code = pl_err_code(why);
     return pl_hsm_explain(PL_FAIL(RECORD_OUTCOME), "%s",
-                          code == PL_E_RECORD_FEW || code == PL_E_STATE ? ed->detail
+                          code == PL_E_RECORD_FEW || code == PL_E_STATE ? pl_hsm_detail()
                                                                         : pl_code_text(code));
 }
 
