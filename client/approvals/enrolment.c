@@ -27,15 +27,13 @@ static pl_err check_policy(struct pl_span next, struct pl_span present)
     static const char *const sets[] = {"profiles", "vault_profiles"};
     char name[PL_JSON_KEY_BYTES + 1];
     for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++) {
-        struct pl_span key, profile;
+        struct pl_span profile;
         struct pl_json j;
         pl_json_init(&j, pl_json_member(next, sets[i]));
-        for (pl_json_object(&j); pl_json_key(&j, &key);) {
-            (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));)
             if (pl_json_raw(&j, &profile) && is_open(profile) &&
                 !pl_span_eq(profile, pl_json_member(pl_json_member(present, sets[i]), name)))
                 return refuse(PL_FAIL(POLICY_VALUE), profile, "the policy");
-        }
     }
     return PL_OK;
 }

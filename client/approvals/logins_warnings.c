@@ -46,11 +46,7 @@ static void begin(struct pl_json *j, struct pl_span object, const char *member)
 
 static bool next_named(struct review *r, struct pl_json *j, struct pl_span *out)
 {
-    struct pl_span key;
-    if (!pl_json_key(j, &key))
-        return false;
-    snprintf(r->name, sizeof(r->name), "%.*s", (int)key.n, (const char *)key.p);
-    return pl_json_raw(j, out);
+    return pl_json_key_copy(j, r->name, sizeof(r->name)) && pl_json_raw(j, out);
 }
 
 /* ---- One pattern ----------------------------------------------------------------------------- */

@@ -21,11 +21,10 @@ static bool has_entry(const struct pl_roster *r, const struct pl_listed_build *b
 static void name_members(struct pl_wr *w, struct pl_span of, struct pl_span other, bool changed)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, value = {0};
+    struct pl_span value = {0};
     struct pl_json j;
     pl_json_init(&j, of);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));) {
         w->bad |= !pl_json_raw(&j, &value);
         const struct pl_span there = pl_json_member(other, name);
         if (there.n && (!changed || pl_span_eq(there, value)))

@@ -30,11 +30,10 @@ static bool is_subset(struct pl_span array, struct pl_span of)
 static bool has_measurements(struct pl_span other, struct pl_span profile, bool values)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, own;
+    struct pl_span own;
     struct pl_json j;
     pl_json_init(&j, pl_json_member(profile, "measurements"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));) {
         const struct pl_span there = pl_json_member(pl_json_member(other, "measurements"), name);
         if (!pl_json_raw(&j, &own) || !there.n ||
             (values && !pl_span_eq(own, there) && !is_subset(own, there)))

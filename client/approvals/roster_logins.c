@@ -63,14 +63,12 @@ static void each_logins(const struct logins *p,
 {
     const struct pl_span all = pl_roster_logins(p->is);
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, document;
+    struct pl_span document;
     struct pl_json j;
     pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));)
         if (pl_json_raw(&j, &document))
             tell(p, name, document);
-    }
 }
 
 void pl_display_logins(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is)

@@ -64,12 +64,11 @@ struct usual {
 static void put_fields(struct pl_wr *w, struct pl_span object, const struct usual *usual)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, value;
+    struct pl_span value;
     struct pl_json j;
     pl_json_init(&j, object);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));) {
         const struct usual *u = usual;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         if (!pl_json_raw(&j, &value))
             break;
         while (u->name && strcmp(u->name, name) != 0)

@@ -75,6 +75,8 @@ struct pl_parsed {
 PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
                            struct pl_span text);
 void pl_parsed_free(struct pl_parsed *p);
+/* pl_json_key(), with a terminated copy of the name, which reading the value does not overwrite. */
+bool pl_json_key_copy(struct pl_json *j, char *out, size_t size);
 /* Whether an element of a JSON array has exactly this text. */
 bool pl_json_array_has(struct pl_span array, struct pl_span element);
 bool pl_spans_have(struct pl_spans list, struct pl_span element);

@@ -1,6 +1,7 @@
 /* Parsing a message of api.def into memory of its own. */
 #include "client/base/common.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, struct pl_span text)
@@ -28,6 +29,15 @@ bool pl_json_array_has(struct pl_span array, struct pl_span element)
         if (pl_span_eq(item, element))
             return true;
     return false;
+}
+
+bool pl_json_key_copy(struct pl_json *j, char *out, size_t size)
+{
+    struct pl_span key;
+    if (!pl_json_key(j, &key))
+        return false;
+    (void)snprintf(out, size, "%.*s", (int)key.n, (const char *)key.p);
+    return true;
 }
 
 bool pl_spans_have(struct pl_spans list, struct pl_span element)

@@ -95,16 +95,14 @@ pl_err pl_login_match_claims(const struct login_token *t, struct pl_span bound,
                              struct pl_span claims, unsigned version)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, allowed;
+    struct pl_span allowed;
     struct pl_json j;
     pl_json_init(&j, bound);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));)
         if (!pl_json_raw(&j, &allowed) ||
             !claim_matches(allowed, find_claim(claims, name, version), version))
             return LOGIN_REFUSED("the claim %s of %s does not fit the role %s", name, t->subject,
                                  t->role);
-    }
     return pl_json_end(&j);
 }
 

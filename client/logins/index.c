@@ -26,14 +26,12 @@ pl_err pl_login_index(struct login_index *out, struct pl_span object, const char
 {
     const size_t n = count_members(object);
     char name[PL_JSON_KEY_BYTES + 1], text[LOGIN_TEXT_SIZE];
-    struct pl_span key;
     struct pl_json j;
     *out = (struct login_index){.entry = calloc(n + 1, sizeof(*out->entry))};
     PL_REQUIRE(out->entry, NO_MEMORY);
     pl_json_init_wide(&j, object);
-    for (pl_json_object(&j); out->n < n && pl_json_key(&j, &key); out->n++) {
+    for (pl_json_object(&j); out->n < n && pl_json_key_copy(&j, name, sizeof(name)); out->n++) {
         struct login_entry *e = &out->entry[out->n];
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         (void)snprintf(e->name, sizeof(e->name), "%.*s", (int)sizeof(e->name) - 1, name);
         pl_json_raw(&j, &e->value);
         e->key = strdup(by && *pl_login_text(text, pl_json_member(e->value, by)) ? text : name);

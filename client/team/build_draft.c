@@ -73,11 +73,7 @@ static pl_err set_build(struct pl_team *team, const struct pl_build_id *id, stru
 static bool next_member(char name[static PL_POLICY_NAME + 1], struct pl_span *value,
                         struct pl_json *j)
 {
-    struct pl_span key;
-    if (!pl_json_key(j, &key))
-        return false;
-    (void)snprintf(name, PL_POLICY_NAME + 1, "%.*s", (int)key.n, (const char *)key.p);
-    return pl_json_raw(j, value);
+    return pl_json_key_copy(j, name, PL_POLICY_NAME + 1) && pl_json_raw(j, value);
 }
 
 static bool has_reference(struct pl_crypto *c, struct pl_span document)

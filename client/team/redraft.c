@@ -43,12 +43,10 @@ static const char *const annex_fields[] = {"applications", "holds",         "log
 static pl_err check_fields(struct pl_span object, struct pl_span other, const char *const *merged)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key;
     struct pl_json j;
     pl_json_init(&j, object.n ? object : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)); pl_json_skip(&j)) {
         const char *const *field = merged;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         while (*field && strcmp(*field, name) != 0)
             field++;
         if (!*field && !pl_span_eq(pl_json_member(object, name), pl_json_member(other, name)))
@@ -230,11 +228,9 @@ static pl_err merge_logins(const struct merge *m, const struct pl_roster *of)
 {
     const struct pl_span all = pl_roster_logins(of);
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key;
     struct pl_json j;
     pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)); pl_json_skip(&j)) {
         const struct pl_span was = pl_json_member_wide(pl_roster_logins(m->was), name);
         const struct pl_span is = pl_json_member_wide(pl_roster_logins(m->is), name);
         const struct pl_span ours = pl_json_member_wide(pl_team_draft_logins(m->team), name);
