@@ -24,17 +24,7 @@ struct reading {
     pl_err fatal;
 };
 
-struct date {
-    char text[PL_TIME_LEN + 1];
-};
-
-static struct date date_of(int64_t s)
-{
-    struct date out = {"its start"};
-    if (s)
-        pl_time_format(out.text, s);
-    return out;
-}
+static struct pl_date date_of(int64_t s) { return s ? pl_date(s) : (struct pl_date){"its start"}; }
 
 __attribute__((format(printf, 4, 5))) static pl_err
 report(const struct reading *r, const char *problem, pl_err error, const char *format, ...)

@@ -256,18 +256,17 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
  */
 static void tell_restored(const struct page *p)
 {
-    char date[PL_TIME_LEN + 1];
     bool any = false;
     for (size_t i = 0; i < p->is->m.restored.n; i++) {
         const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
         const struct pl_api_team_restore *was = pl_roster_restored(p->was, is->vault_id);
         if (was && was->date == is->date && was->log_size == is->log_size)
             continue;
-        pl_time_format(date, is->date);
         pl_display_line(p->w,
                         "UNFREEZE the team's keys that the vault %s has restored from a backup of "
                         "%s, at entry %llu.",
-                        vault_name(p, is->vault_id).text, date, (unsigned long long)is->log_size);
+                        vault_name(p, is->vault_id).text, pl_date(is->date).text,
+                        (unsigned long long)is->log_size);
         any = true;
     }
     if (any)

@@ -38,14 +38,13 @@ pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items)
 {
     struct pl_losses l PL_CLEANUP(pl_losses_free) = {0};
     const struct pl_api_loss_report *m = &l.m;
-    char date[PL_TIME_LEN + 1];
     PL_TRY(pl_losses_parse(&l, report));
-    pl_time_format(date, m->has_backup ? m->backup : m->date);
     pl_display_line(w, "%s  %llu key%s, %llu secret%s, %llu disk%s, %s %s",
                     m->has_backup ? "Restored" : "Survived", (unsigned long long)m->keys,
                     plural(m->keys), (unsigned long long)m->secrets, plural(m->secrets),
                     (unsigned long long)m->disks, plural(m->disks),
-                    m->has_backup ? "as of" : "WITHOUT A BACKUP, at", date);
+                    m->has_backup ? "as of" : "WITHOUT A BACKUP, at",
+                    pl_date(m->has_backup ? m->backup : m->date).text);
     if (m->has_backup && m->disks)
         pl_display_line(w, "          A disk that was reshared since then opens only after `pleiad "
                            "luks set-descriptor`.");

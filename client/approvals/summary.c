@@ -332,7 +332,6 @@ static void put_body(struct pl_wr *w, const struct pl_approval *a)
 
 static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summary_spec *spec)
 {
-    char until[PL_TIME_LEN + 1];
     int64_t expires_s = 0;
     put_heading(w, g);
     if (g.row->request->content->roster.next) {
@@ -344,8 +343,7 @@ static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summa
     put_body(w, g.row->request);
     for (const struct row *row = g.row; row < g.row + g.n; row++)
         expires_s = info_of(row)->expires_s > expires_s ? info_of(row)->expires_s : expires_s;
-    pl_time_format(until, expires_s);
-    pl_display_line(w, "expires    %s", until);
+    pl_display_line(w, "expires    %s", pl_date(expires_s).text);
     if (spec->requests == 1)
         pl_display_line(w, "code       %s", info_of(g.row)->code);
 }

@@ -169,9 +169,8 @@ static pl_err check_descent(const struct restoring *r, const struct pl_parts *pa
 
 static pl_err refuse_second_backup(const struct target *t)
 {
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, t->status.date);
-    return pl_hsm_explain(PL_FAIL(BACKUP_RESTORED), "it has opened the backup of %s", date);
+    return pl_hsm_explain(PL_FAIL(BACKUP_RESTORED), "it has opened the backup of %s",
+                          pl_date(t->status.date).text);
 }
 
 static pl_err inspect(const struct restoring *r, struct target *t, struct pl_span parts)

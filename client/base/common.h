@@ -81,6 +81,13 @@ bool pl_json_key_copy(struct pl_json *j, char *out, size_t size);
 bool pl_json_array_has(struct pl_span array, struct pl_span element);
 bool pl_spans_have(struct pl_spans list, struct pl_span element);
 
+/* A time as pl_time_format() writes it. The text of a result that is not stored lasts until the end
+ * of the expression. */
+struct pl_date {
+    char text[PL_TIME_LEN + 1];
+};
+struct pl_date pl_date(int64_t s);
+
 /* ---- file.c ---------------------------------------------------------------------------------- */
 
 /* FILE_KIND when the path does not fit. */

@@ -1,4 +1,4 @@
-/* Parsing a message of api.def into memory of its own. */
+/* Parses messages, searches lists, and formats times. */
 #include "client/base/common.h"
 
 #include <stdio.h>
@@ -46,4 +46,11 @@ bool pl_spans_have(struct pl_spans list, struct pl_span element)
         if (pl_span_eq(list.v[i], element))
             return true;
     return false;
+}
+
+struct pl_date pl_date(int64_t s)
+{
+    struct pl_date date;
+    pl_time_format(date.text, s);
+    return date;
 }

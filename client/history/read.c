@@ -176,11 +176,11 @@ static pl_err check_growth(struct reading *r, size_t i, struct pl_history_positi
 static pl_err report_archive(struct pl_history *h, const struct pl_history_vault *v,
                              int64_t archived_s)
 {
-    char text[128], when[PL_TIME_LEN + 1];
+    char text[128];
     if (archived_s <= h->order.since_s)
         return PL_OK;
-    pl_time_format(when, archived_s);
-    (void)snprintf(text, sizeof(text), "events before %s were archived, and may be missing", when);
+    (void)snprintf(text, sizeof(text), "events before %s were archived, and may be missing",
+                   pl_date(archived_s).text);
     return report(h, NULL, v->id, "ARCHIVED", text);
 }
 

@@ -41,11 +41,11 @@ const char *pl_hold_describe(char out[static PL_HOLD_TEXT_SIZE], const struct pl
                              const struct pl_roster *roster)
 {
     const struct pl_roster_member *signer = pl_hold_signer(hold, roster);
-    char subject[PL_HOLD_TEXT_SIZE], date[PL_TIME_LEN + 1];
+    char subject[PL_HOLD_TEXT_SIZE];
     name_subject(subject, hold, roster);
-    pl_time_format(date, hold->m.date);
     (void)snprintf(out, PL_HOLD_TEXT_SIZE, "%s %.128s at %s",
-                   signer ? signer->name : "a former administrator", subject, date);
+                   signer ? signer->name : "a former administrator", subject,
+                   pl_date(hold->m.date).text);
     return out;
 }
 

@@ -123,17 +123,14 @@ static pl_err check_issued(int64_t *out_until_s, struct pl_crypto *c, struct pl_
                            struct pl_interval now)
 {
     struct pl_issued issued;
-    char from[PL_TIME_LEN + 1], to[PL_TIME_LEN + 1];
     const pl_err e = pl_issued_verify(&issued, c, chain.v, chain.n, now);
     *out_until_s = issued.valid.to_s;
     if (pl_err_code(e) != PL_E_TLS_LEAF_TIME)
         return e == PL_OK ? e : pl_hsm_explain(PL_FAIL(CLIENT_CHAIN), "%s", cause_of(e));
-    pl_time_format(from, issued.valid.from_s);
-    pl_time_format(to, issued.valid.to_s);
     return pl_hsm_explain(PL_FAIL(CLIENT_CHAIN),
                           "the chain is valid from %s to %s, and cannot be used in its first and "
                           "last five minutes",
-                          from, to);
+                          pl_date(issued.valid.from_s).text, pl_date(issued.valid.to_s).text);
 }
 
 static pl_err check_self_signed(int64_t *out_until_s, struct pl_crypto *c, struct pl_span der)

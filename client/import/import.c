@@ -356,7 +356,6 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
 {
     const struct pl_session_profiles profiles = {anchor->profile, anchor->profiles};
     const struct pl_vault_self *self = &m->vault.self;
-    char expiry[PL_TIME_LEN + 1];
     PL_TRY(read_import(m, app->crypto, anchor, file));
     const pl_err e = pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0);
     if (pl_err_code(e) == PL_E_PROFILE_CONFIG_ROOT)
@@ -372,8 +371,8 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
         PL_TRY(pl_generation_check_offer(app->crypto, &m->vault.claims, &m->to.key));
     if (pl_time_before(pl_app_now(), m->to.key.not_after) == PL_TRUE)
         return PL_OK;
-    pl_time_format(expiry, m->to.key.not_after);
-    return pl_hsm_explain(PL_FAIL(IMPORT_EXPIRED), "it was valid until %s", expiry);
+    return pl_hsm_explain(PL_FAIL(IMPORT_EXPIRED), "it was valid until %s",
+                          pl_date(m->to.key.not_after).text);
 }
 
 /* Whether the key was sealed to the hybrid key, or else would be on this machine. */

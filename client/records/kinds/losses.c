@@ -321,13 +321,12 @@ const struct pl_api_loss_item *pl_losses_find(const struct pl_losses *l, const c
 
 pl_err pl_losses_say(pl_err e, const struct pl_losses *l, const struct pl_api_loss_item *item)
 {
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, l->m.date);
     return pl_hsm_explain(e,
                           "%s%s%.600s %s lost with the vaults before %s; `pleiad status` lists the "
                           "losses",
                           item->first ? pl_loss_versions(item).text : "", item->first ? " of " : "",
-                          item->name, item->first == item->last ? "was" : "were", date);
+                          item->name, item->first == item->last ? "was" : "were",
+                          pl_date(l->m.date).text);
 }
 
 /* The report cannot name what only the lost vaults knew, so the roster decides.
@@ -346,7 +345,6 @@ static pl_err check_unused(const struct pl_kv_entry *entry, const struct pl_loss
 
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)
 {
-    char date[PL_TIME_LEN + 1];
     if (pl_roster_awaits_restore(roster_of(entry->hsm))) /* the entry was read, so that has ended */
         pl_hsm_refresh_now(entry->hsm);
     const struct pl_losses *l = pl_losses_confirmed(entry->hsm);
@@ -357,10 +355,9 @@ pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool 
         return check_unused(entry, l);
     if (!l || !skipped)
         return PL_OK;
-    pl_time_format(date, l->m.date);
     return pl_hsm_explain(PL_FAIL(RESTORE_LOST),
                           "if %.600s had a version %u, that was lost with the vaults before %s",
-                          entry->path, (unsigned)version, date);
+                          entry->path, (unsigned)version, pl_date(l->m.date).text);
 }
 
 pl_err pl_losses_explain_name(pl_err e, struct pl_hsm *hsm, const char *name)

@@ -223,10 +223,8 @@ void pl_request_manifest_read(struct pl_waiting_info *info, struct pl_request_ma
 
 void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *roster)
 {
-    char date[PL_TIME_LEN + 1];
     int64_t now_s = INT64_MAX - AHEAD_S;
     (void)!pl_clock_wall(&now_s); /* without a clock, every request has expired */
-    pl_time_format(date, info->date_s);
     info->error = PL_OK;
     info->in_force = memcmp(info->id, roster->sha256, sizeof(info->id)) == 0;
     if (info->in_force)
@@ -246,12 +244,12 @@ void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *rost
         (void)pl_request_refuse(info, PL_FAIL(STATEMENT_EXPIRED),
                                 "it was made at %s and has expired, so its requester must repeat "
                                 "the command",
-                                date);
+                                pl_date(info->date_s).text);
     else if (info->date_s > now_s + AHEAD_S)
         (void)pl_request_refuse(info, PL_FAIL(STATEMENT_EARLY),
                                 "it is dated %s, so its requester's clock is ahead of this "
                                 "computer's",
-                                date);
+                                pl_date(info->date_s).text);
 }
 
 static bool is_or_replaces(const struct pl_roster *r, const uint8_t sha256[static 32])
