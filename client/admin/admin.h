@@ -150,6 +150,9 @@ struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_prin
 /* Whether the principal is the roster's team, or one of its members or groups. `roster` may be
  * NULL. */
 bool pl_principal_is_of(const struct pl_principal *pr, const struct pl_roster *roster);
+/* Appends the COSE key of the roster's passkey as a JSON string, if `out` is empty and there is
+ * such a passkey. `r` may be NULL. */
+void pl_passkey_of_team(struct pl_wr *out, const struct pl_roster *r, struct pl_span credential_id);
 /* Appends the signed envelope of an assertion. `key` is the COSE key as a JSON string. */
 PL_CHECKED pl_err pl_passkey_envelope(struct pl_wr *out,
                                       const struct pl_passkey_assertion *assertion,

@@ -440,9 +440,7 @@ static struct pl_span find_passkey(const struct pl_approval_file *f, struct pl_s
     return (struct pl_span){0};
 }
 
-/* Likewise, appended, from a roster. */
-static void find_team_passkey(struct pl_wr *out, const struct pl_roster *r,
-                              struct pl_span credential_id)
+void pl_passkey_of_team(struct pl_wr *out, const struct pl_roster *r, struct pl_span credential_id)
 {
     struct pl_jw j = pl_jw(out);
     for (size_t i = 0; r && !out->n && i < r->m.passkeys.n; i++)
@@ -480,8 +478,8 @@ pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_as
     struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     const struct pl_span id = pl_span_of(assertion->credential_id);
     pl_wr_bytes(&found, find_passkey(&a->content->file, id));
-    find_team_passkey(&found, a->team, id);
-    find_team_passkey(&found, a->content->roster.next, id);
+    pl_passkey_of_team(&found, a->team, id);
+    pl_passkey_of_team(&found, a->content->roster.next, id);
     const struct pl_span key = pl_wr_span(&found);
     if (!key.n)
         return pl_hsm_explain(PL_FAIL(FIDO2_PERSON), "no principal has this credential id");

@@ -67,11 +67,8 @@ static pl_err assemble(struct pl_hold **out, struct pl_hsm *hsm, struct pl_bytes
     struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    struct pl_jw j = pl_jw(&key);
     PL_REQUIRE(roster, TEAM_FOLDER);
-    for (size_t i = 0; !key.n && i < roster->m.passkeys.n; i++)
-        if (pl_span_eq(roster->m.passkeys.v[i].credential_id, pl_span_of(assertion->credential_id)))
-            pl_jw_b64u(&j, roster->m.passkeys.v[i].public_key);
+    pl_passkey_of_team(&key, roster, pl_span_of(assertion->credential_id));
     if (key.n &&
         pl_passkey_envelope(&text, assertion, pl_wr_span(&key), pl_span_of(statement)) == PL_OK &&
         pl_hold_load(out, hsm->app->crypto, pl_wr_span(&text)) == PL_OK &&
