@@ -23,4 +23,11 @@ static inline char *pl_text_copy(struct pl_span text)
     return copy;
 }
 
+/* Appends each string of a list that ends with NULL. */
+static inline void pl_wr_all(struct pl_wr *w, const char *const *part)
+{
+    for (; *part; part++)
+        pl_wr_str(w, *part);
+}
+
 #endif

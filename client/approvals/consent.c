@@ -1,4 +1,5 @@
 #include "client/approvals/consent.h"
+#include "client/text.h"
 #include "policy/change.h"
 #include "policy/data_owner.h"
 #include "policy/extraction.h"
@@ -8,12 +9,7 @@
 
 enum { DIGEST_SHOWN = 4 }; /* bytes */
 
-static void say_all(struct pl_wr *w, const char *const *part)
-{
-    for (; *part; part++)
-        pl_wr_str(w, *part);
-}
-#define SAY(w, ...) say_all(w, (const char *const[]){__VA_ARGS__, NULL})
+#define SAY(w, ...) pl_wr_all(w, (const char *const[]){__VA_ARGS__, NULL})
 
 /* What goes before the item of a set that is its lowest remaining bit. */
 static const char *separator(uint32_t all, uint32_t left, const char *last)

@@ -7,12 +7,7 @@
 
 #define ZEROS "0000000000000000000000000000000000000000000000000000000000000000"
 
-static void put_parts(struct pl_wr *w, const char *const *part)
-{
-    for (; *part; part++)
-        pl_wr_str(w, *part);
-}
-#define PUT(w, ...) put_parts(w, (const char *const[]){__VA_ARGS__, NULL})
+#define PUT(w, ...) pl_wr_all(w, (const char *const[]){__VA_ARGS__, NULL})
 
 static void put_operations(struct pl_wr *w, uint64_t ops)
 {
