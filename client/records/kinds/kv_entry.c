@@ -241,7 +241,7 @@ static pl_err read_newest(struct pl_kv_entry *e)
     const struct pl_cell *cell = &e->cell;
     PL_TRY(pl_register_read(&e->reg, &e->cell));
     const bool unfounded = !cell->value.ballot.serial;
-    if (!cell->newest && !(unfounded && 2 * pl_count_bits(cell->holders) > e->reg.n))
+    if (!cell->newest && !(unfounded && pl_is_majority(cell->holders, e->reg.n)))
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%d of %zu answer, and it needs a majority",
                               __builtin_popcountll(cell->holders | cell->lacking), e->reg.n);
     if (unfounded) /* a team that has never had a record has no mark */

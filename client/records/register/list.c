@@ -204,7 +204,7 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, ui
     memcpy(listed->id, v->id, sizeof(listed->id));
     memcpy(cell.name, v->name, sizeof(cell.name));
     cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
-    cell.pins.too_few = pl_pins_apply(reg, v->name) && 2 * pl_count_bits(l->vaults) <= reg->n;
+    cell.pins.too_few = pl_pins_apply(reg, v->name) && !pl_is_majority(l->vaults, reg->n);
     compare_descriptors(listed, facts, order);
     if (order > 0)
         take_newer(l, listed, reg, v);
@@ -607,7 +607,7 @@ pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
     const uint64_t all = pl_first_vaults(reg->n);
     *out = (struct pl_filled){0};
     PL_REQUIRE(l->fenced && l->restarted == l->vaults, BUG);
-    if (2 * pl_count_bits(l->vaults) <= reg->n)
+    if (!pl_is_majority(l->vaults, reg->n))
         return listing_failure(l, reg);
     PL_TRY(check_founding(reg, l, founding));
     PL_TRY(spread_both(&sets, &f, &guarded));

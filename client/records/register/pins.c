@@ -583,7 +583,7 @@ pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
     struct judgement *j PL_CLEANUP(judgement_free) = malloc(sizeof(*j));
     PL_REQUIRE(j, NO_MEMORY);
     *j = (struct judgement){.reg = reg, .cell = cell, .shown = shown, .heard = heard};
-    pins->too_few = 2 * pl_count_bits(heard) <= reg->n;
+    pins->too_few = !pl_is_majority(heard, reg->n);
     pins->vacant = heard;
     for (size_t i = 0; i < reg->n; i++) {
         pins->vacant &= ~((uint64_t)shown[i].live << i);
