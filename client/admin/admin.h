@@ -45,8 +45,6 @@ struct pl_admin {
     int lock; /* on the descriptor's file; -1: none */
 };
 
-static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
-
 /* app_template.c. After a change of policy: keeps the text of the key's template in the team's
  * records, and notes there if it admits a build that the key has lost. */
 PL_CHECKED pl_err pl_admin_note_template(struct pl_admin *a);
@@ -149,6 +147,12 @@ void pl_put_text(struct pl_jw *j, const char *name, const char *text);
 
 /* The JSON object that defines a principal in its policy. */
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who);
+/* Whether the principal is the roster's team, or one of its members or groups. `roster` may be
+ * NULL. */
+bool pl_principal_is_of(const struct pl_principal *pr, const struct pl_roster *roster);
+/* Appends the COSE key of the roster's passkey as a JSON string, if `out` is empty and there is
+ * such a passkey. `r` may be NULL. */
+void pl_passkey_of_team(struct pl_wr *out, const struct pl_roster *r, struct pl_span credential_id);
 /* Appends the signed envelope of an assertion. `key` is the COSE key as a JSON string. */
 PL_CHECKED pl_err pl_passkey_envelope(struct pl_wr *out,
                                       const struct pl_passkey_assertion *assertion,

@@ -27,6 +27,11 @@ struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_prin
     return pl_json_member(pl_json_member(all, pl_group_word(who->group)), who->name);
 }
 
+bool pl_principal_is_of(const struct pl_principal *pr, const struct pl_roster *roster)
+{
+    return roster && pl_is_of_team(pr) && memcmp(pr->spki_sha256, roster->team, 32) == 0;
+}
+
 /* ---- Changes --------------------------------------------------------------------------------- */
 
 static void put_difference(void *arg, const struct pl_difference *d)
@@ -89,8 +94,7 @@ void pl_put_current(struct pl_jw *j, struct pl_span policy, struct pl_span stage
     const struct pl_span apps = pl_json_member(pl_json_member(policy, "principals"), "apps");
     char app[PL_POLICY_NAME + 1] = "", name[PL_POLICY_NAME + 1];
     struct pl_json in;
-    pl_json_init(&in, pl_json_member(staged, "app"));
-    pl_json_str(&in, app, sizeof(app), 1, NULL);
+    pl_json_str(pl_json_at(&in, staged, "app"), app, sizeof(app), 1, NULL);
     if (strcmp(app, PL_STAGED_VAULT) == 0) {
         const struct pl_span vaults = pl_json_member(policy, "vault_profiles");
         pl_put_json(j, "current", pl_bytes_of(vaults.n ? vaults : PL_LIT("{}")));

@@ -23,25 +23,15 @@ struct page {
     struct pl_overseers *overseers; /* only in the summary of a whole roster; see tell_whole() */
 };
 
-struct hex {
-    char text[65];
-};
-
-static struct hex hex(const uint8_t bytes[static 32])
-{
-    struct hex h;
-    pl_hex(h.text, pl_span(bytes, 32));
-    return h;
-}
-
-static struct hex digest_of(const struct page *p, struct pl_span bytes)
+static struct pl_hex32 digest_of(const struct page *p, struct pl_span bytes)
 {
     uint8_t digest[32] = {0};
     p->w->bad |= pl_sha256_one(p->c, digest, bytes) != PL_OK;
-    return hex(digest);
+    return pl_hex32(digest);
 }
 
-static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, const void *entry)
+static struct pl_hex32 digest_of_entry(const struct page *p, enum pl_api_msg kind,
+                                       const void *entry)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     p->w->bad |= pl_api_write(kind, &text, entry) != PL_OK;
@@ -49,9 +39,9 @@ static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, co
 }
 
 /* An id is abbreviated only if a roster lists that vault, whose whole id its signers then see. */
-static struct hex vault_name(const struct page *p, const uint8_t id[static 32])
+static struct pl_hex32 vault_name(const struct page *p, const uint8_t id[static 32])
 {
-    struct hex h = hex(id);
+    struct pl_hex32 h = pl_hex32(id);
     if (pl_roster_vault(p->was, id) || pl_roster_vault(p->is, id))
         h.text[16] = '\0';
     return h;
@@ -70,15 +60,9 @@ static const char *role_text(const struct pl_roster *r, const char *name)
                                          : "a user";
 }
 
-static const struct pl_api_team_member *member_in(const struct pl_roster *r, const char *name)
-{
-    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
-    return who ? &r->m.members.v[who - r->member] : NULL;
-}
-
 static void tell_member(const struct page *p, const struct pl_api_team_member *is)
 {
-    const struct pl_api_team_member *was = member_in(p->was, is->name);
+    const struct pl_api_team_member *was = pl_roster_entry(p->was, is->name);
     if (!was && pl_member_maintains(pl_roster_named(p->is, pl_span_str(is->name))))
         pl_display_line(p->w, "Add %s as %s.", is->name, role_text(p->is, is->name));
     else if (!was)
@@ -139,7 +123,7 @@ static void tell_groups(const struct page *p, const struct pl_roster *of,
 static void tell_people(const struct page *p)
 {
     for (size_t i = 0; i < p->was->m.members.n; i++)
-        if (!member_in(p->is, p->was->member[i].name))
+        if (!pl_roster_entry(p->is, p->was->member[i].name))
             pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
                             role_text(p->was, p->was->member[i].name));
     for (size_t i = 0; i < p->is->m.members.n; i++)
@@ -224,16 +208,17 @@ static void tell_vaults(const struct page *p)
     for (size_t i = 0; i < p->was->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
         if (!pl_roster_vault(p->is, v->vault_id))
-            pl_display_line(p->w, "Remove the vault %.16s at %s.", hex(v->vault_id).text,
+            pl_display_line(p->w, "Remove the vault %.16s at %s.", pl_hex32(v->vault_id).text,
                             v->endpoint);
     }
     for (size_t i = 0; i < p->is->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
         const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);
         if (!was)
-            pl_display_line(p->w, "Add the vault %s at %s.", hex(v->vault_id).text, v->endpoint);
+            pl_display_line(p->w, "Add the vault %s at %s.", pl_hex32(v->vault_id).text,
+                            v->endpoint);
         else if (strcmp(was->endpoint, v->endpoint) != 0)
-            pl_display_line(p->w, "Move the vault %.16s to %s.", hex(v->vault_id).text,
+            pl_display_line(p->w, "Move the vault %.16s to %s.", pl_hex32(v->vault_id).text,
                             v->endpoint);
     }
 }
@@ -271,18 +256,17 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
  */
 static void tell_restored(const struct page *p)
 {
-    char date[PL_TIME_LEN + 1];
     bool any = false;
     for (size_t i = 0; i < p->is->m.restored.n; i++) {
         const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
         const struct pl_api_team_restore *was = pl_roster_restored(p->was, is->vault_id);
         if (was && was->date == is->date && was->log_size == is->log_size)
             continue;
-        pl_time_format(date, is->date);
         pl_display_line(p->w,
                         "UNFREEZE the team's keys that the vault %s has restored from a backup of "
                         "%s, at entry %llu.",
-                        vault_name(p, is->vault_id).text, date, (unsigned long long)is->log_size);
+                        vault_name(p, is->vault_id).text, pl_date(is->date).text,
+                        (unsigned long long)is->log_size);
         any = true;
     }
     if (any)
@@ -334,7 +318,8 @@ static pl_err tell_config(const struct page *p)
     if (!is.n && !same_config(p->request->current, p->is))
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
                               "it lacks the configuration that it authorises");
-    pl_display_line(p->w, "Give the vaults the configuration %s, %s", hex(p->is->m.config).text,
+    pl_display_line(p->w, "Give the vaults the configuration %s, %s",
+                    pl_hex32(p->is->m.config).text,
                     was.n  ? "which differs in:"
                     : is.n ? "with:"
                            : "which this request LACKS.");
@@ -350,11 +335,7 @@ static pl_err tell_config(const struct page *p)
 
 static bool has_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
-    for (size_t i = 0; i < r->approved.n; i++)
-        if (memcmp(r->approved.v[i].sha256, one->sha256, sizeof(one->sha256)) == 0 &&
-            strcmp(r->approved.v[i].name, one->name) == 0)
-            return true;
-    return false;
+    return pl_approved_find(r->approved, one) < r->approved.n;
 }
 
 /* How many policies of this name the roster keeps from the other one. */
@@ -411,7 +392,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     pl_display_line(
         p->w,
         "Let keys be created under the policy %s, of which the roster keeps only the digest %s.",
-        one->name, hex(one->sha256).text);
+        one->name, pl_hex32(one->sha256).text);
     return PL_OK;
 }
 
@@ -427,7 +408,7 @@ static void tell_withdrawal(const struct page *p, const struct pl_api_team_polic
         pl_display_line(p->w, "Withdraw the approval of the policy %s.", one->name);
     else
         pl_display_line(p->w, "Withdraw the approval of version %.8s of the policy %s%s.",
-                        hex(one->sha256).text, one->name,
+                        pl_hex32(one->sha256).text, one->name,
                         count_kept(p->is, p->was, one->name) ? "; another version stays approved"
                                                              : "");
 }
@@ -435,13 +416,13 @@ static void tell_withdrawal(const struct page *p, const struct pl_api_team_polic
 /* Appends a document with one string for each approved policy. */
 static void list_policies(struct pl_wr *out, const struct pl_roster *r)
 {
-    char text[PL_POLICY_NAME + sizeof(struct hex) + 1];
+    char text[PL_POLICY_NAME + sizeof(struct pl_hex32) + 1];
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     pl_jw_put_open(&j, "policies", '[');
     for (size_t i = 0; i < r->approved.n; i++) {
         const struct pl_api_team_policy *one = &r->approved.v[i];
-        (void)snprintf(text, sizeof(text), "%s %s", one->name, hex(one->sha256).text);
+        (void)snprintf(text, sizeof(text), "%s %s", one->name, pl_hex32(one->sha256).text);
         if (strcmp(one->name, PL_ANNEX_POLICY) != 0)
             pl_jw_text(&j, text);
     }
@@ -595,7 +576,7 @@ static void tell_descent(const struct page *p)
     for (size_t i = 0; i < is->previous.n; i++)
         if (!pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
             pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
-                            hex(is->previous.v[i].p).text);
+                            pl_hex32(is->previous.v[i].p).text);
     if (is->new_basis && pl_roster_same_admins(p->was, p->is))
         pl_display_line(
             p->w, "Have the vaults renew their secrets now, as after a change of administrators.");
@@ -708,7 +689,7 @@ bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roste
 {
     for (size_t i = 0; i < next->m.members.n; i++) {
         const struct pl_api_team_member *is = &next->m.members.v[i],
-                                        *was = member_in(now, is->name);
+                                        *was = pl_roster_entry(now, is->name);
         if (is->role == PL_API_ROLE_ADMIN &&
             (!was || was->role != is->role || !pl_span_eq(was->key, is->key)))
             return true;
@@ -728,11 +709,11 @@ static pl_err tell_request(struct page change, bool with_whole)
     const bool founds = change.brief && is_founding(r->current, r->next);
     if (founds)
         pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
-                        r->next->m.name, hex(r->current->team).text, date);
+                        r->next->m.name, pl_hex32(r->current->team).text, date);
     else
         pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                         (unsigned long long)r->current->m.serial, r->current->m.name,
-                        hex(r->current->team).text, date);
+                        pl_hex32(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
     pl_display_providers(out, r);
@@ -771,8 +752,8 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     static const struct pl_roster_request none;
     const struct page p = {out, c, &none, was, is, true, NULL};
     pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
-                    (unsigned long long)was->m.serial, hex(was->sha256).text,
-                    (unsigned long long)is->m.serial, hex(is->sha256).text);
+                    (unsigned long long)was->m.serial, pl_hex32(was->sha256).text,
+                    (unsigned long long)is->m.serial, pl_hex32(is->sha256).text);
     tell_people(&p);
     tell_custodians(&p);
     tell_vaults(&p);
@@ -785,7 +766,7 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     for (size_t i = 0; i < is->approved.n; i++)
         if (is_changed_policy(&is->approved.v[i], was))
             pl_display_line(out, "Approve version %.8s of the policy %s.",
-                            hex(is->approved.v[i].sha256).text, is->approved.v[i].name);
+                            pl_hex32(is->approved.v[i].sha256).text, is->approved.v[i].name);
     if (pl_roster_lacks_policies(was) || pl_roster_lacks_policies(is))
         pl_display_line(out, "The lists of policies may differ otherwise than shown, because the "
                              "file with the rest of one is missing.");

@@ -64,12 +64,11 @@ struct usual {
 static void put_fields(struct pl_wr *w, struct pl_span object, const struct usual *usual)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, value;
+    struct pl_span value;
     struct pl_json j;
     pl_json_init(&j, object);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));) {
         const struct usual *u = usual;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         if (!pl_json_raw(&j, &value))
             break;
         while (u->name && strcmp(u->name, name) != 0)
@@ -117,9 +116,8 @@ void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span
 
 static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
 {
-    char id[HEX_SIZE], text[512];
-    pl_hex(id, PL_ARR(v->vault_id));
-    (void)snprintf(text, sizeof(text), "\"pleiad/vault/%s+", id);
+    char text[512];
+    (void)snprintf(text, sizeof(text), "\"pleiad/vault/%s+", pl_hex32(v->vault_id).text);
     const bool is_named = pl_span_contains(pl_json_member(entry, "key"), text) &&
                           pl_span_contains(pl_json_member(entry, "log"), text);
     (void)snprintf(text, sizeof(text), "\"https://%s/witness\"", v->endpoint);
@@ -135,8 +133,7 @@ static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
         for (size_t i = 0; i < r->m.vaults.n; i++)
             found |= (uint64_t)is_witness(entry, &r->m.vaults.v[i]) << i;
-    return found && count_items(list) == r->m.vaults.n &&
-           (size_t)__builtin_popcountll(found) == r->m.vaults.n;
+    return found && count_items(list) == r->m.vaults.n && pl_count_bits(found) == r->m.vaults.n;
 }
 
 /* A certificate appears as its digest. */
@@ -165,9 +162,8 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
 void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
                        struct pl_span config)
 {
-    char id[HEX_SIZE], authority[HEX_SIZE + 16];
-    pl_hex(id, PL_ARR(r->team));
-    (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", id);
+    char authority[HEX_SIZE + 16];
+    (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", pl_hex32(r->team).text);
     const struct pl_span witnesses = pl_json_member(config, "witnesses");
     const bool is_mutual = are_witnesses(r, pl_json_member(witnesses, "list"));
     const struct usual usual[] = {{"authority", authority},

@@ -56,9 +56,7 @@ struct pl_replica *pl_backup_vaults(const struct pl_hsm *hsm, const struct pl_ro
 {
     struct pl_replica *vault = calloc(roster->m.vaults.n + 1, sizeof(*vault));
     for (size_t i = 0; vault && i < roster->m.vaults.n; i++) {
-        struct pl_place listed = {0};
-        memcpy(listed.vault_id, roster->m.vaults.v[i].vault_id, PL_ID_BYTES);
-        snprintf(listed.endpoint, sizeof(listed.endpoint), "%s", roster->m.vaults.v[i].endpoint);
+        const struct pl_place listed = pl_roster_place(&roster->m.vaults.v[i]);
         vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
     }
     return vault;
@@ -116,16 +114,15 @@ static pl_err add_config(struct taking *t)
                                                        pl_first_vaults(t->d.roster->m.vaults.n),
                                                    .method = "GET",
                                                    .path = "/v1/config"};
-    char root[65], name[96], path[PL_HSM_PATH_SIZE];
-    pl_hex(root, PL_ARR(t->d.roster->m.config));
-    snprintf(name, sizeof(name), "/configs/%s.json", root);
+    char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
+    pl_config_file_name(name, t->d.roster);
     PL_TRY(pl_hsm_join(path, t->d.hsm->folder, name));
     if (pl_file_read(&text, path, PL_LIMIT_CONFIG_BYTES) == PL_OK &&
         pl_backup_is_config(t->d.crypto, t->d.roster, pl_wr_span(&text)))
         return add_file(t, name, pl_wr_span(&text));
     PL_TRY(pl_round_run(&r, t->d.hsm));
     for (size_t i = 0; i < t->d.roster->m.vaults.n; i++) {
-        const struct pl_span answer = pl_span(r.answer[i]->bytes, r.answer[i]->n);
+        const struct pl_span answer = pl_result_span(r.answer[i]);
         if (r.answer[i]->error == PL_OK && pl_backup_is_config(t->d.crypto, t->d.roster, answer))
             return add_file(t, name, answer);
     }

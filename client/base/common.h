@@ -51,6 +51,19 @@ void pl_hsm_enter(void);
 PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
+static inline size_t pl_count_bits(uint64_t set) { return (size_t)__builtin_popcountll(set); }
+static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
+static inline struct pl_span pl_result_span(const struct pl_hsm_result *r)
+{
+    return pl_span(r->bytes, r->n);
+}
+
+/* Makes room for one more element after the n of an array that only this function allocates. The
+ * room doubles at each power of two. NULL leaves the array as it is. */
+static inline void *pl_array_grow(void *array, size_t n, size_t each)
+{
+    return n & (n - 1) ? array : reallocarray(array, n ? 2 * n : 1, each);
+}
 
 /* ---- parse.c --------------------------------------------------------------------------------- */
 
@@ -62,6 +75,18 @@ struct pl_parsed {
 PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
                            struct pl_span text);
 void pl_parsed_free(struct pl_parsed *p);
+/* pl_json_key(), with a terminated copy of the name, which reading the value does not overwrite. */
+bool pl_json_key_copy(struct pl_json *j, char *out, size_t size);
+/* Whether an element of a JSON array has exactly this text. */
+bool pl_json_array_has(struct pl_span array, struct pl_span element);
+bool pl_spans_have(struct pl_spans list, struct pl_span element);
+
+/* A time as pl_time_format() writes it. The text of a result that is not stored lasts until the end
+ * of the expression. */
+struct pl_date {
+    char text[PL_TIME_LEN + 1];
+};
+struct pl_date pl_date(int64_t s);
 
 /* ---- file.c ---------------------------------------------------------------------------------- */
 
@@ -82,11 +107,18 @@ PL_CHECKED pl_err pl_update_lock(int *out_fd, const char *descriptor);
 
 /* ---- vault_id.c ------------------------------------------------------------------------------ */
 
+/* The 64 hex digits of an id or a digest. Like a short id, the text of a result that is not stored
+ * lasts until the end of the expression. */
+struct pl_hex32 {
+    char text[65];
+};
+struct pl_hex32 pl_hex32(const uint8_t bytes[static 32]);
 /* The first 8 hex digits of a vault's id. */
 struct pl_short_id {
     char text[9];
 };
 struct pl_short_id pl_short_id(const struct pl_place *place);
+struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES]);
 /* Whether the text is 8 to 64 hex digits. NULL is not. */
 bool pl_is_id_prefix(const char *text);
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix);

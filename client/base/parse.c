@@ -1,6 +1,7 @@
-/* Parsing a message of api.def into memory of its own. */
+/* Parses messages, searches lists, and formats times. */
 #include "client/base/common.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, struct pl_span text)
@@ -17,4 +18,39 @@ void pl_parsed_free(struct pl_parsed *p)
 {
     free(p->scratch);
     p->scratch = NULL;
+}
+
+bool pl_json_array_has(struct pl_span array, struct pl_span element)
+{
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
+        if (pl_span_eq(item, element))
+            return true;
+    return false;
+}
+
+bool pl_json_key_copy(struct pl_json *j, char *out, size_t size)
+{
+    struct pl_span key;
+    if (!pl_json_key(j, &key))
+        return false;
+    (void)snprintf(out, size, "%.*s", (int)key.n, (const char *)key.p);
+    return true;
+}
+
+bool pl_spans_have(struct pl_spans list, struct pl_span element)
+{
+    for (size_t i = 0; i < list.n; i++)
+        if (pl_span_eq(list.v[i], element))
+            return true;
+    return false;
+}
+
+struct pl_date pl_date(int64_t s)
+{
+    struct pl_date date;
+    pl_time_format(date.text, s);
+    return date;
 }

@@ -7,11 +7,23 @@
 
 enum { ID_DIGITS = 2 * PL_ID_BYTES, ID_DIGITS_MIN = 8 };
 
-struct pl_short_id pl_short_id(const struct pl_place *place)
+struct pl_hex32 pl_hex32(const uint8_t bytes[static 32])
+{
+    struct pl_hex32 hex;
+    pl_hex(hex.text, pl_span(bytes, 32));
+    return hex;
+}
+
+struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES])
 {
     struct pl_short_id id;
-    pl_hex(id.text, pl_span(place->vault_id, sizeof(id.text) / 2));
+    pl_hex(id.text, pl_span(vault_id, sizeof(id.text) / 2));
     return id;
+}
+
+struct pl_short_id pl_short_id(const struct pl_place *place)
+{
+    return pl_short_id_of(place->vault_id);
 }
 
 bool pl_is_id_prefix(const char *text)
@@ -22,9 +34,7 @@ bool pl_is_id_prefix(const char *text)
 
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix)
 {
-    char hex[ID_DIGITS + 1];
-    pl_hex(hex, pl_span(id, PL_ID_BYTES));
-    return strncasecmp(hex, prefix, strlen(prefix)) == 0;
+    return strncasecmp(pl_hex32(id).text, prefix, strlen(prefix)) == 0;
 }
 
 const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix)

@@ -148,7 +148,7 @@ static bool answered(struct pl_round *r, size_t i)
                              &a->key,
                              i,
                              &r->report->vault[i],
-                             {.body = pl_span(answer->bytes, answer->n), .scratch = scratch}};
+                             {.body = pl_result_span(answer), .scratch = scratch}};
     const size_t mark = pl_arena_mark(scratch);
     if (answer->error == PL_OK)
         pl_round_reject(r, i, take(a, &reply, answer->status));
@@ -209,7 +209,7 @@ static pl_err ask_patiently(struct asking *a, struct pl_round *r, const struct p
     do {
         PL_TRY(pl_round_run_as(r, a->app, anchor));
         r->vaults = worth_asking(a, r, attempts.start_ms);
-        const size_t done = pl_answered(r->report), open = (size_t)__builtin_popcountll(r->vaults);
+        const size_t done = pl_answered(r->report), open = pl_count_bits(r->vaults);
         /* Once too few have answered, the vaults are restarting, and the others will follow. */
         const bool is_enough = done >= needed && !attempts.failed;
         e = is_enough || (a->ask->lifts && done) || !open || done + open < r->need

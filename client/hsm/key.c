@@ -89,9 +89,7 @@ bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struc
                    size_t at)
 {
     const struct pl_api_listed_vault *successor = pl_anchor_locate(&out->place, hsm->anchor, d, at);
-    for (size_t i = 0; i < hsm->places; i++)
-        if (memcmp(hsm->place[i].vault_id, out->place.vault_id, PL_ID_BYTES) == 0)
-            out->place = hsm->place[i];
+    out->place = pl_newest_place(out->place, hsm->place, hsm->places);
     pl_key_prefix(out->prefix, d->m.vaults.v[at].handle, successor);
     out->successor = successor != NULL;
     return out->successor;
@@ -122,15 +120,18 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
     return PL_OK;
 }
 
+pl_err pl_descriptor_check(struct pl_app *app, const struct pl_recover_order *order)
+{
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    return pl_descriptor_verify(info, app, order);
+}
+
 static pl_err verify_descriptor(struct pl_hsm_key *key, struct pl_app *app, const char *name)
 {
     struct pl_recover_order order = order_of(key, &PL_HSM_OPTIONS());
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
     order.name = name;
-    const pl_err e = pl_descriptor_verify(info, app, &order);
-    free(info);
-    return e;
+    return pl_descriptor_check(app, &order);
 }
 
 static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)

@@ -20,8 +20,7 @@ struct pl_inbox {
 static bool member_text(char *out, size_t cap, struct pl_span object, const char *name)
 {
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(object, name));
-    const bool found = pl_json_str(&j, out, cap, 1, NULL);
+    const bool found = pl_json_str(pl_json_at(&j, object, name), out, cap, 1, NULL);
     if (!found)
         out[0] = '\0';
     for (char *p = out; *p; p++)
@@ -56,9 +55,8 @@ static pl_err post(struct pl_inbox *inbox, const struct pl_inbox_config *config,
                    const struct pl_approval *request)
 {
     struct pl_wr answer PL_CLEANUP(pl_wr_free) = {0};
-    char id[65];
-    pl_hex(id, PL_ARR(pl_approval_about(request)->challenge));
-    snprintf(inbox->path, sizeof(inbox->path), "/inbox/%s", id);
+    snprintf(inbox->path, sizeof(inbox->path), "/inbox/%s",
+             pl_hex32(pl_approval_about(request)->challenge).text);
     PL_TRY(pl_inbox_http_open(&inbox->http, config));
     PL_TRY(call(&answer, inbox, "/inbox", pl_span_of(pl_approval_bytes(request))));
     if (!member_text(inbox->link, sizeof(inbox->link), pl_wr_span(&answer), "link"))

@@ -114,8 +114,7 @@ static pl_err add_proposals(struct pl_builds *all, struct pl_hsm *hsm, const cha
         b.was_retired = pl_hold_set_retirement(&all->holds, &p->id) != NULL;
         b.by_suspended = pl_hold_set_suspension(&all->holds, b.by) != NULL;
         b.claims = pl_bytes_of(pl_json_member(p->staged, "claims"));
-        pl_json_init(&j, pl_json_member(p->staged, "note"));
-        if (!pl_json_str(&j, b.note, sizeof(b.note), 1, NULL))
+        if (!pl_json_str(pl_json_at(&j, p->staged, "note"), b.note, sizeof(b.note), 1, NULL))
             *b.note = '\0';
         if (is_pending(&all->holds, p))
             add(all, application, &b);
@@ -151,17 +150,9 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     return PL_OK;
 }
 
-static size_t count_templates(const struct pl_roster *roster, const char *application)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < roster->approved.n; i++)
-        n += strcmp(roster->approved.v[i].name, application) == 0;
-    return n;
-}
-
 bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
 {
-    return count_templates(builds->holds.roster, application) > 1;
+    return pl_approved_count(builds->holds.roster->approved, application) > 1;
 }
 
 static void put_build(struct pl_jw *j, const struct pl_build *b)
@@ -221,10 +212,8 @@ const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
 
 static bool is_called(const struct pl_build *b, const char *application, const char *name)
 {
-    char digest[2 * sizeof(b->sha256) + 1];
-    pl_hex(digest, PL_ARR(b->sha256));
     return strcmp(b->application, application) == 0 &&
-           (strcmp(b->name, name) == 0 || strcmp(digest, name) == 0);
+           (strcmp(b->name, name) == 0 || strcmp(pl_hex32(b->sha256).text, name) == 0);
 }
 
 static pl_err refuse_unknown(pl_err e, const struct pl_builds *builds, const char *application,
@@ -360,7 +349,7 @@ static void note_names(struct known_names *known, const struct pl_build_id *id,
 static pl_err check_new_names(const struct edit *e, const struct pl_proposals *all)
 {
     const struct pl_roster *r = e->holds.roster;
-    struct known_names known = {count_templates(r, e->id.application) > 0,
+    struct known_names known = {pl_approved_count(r->approved, e->id.application) > 0,
                                 pl_roster_lists(r, e->id.application, e->id.sha256) != NULL};
     struct pl_build_id retired;
     for (size_t i = 0; i < r->listed.n; i++)

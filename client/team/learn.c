@@ -203,8 +203,7 @@ static struct pl_span word_of(struct pl_span object, const char *name)
 {
     struct pl_span word = PL_LIT("");
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(object, name));
-    return pl_json_plain(&j, &word) ? word : PL_LIT("");
+    return pl_json_plain(pl_json_at(&j, object, name), &word) ? word : PL_LIT("");
 }
 
 static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
@@ -340,11 +339,11 @@ pl_err pl_team_state_abandon(const char *folder, const struct pl_team_state *sta
 {
     struct pl_vault_list *own PL_CLEANUP(pl_vault_list_free) = NULL;
     struct anchor a PL_CLEANUP(anchor_free) = {0};
-    char digest[17], path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE];
     pl_hsm_enter();
     PL_TRY(read_own(&own, folder, state));
-    pl_hex(digest, pl_span(pl_chain_head(&own->chain)->sha256, 8));
-    (void)snprintf(path, sizeof(path), "/abandoned.%s.json", digest);
+    (void)snprintf(path, sizeof(path), "/abandoned.%.16s.json",
+                   pl_hex32(pl_chain_head(&own->chain)->sha256).text);
     PL_TRY(pl_folder_write_trusted(folder, path, pl_wr_span(&own->text)));
     PL_TRY(read_anchor(&a, folder));
     a.m.has_roster = false;

@@ -22,8 +22,6 @@ struct delivery {
     struct pl_report report, last;
 };
 
-static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
-
 /* Returns the set of the roster's vaults. A later roster's addresses replace an earlier one's. */
 static uint64_t add_vaults(struct delivery *d, const struct pl_roster *r)
 {
@@ -35,10 +33,8 @@ static uint64_t add_vaults(struct delivery *d, const struct pl_roster *r)
             i++;
         if (i == PL_VAULTS_MAX)
             continue;
-        struct pl_place *place = &d->vault[i].place;
-        memcpy(place->vault_id, v->vault_id, PL_ID_BYTES);
-        snprintf(place->endpoint, sizeof(place->endpoint), "%s", v->endpoint);
-        d->report.vault[i] = pl_report_row(place);
+        d->vault[i].place = pl_roster_place(v);
+        d->report.vault[i] = pl_report_row(&d->vault[i].place);
         d->vaults += i == d->vaults;
         set |= UINT64_C(1) << i;
     }
@@ -96,7 +92,7 @@ pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
     PL_TRY(pl_round_run_as(&r, team->app, NULL));
     for (size_t i = 0; i < d->vaults && out->n < PL_RIVALS_MAX; i++)
         if (r.answer[i]->error == PL_OK)
-            add_rival(out, team, pl_span(r.answer[i]->bytes, r.answer[i]->n));
+            add_rival(out, team, pl_result_span(r.answer[i]));
     return PL_OK;
 }
 
@@ -188,13 +184,13 @@ static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
     PL_REQUIRE(d->logged || !refusing(d, d->deciding & ~left) || !is_outdated(d->team, next),
                ROSTER_STALE);
     PL_TRY(deliver(d, &list->chain, left));
-    const size_t logged = count(d->logged & d->deciding);
-    if (!d->deciding || 2 * logged > count(d->deciding))
+    const size_t logged = pl_count_bits(d->logged & d->deciding);
+    if (!d->deciding || 2 * logged > pl_count_bits(d->deciding))
         return PL_OK;
     const bool has_rival = refusing(d, d->deciding);
     return pl_hsm_explain(has_rival ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_UNCONFIRMED),
                           "%zu of %zu vaults have logged roster %llu, and it needs a majority%s",
-                          logged, count(d->deciding), (unsigned long long)next->m.serial,
+                          logged, pl_count_bits(d->deciding), (unsigned long long)next->m.serial,
                           has_rival ? "; compare `pleiad team show` with another administrator, "
                                       "and make the change again if it is missing"
                                     : "");

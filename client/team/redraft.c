@@ -43,12 +43,10 @@ static const char *const annex_fields[] = {"applications", "holds",         "log
 static pl_err check_fields(struct pl_span object, struct pl_span other, const char *const *merged)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key;
     struct pl_json j;
     pl_json_init(&j, object.n ? object : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)); pl_json_skip(&j)) {
         const char *const *field = merged;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         while (*field && strcmp(*field, name) != 0)
             field++;
         if (!*field && !pl_span_eq(pl_json_member(object, name), pl_json_member(other, name)))
@@ -75,12 +73,6 @@ static pl_err check_kind(const struct merge *m)
 
 /* ---- People ---------------------------------------------------------------------------------- */
 
-static const struct pl_api_team_member *entry_of(const struct pl_roster *r, const char *name)
-{
-    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
-    return who ? &r->m.members.v[who - r->member] : NULL;
-}
-
 static bool same_member(const struct pl_api_team_member *a, const struct pl_api_team_member *b)
 {
     return a && b ? a->role == b->role && pl_span_eq(a->key, b->key) : a == b;
@@ -89,8 +81,9 @@ static bool same_member(const struct pl_api_team_member *a, const struct pl_api_
 static pl_err merge_member(const struct merge *m, const char *name)
 {
     struct pl_roster_draft *d = m->team->draft;
-    const struct pl_api_team_member *was = entry_of(m->was, name), *is = entry_of(m->is, name),
-                                    *ours = entry_of(m->ours, name);
+    const struct pl_api_team_member *was = pl_roster_entry(m->was, name),
+                                    *is = pl_roster_entry(m->is, name),
+                                    *ours = pl_roster_entry(m->ours, name);
     size_t at = 0;
     if (same_member(was, is) || same_member(ours, is))
         return PL_OK;
@@ -118,9 +111,9 @@ static pl_err merge_passkeys(const struct merge *m)
         if (pl_roster_has_passkey(m->was, k) || pl_roster_has_passkey(m->ours, k))
             continue;
         /* A member gets a new key after a theft, and the thief may have enrolled this passkey. */
-        const struct pl_api_team_member *owner = entry_of(m->ours, k->member);
-        if (!same_member(owner, entry_of(m->was, k->member)) &&
-            !same_member(owner, entry_of(m->is, k->member)))
+        const struct pl_api_team_member *owner = pl_roster_entry(m->ours, k->member);
+        if (!same_member(owner, pl_roster_entry(m->was, k->member)) &&
+            !same_member(owner, pl_roster_entry(m->is, k->member)))
             return conflict("the member ", k->member);
         PL_REQUIRE(n < PL_ROSTER_LIST, TEAM_CHANGE);
         d->passkey[n++] = *k;
@@ -158,7 +151,7 @@ static pl_err merge_people(const struct merge *m)
     for (size_t g = 0; g < m->was->m.groups.n; g++)
         PL_TRY(merge_group(m, &m->was->m.groups.v[g], true));
     for (size_t i = 0; i < m->was->m.members.n; i++)
-        if (!entry_of(m->is, m->was->member[i].name))
+        if (!pl_roster_entry(m->is, m->was->member[i].name))
             PL_TRY(merge_member(m, m->was->member[i].name));
     for (size_t i = 0; i < m->is->m.members.n; i++)
         PL_TRY(merge_member(m, m->is->member[i].name));
@@ -169,20 +162,10 @@ static pl_err merge_people(const struct merge *m)
 
 /* ---- Policies -------------------------------------------------------------------------------- */
 
-/* Returns all.n if it is not there. */
-static size_t find_policy(struct pl_approved_policies all, const struct pl_api_team_policy *one)
-{
-    size_t i = 0;
-    while (i < all.n && (strcmp(all.v[i].name, one->name) != 0 ||
-                         memcmp(all.v[i].sha256, one->sha256, sizeof(one->sha256)) != 0))
-        i++;
-    return i;
-}
-
 static bool lacks_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
     return strcmp(one->name, PL_ANNEX_POLICY) != 0 &&
-           find_policy(r->approved, one) == r->approved.n;
+           pl_approved_find(r->approved, one) == r->approved.n;
 }
 
 /* The draft may have no version of this name that the request does not know. */
@@ -233,8 +216,8 @@ static pl_err merge_policies(const struct merge *m)
         if (!lacks_policy(m->is, one))
             continue;
         PL_TRY(check_versions(m, one->name));
-        if (find_policy(all, one) < all.n)
-            PL_TRY(pl_team_draft_withdrawal(m->team, find_policy(all, one)));
+        if (pl_approved_find(all, one) < all.n)
+            PL_TRY(pl_team_draft_withdrawal(m->team, pl_approved_find(all, one)));
     }
     return PL_OK;
 }
@@ -245,11 +228,9 @@ static pl_err merge_logins(const struct merge *m, const struct pl_roster *of)
 {
     const struct pl_span all = pl_roster_logins(of);
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key;
     struct pl_json j;
     pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key); pl_json_skip(&j)) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)); pl_json_skip(&j)) {
         const struct pl_span was = pl_json_member_wide(pl_roster_logins(m->was), name);
         const struct pl_span is = pl_json_member_wide(pl_roster_logins(m->is), name);
         const struct pl_span ours = pl_json_member_wide(pl_team_draft_logins(m->team), name);

@@ -20,6 +20,12 @@ const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const
     return app->own_key ? pl_roster_by_key(pl_anchor_roster(a), app->spki_sha256) : NULL;
 }
 
+bool pl_anchor_is_administrator(const struct pl_anchor *a, const struct pl_app *app)
+{
+    const struct pl_roster_member *member = pl_anchor_member(a, app);
+    return member && member->admin_bit;
+}
+
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app)
 {
     if (!a->team)
@@ -114,9 +120,8 @@ pl_err pl_team_list_extend(struct pl_vault_list **out, const struct pl_vault_lis
 pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
                           const uint8_t team[static 32])
 {
-    char id[17], name[48];
-    pl_hex(id, pl_span(team, 8));
-    snprintf(name, sizeof(name), "/rosters.%s.json", id);
+    char name[48];
+    snprintf(name, sizeof(name), "/rosters.%.16s.json", pl_hex32(team).text);
     return pl_hsm_join(out, folder, name);
 }
 
@@ -179,4 +184,27 @@ const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_rost
         if (strcmp(roster->custodians.v[i].fingerprint, fingerprint) == 0)
             return &roster->custodians.v[i];
     return NULL;
+}
+
+const struct pl_api_team_member *pl_roster_entry(const struct pl_roster *r, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    return who ? &r->m.members.v[who - r->member] : NULL;
+}
+
+size_t pl_approved_find(struct pl_approved_policies all, const struct pl_api_team_policy *one)
+{
+    size_t i = 0;
+    while (i < all.n && (strcmp(all.v[i].name, one->name) != 0 ||
+                         memcmp(all.v[i].sha256, one->sha256, sizeof(one->sha256)) != 0))
+        i++;
+    return i;
+}
+
+size_t pl_approved_count(struct pl_approved_policies all, const char *name)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < all.n; i++)
+        n += strcmp(all.v[i].name, name) == 0;
+    return n;
 }

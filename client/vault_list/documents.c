@@ -20,11 +20,8 @@ pl_err pl_roster_round_new(struct pl_roster_round **out, struct pl_document_sour
     const struct pl_api_roster *m = from.vaults;
     struct pl_roster_round *r = *out = calloc(1, sizeof(*r));
     PL_REQUIRE(r, NO_MEMORY);
-    for (size_t i = 0; i < m->vaults.n; i++) {
-        struct pl_place *place = &r->vault[i].place;
-        memcpy(place->vault_id, m->vaults.v[i].vault_id, PL_ID_BYTES);
-        snprintf(place->endpoint, sizeof(place->endpoint), "%s", m->vaults.v[i].endpoint);
-    }
+    for (size_t i = 0; i < m->vaults.n; i++)
+        r->vault[i].place = pl_roster_place(&m->vaults.v[i]);
     r->round = (struct pl_round){.replica = r->vault,
                                  .vaults = pl_first_vaults(m->vaults.n),
                                  .method = "GET",
@@ -78,7 +75,7 @@ static bool answered(struct pl_round *r, size_t i)
 {
     const struct search *s = r->user;
     if (r->answer[i]->error == PL_OK)
-        consider(s->out, s->crypto, s->wanted, pl_span(r->answer[i]->bytes, r->answer[i]->n));
+        consider(s->out, s->crypto, s->wanted, pl_result_span(r->answer[i]));
     r->stop = s->out->n > 0;
     return false;
 }
@@ -127,17 +124,13 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
 
 const char *pl_annex_route(char out[static PL_DOCUMENT_ROUTE_SIZE], const uint8_t sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(sha256, 32));
-    snprintf(out, PL_DOCUMENT_ROUTE_SIZE, PL_ANNEX_ROUTE "%s", hex);
+    snprintf(out, PL_DOCUMENT_ROUTE_SIZE, PL_ANNEX_ROUTE "%s", pl_hex32(sha256).text);
     return out;
 }
 
 void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(sha256, 32));
-    snprintf(out, PL_DOCUMENT_NAME_SIZE, "/annex.%s.json", hex);
+    snprintf(out, PL_DOCUMENT_NAME_SIZE, "/annex.%s.json", pl_hex32(sha256).text);
 }
 
 static pl_err obtain_part(struct pl_wr *out, struct pl_document_sources from,

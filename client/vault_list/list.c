@@ -95,15 +95,21 @@ pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
 
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32])
 {
-    char hex[65];
-    pl_hex(hex, pl_span(owner_sha256, 32));
-    snprintf(out, 96, "/v1/vault-lists/%s", hex);
+    snprintf(out, 96, "/v1/vault-lists/%s", pl_hex32(owner_sha256).text);
 }
 
 void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v)
 {
     memcpy(out->vault_id, v->vault_id, PL_ID_BYTES);
     snprintf(out->endpoint, sizeof(out->endpoint), "%s", v->endpoint);
+}
+
+struct pl_place pl_roster_place(const struct pl_api_team_vault *v)
+{
+    struct pl_place place = {0};
+    memcpy(place.vault_id, v->vault_id, PL_ID_BYTES);
+    (void)snprintf(place.endpoint, sizeof(place.endpoint), "%s", v->endpoint);
+    return place;
 }
 
 const char *pl_anchor_vault_list(const struct pl_anchor *anchor)

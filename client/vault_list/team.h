@@ -43,6 +43,8 @@ PL_CHECKED pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, 
 /* The member whose key the app has, or NULL. */
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a,
                                                 const struct pl_app *app);
+/* Whether that member exists and is an administrator. */
+bool pl_anchor_is_administrator(const struct pl_anchor *a, const struct pl_app *app);
 /* Whether the caller creates keys and looks after their copies: a sole owner, or a team's creator.
  */
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app);
@@ -57,6 +59,12 @@ unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
 /* NULL if the roster has no custodian with this fingerprint. */
 const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
                                                         const char *fingerprint);
+/* The entry of the member with this name, or NULL. */
+const struct pl_api_team_member *pl_roster_entry(const struct pl_roster *r, const char *name);
+/* The index of the policy with this name and digest, or all.n. */
+size_t pl_approved_find(struct pl_approved_policies all, const struct pl_api_team_policy *one);
+/* How many of the policies have this name. */
+size_t pl_approved_count(struct pl_approved_policies all, const char *name);
 
 /* ---- team_folder.c --------------------------------------------------------------------------- */
 

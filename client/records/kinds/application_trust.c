@@ -104,8 +104,8 @@ static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_
         enum pl_tri own = PL_UNKNOWN;
         if (!answer)
             continue;
-        const pl_err e = answer->error == PL_OK ? judge(&own, q, pl_span(answer->bytes, answer->n))
-                                                : answer->error;
+        const pl_err e =
+            answer->error == PL_OK ? judge(&own, q, pl_result_span(answer)) : answer->error;
         uint64_t *set = own == PL_TRUE ? &q->confirmed : own == PL_FALSE ? &q->foreign : holders;
         if (e == PL_OK)
             *set |= UINT64_C(1) << i;
@@ -169,7 +169,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "recover --application`, and otherwise the quorum frees the name "
                               "with `pleiad key destroy`",
                               q->application, key, q->application);
-    if ((size_t)__builtin_popcountll(q->confirmed) >= holders_needed(d) && q->confirmed)
+    if (pl_count_bits(q->confirmed) >= holders_needed(d) && q->confirmed)
         return PL_OK;
     const struct pl_round_verdict v = pl_verdict_of(&q->answers, holders_needed(d));
     if (pl_failure_is_absence(v.error))

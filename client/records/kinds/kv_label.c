@@ -16,12 +16,7 @@ static void wipe_key(struct key *k) { pl_wipe(k, sizeof(*k)); }
 
 static pl_err derive(struct key *out, const struct pl_register *reg, const uint8_t id[static 32])
 {
-    static const char purpose[] = "pleiad record label 1";
-    uint8_t info[sizeof(purpose) + 32];
-    memcpy(info, purpose, sizeof(purpose));
-    memcpy(info + sizeof(purpose), id, 32);
-    return pl_hkdf(reg->crypto, out->bytes, sizeof(out->bytes), PL_ARR(reg->instance),
-                   PL_ARR(reg->team), PL_ARR(info));
+    return pl_register_derive(out->bytes, sizeof(out->bytes), reg, "pleiad record label 1", id);
 }
 
 pl_err pl_kv_label_seal(struct pl_wr *out, const struct pl_register *reg, const char *name,
@@ -97,7 +92,7 @@ static void on_value(void *arg, const struct pl_value *v)
 {
     struct search *s = arg;
     const struct pl_register *reg = &s->reader->reg;
-    char name[PL_HSM_NAME_MAX + 1], record[65];
+    char name[PL_HSM_NAME_MAX + 1];
     uint8_t id[32];
     if (v->removed || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
         pl_kv_entry_parse(s->reader, v) != PL_OK)
@@ -106,8 +101,7 @@ static void on_value(void *arg, const struct pl_value *v)
     if (!is_text(path) || pl_kv_entry_name(name, reg->crypto, path) != PL_OK ||
         pl_guarded_id(id, reg, name) != PL_OK)
         return;
-    pl_hex(record, PL_ARR(id));
-    s->each(s->arg, record, s->reader->path);
+    s->each(s->arg, pl_hex32(id).text, s->reader->path);
 }
 
 pl_err pl_secret_paths(struct pl_hsm *hsm, pl_secret_path_callback *each, void *arg)

@@ -46,11 +46,9 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
     *out = node ? *node : NULL;
     if (node)
         return PL_OK;
-    if (l->names % 1024 == 0) {
-        void *more = reallocarray((void *)l->name, l->names + 1024, sizeof(struct pl_listed *));
-        PL_REQUIRE(more, NO_MEMORY);
-        l->name = (struct pl_listed **)more;
-    }
+    void *more = pl_array_grow((void *)l->name, l->names, sizeof(struct pl_listed *));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->name = (struct pl_listed **)more;
     struct pl_listed *listed = calloc(1, sizeof(*listed));
     PL_REQUIRE(listed, NO_MEMORY);
     snprintf(listed->name, sizeof(listed->name), "%s", name);
@@ -65,11 +63,9 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
 
 static pl_err add_stray(struct pl_listing *l, size_t vault, const struct pl_api_record_slot *slot)
 {
-    if (l->strays % 1024 == 0) {
-        struct pl_stray *more = reallocarray(l->stray, l->strays + 1024, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        l->stray = more;
-    }
+    struct pl_stray *more = pl_array_grow(l->stray, l->strays, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->stray = more;
     struct pl_stray *s = &l->stray[l->strays++];
     *s = (struct pl_stray){.vault = vault, .promised = slot->promised, .altered = slot->serial > 0};
     memcpy(s->address, slot->address, sizeof(s->address));
@@ -208,8 +204,7 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, ui
     memcpy(listed->id, v->id, sizeof(listed->id));
     memcpy(cell.name, v->name, sizeof(cell.name));
     cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
-    cell.pins.too_few =
-        pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
+    cell.pins.too_few = pl_pins_apply(reg, v->name) && !pl_is_majority(l->vaults, reg->n);
     compare_descriptors(listed, facts, order);
     if (order > 0)
         take_newer(l, listed, reg, v);
@@ -304,14 +299,12 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
 
 void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e)
 {
-    char id[9];
     l->vaults &= ~(UINT64_C(1) << vault);
     l->error[vault] = e;
     if (l->failure && pl_err_class(e) != PL_C_DENIED && pl_err_code(e) != PL_E_RECORD_ROSTER)
         return;
-    pl_hex(id, pl_span(reg->vault_id[vault], 4));
     l->failure = e;
-    snprintf(l->detail, sizeof(l->detail), "vault %s", id);
+    snprintf(l->detail, sizeof(l->detail), "vault %s", pl_short_id_of(reg->vault_id[vault]).text);
 }
 
 /* Released vaults refuse the member `guarded`, so a plain listing sends it only to those that ask
@@ -614,7 +607,7 @@ pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
     const uint64_t all = pl_first_vaults(reg->n);
     *out = (struct pl_filled){0};
     PL_REQUIRE(l->fenced && l->restarted == l->vaults, BUG);
-    if (2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n)
+    if (!pl_is_majority(l->vaults, reg->n))
         return listing_failure(l, reg);
     PL_TRY(check_founding(reg, l, founding));
     PL_TRY(spread_both(&sets, &f, &guarded));

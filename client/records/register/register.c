@@ -77,19 +77,24 @@ static size_t hint_of(const char *name)
     return 1 + pl_register_name_hash(name) % (PL_ROUND_HINTS - 1);
 }
 
-static uint64_t recall(const struct pl_register *reg, size_t hint)
+uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint)
 {
     const uint64_t seen = reg->hints ? reg->hints[hint] : 0;
     return seen >> 32 == reg->by.serial ? seen & UINT32_MAX : 0;
 }
 
+/* Records share hints, so a very high promise would keep others from being dropped. */
+void pl_hint_remember(const struct pl_register *reg, size_t hint, uint64_t round)
+{
+    if (reg->hints && round > pl_hint_recall(reg, hint) && round < PL_ROUND_DROPPED / 2)
+        reg->hints[hint] = reg->by.serial << 32 | round;
+}
+
 static void remember(const struct pl_register *reg, const char *name,
                      const struct pl_api_record_page *m, uint64_t round)
 {
-    const size_t hint = m->slots.n ? hint_of(name) : 0;
-    if (reg->hints && m->serial == reg->by.serial && round > recall(reg, hint) &&
-        round < PL_ROUND_DROPPED / 2)
-        reg->hints[hint] = reg->by.serial << 32 | round;
+    if (m->serial == reg->by.serial)
+        pl_hint_remember(reg, m->slots.n ? hint_of(name) : 0, round);
 }
 
 /* ---- Outlines -------------------------------------------------------------------------------- */
@@ -230,12 +235,10 @@ pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static 
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", text);
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_code code = pl_err_code(error[i]);
-        char id[9];
-        pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (code != PL_E_OK && !pl_code_is_silence(code))
             return pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                                  "the team's record is unavailable: %s: vault %s: %s", count, id,
-                                  pl_code_text(code));
+                                  "the team's record is unavailable: %s: vault %s: %s", count,
+                                  pl_short_id_of(reg->vault_id[i]).text, pl_code_text(code));
     }
     return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", count);
 }
@@ -247,10 +250,9 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
     char count[PL_DETAIL_SIZE];
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_class c = pl_err_class(error[i]);
-        char id[9];
-        pl_hex(id, pl_span(reg->vault_id[i], 4));
+        const struct pl_short_id id = pl_short_id_of(reg->vault_id[i]);
         if (pl_err_code(error[i]) == PL_E_RECORD_ALTERED)
-            return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+            return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id.text);
         if (pl_err_code(error[i]) == PL_E_SUSPENDED)
             return pl_hsm_explain(PL_FAIL(DENIED), "%s", pl_error_text(error[i]));
         if (pl_err_code(error[i]) == PL_E_TEAM_CONSENT)
@@ -259,7 +261,7 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
             return pl_hsm_explain(error[i], "this key is not a member of the team; ask an "
                                             "administrator to run `pleiad team add`");
         if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(error[i]) == PL_E_RECORD_ROSTER)
-            return pl_hsm_explain(error[i], "vault %s", id);
+            return pl_hsm_explain(error[i], "vault %s", id.text);
     }
     snprintf(count, sizeof(count), "%d of %zu answer, and it needs %s",
              __builtin_popcountll(answered), reg->n, needed);
@@ -438,7 +440,7 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
 pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *cell)
 {
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
-    const uint64_t unused = recall(reg, 0), own = recall(reg, hint_of(cell->name));
+    const uint64_t unused = pl_hint_recall(reg, 0), own = pl_hint_recall(reg, hint_of(cell->name));
     const uint64_t seen = own > unused ? own : unused;
     const uint64_t round = seen < PL_ROUND_FIRST ? PL_ROUND_FIRST : seen + 1;
     uint64_t counted;

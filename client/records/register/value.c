@@ -60,7 +60,7 @@ bool pl_sets_are_current(const struct pl_register *reg, struct pl_span sets)
 pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg, struct pl_span sets,
                     uint64_t answered)
 {
-    const bool forgets = reg->accept_loss && (size_t)__builtin_popcountll(answered) == reg->n;
+    const bool forgets = reg->accept_loss && pl_count_bits(answered) == reg->n;
     *out = pl_wr_heap(PL_SETS_BYTES);
     for (struct pl_rd r = pl_rd(sets); !forgets && pl_rd_left(&r);) {
         const struct pl_record_set set = pl_sets_next(reg, &r);
@@ -134,14 +134,16 @@ struct keys {
 
 static void wipe_keys(struct keys *k) { pl_wipe(k, sizeof(*k)); }
 
-static pl_err derive_again(struct keys *out, const struct pl_register *reg, size_t vault)
+pl_err pl_register_derive(void *out, size_t size, const struct pl_register *reg, const char *label,
+                          const uint8_t id[static 32])
 {
-    static const char label[] = "pleiad records 1";
-    uint8_t info[sizeof(label) + PL_ID_BYTES];
-    memcpy(info, label, sizeof(label));
-    memcpy(info + sizeof(label), reg->vault_id[vault], PL_ID_BYTES);
-    return pl_hkdf(reg->crypto, (uint8_t *)out, sizeof(*out), PL_ARR(reg->instance),
-                   PL_ARR(reg->team), PL_ARR(info));
+    uint8_t room[64];
+    struct pl_wr info = pl_wr_fixed(room, sizeof(room));
+    pl_wr_bytes(&info, pl_span(label, strlen(label) + 1));
+    pl_wr_bytes(&info, pl_span(id, 32));
+    PL_ASSERT(!info.bad);
+    return pl_hkdf(reg->crypto, out, size, PL_ARR(reg->instance), PL_ARR(reg->team),
+                   pl_wr_span(&info));
 }
 
 struct derived {
@@ -163,7 +165,8 @@ static pl_err derive(struct keys *out, const struct pl_register *reg, size_t vau
         const struct pl_span bytes = pl_span(&d, sizeof(d));
         memcpy(d.team, reg->team, sizeof(d.team));
         memcpy(d.instance, reg->instance, sizeof(d.instance));
-        PL_TRY(derive_again(&d.keys, reg, vault));
+        PL_TRY(pl_register_derive(&d.keys, sizeof(d.keys), reg, "pleiad records 1",
+                                  reg->vault_id[vault]));
         pl_recent_put(reg->recent, reg->vault_id[vault], &bytes, 1);
     }
     *out = d.keys;
@@ -329,7 +332,7 @@ pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
     memory->scratch = malloc(size);
     PL_REQUIRE(memory->scratch, NO_MEMORY);
     struct pl_arena scratch = pl_arena(memory->scratch, size);
-    struct pl_api_in in = {.body = pl_span(answer->bytes, answer->n), .scratch = &scratch};
+    struct pl_api_in in = {.body = pl_result_span(answer), .scratch = &scratch};
     PL_REQUIRE(pl_api_read_record_page(out, &in) == PL_OK, VAULT_ANSWER);
     return PL_OK;
 }

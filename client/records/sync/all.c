@@ -91,7 +91,7 @@ static pl_err write_cursors(const struct pass *s, struct pl_span before)
 
 /* ---- One name -------------------------------------------------------------------------------- */
 
-static pl_err note_former(void *record, const char *path, bool temporary)
+pl_err pl_sync_note_leftover(void *record, const char *path, bool temporary)
 {
     if (!temporary)
         pl_sync_note(record, path);
@@ -105,7 +105,9 @@ static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
     PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
     (*out)->reg.accept_loss = s->order->accept_loss;
     (*out)->pins_restored = s->order->pins_restored;
-    return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
+    if (s->order->only_listed)
+        return PL_OK;
+    return pl_store_leftovers(&s->formers, path, pl_sync_note_leftover, *out);
 }
 
 struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
@@ -292,7 +294,7 @@ static size_t count_replaced(const struct pl_chain *chain)
 }
 
 /* The rosters remember replaced vaults, and the folder any record that it has seen. */
-enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
+static enum pl_founding founding_of(const struct pl_register *reg, const struct pl_cache *cache)
 {
     struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
     const bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n ||
@@ -305,7 +307,7 @@ pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache
     struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
     struct pl_filled filled;
     PL_TRY(pl_register_list(reg, &listing));
-    return pl_register_fill(&filled, reg, &listing, pl_cache_founding(reg, cache));
+    return pl_register_fill(&filled, reg, &listing, founding_of(reg, cache));
 }
 
 static pl_err list_again(struct pass *s)
@@ -362,7 +364,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
         note(s, pl_store_index_read(&s->formers, hsm->folder));
     }
     const enum pl_founding founding =
-        order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
+        order->fills ? founding_of(&s->reg, &s->cache) : PL_FOUND_NEVER;
     PL_TRY(list(s));
     if (order->fills) {
         accept_signed_loss(s);
