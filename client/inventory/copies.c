@@ -100,8 +100,9 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);
     PL_EACH_HOLDER(c, e) {
-        const bool lacks_versions = pl_names_vault(m->versions_due, c->vault->place.vault_id);
-        c->is->state_due |= pl_names_vault(m->state_due, c->vault->place.vault_id);
+        const bool lacks_versions =
+            pl_spans_have(m->versions_due, PL_ARR(c->vault->place.vault_id));
+        c->is->state_due |= pl_spans_have(m->state_due, PL_ARR(c->vault->place.vault_id));
         c->is->versions_due |= lacks_versions;
         c->version_due = lacks_versions && m->versions_due.n < e->key.holders;
     }
@@ -178,7 +179,7 @@ bool pl_entry_differs(const struct pl_health_entry *e, enum pl_respect respect)
 static void warn_of_differences(struct pl_health *h, struct pl_health_entry *e)
 {
     static const char *const words[PL_RESPECTS] = {"state", "policy", "minimum version"};
-    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++)
+    for (enum pl_respect r = PL_RESPECT_STATE; r < PL_RESPECTS; r++)
         if (pl_entry_differs(e, r))
             pl_health_warn(h, e,
                            pl_health_text(h, "the key's %s differs between its vaults", words[r]));

@@ -33,7 +33,7 @@ bool pl_entry_awaits_resumption(const struct pl_health_entry *e)
     if (!held || e->unfinished || e->undone || e->revived ||
         (pl_is_narrowing(e->plan.state) && !pl_copy_has_state(held->is, e->plan.state)))
         return false;
-    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++)
+    for (enum pl_respect r = PL_RESPECT_STATE; r < PL_RESPECTS; r++)
         if (pl_entry_differs(e, r))
             return false;
     PL_EACH_HOLDER(c, e) {

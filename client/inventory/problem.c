@@ -8,12 +8,6 @@
 
 #include <string.h>
 
-static struct pl_short_id pl_short_id_of(const uint8_t *id)
-{
-    struct pl_short_id s;
-    pl_hex(s.text, pl_span(id, 4));
-    return s;
-} // TEMP
 static bool is_frozen_by(const struct pl_health_entry *e, enum pl_freeze_cause cause)
 {
     PL_EACH_COPY(c, &e->plan)
@@ -115,14 +109,18 @@ static void add_frozen_copy(struct pl_problem *p, const struct pl_health_entry *
                ", but a key that was restored frozen can get new copies only once it is unfrozen");
 }
 
-/* The plan has an action, so the remedy is a repair. It remains to say who can make it. */
-static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
+static bool reshares_secret(const struct pl_health_entry *e)
+{
+    return e->forecast.action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT &&
+           copies_left(e) < e->total;
+}
+
+/* Says who can make the repair, and where. */
+static void add_repairer(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const enum pl_action_kind action = e->forecast.action;
     const bool lacks_copies = copies_left(e) < e->total;
-    const bool reshares = action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT && lacks_copies;
-    say_lack(p, e);
-    APPEND_COMMAND(p, REPAIR);
+    const bool reshares = reshares_secret(e);
     if (reshares && e->unlinkable)
         APPEND(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
     if (action == PL_DO_REBUILD) {
@@ -137,6 +135,14 @@ static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
     } else if (!e->unfinished && pl_tally(e).suspended) {
         add_frozen_copy(p, e);
     }
+}
+
+/* The plan has an action, so the remedy is a repair. */
+static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    say_lack(p, e);
+    APPEND_COMMAND(p, REPAIR);
+    add_repairer(p, e);
     if (e->forecast.obstacle)
         APPEND(p, "; a repair does only a part of that, because %s", e->forecast.explanation);
 }

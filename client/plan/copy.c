@@ -51,14 +51,14 @@ void pl_copy_forget(struct pl_copy *c, enum pl_copy_state state)
     c->prepared = false;
     c->version = c->min_version = c->epoch = 0;
     c->share = (struct pl_copy_share){0};
-    memset(c->policy, 0, sizeof(c->policy));
+    pl_wipe(c->policy, sizeof(c->policy));
 }
 
 bool pl_copies_differ(const struct pl_copy *a, const struct pl_copy *b, enum pl_respect respect)
 {
-    if (respect == PL_IN_STATE)
+    if (respect == PL_RESPECT_STATE)
         return a->state != b->state;
-    if (respect == PL_IN_POLICY)
+    if (respect == PL_RESPECT_POLICY)
         return differ(a->policy, b->policy);
     return a->min_version && b->min_version && a->min_version != b->min_version;
 }

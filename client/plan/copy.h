@@ -80,7 +80,7 @@ struct pl_copy {
 };
 
 /* The respects in which copies can differ. */
-enum pl_respect { PL_IN_STATE, PL_IN_POLICY, PL_IN_MIN_VERSION, PL_RESPECTS };
+enum pl_respect { PL_RESPECT_STATE, PL_RESPECT_POLICY, PL_RESPECT_MIN_VERSION, PL_RESPECTS };
 
 /* Both read the words of a vault's answer. `frozen_by` may be NULL. */
 enum pl_copy_state pl_copy_state_of(const char *state, const char *frozen_by);

@@ -220,26 +220,33 @@ bool pl_plan_has_gap(const struct pl_plan *p)
     return p->is_value && absent && possible >= p->needed;
 }
 
+/* The holder whose share this successor lacks, if the vaults may rebuild it. */
+static struct pl_copy *find_lost(const struct pl_plan *p, const struct pl_copy *successor)
+{
+    if (!p->rebuilds || p->resharing || !successor->successor ||
+        successor->state != PL_COPY_ABSENT || has_failed(successor, PL_DO_REBUILD))
+        return NULL;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !pl_copy_stays(c) && same_handle(c, successor))
+            return c;
+    return NULL;
+}
+
 /* A rebuilt share is frozen if any holder's is, so the holders' states may differ. The vaults
  * require them to have one policy, and all of them to take part. */
 struct pl_action pl_plan_rebuild(const struct pl_plan *p, struct pl_copy *successor)
 {
-    struct pl_copy *first = NULL, *lost = NULL, *silent = NULL;
+    struct pl_copy *first = NULL, *lost = find_lost(p, successor), *silent = NULL;
     unsigned live = 0, frozen = 0;
-    if (!p->rebuilds || p->resharing || !successor->successor ||
-        successor->state != PL_COPY_ABSENT || has_failed(successor, PL_DO_REBUILD))
-        return nothing;
     PL_EACH_COPY(c, p) {
-        if (is_holder(c) && !pl_copy_stays(c) && same_handle(c, successor))
-            lost = c;
-        if (!pl_copy_stays(c))
+        if (!lost || !pl_copy_stays(c))
             continue;
         if (c->state == PL_COPY_UNKNOWN) {
             silent = c;
             continue;
         }
         first = first ? first : c;
-        if (!pl_copy_is_live(c) || pl_copies_differ(c, first, PL_IN_POLICY))
+        if (!pl_copy_is_live(c) || pl_copies_differ(c, first, PL_RESPECT_POLICY))
             return nothing;
         live++;
         frozen += c->state == PL_COPY_FROZEN;

@@ -323,13 +323,15 @@ static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum pl
     if (!pl_copy_is_live(c) || c->differs)
         return false;
     if (pl_plan_has_members(p))
-        return respect == PL_IN_STATE ? missed_state
-                                      : respect == PL_IN_POLICY && missed_policy && p->of_team;
+        return respect == PL_RESPECT_STATE
+                   ? missed_state
+                   : respect == PL_RESPECT_POLICY && missed_policy && p->of_team;
     if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         return false;
-    if (respect == PL_IN_STATE)
+    if (respect == PL_RESPECT_STATE)
         return missed_state || (pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
-    return respect == PL_IN_POLICY ? missed_policy : c->versions_due && min_version_in_force(p);
+    return respect == PL_RESPECT_POLICY ? missed_policy
+                                        : c->versions_due && min_version_in_force(p);
 }
 
 /* In each respect, compares the copy with the first one that had no excuse, or makes it that. */
@@ -340,7 +342,7 @@ static enum pl_obstacle disagreement(struct pl_copy *first[static PL_RESPECTS],
                                                             PL_LEFT_MIN_VERSION};
     if (c->differs)
         return PL_LEFT_MATERIAL;
-    for (enum pl_respect r = PL_IN_STATE; r < PL_RESPECTS; r++) {
+    for (enum pl_respect r = PL_RESPECT_STATE; r < PL_RESPECTS; r++) {
         if (excuses && is_excused(p, c, r))
             continue;
         first[r] = first[r] ? first[r] : c;
@@ -354,12 +356,12 @@ static struct pl_action conflict_with_record(const struct pl_plan *p,
                                              struct pl_copy *const first[static PL_RESPECTS],
                                              bool excuses)
 {
-    struct pl_copy *c = first[PL_IN_STATE];
+    struct pl_copy *c = first[PL_RESPECT_STATE];
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
     if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE &&
         !(excuses && pl_plan_freeze_has_failed(p)))
         return left(PL_LEFT_STATE, c);
-    c = first[PL_IN_POLICY];
+    c = first[PL_RESPECT_POLICY];
     if (!c || (p->changing && c->policy_due))
         return nothing;
     return differ(c->policy, p->policy) ? left(PL_LEFT_POLICY, c) : nothing;
@@ -684,8 +686,8 @@ static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *targe
 
 static bool has_excuse(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return is_excused(p, c, PL_IN_STATE) || is_excused(p, c, PL_IN_POLICY) ||
-           is_excused(p, c, PL_IN_MIN_VERSION);
+    return is_excused(p, c, PL_RESPECT_STATE) || is_excused(p, c, PL_RESPECT_POLICY) ||
+           is_excused(p, c, PL_RESPECT_MIN_VERSION);
 }
 
 /* Any holder that answers, when all of them agree. It is NULL if those have all missed a change. */

@@ -178,7 +178,6 @@ struct pl_copy pl_plan_take_transfer(struct pl_plan *p, const struct pl_api_want
 void pl_plan_take_state(struct pl_plan *p, const struct pl_api_wanted *m);
 /* The same for everything but the transfer and the former copies. Set `changing` first. */
 void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m);
-bool pl_names_vault(struct pl_spans ids, const uint8_t *vault_id);
 /* Lets a successor that was asked take this holder's place, unless it is known to have no copy.
  * Returns whether it has. */
 bool pl_plan_follow_successor(const struct pl_plan *p, struct pl_copy *holder,

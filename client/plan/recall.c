@@ -98,7 +98,7 @@ struct pl_action pl_plan_recall(struct pl_plan *p, bool most_are_frozen)
     if (f.same_policy != f.n || (p->changing && p->reviewed))
         return nothing;
     PL_EACH_COPY(copy, p)
-        if (copy->held && pl_copies_differ(copy, f.first, PL_IN_POLICY))
+        if (copy->held && pl_copies_differ(copy, f.first, PL_RESPECT_POLICY))
             return act(PL_DO_SET_POLICY, copy, f.first);
     return nothing;
 }

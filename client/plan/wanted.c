@@ -1,5 +1,6 @@
 /* From a key's wanted state to its plan. */
 #include "client/records/kinds/wanted.h"
+#include "client/base/common.h"
 #include "client/plan/explain.h"
 #include "client/plan/shared.h"
 
@@ -24,30 +25,27 @@ struct pl_copy *pl_plan_holder_at(const struct pl_plan *p, const uint8_t *vault_
     return NULL;
 }
 
+static bool can_name_handle(const struct pl_plan *p, const struct pl_copy *known)
+{
+    return known || !pl_plan_has_own_handles(p);
+}
+
 /* The descriptor may have the transfer already, or have lost its source in another way. */
 struct pl_copy pl_plan_take_transfer(struct pl_plan *p, const struct pl_api_wanted *m)
 {
     struct pl_copy *source = m->has_leaving ? pl_plan_holder_at(p, m->leaving) : NULL;
     const struct pl_copy *arrived = m->has_incoming ? pl_plan_holder_at(p, m->incoming) : NULL;
     struct pl_copy end = {0};
+    const struct pl_copy *known = source ? source : arrived;
     if (source)
         source->leaving = !m->moves || !arrived;
-    if (!m->has_incoming || (arrived && (source || !m->moves)) ||
-        (pl_plan_has_own_handles(p) && !source && !arrived))
+    if (!m->has_incoming || (arrived && (source || !m->moves)) || !can_name_handle(p, known))
         return end;
     p->moves = m->moves && source;
     end.role = m->moves && !p->moves ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
-    memcpy(end.handle, (source ? source : arrived ? arrived : p->copy)->handle, sizeof(end.handle));
+    memcpy(end.handle, (known ? known : p->copy)->handle, sizeof(end.handle));
     memcpy(end.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
     return end;
-}
-
-bool pl_names_vault(struct pl_spans ids, const uint8_t *vault_id)
-{
-    for (size_t i = 0; i < ids.n; i++)
-        if (memcmp(ids.v[i].p, vault_id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
 }
 
 void pl_plan_take_state(struct pl_plan *p, const struct pl_api_wanted *m)
@@ -57,7 +55,8 @@ void pl_plan_take_state(struct pl_plan *p, const struct pl_api_wanted *m)
         if (strcmp(m->state, pl_action_word((enum pl_action_kind)kind)) == 0)
             p->state = (enum pl_hsm_change)kind;
     PL_EACH_COPY(c, p)
-        c->state_due = pl_names_vault(m->state_due, c->vault_id) && !pl_plan_is_superseded(p, c);
+        c->state_due =
+            pl_spans_have(m->state_due, PL_ARR(c->vault_id)) && !pl_plan_is_superseded(p, c);
 }
 
 void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m)
@@ -74,7 +73,7 @@ void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m)
     if (m->copies > p->copies && pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         p->copies = (unsigned)m->copies;
     PL_EACH_COPY(c, p) {
-        c->versions_due = pl_names_vault(m->versions_due, c->vault_id);
+        c->versions_due = pl_spans_have(m->versions_due, PL_ARR(c->vault_id));
         c->policy_due = p->changing;
     }
 }

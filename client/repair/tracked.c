@@ -200,7 +200,7 @@ bool pl_repair_track_restored(struct repair *r)
 /* A maintainer cannot freeze, but finishes a change of policy that a hold asks for. */
 static bool may_finish(const struct repair *r, const struct pl_health_entry *e)
 {
-    return r->is_admin || pl_entry_differs(e, PL_IN_POLICY);
+    return r->is_admin || pl_entry_differs(e, PL_RESPECT_POLICY);
 }
 
 size_t pl_repair_tracked(struct repair *r)
