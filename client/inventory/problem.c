@@ -273,15 +273,24 @@ static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entr
     return *p->text != '\0';
 }
 
+static const char *tell_missed_restriction(const struct pl_health_entry *e)
+{
+    if (pl_inventory_is_frozen_by_hold(&e->key))
+        return "frozen; a vault has missed the freeze, but refuses every use, and an "
+               "administrator's repair freezes its copy too";
+    if (pl_entry_is_held(e))
+        return "a restriction has missed a vault, whose copy does not serve until an "
+               "administrator's repair has given it that change";
+    return e->forecast.action == PL_DO_FREEZE ? "a freeze has missed a vault"
+                                              : "a restriction has missed a vault";
+}
+
 static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (say_if_beyond_plan(p, e))
         return;
     if (pl_entry_missed_restriction(e)) {
-        say(p, REPAIR, "a restriction has missed a vault");
-        if (pl_entry_is_held(e))
-            APPEND(p, ", whose copy does not serve until an administrator's repair has given it "
-                      "that change");
+        say(p, REPAIR, "%s", tell_missed_restriction(e));
     } else if (e->key.repairable) {
         say_repair(p, e);
     } else if (e->lost_versions) {

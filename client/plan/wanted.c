@@ -25,9 +25,13 @@ struct pl_copy *pl_plan_holder_at(const struct pl_plan *p, const uint8_t *vault_
     return NULL;
 }
 
-static bool can_name_handle(const struct pl_plan *p, const struct pl_copy *known)
+/* Where each vault has a handle of its own, only a holder at one end shows which is meant. */
+static const struct pl_copy *find_handle(const struct pl_plan *p, const struct pl_copy *source,
+                                         const struct pl_copy *arrived)
 {
-    return known || !pl_plan_has_own_handles(p);
+    if (source || arrived)
+        return source ? source : arrived;
+    return pl_plan_has_own_handles(p) ? NULL : p->copy;
 }
 
 /* The descriptor may have the transfer already, or have lost its source in another way. */
@@ -36,14 +40,14 @@ struct pl_copy pl_plan_take_transfer(struct pl_plan *p, const struct pl_api_want
     struct pl_copy *source = m->has_leaving ? pl_plan_holder_at(p, m->leaving) : NULL;
     const struct pl_copy *arrived = m->has_incoming ? pl_plan_holder_at(p, m->incoming) : NULL;
     struct pl_copy end = {0};
-    const struct pl_copy *known = source ? source : arrived;
+    const struct pl_copy *known = find_handle(p, source, arrived);
     if (source)
         source->leaving = !m->moves || !arrived;
-    if (!m->has_incoming || (arrived && (source || !m->moves)) || !can_name_handle(p, known))
+    if (!m->has_incoming || (arrived && (source || !m->moves)) || !known)
         return end;
     p->moves = m->moves && source;
     end.role = m->moves && !p->moves ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
-    memcpy(end.handle, (known ? known : p->copy)->handle, sizeof(end.handle));
+    memcpy(end.handle, known->handle, sizeof(end.handle));
     memcpy(end.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
     return end;
 }
