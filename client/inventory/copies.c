@@ -13,21 +13,19 @@
 static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const char *what,
                            int64_t expires_s)
 {
-    char when[PL_TIME_LEN + 1] = "", text[256];
+    char when[PL_TIME_LEN + 1] = "";
     const int64_t now_s = pl_app_now().latest_s;
     if (!expires_s || expires_s - PL_EXPIRY_WARNING_S > now_s)
         return;
     pl_time_format(when, expires_s);
-    (void)snprintf(text, sizeof(text), "%s %s at %s", what,
-                   expires_s > now_s ? "expires" : "expired", when);
-    pl_health_warn(h, e, text);
+    pl_health_warn(h, e, "%s %s at %s", what, expires_s > now_s ? "expires" : "expired", when);
 }
 
 /* ---- The wanted state ------------------------------------------------------------------------ */
 
 static void warn_of_gap(struct pl_health *h, struct pl_health_entry *e, const char *text)
 {
-    pl_health_warn(h, e, text);
+    pl_health_warn(h, e, "%s", text);
     e->unfinished = true;
 }
 
@@ -181,8 +179,7 @@ static void warn_of_differences(struct pl_health *h, struct pl_health_entry *e)
     static const char *const words[PL_RESPECTS] = {"state", "policy", "minimum version"};
     for (enum pl_respect r = PL_RESPECT_STATE; r < PL_RESPECTS; r++)
         if (pl_entry_differs(e, r))
-            pl_health_warn(h, e,
-                           pl_health_text(h, "the key's %s differs between its vaults", words[r]));
+            pl_health_warn(h, e, "the key's %s differs between its vaults", words[r]);
 }
 
 /* A restore brings back a copy from before a retirement, and a reshare may make one. */
@@ -192,9 +189,8 @@ static void check_retired(struct pl_health *h, struct pl_health_entry *e,
     if (!c->is->min_version || c->is->min_version >= e->plan.min_version || c->version_due)
         return;
     e->revived = true;
-    pl_health_warn(h, e,
-                   pl_health_text(h, "the versions below %u were retired, and are still usable",
-                                  (unsigned)e->plan.min_version));
+    pl_health_warn(h, e, "the versions below %u were retired, and are still usable",
+                   (unsigned)e->plan.min_version);
 }
 
 static void check_undone(struct pl_health *h, struct pl_health_entry *e,
@@ -208,7 +204,7 @@ static void check_undone(struct pl_health *h, struct pl_health_entry *e,
         e->undone = "a restore has undone changes of its policy; repeat all of them, or choose its "
                     "policy with `pleiad policy set`";
     if (e->undone)
-        pl_health_warn(h, e, e->undone);
+        pl_health_warn(h, e, "%s", e->undone);
 }
 
 static void check_rotated(const struct pl_health_entry *e, struct pl_copy_health *c)
@@ -272,11 +268,9 @@ static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
     const unsigned k = e->need.to_survive;
     const unsigned enough = k > 2 ? pl_health_opened_by_peers(h, e) : 0;
     if (enough && enough < k)
-        pl_health_warn(
-            h, e,
-            pl_health_text(
-                h, "its effective threshold is %u, because so many vaults can open the others",
-                enough));
+        pl_health_warn(h, e,
+                       "its effective threshold is %u, because so many vaults can open the others",
+                       enough);
 }
 
 /* ---- Which copies count ---------------------------------------------------------------------- */

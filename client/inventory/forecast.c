@@ -72,7 +72,7 @@ static void assume(struct pl_copy *c, const struct pl_plan *p, const struct pl_h
     if (!pl_copy_is_live(c))
         return;
     c->counted = true;
-    c->derives = p->kind == PL_KIND_REPLICAS && (e->plan.n > 1 || p->copies > 1);
+    c->derives = p->kind == PL_KIND_REPLICAS && e->key.holders > 1;
     if (!c->share.described) {
         c->version = p->version;
         c->min_version = p->min_version;

@@ -1,6 +1,6 @@
 #include "client/inventory/generations.h"
 #include "base/message.h"
-#include "client/inventory/health.h"
+#include "client/inventory/problem.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -86,15 +86,12 @@ pl_err pl_health_check_generations(struct pl_health *h)
 
 bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v)
 {
-    if (v->refusal) {
-        (void)snprintf(p->text, sizeof(p->text), "%s", v->refusal);
-        return true;
-    }
-    if (pl_err_code(v->error) != PL_E_GENERATION_STALE)
-        return false;
-    (void)snprintf(p->text, sizeof(p->text),
-                   "its secrets date from before the present administrators, so it gets no "
-                   "requests; send it the roster, which it adopts or refuses with a cause");
-    (void)snprintf(p->command, sizeof(p->command), "pleiad team apply");
-    return true;
+    const bool is_stale = pl_err_code(v->error) == PL_E_GENERATION_STALE;
+    if (v->refusal)
+        say(p, "", "%s", v->refusal);
+    else if (is_stale)
+        say(p, "pleiad team apply",
+            "its secrets date from before the present administrators, so it gets no requests; send "
+            "it the roster, which it adopts or refuses with a cause");
+    return v->refusal || is_stale;
 }

@@ -241,9 +241,14 @@ void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *det
     holder->detail = detail;
 }
 
-void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *text)
+void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *format, ...)
 {
     const char *all = e->key.warning;
+    char text[PL_DETAIL_SIZE];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
     if (!strstr(all, text))
         e->key.warning = pl_health_text(h, "%s%s%s", all, *all ? "; " : "", text);
 }

@@ -312,7 +312,8 @@ void pl_holder_set_state(struct pl_copy_health *c, const char *state, const char
 /* The first reason stays. `detail` must live as long as the report. */
 void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *detail);
 /* Adds a warning, unless the key has it already. */
-void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *text);
+void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* ---- authorities.c --------------------------------------------------------------------------- */
 

@@ -1,4 +1,5 @@
 #include "client/inventory/lost.h"
+#include "client/inventory/problem.h"
 #include "client/inventory/sources.h"
 #include "client/records/kinds/losses.h"
 #include "client/place.h"
@@ -166,8 +167,7 @@ void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e)
     if (e->value_version)
         (void)snprintf(version, sizeof(version), "version %u is ", (unsigned)e->value_version);
     if (e->earlier)
-        (void)snprintf(
-            p->text, sizeof(p->text),
+        say(p, "",
             "its present shares are lost, but the earlier ones remain as %s%s; its user "
             "must go back to the descriptor that the reshare kept in a file *.retired-ID%s",
             e->earlier->key.name,
@@ -175,13 +175,11 @@ void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e)
             e->key.item_class == PL_ITEM_DISK ? ", with `pleiad luks set-descriptor DISK FILE`"
                                               : "");
     else if (!e->key.holders)
-        (void)snprintf(p->text, sizeof(p->text), "%slost, because %s; a backup may have it",
-                       version, e->lost_because ? e->lost_because : "its descriptor is gone");
+        say(p, "", "%slost, because %s; a backup may have it", version,
+            e->lost_because ? e->lost_because : "its descriptor is gone");
     else
-        (void)snprintf(p->text, sizeof(p->text),
-                       "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
-                       pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies,
-                       e->need.to_survive);
+        say(p, "", "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
+            pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies, e->need.to_survive);
 }
 
 /* Only the quorum may delete the copies that are left. */

@@ -88,19 +88,16 @@ void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
         }
     const uint32_t derived = last_derived(e, newest);
     if (derived > version) {
-        pl_health_warn(
-            h, e,
-            pl_health_text(h, "%s must be derived again", range_text(h, version + 1, derived)));
+        pl_health_warn(h, e, "%s must be derived again", range_text(h, version + 1, derived));
         e->unfinished = true;
         version = derived;
     }
     e->lost_versions = e->plan.version > version;
     if (e->lost_versions)
         pl_health_warn(h, e,
-                       pl_health_text(h,
-                                      "its members have lost %s, although blobs of derived ones "
-                                      "may still open; only a newer backup can restore the rest",
-                                      range_text(h, version + 1, e->plan.version)));
+                       "its members have lost %s, although blobs of derived ones "
+                       "may still open; only a newer backup can restore the rest",
+                       range_text(h, version + 1, e->plan.version));
 }
 
 static bool is_nearly_spent(uint32_t used, uint32_t limit) { return 4 * used >= 3 * limit; }

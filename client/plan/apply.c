@@ -217,11 +217,18 @@ static void apply_profiles(struct pl_plan *p)
     p->profiles_gone = false;
 }
 
+/* Every member that stays gets a share of what the dealers have, even if it had none. */
 static void apply_reshare(struct pl_plan *p)
 {
-    PL_EACH_COPY(c, p)
+    const struct pl_copy *dealer = pl_plan_has_members(p) ? pl_plan_newest_usable(p) : NULL;
+    PL_EACH_COPY(c, p) {
         if (is_holder(c) && !pl_copy_stays(c))
             make_former(c);
+        if (is_holder(c) && pl_plan_has_members(p) && c->state == PL_COPY_ABSENT)
+            c->state = dealer ? dealer->state : PL_COPY_UNKNOWN;
+        if (is_holder(c) && dealer && c->version < dealer->version)
+            c->version = dealer->version;
+    }
     p->resharing = p->unsettled = false;
     p->vacancies = 0;
 }

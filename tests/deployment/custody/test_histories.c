@@ -202,6 +202,16 @@ static bool seems_deleted(struct world *w, struct advice advice)
     return !advice.repairs && !pl_is_narrowing(w->plan.state) && pl_plan_deletion(&w->plan);
 }
 
+/* No listing says whether a key that has only one replica can derive a version. */
+static bool has_sole_replica_behind(struct world *w, struct advice advice)
+{
+    unsigned holders = 0;
+    PL_EACH_COPY(c, &w->plan)
+        holders += c->role == PL_ROLE_HOLDER;
+    const struct pl_action next = pl_plan_next(&w->plan);
+    return !advice.repairs && holders == 1 && next.kind == PL_DO_ROTATE && !next.at->versions_due;
+}
+
 /* Every case in which the status advises a repair without an action of the plan, or the reverse. */
 static struct {
     const char *name;
@@ -213,6 +223,7 @@ static struct {
      0},
     {"a vault has a share whose handle nothing records", has_unrecorded_share, 0},
     {"the copies show a deletion that the record lacks", seems_deleted, 0},
+    {"the only replica lacks a version that no vault was asked to add", has_sole_replica_behind, 0},
 };
 
 static void check_status(struct world *w)

@@ -62,11 +62,27 @@ static void replicas(void) { begin(PL_KIND_REPLICAS, 1, 2); }
 static void members(void) { begin(PL_KIND_THRESHOLD_SIGNING, 2, 2); }
 static void shares(void) { begin(PL_KIND_SPLIT, 2, 0); }
 
+/* A dry run applies each action to the plan alone, and must come to an end. */
+static bool dry_run_ends(void)
+{
+    struct pl_copy tried[COPIES];
+    struct pl_plan plan = *p;
+    plan.copy = memcpy(tried, copies, sizeof(tried));
+    for (unsigned step = 0; step < 10 * COPIES; step++) {
+        const struct pl_action next = pl_plan_next(&plan);
+        if (!next.kind)
+            return true;
+        pl_plan_apply(&plan, next);
+    }
+    printf("# a dry run repeats action %d\n", (int)pl_plan_next(&plan).kind);
+    return false;
+}
+
 static bool does(enum pl_action_kind kind, const struct pl_copy *at)
 {
     const struct pl_action next = pl_plan_next(p);
     if (next.kind == kind && next.at == at)
-        return true;
+        return dry_run_ends();
     printf("# the next action is %d at copy %td\n", (int)next.kind,
            next.at ? next.at - copies : -1);
     return false;
@@ -417,6 +433,10 @@ TEST(lost_shares_return_only_from_enough_current_holders)
     ROW(shares(), lose(c), d->machine[0] = a->machine[0], LEAVES(NO_VAULT));
     ROW(shares(), lose(c), d->machine[0] = 0, d->vault_id[0] = a->vault_id[0], LEAVES(NO_VAULT));
     ROW(members(), lose(c), DOES(RESHARE, a));
+    ROW(members(), BECOMES(c, ABSENT), DOES(RESHARE, a));
+    ROW(members(), HOLDERS(state = PL_COPY_FROZEN), BECOMES(c, ABSENT), DOES(RESHARE, a));
+    ROW(members(), c->unusable = p->resharing = p->unsettled = true, DOES(RESHARE, a));
+    ROW(members(), c->version = 1, c->failed = 1U << PL_DO_ROTATE, DOES(RESHARE, a));
     ROW(members(), lose(c), d->eligible = false, LEAVES(NO_MEMBER));
     ROW(members(), lose(c), d->machine[0] = a->machine[0], LEAVES(NO_MEMBER));
     ROW(members(), lose(c), d->eligible = false, p->unsettled = true, DOES(RESHARE, a));
