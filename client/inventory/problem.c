@@ -225,12 +225,12 @@ static enum pl_health_status status_of(enum pl_item_verdict verdict)
                                                                        : PL_HEALTH_DEGRADED;
 }
 
-/* Whether the record has a restriction that no restored copy has. */
-static bool has_undone_stop(const struct pl_health_entry *e)
+/* A maintainer could have forged the record, so a repair does not begin such a change. */
+static bool has_unbegun_stop(const struct pl_health_entry *e)
 {
     const struct pl_tally t = pl_tally(e);
     return e->key.maker && pl_is_narrowing(e->plan.state) && e->unfinished && !e->forecast.action &&
-           t.active == t.possible && !t.deleted && e->copy->at_restored;
+           t.active == t.possible && !t.deleted && !pl_entry_is_held(e);
 }
 
 /* An unlinkable secret has no hold that would show a deletion that has missed a vault. */
@@ -258,16 +258,18 @@ static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entr
         const bool is_meant = pl_entry_missed_deletion(e) && e->plan.state == PL_HSM_DELETE;
         say(p, is_meant ? "pleiad key delete --key NAME" : "", PL_DELETED_IN_PART);
         p->kind = PL_ADVICE_REPEAT;
-    } else if (has_undone_stop(e)) {
+    } else if (has_unbegun_stop(e) && e->copy->at_restored) {
         say_repeat(p,
                    "its record has a restriction that no vault has, which the restore may have "
                    "undone; run `pleiad key freeze`, and repeat any deletion, change of policy or "
                    "retirement of versions since the backup, or else run `pleiad key unfreeze`");
+    } else if (has_unbegun_stop(e)) {
+        say_repeat(p, "its record has a freeze or deletion that no vault has made; repeat that "
+                      "command if it was meant, and otherwise run `pleiad key unfreeze`");
     } else if (e->survivor_ahead && !pl_tally(e).suspended) {
         say(p, "",
             "a surviving vault has a newer share than the restored ones; restore a newer backup, "
-            "or "
-            "have the quorum give up that share and any versions that only it has");
+            "or have the quorum give up that share and any versions that only it has");
         APPEND_COMMAND(p, "pleiad key reshare --force --key %s", key_name(e));
     }
     return *p->text != '\0';
