@@ -6,6 +6,7 @@
 #include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
+#include "threshold/terms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -228,12 +229,15 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(pl_wr_end(&c->ids));
     PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
+    const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
     c->plan.maintains = pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
+    c->plan.has_subkeys = !pl_type_has_shares(d->type);
+    /* A real run learns from the vaults' refusals what needs the quorum. */
+    c->plan.lacks_quorum = c->order.dry_run && roster && roster->m.quorum > 1;
     c->plan.observes_placement = observes_placement(c);
-    c->plan.doubts_record =
-        pl_roster_has_group(pl_anchor_roster(c->run->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
+    c->plan.doubts_record = pl_roster_has_group(roster, PL_LIT(PL_GROUP_MAINTAINERS));
     c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);
     c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
     c->wanted.record = c->record;

@@ -120,8 +120,12 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
     PL_EACH_COPY(c, p)
         assess_copy(c, p, h, c < p->copy + e->key.holders && !e->plan.copy[c - p->copy].successor);
     assume_policy(p);
-    PL_EACH_COPY(c, p)
+    PL_EACH_COPY(c, p) {
         assume(c, p, e);
+        /* A narrowing would have left a hold, and any other change of policy needs the quorum. */
+        if (p->lacks_quorum && h->holds.roster && !e->unlinkable && !c->held)
+            c->failed |= 1U << PL_DO_SET_POLICY;
+    }
     pl_plan_doubt_departure(p);
     for (size_t i = 0; i < e->key.holders; i++)
         if (e->plan.copy[i].successor && pl_copy_stays(&p->copy[i]) && !p->moves)

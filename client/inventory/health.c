@@ -7,6 +7,7 @@
 #include "pleiad/team.h"
 #include "policy/backup/backup.h"
 #include "private/expiry.h"
+#include "threshold/terms.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -202,6 +203,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     }
     pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n + d->vacancies);
     e->plan.copies = (unsigned)n;
+    e->plan.has_subkeys = !pl_type_has_shares(d->type);
     e->plan.vacancies = e->key.vacancies = d->vacancies;
     e->plan.doubts_record =
         pl_roster_has_group(pl_anchor_roster(h->hsm->anchor), PL_LIT(PL_GROUP_MAINTAINERS));

@@ -49,8 +49,8 @@ static const struct {
          "every new member must take part, and vault %s does not answer; try again when it does",
          PL_DO_RESHARE},
     [PL_LEFT_NO_MEMBER] = {PL_E_SPLIT_FEW,
-                           "each member needs a machine of its own, and too few vaults can be "
-                           "members; start or add a vault",
+                           "the key needs a separate vault and machine for each of its shares, "
+                           "and too few can take one; for each missing share, start or add a vault",
                            PL_DO_RESHARE},
     [PL_LEFT_QUORUM] =
         {PL_E_DENIED,
@@ -95,9 +95,9 @@ static const struct {
                           "and otherwise unfreeze or restore it first"},
     [PL_LEFT_LOST] =
         {PL_E_RECOVER_FEW,
-         "too few copies remain; start a vault that held the key, or restore a backup "
-         "with `pleiad constellation recover --backup`; otherwise it is lost: move its "
-         "files out of keys/, or in a team run `pleiad repair --key KEY --give-up`"},
+         "too few copies remain; start a vault that held the key, or restore a backup with `pleiad "
+         "restore`; otherwise it is lost: move its files out of keys/, or in a team run `pleiad "
+         "repair --key KEY --give-up` once the quorum has deleted any copies that remain"},
     [PL_LEFT_LIMIT] = {PL_E_TRANSFER_REPLICAS,
                        "the policy allows fewer replicas than are wanted; run "
                        "`pleiad key replicate --key KEY --update-policy`"},

@@ -44,9 +44,9 @@ bool pl_plan_can_adopt(const struct pl_plan *p, const struct pl_copy *c,
            (c->version == source->version || (c->version < source->version && catches_up));
 }
 
-static bool is_kept_frozen(const struct pl_copy *c)
+static bool is_kept_frozen(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return c->retained && pl_copy_is_live(c) && (!may_serve(c) || c->empty);
+    return (c->retained || p->lacks_quorum) && pl_copy_is_live(c) && (!may_serve(c) || c->empty);
 }
 
 /* A source that was handed over can repeat that, under the policy that it had then. */
@@ -71,6 +71,11 @@ static bool may_be_awaited(const struct pl_plan *p, const struct pl_copy *c)
     return false;
 }
 
+static bool needs_quorum(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return p->lacks_quorum && c->state == PL_COPY_ACTIVE;
+}
+
 static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 {
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
@@ -78,9 +83,9 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
         return nothing;
     if (c->serves_blob)
         return left(PL_LEFT_BLOB, c);
-    if (is_kept_frozen(c) || may_be_awaited(p, c))
+    if (is_kept_frozen(p, c) || may_be_awaited(p, c))
         return nothing;
-    if (pl_plan_is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
+    if (pl_plan_is_redundant(p, c) && c->state != PL_COPY_UNKNOWN && !needs_quorum(p, c))
         return pl_plan_remove_copy(c, p->destroys || pl_plan_has_members(p));
     if (is_to_be_frozen(p, c))
         return act(PL_DO_FREEZE, c, NULL);

@@ -86,11 +86,11 @@ static bool may_be_member(const struct pl_copy *c)
     return pl_copy_stays(c) ? !c->successor || pl_copy_is_known(c) : c->eligible;
 }
 
-/* Every new member must take part in a ceremony, and each needs a machine of its own. The subkeys
- * of an encryption key's member go only to its successor, unless the quorum says otherwise. */
+/* Every new member must take part in a ceremony, and each needs a machine of its own. A member's
+ * subkeys go only to its successor, unless the quorum says otherwise. */
 static struct pl_action find_ceremony_obstacle(const struct pl_plan *p)
 {
-    const bool needs_successors = p->lacks_quorum && p->kind == PL_KIND_THRESHOLD_ENCRYPTION;
+    const bool needs_successors = p->lacks_quorum && p->has_subkeys;
     unsigned successors = 0;
     PL_EACH_COPY(c, p) {
         if (pl_copy_stays(c) && c->state == PL_COPY_UNKNOWN && (!c->successor || needs_successors))

@@ -167,11 +167,13 @@ static struct pl_action plan_narrowing(const struct pl_plan *p)
     return a;
 }
 
-/* A copy regains access only after it has the policy that the others have. */
+/* A copy regains access only after it has the policy that the others have, and in a team only with
+ * the quorum's approval. */
 static struct pl_action plan_widening(const struct pl_plan *p)
 {
     const enum pl_copy_state from = p->state == PL_HSM_RESTORE ? PL_COPY_DELETED : PL_COPY_FROZEN;
-    if (pl_is_narrowing(p->state) || !state_in_force(p) || !state_is_witnessed(p))
+    if (pl_is_narrowing(p->state) || p->lacks_quorum || !state_in_force(p) ||
+        !state_is_witnessed(p))
         return nothing;
     PL_EACH_COPY(c, p) {
         const bool due = c->state_due && c->state == from;

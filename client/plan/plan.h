@@ -94,6 +94,7 @@ struct pl_plan {
     bool changes_state;    /* this command is the one that changes the state */
     bool sets_min_version; /* likewise */
     bool rebuilds;         /* the vaults may be able to rebuild a lost share for this caller */
+    bool has_subkeys;      /* its members have subkeys instead of shares of one private key */
     bool lacks_quorum; /* the policy is taken to refuse what the vaults reserve for the quorum */
     bool assured;      /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;

@@ -508,10 +508,10 @@ int losses_check_removal(struct constellation *c)
     c->losses_named = accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;
-    const size_t weakened = name_interrupted(&s, "until `pleiad repair --all` has run", true);
+    const size_t weakened = name_interrupted(&s, "until it has been repaired", true);
     if (weakened)
-        tool_note(c->t, "%zu %s will lack a copy; afterwards, run `pleiad repair --all`", weakened,
-                  weakened == 1 ? "key or secret" : "keys or secrets");
+        tool_note(c->t, "%zu %s will lack a copy; afterwards, `pleiad status` names the remedy",
+                  weakened, weakened == 1 ? "key or secret" : "keys or secrets");
     return -1;
 }
 

@@ -194,6 +194,7 @@ TEST(a_deletion_needs_a_holder_that_shows_it)
 TEST(access_returns_only_where_that_is_due_and_was_not_undone)
 {
     ROW(unfreezing(), DOES(UNFREEZE, c));
+    ROW(unfreezing(), p->lacks_quorum = true, LEAVES(STATE));
     ROW(unfreezing(), c->state_due = false, rests());
     ROW(unfreezing(), BECOMES(b, FROZEN), rests());
     ROW(unfreezing(), BECOMES(a, UNKNOWN), BECOMES(b, UNKNOWN), rests());
@@ -413,7 +414,7 @@ static void lost_share(void)
 static void encrypting(void)
 {
     begin(PL_KIND_THRESHOLD_ENCRYPTION, 2, 2);
-    p->lacks_quorum = true;
+    p->lacks_quorum = p->has_subkeys = true;
 }
 
 TEST(lost_shares_return_only_from_enough_current_holders)
@@ -480,6 +481,8 @@ TEST(a_former_copy_is_deleted_only_if_the_key_survives_another_loss)
     ROW(former(), d->differs = true, LEAVES(FORMER));
     ROW(former(), d->serves_blob = true, LEAVES(BLOB));
     ROW(former(), d->retained = true, BECOMES(d, FROZEN), rests());
+    ROW(former(), p->lacks_quorum = true, BECOMES(d, FROZEN), rests());
+    ROW(former(), p->lacks_quorum = true, DOES(FREEZE, d));
     ROW(former(), BECOMES(d, DELETED), rests());
     ROW(former(), BECOMES(d, DELETED), p->destroys = true, DOES(DESTROY, d));
     ROW(shares(), add(PL_ROLE_FORMER), DOES(DELETE, d));

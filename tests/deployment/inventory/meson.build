@@ -15,8 +15,8 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
     suite: ['e2e'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
     depends: reference_programs)
 endforeach
-foreach owner : ['team', 'sole']
-  test('inventory_remedies_' + owner, simulated, args: [files('remedies.py'), owner], env: reference_env,
+foreach part : ['team', 'sole', 'changes']
+  test('inventory_remedies_' + part, simulated, args: [files('remedies.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: test_args, include_directories: test_inc,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""For every kind of item and each loss of a vault: the status advises a repair exactly when one helps."""
+"""For every kind of item and each loss of a vault or missed change: the status advises a repair exactly when one helps."""
 import json
 import re
 import shlex
@@ -14,6 +14,7 @@ KEYS = {
     'signer': ('create', '--type', 'ed25519', '--threshold', '2'),
     'wrapper': ('create', '--type', 'aes256_gcm', '--threshold', '2'),
     'ecdsa': ('create', '--type', 'p256', '--threshold', '2'),
+    'rsa': ('create', '--type', 'rsa2048', '--threshold', '2'),
     'replicas': ('create', '--type', 'ed25519', '--replicas', '4'),
     'secret': ('split', '-k', '2', '-n', '4'),
     'unlinkable': ('split', '-k', '2', '-n', '4', '--unlinkable'),
@@ -45,14 +46,17 @@ def problems(deployment):
     return [piece for piece in deployment.status()['advice'] if piece['status'] != 'ok']
 
 
+def with_approval(deployment, who, *words):
+    for code in set(CODE.findall(said(deployment.at(who, *words)))):
+        approve(deployment, 'ben', code)
+        deployment.at(who, *words)
+
+
 def follow_advice(deployment):
     for piece in problems(deployment):
         values = {'DISK': 'disk.img', 'POLICY': policy('disk')}
         words = [values.get(word, word) for word in shlex.split(piece['command'])[1:]]
-        who = APP if 'DISK' in piece['command'] else piece['as'] or 'ann'
-        for code in set(CODE.findall(said(deployment.at(who, *words)))):
-            approve(deployment, 'ben', code)
-            deployment.at(who, *words)
+        with_approval(deployment, APP if 'DISK' in piece['command'] else piece['as'] or 'ann', *words)
 
 
 def repair_once(deployment, name):
@@ -85,6 +89,8 @@ def heals(deployment, items, when):
     verdicts = {item['name']: item['verdict'] for item in deployment.status()['items'] if item['name'] in items}
     ok(f'{when}, those commands heal every item', not left and set(verdicts.values()) <= {'ok', 'suspended'}
        and verdicts.keys() == items, left, verdicts)
+    planned = said(deployment.at('ann', 'repair', '--all', '--dry-run'))
+    ok(f'{when}, a dry run then finds nothing to do', 'would: ' not in planned, planned)
 
 
 def awaits_vault(deployment):
@@ -93,13 +99,43 @@ def awaits_vault(deployment):
     waiting = [piece for piece in found if not piece['command']]
     ok('while a further vault is silent, the status names it for whatever needs every vault',
        waiting and all('does not answer' in piece['text'] for piece in waiting), found)
-    for name in 'signer', 'wrapper', 'ecdsa', 'secret', 'replicas':
+    for name in 'signer', 'wrapper', 'ecdsa', 'rsa', 'secret', 'replicas':
         promised, done = repair_once(deployment, name)
         ok(f'the drill promises a repair of {name} exactly if that does something',
            promised == ('done: ' in done.stdout) == (name == 'replicas'), promised, said(done))
 
 
-def test():
+def missed_changes():
+    """Only the quorum gives a copy more access, so no repair finishes such a change."""
+    team = Reference()
+    operations = {'signer': 'sign', 'replicas': 'sign', 'secret': 'export'}
+    changes = {}
+    for kind, operation in operations.items():
+        for change in 'unfreeze', 'restore', 'allow':
+            name = f'{kind}-{change}'
+            team.does('ann', 'key', *KEYS[kind], '--name', name, input='a secret')
+            changes[name] = ['key', change, '--key', name, '--yes']
+            if change == 'allow':
+                changes[name] += ['--to', 'ben', '--op', operation]
+    team.does('ann', 'key', 'freeze', '--key', '*-unfreeze', '--yes')
+    with_approval(team, 'ann', 'key', 'delete', '--key', '*-restore', '--yes')
+    constellation.stop(0)
+    for words in changes.values():
+        with_approval(team, 'ann', *words)
+    team.does('ann', 'dev', 'up')
+    found = problems(team)
+    ok('the status says which change a vault has missed, and advises no repair',
+       found and all('has missed' in piece['text'] and not piece['command'] for piece in found), found)
+    wrong = {item['name'] for item in team.status()['items'] if item['verdict'] not in ('ok', 'suspended')}
+    ok('that concerns every key', wrong == changes.keys(), wrong)
+    done = said(team.at('ann', 'repair', '--all'))
+    ok('a repair indeed finishes none of them', ' 0 repaired' in done, done)
+    for words in changes.values():
+        with_approval(team, 'ann', *words)
+    ok('repeating the commands does', not problems(team), problems(team))
+
+
+def losses():
     deployment = SoleOwner() if sys.argv[1] == 'sole' else Reference()
     up = ['dev', 'up'] + ([] if sys.argv[1] == 'sole' else ['--team', '--no-maintainer'])
     items = set(make_items(deployment))
@@ -113,4 +149,4 @@ def test():
     heals(deployment, items, 'after a vault was added')
 
 
-play(test, end)
+play(missed_changes if sys.argv[1] == 'changes' else losses, end)
