@@ -363,7 +363,7 @@ static pl_err after_find(struct split *s)
     if (!settled && (n < s->o.n || better_pending(s)))
         return PL_OK;
     unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
-    if (n < least && s->choice.kept_apart)
+    if (n < least && s->choice.kept_apart && s->choice.vendors >= s->o.vendors)
         pl_app_say(s->w.app, "the new shares would let one cloud provider read this secret",
                    "add a vault elsewhere, or accept that with `pleiad key reshare`");
     else if (n > 0 && n < s->o.vendors)

@@ -408,12 +408,6 @@ static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
     return pl_custody_hold(c, rewrites || a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE);
 }
 
-static bool may_narrow(enum pl_action_kind kind)
-{
-    return kind == PL_DO_FREEZE || kind == PL_DO_DELETE || kind == PL_DO_SET_POLICY ||
-           kind == PL_DO_SET_MIN_VERSION;
-}
-
 pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
 {
     static pl_err (*const actions[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
@@ -438,7 +432,7 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
     const pl_err e = actions[a.kind] && !c->order.dry_run ? actions[a.kind](c, a) : PL_OK;
     if (e == PL_OK) {
         tell(c, a);
-        c->surveyed &= !may_narrow(a.kind);
+        c->surveyed &= !pl_action_may_narrow(a.kind);
         pl_plan_apply(&c->plan, a);
         return a.kind == PL_DO_SET_POLICY && !c->order.dry_run ? pl_custody_assess(c) : PL_OK;
     }

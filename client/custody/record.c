@@ -45,12 +45,7 @@ pl_err pl_custody_verify(const struct pl_custody *c, struct pl_span text)
                                            .anchor = c->run->anchor,
                                            .bound = c->order.bound,
                                            .name = c->order.name};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    struct pl_app *app = pl_hsm_lock(c->run->hsm);
-    const pl_err e = pl_hsm_unlock(c->run->hsm, pl_descriptor_verify(info, app, &order));
-    free(info);
-    return e;
+    return pl_hsm_unlock(c->run->hsm, pl_descriptor_check(pl_hsm_lock(c->run->hsm), &order));
 }
 
 /* ---- Copies ---------------------------------------------------------------------------------- */

@@ -48,13 +48,6 @@ static pl_err reshare_new(struct reshare **out, struct pl_custody *c)
     return PL_OK;
 }
 
-static struct pl_short_id short_id(const uint8_t *vault_id)
-{
-    struct pl_short_id id;
-    pl_hex(id.text, pl_span(vault_id, sizeof(id.text) / 2));
-    return id;
-}
-
 static bool is_named(const uint8_t *vault_id, const char *const *prefix, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -129,7 +122,7 @@ static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 static pl_err explain_unable(const struct reshare *r, const uint8_t *vault_id,
                              const struct pl_copy *copy)
 {
-    const struct pl_short_id id = short_id(vault_id);
+    const struct pl_short_id id = pl_short_id_of(vault_id);
     if (!copy || !pl_copy_is_known(copy))
         return pl_hsm_explain(
             PL_FAIL(NET_CONNECT),
@@ -181,7 +174,8 @@ static pl_err select_member(struct pl_choice *s, const struct reshare *r,
                             const struct pl_copy *copy)
 {
     if (s->n == PL_MEMBERS_MAX || !pl_choice_add(s, place_of(r, copy)))
-        return pl_hsm_explain(PL_FAIL(PLATFORM_TWICE), "vault %s", short_id(copy->vault_id).text);
+        return pl_hsm_explain(PL_FAIL(PLATFORM_TWICE), "vault %s",
+                              pl_short_id_of(copy->vault_id).text);
     return PL_OK;
 }
 
@@ -405,7 +399,7 @@ static pl_err check_none_ahead(const struct reshare *r)
                           "vault %s has a newer share that too few others match; start or restore "
                           "those, and only if they are lost for good, give up any newer versions "
                           "with `pleiad key reshare --force`",
-                          short_id(ahead->vault_id).text);
+                          pl_short_id_of(ahead->vault_id).text);
 }
 
 /* Whoever takes vaults off the list has given them up, so a repair does not wait for those. */
@@ -524,7 +518,7 @@ static pl_err require_feature(const struct reshare *r, enum pl_feature feature, 
         if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, feature))
             return pl_hsm_explain(
                 PL_FAIL(STATE), "vault %s runs a release that cannot reshare %s; update the vaults",
-                short_id(copy->vault_id).text, what);
+                pl_short_id_of(copy->vault_id).text, what);
     }
     return PL_OK;
 }
@@ -693,7 +687,7 @@ pl_err pl_members_repair(struct pl_custody *c)
     PL_TRY(lost ? run_ceremony(r) : PL_OK);
     for (size_t i = 0, n = 0; r->outcome.forced && i < r->outcome.absent; i++)
         n += (size_t)snprintf(c->absent + n, sizeof(c->absent) - n, "%s%s", n ? ", " : "",
-                              short_id(r->outcome.absent_id[i]).text);
+                              pl_short_id_of(r->outcome.absent_id[i]).text);
     return PL_OK;
 }
 

@@ -90,14 +90,14 @@ static void assume_policy(struct pl_plan *p)
 }
 
 static void add_copies(struct pl_plan *p, const struct pl_health *h,
-                       const struct pl_health_entry *e)
+                       const struct pl_health_entry *e, size_t places)
 {
     static const uint8_t none[sizeof(p->copy->handle)];
     memcpy(p->copy, e->plan.copy, e->plan.n * sizeof(*p->copy));
     PL_EACH_HOLDER(c, e)
         if (c->is->successor)
             add_successor(p, e, c);
-    for (size_t i = 0; i < h->hsm->places; i++)
+    for (size_t i = 0; i < places; i++)
         if (!pl_plan_holder_at(p, h->hsm->place[i].vault_id))
             pl_plan_add(p, h->hsm->place[i].vault_id,
                         pl_plan_has_own_handles(p) ? none : p->copy->handle);
@@ -115,8 +115,6 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
     p->lacks_quorum = roster && roster->m.quorum > 1;
     p->observes_placement = p->of_team && p->kind == PL_KIND_REPLICAS && !e->key.outside;
     p->is_value = e->value_version != 0;
-    p->rebuilds = pl_entry_cards_allow_rebuild(e);
-    add_copies(p, h, e);
     PL_EACH_COPY(c, p)
         assess_copy(c, p, h, c < p->copy + e->key.holders && !e->plan.copy[c - p->copy].successor);
     assume_policy(p);
@@ -228,13 +226,15 @@ void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e)
     struct pl_plan p = e->plan;
     if (!p.n)
         return;
-    struct pl_copy *copy PL_CLEANUP(pl_heap_cleanup) =
-        calloc(2 * p.n + h->hsm->places, sizeof(*copy));
+    const size_t places = h->hsm->places; /* a refresh of the vault list may change it */
+    struct pl_copy *copy PL_CLEANUP(pl_heap_cleanup) = calloc(2 * p.n + places, sizeof(*copy));
     h->no_memory |= !copy;
     if (!copy)
         return;
     p.copy = copy;
     f->rests = rests(e);
+    p.rebuilds = pl_entry_cards_allow_rebuild(e);
+    add_copies(&p, h, e, places);
     const struct pl_action recalled = make_plan(&p, h, e);
     read_parts(h, e, &p);
     if (p.rebuilds)

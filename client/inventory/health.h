@@ -41,7 +41,7 @@ struct pl_held {
     const char *frozen_by;              /* NULL: it is not frozen, or the vault does not say why */
     bool live, recoverable, backed_up;
     struct pl_cards_health cards;
-    uint16_t epoch, epochs; /* as in struct pl_share_health */
+    uint16_t epoch, epochs; /* as in struct pl_copy and struct pl_copy_health */
     bool stale;             /* the team owns it, and a vault has left since it was made */
     bool explained;         /* by a descriptor */
     bool is_holder;         /* which names it as a holder */

@@ -49,11 +49,9 @@ bool pl_entry_is_held(const struct pl_health_entry *e) { return find_held(e) != 
 
 bool pl_entry_missed_restriction(const struct pl_health_entry *e)
 {
-    const enum pl_action_kind action = e->forecast.action;
     if (pl_entry_missed_freeze(e) && e->key.maker)
         return true;
-    return (action == PL_DO_FREEZE || action == PL_DO_SET_POLICY ||
-            action == PL_DO_SET_MIN_VERSION) &&
+    return pl_action_may_narrow(e->forecast.action) &&
            (!e->unfinished || pl_inventory_is_frozen_by_hold(&e->key));
 }
 

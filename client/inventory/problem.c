@@ -76,6 +76,8 @@ static void say_lack(struct pl_problem *p, const struct pl_health_entry *e)
             *warning ? "; " : "", warning);
     else
         say(p, "", "%s", *warning || !failing ? warning : failing->holder.detail);
+    if (e->unlinkable && copies_left(e) < e->total)
+        APPEND(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
 }
 
 /* Only somebody who may read a secret can reshare it. */
@@ -109,20 +111,12 @@ static void add_frozen_copy(struct pl_problem *p, const struct pl_health_entry *
                ", but a key that was restored frozen can get new copies only once it is unfrozen");
 }
 
-static bool reshares_secret(const struct pl_health_entry *e)
-{
-    return e->forecast.action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT &&
-           copies_left(e) < e->total;
-}
-
 /* Says who can make the repair, and where. */
 static void add_repairer(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const enum pl_action_kind action = e->forecast.action;
     const bool lacks_copies = copies_left(e) < e->total;
-    const bool reshares = reshares_secret(e);
-    if (reshares && e->unlinkable)
-        APPEND(p, "; it is unlinkable, so its maker or an administrator must read and reshare it");
+    const bool reshares = action == PL_DO_RESHARE && e->kind == PL_KIND_SPLIT && lacks_copies;
     if (action == PL_DO_REBUILD) {
         APPEND(p, "; any administrator can have the vaults rebuild the rest");
     } else if (pl_entry_is_users(e) || e->key.item_class == PL_ITEM_DISK) {

@@ -58,11 +58,7 @@ pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
 {
     const struct pl_recover_order order = {
         .descriptor = descriptor.p, .descriptor_bytes = descriptor.n, .anchor = hsm->anchor};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    const pl_err e = pl_hsm_unlock(hsm, pl_descriptor_verify(info, pl_hsm_lock(hsm), &order));
-    free(info);
-    return e;
+    return pl_hsm_unlock(hsm, pl_descriptor_check(pl_hsm_lock(hsm), &order));
 }
 
 /* A label belongs to one key. The custody loop keeps the descriptor of a named key current, and a

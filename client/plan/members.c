@@ -182,8 +182,10 @@ const struct pl_copy *pl_plan_newest_usable(const struct pl_plan *p)
     PL_EACH_COPY(c, p) {
         unsigned have = 0;
         PL_EACH_COPY(other, p)
-            have += (!other->epoch || other->epoch == c->epoch) && other->version >= c->version;
-        if (c->version && have >= p->needed && (!best || c->version > best->version))
+            have += pl_copy_is_live(other) && (!other->epoch || other->epoch == c->epoch) &&
+                    other->version >= c->version;
+        if (pl_copy_is_live(c) && c->version && have >= p->needed &&
+            (!best || c->version > best->version))
             best = c;
     }
     return best;

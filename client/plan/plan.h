@@ -294,6 +294,12 @@ static inline bool pl_is_disagreement(enum pl_obstacle obstacle)
            obstacle == PL_LEFT_MIN_VERSION;
 }
 
+static inline bool pl_action_may_narrow(enum pl_action_kind kind)
+{
+    return kind == PL_DO_FREEZE || kind == PL_DO_DELETE || kind == PL_DO_SET_POLICY ||
+           kind == PL_DO_SET_MIN_VERSION;
+}
+
 static inline bool pl_lacks_vault(enum pl_obstacle obstacle)
 {
     return obstacle == PL_LEFT_NO_VAULT || obstacle == PL_LEFT_NO_MEMBER;

@@ -54,11 +54,7 @@ static pl_err verify(struct drill *d, struct pl_app *app, struct pl_span text, c
                                            .anchor = d->hsm->anchor,
                                            .bound = d->order.bound,
                                            .name = name};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    const pl_err e = pl_descriptor_verify(info, app, &order);
-    free(info);
-    PL_TRY(e);
+    PL_TRY(pl_descriptor_check(app, &order));
     PL_TRY(pl_descriptor_read(&d->d, app, text));
     PL_TRY(pl_entry_of(&d->entry, d->report, &d->d));
     d->replica = pl_health_alloc(d->report, d->d.m.vaults.n * sizeof(*d->replica));

@@ -123,6 +123,8 @@ TEST(a_difference_that_nothing_records_is_only_reported)
     ROW(replicas(), c->differs = true, LEAVES(MATERIAL));
     ROW(replicas(), c->version = 3, LEAVES(AHEAD));
     ROW(members(), c->version = 3, LEAVES(NOTHING));
+    ROW(members(), BECOMES(b, DELETED), a->version = b->version = 3,
+        pl_plan_usable_version(p) == 2);
     ROW(members(), c->version = 4, LEAVES(AHEAD));
     ROW(members(), p->version = 3, LEAVES(VERSION_LOST));
 }

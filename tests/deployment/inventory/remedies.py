@@ -119,7 +119,7 @@ def missed_changes():
                 changes[name] += ['--to', 'ben', '--op', operation]
     team.does('ann', 'key', 'freeze', '--key', '*-unfreeze', '--yes')
     with_approval(team, 'ann', 'key', 'delete', '--key', '*-restore', '--yes')
-    constellation.stop(0)
+    constellation.stop(constellation.holders('signer-allow')[0])
     for words in changes.values():
         with_approval(team, 'ann', *words)
     team.does('ann', 'dev', 'up')

@@ -159,6 +159,7 @@ TEST(a_repair_learns_which_restrictions_are_unfinished)
 {
     ROW(replicas(), !lacks_restriction());
     ROW(replicas(), freeze(A | B, "request"), lacks_restriction());
+    ROW(replicas(), delete_at(A | B), lacks_restriction());
     ROW(replicas(), AT(A | B, item[i].min_version = 2), lacks_restriction());
     ROW(replicas(), item[2].policy_common[0] = 1, lacks_restriction());
     ROW(shares(), freeze(A | B | C, "request"), pl_entry_is_mostly_frozen(assessed()));
