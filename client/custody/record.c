@@ -6,6 +6,7 @@
 #include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 #include "threshold/terms.h"
 
 #include <stdio.h>
@@ -230,7 +231,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     c->plan.maintains = pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
     c->plan.has_subkeys = !pl_type_has_shares(d->type);
     /* A real run learns from the vaults' refusals what needs the quorum. */
-    c->plan.lacks_quorum = c->order.dry_run && roster && roster->m.quorum > 1;
+    c->plan.lacks_quorum = c->order.dry_run && pl_needs_cosigners(c->run->anchor);
     c->plan.observes_placement = observes_placement(c);
     c->plan.doubts_record = pl_roster_has_group(roster, PL_LIT(PL_GROUP_MAINTAINERS));
     c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);

@@ -167,7 +167,7 @@ static pl_err require_later_policy(struct pl_custody *c)
 static bool is_lone_unfreeze(const struct pl_custody *c, const struct pl_state_order *o)
 {
     return o->change == PL_HSM_UNFREEZE && !o->key->approvals && pl_run_is_administrator(c->run) &&
-           pl_anchor_roster(c->run->anchor)->m.quorum > 1;
+           pl_needs_cosigners(c->run->anchor);
 }
 
 /* Whether an unfreeze first gives the copies the changes that they have missed. A copy that missed

@@ -112,7 +112,7 @@ static struct pl_action make_plan(struct pl_plan *p, struct pl_health *h,
     p->goals = e->forecast.rests ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
     p->owner = true;
     p->of_team = roster != NULL;
-    p->lacks_quorum = roster && roster->m.quorum > 1;
+    p->lacks_quorum = pl_needs_cosigners(h->hsm->anchor);
     p->observes_placement = p->of_team && p->kind == PL_KIND_REPLICAS && !e->key.outside;
     p->is_value = e->value_version != 0;
     PL_EACH_COPY(c, p)

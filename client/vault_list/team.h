@@ -52,6 +52,11 @@ static inline bool pl_hsm_manages(const struct pl_hsm *hsm)
 {
     return pl_manages(hsm->anchor, hsm->app);
 }
+/* Whether the anchor has a team whose quorum is more than one administrator. */
+static inline bool pl_needs_cosigners(const struct pl_anchor *a)
+{
+    return pl_anchor_roster(a) && pl_anchor_roster(a)->m.quorum > 1;
+}
 /* If the anchor's team can open this vault, the number of vaults that suffices; otherwise 0.
  * Whoever breaks so many, and has the disks of the others, has every share of a split secret. */
 unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
