@@ -1,5 +1,6 @@
 /* A handle's findings and plan as JSON. */
 #include "client/admin/admin.h"
+#include "client/vault_list/team.h"
 #include "policy/change.h"
 #include "policy/transfer.h"
 

@@ -141,6 +141,12 @@ static void say_repair(struct pl_problem *p, const struct pl_health_entry *e)
         APPEND(p, "; a repair does only a part of that, because %s", e->forecast.explanation);
 }
 
+static void say_failing(struct pl_problem *p, const struct pl_copy_health *c)
+{
+    say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
+        *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
+}
+
 static const char *key_name(const struct pl_health_entry *e)
 {
     return (e->kv_key ? e->kv_key : e)->key.name;
@@ -152,7 +158,10 @@ static void say_obstacle(struct pl_problem *p, const struct pl_health_entry *e)
     const enum pl_obstacle obstacle = e->forecast.obstacle;
     if (pl_is_disagreement(obstacle) || obstacle == PL_LEFT_UNREVIEWED || obstacle == PL_LEFT_AHEAD)
         p->kind = PL_ADVICE_REPEAT;
-    say_lack(p, e);
+    if (obstacle == PL_LEFT_MISSING && !e->lacks_copy && find_failing(e))
+        say_failing(p, find_failing(e));
+    else
+        say_lack(p, e);
     APPEND(p, "%s%s", *p->text ? "; no repair helps, because " : "", e->forecast.explanation);
     if (obstacle == PL_LEFT_QUORUM)
         APPEND_COMMAND(p, "pleiad key reshare --key %s", key_name(e));
@@ -171,8 +180,7 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
     if (e->lacks_copy)
         say_lack(p, e);
     else if (c)
-        say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
-            *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
+        say_failing(p, c);
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
         say(p, "", "unavailable until more vaults serve");
     else if (*e->key.warning)

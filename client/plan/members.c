@@ -86,6 +86,15 @@ static bool may_be_member(const struct pl_copy *c)
     return pl_copy_stays(c) ? !c->successor || pl_copy_is_known(c) : c->eligible;
 }
 
+/* A vault that does not answer may be the one that is lacking. */
+static struct pl_action without_member(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (c->state == PL_COPY_UNKNOWN && !c->gone)
+            return left(PL_LEFT_MEMBER_SILENT, c);
+    return left(PL_LEFT_NO_MEMBER, p->copy);
+}
+
 /* Every new member must take part in a ceremony, and each needs a machine of its own. A member's
  * subkeys go only to its successor, unless the quorum says otherwise. */
 static struct pl_action find_ceremony_obstacle(const struct pl_plan *p)
@@ -98,7 +107,7 @@ static struct pl_action find_ceremony_obstacle(const struct pl_plan *p)
         successors += c->successor && !is_holder(c);
     }
     if (pl_plan_machines(p, may_be_member) < count_holders(p) + p->vacancies)
-        return left(PL_LEFT_NO_MEMBER, p->copy);
+        return without_member(p);
     if (needs_successors && pl_plan_staying(p) + successors < count_holders(p))
         return left(PL_LEFT_QUORUM, pl_plan_departing(p));
     return nothing;

@@ -436,6 +436,7 @@ TEST(lost_shares_return_only_from_enough_current_holders)
     ROW(shares(), lose(c), d->machine[0] = a->machine[0], LEAVES(NO_VAULT));
     ROW(shares(), lose(c), d->machine[0] = 0, d->vault_id[0] = a->vault_id[0], LEAVES(NO_VAULT));
     ROW(members(), lose(c), DOES(RESHARE, a));
+    ROW(members(), lose(c), BECOMES(d, UNKNOWN), d->eligible = false, LEAVES(MEMBER_SILENT));
     ROW(members(), BECOMES(c, ABSENT), DOES(RESHARE, a));
     ROW(members(), HOLDERS(state = PL_COPY_FROZEN), BECOMES(c, ABSENT), DOES(RESHARE, a));
     ROW(members(), c->unusable = p->resharing = p->unsettled = true, DOES(RESHARE, a));

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""For every kind of item and each loss of a vault or missed change: the status advises a repair exactly when one helps."""
+"""For each kind of item, lost vault and missed change, the status advises a repair exactly when one helps."""
 import json
 import re
 import shlex
