@@ -41,21 +41,17 @@ static const struct {
 static const struct {
     enum pl_code code;
     const char *text;
-    enum pl_action_kind prevents; /* the action that a repair reports as failed, if any */
 } obstacles[PL_LEFT_KINDS] = {
     [PL_LEFT_SILENT] = {PL_E_NET_DEADLINE, "vault %s does not answer; try again when it does"},
     [PL_LEFT_MEMBER_SILENT] =
         {PL_E_NET_CONNECT,
-         "every new member must take part, and vault %s does not answer; try again when it does",
-         PL_DO_RESHARE},
-    [PL_LEFT_NO_MEMBER] = {PL_E_SPLIT_FEW,
-                           "the key needs a separate vault and machine for each of its shares, "
-                           "and too few can take one; for each missing share, start or add a vault",
-                           PL_DO_RESHARE},
+         "every new member must take part, and vault %s does not answer; try again when it does"},
+    [PL_LEFT_NO_MEMBER] =
+        {PL_E_SPLIT_FEW, "the key needs a separate vault and machine for each of its shares, "
+                         "and too few can take one; for each missing share, start or add a vault"},
     [PL_LEFT_QUORUM] =
         {PL_E_DENIED,
-         "vault %s has no successor, and only the quorum gives its place to another vault",
-         PL_DO_RESHARE},
+         "vault %s has no successor, and only the quorum gives its place to another vault"},
     [PL_LEFT_HIDDEN] = {PL_E_DENIED, "vault %s does not let this caller describe the key and read "
                                      "its policy; the key's owner can allow that"},
     [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "
@@ -236,6 +232,13 @@ static bool explain_difference(struct pl_left *out, const struct pl_plan *p)
     return true;
 }
 
+/* A repair reports these obstacles as a reshare that has failed. */
+static bool prevents_ceremony(enum pl_obstacle obstacle)
+{
+    return obstacle == PL_LEFT_MEMBER_SILENT || obstacle == PL_LEFT_NO_MEMBER ||
+           obstacle == PL_LEFT_QUORUM;
+}
+
 void pl_plan_explain(struct pl_left *out, const struct pl_plan *p, struct pl_action a)
 {
     const struct pl_copy *holder = pl_plan_find(p, PL_ROLE_HOLDER);
@@ -247,7 +250,7 @@ void pl_plan_explain(struct pl_left *out, const struct pl_plan *p, struct pl_act
     pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
     *out = (struct pl_left){.error = pl_told_err(obstacles[a.obstacle].code),
                             .obstacle = a.obstacle,
-                            .failed = obstacles[a.obstacle].prevents,
+                            .failed = prevents_ceremony(a.obstacle) ? PL_DO_RESHARE : PL_DO_NOTHING,
                             .at = a.at};
     if (explain_difference(out, p))
         return;
