@@ -279,14 +279,15 @@ static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entr
 
 static const char *tell_missed_restriction(const struct pl_health_entry *e)
 {
-    if (pl_inventory_is_frozen_by_hold(&e->key))
+    if (pl_entry_missed_freeze(e) && e->key.maker)
+        return "a freeze has missed a vault";
+    if (pl_inventory_is_frozen_by_hold(&e->key) && e->unfinished)
         return "frozen; a vault has missed the freeze, but refuses every use, and an "
                "administrator's repair freezes its copy too";
     if (pl_entry_is_held(e))
         return "a restriction has missed a vault, whose copy does not serve until an "
                "administrator's repair has given it that change";
-    return e->forecast.action == PL_DO_FREEZE ? "a freeze has missed a vault"
-                                              : "a restriction has missed a vault";
+    return "a restriction has missed a vault";
 }
 
 static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
