@@ -44,6 +44,9 @@ pl_err pl_result_check(const struct pl_hsm_result *r);
 /* A result with the error `e`, and with the thread's detail and diagnosis. */
 struct pl_hsm_result *pl_result_of_failure(pl_err e);
 
+/* Puts a file or another subject before the thread's detail unless `e` is success. Returns `e`. */
+pl_err pl_explain_at(pl_err e, const char *subject);
+
 /* Starts a public function: clears the thread's failure. */
 void pl_hsm_enter(void);
 /* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
@@ -74,7 +77,28 @@ struct pl_parsed {
 /* *out_message borrows from `p` and from `text`. Free `p` in any case. */
 PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
                            struct pl_span text);
+/* The same for a vault's answer. Its error, if it has one, becomes the thread's failure. */
+PL_CHECKED pl_err pl_parse_answer(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
+                                  const struct pl_hsm_result *answer);
 void pl_parsed_free(struct pl_parsed *p);
+
+/* Loops over the elements of a JSON array, or the fields of an object. They end without an error at
+ * text of any other form, so they suit documents that have been checked. */
+struct pl_json_cursor {
+    struct pl_json json;
+    struct pl_span value; /* as it stands in the text */
+    char name[PL_JSON_KEY_BYTES + 1];
+};
+struct pl_json_cursor pl_json_cursor(struct pl_span text, bool (*enter)(struct pl_json *));
+/* NOLINTBEGIN(bugprone-macro-parentheses): the first argument is declared here. */
+#define PL_EACH_ELEMENT(e, array)                                                                  \
+    for (struct pl_json_cursor e = pl_json_cursor(array, pl_json_array);                           \
+         pl_json_item(&(e).json) && pl_json_raw(&(e).json, &(e).value);)
+#define PL_EACH_FIELD(f, object)                                                                   \
+    for (struct pl_json_cursor f = pl_json_cursor(object, pl_json_object);                         \
+         pl_json_key_copy(&(f).json, (f).name, sizeof((f).name)) &&                                \
+         pl_json_raw(&(f).json, &(f).value);)
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* pl_json_key(), with a terminated copy of the name, which reading the value does not overwrite. */
 bool pl_json_key_copy(struct pl_json *j, char *out, size_t size);
 /* Whether an element of a JSON array has exactly this text. */

@@ -14,19 +14,31 @@ pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, st
     return pl_api_read(kind, out_message, &in);
 }
 
+pl_err pl_parse_answer(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
+                       const struct pl_hsm_result *answer)
+{
+    PL_TRY(pl_result_check(answer));
+    return pl_parse(p, kind, out_message, pl_result_span(answer));
+}
+
 void pl_parsed_free(struct pl_parsed *p)
 {
     free(p->scratch);
     p->scratch = NULL;
 }
 
+struct pl_json_cursor pl_json_cursor(struct pl_span text, bool (*enter)(struct pl_json *))
+{
+    struct pl_json_cursor c;
+    pl_json_init(&c.json, text);
+    enter(&c.json);
+    return c;
+}
+
 bool pl_json_array_has(struct pl_span array, struct pl_span element)
 {
-    struct pl_span item;
-    struct pl_json j;
-    pl_json_init(&j, array);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
-        if (pl_span_eq(item, element))
+    PL_EACH_ELEMENT(e, array)
+        if (pl_span_eq(e.value, element))
             return true;
     return false;
 }

@@ -26,6 +26,11 @@ pl_err pl_hsm_explain(pl_err e, const char *format, ...)
     return pl_failure_set(e, text, pl_failure_diagnosis(e));
 }
 
+pl_err pl_explain_at(pl_err e, const char *subject)
+{
+    return pl_hsm_explain(e, "%s%s%s", subject, *pl_hsm_detail() ? ": " : "", pl_hsm_detail());
+}
+
 pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given)
 {
     size_t size = 0;
