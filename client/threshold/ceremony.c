@@ -63,8 +63,7 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_relay *r = c->relay;
     struct pl_api_contribution m;
-    PL_TRY(pl_result_check(answer));
-    PL_TRY(pl_parse(&parsed, PL_API_contribution, &m, pl_result_span(answer)));
+    PL_TRY(pl_parse_answer(&parsed, PL_API_contribution, &m, answer));
     PL_TRY(keep(&r->data[step][i], r, m.data));
     PL_TRY(r->voucher.n ? PL_OK : keep(&r->voucher, r, m.voucher));
     PL_TRY(step == PL_API_STEP_COMMIT ? keep(&c->statement[i], r, m.statement) : PL_OK);
@@ -385,23 +384,23 @@ static pl_err write_terms(struct pl_ceremony *c)
 
 static bool can_use_key(const struct pl_ceremony *c, uint64_t members)
 {
-    return (unsigned)__builtin_popcountll(members) >= c->terms.k;
+    return pl_count_bits(members) >= c->terms.k;
 }
 
 /* Those that leave erase their shares only when the new ones suffice. */
 static pl_err commit(struct pl_ceremony *c)
 {
     const struct pl_relay *r = c->relay;
-    struct pl_failure f = {.error = run_step(&c->committed, c, PL_API_STEP_COMMIT, r->members)};
-    memcpy(f.detail, pl_hsm_detail(), strlen(pl_hsm_detail()) + 1);
+    struct pl_failure f;
+    pl_failure_keep(&f, run_step(&c->committed, c, PL_API_STEP_COMMIT, r->members));
     if (can_use_key(c, c->committed))
         (void)!run_at_all(c, PL_API_STEP_COMMIT, r->dealers & ~r->members);
-    return pl_hsm_explain(f.error, "%s", f.detail);
+    return pl_failure_restore(&f);
 }
 
 static bool is_quorum(const struct pl_ceremony *c, uint64_t voted)
 {
-    return (uint64_t)__builtin_popcountll(voted) >= c->terms.m.votes;
+    return pl_count_bits(voted) >= c->terms.m.votes;
 }
 
 /* A dealer that was frozen after it dealt votes only once the other members show that they are
@@ -418,12 +417,27 @@ static uint64_t vote_despite_freeze(struct pl_ceremony *c, uint64_t dealers)
     return voted;
 }
 
+/* A dealer that has voted no longer uses its share. So if a slow disk or witness makes vaults
+ * withhold their votes, new terms cannot help, and those vaults are asked again. */
+static pl_err collect_votes(uint64_t *out_voted, struct pl_ceremony *c)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, c->approved.deadline_ms);
+    do
+        e = run_step(out_voted, c, PL_API_STEP_VOTE, c->relay->dealers & ~*out_voted);
+    while (!is_quorum(c, *out_voted) &&
+           (pl_err_code(e) == PL_E_OUTCOME_UNKNOWN || pl_err_code(e) == PL_E_WITNESSES_AWAY) &&
+           pl_try_again(&attempts, c->hsm, &e));
+    return e;
+}
+
 static pl_err vote_and_commit(struct pl_ceremony *c)
 {
     const struct pl_relay *r = c->relay;
     struct pl_failure f = {0};
     uint64_t voted = 0;
-    pl_failure_keep(&f, run_step(&voted, c, PL_API_STEP_VOTE, r->dealers));
+    pl_failure_keep(&f, collect_votes(&voted, c));
     if (!is_quorum(c, voted) && r->met_freeze && (r->members & ~r->dealers))
         voted |= vote_despite_freeze(c, r->dealers & ~voted);
     if (is_quorum(c, voted))

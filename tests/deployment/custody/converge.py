@@ -207,6 +207,19 @@ def ceremonies(team):
     ok('and a change of administrators', status == 0, output)
 
 
+def slow_disks(team):
+    """Every kind of ceremony, with vaults that are too slow to confirm each of its steps."""
+    steps = 'open', 'deal', 'certify', 'vote', 'commit'
+    keys = {at: create(team, 'ed25519') for at in steps}
+    replace(holders(keys['open'])[0])
+    for at, key in keys.items():
+        for command, name in ((('repair', '--key'), key), (('key', 'rotate', '--fresh', '--key'), key),
+                              (('key', 'create', '--type', 'ed25519', '--name'), 'new-' + at)):
+            status, output = interrupt(team, 'ann', step(at), 'slow', *command, name)
+            ok(f'{" ".join(command[:2])} survives slow disks in the step {at}', status == 0, output)
+            ok('and the key signs', signs(team, name))
+
+
 def frozen_midway(team):
     """The key is frozen after the first vote for a new member."""
     key, missed_key = create(team, 'ed25519'), create(team, 'ed25519')

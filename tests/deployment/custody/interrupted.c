@@ -6,6 +6,7 @@
  *   die      It ends there at once, and keeps its lease.
  *   cut N    The first such round reaches only N vaults. It then fails, as do all later ones.
  *   lose T   In every such round, the answers that contain the text T are lost.
+ *   slow     In the first three such rounds, all vaults act, but none confirms that in time.
  *   CODE     In the first such round, one vault acts, but its answer is this error. */
 #include "client/hsm/round.h"
 #include "platform/platform.h"
@@ -66,6 +67,18 @@ static pl_err lose_answers(struct pl_round *r, struct pl_hsm *hsm, const char *t
     return PL_OK;
 }
 
+static pl_err withhold_answers(struct pl_round *r, struct pl_hsm *hsm)
+{
+    static atomic_uint rounds;
+    PL_TRY(__real_pl_round_run(r, hsm));
+    for (uint64_t left = rounds++ < 3 ? r->vaults : 0; left; left &= left - 1) {
+        struct pl_hsm_result **answer = &r->answer[__builtin_ctzll(left)];
+        pl_hsm_result_free(*answer);
+        *answer = pl_result_failed(PL_FAIL(OUTCOME_UNKNOWN), "");
+    }
+    return PL_OK;
+}
+
 static pl_err stop_before(const struct pl_round *r)
 {
     const struct pl_span id = PL_ARR(r->replica[__builtin_ctzll(r->vaults)].place.vault_id);
@@ -85,6 +98,8 @@ pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
         return cut(r, hsm, first ? strtol(fault + 4, NULL, 10) : 0);
     if (strncmp(fault, "lose ", 5) == 0)
         return lose_answers(r, hsm, fault + 5);
+    if (strcmp(fault, "slow") == 0)
+        return withhold_answers(r, hsm);
     if (strcmp(fault, "die") == 0)
         _exit(9);
     if (first && strcmp(fault, "stop") != 0)
