@@ -4,6 +4,7 @@
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@ const char *pl_other_maker(const struct pl_health *h, const struct pl_health_ent
     return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
 }
 
-void pl_job_report(struct job *j, enum pl_repair_news news, const char *action,
+static void report(struct job *j, enum pl_repair_news news, const char *action,
                    const struct pl_copy *at, const char *text, pl_err e)
 {
     struct repair *r = j->repair;
@@ -33,6 +34,28 @@ void pl_job_report(struct job *j, enum pl_repair_news news, const char *action,
     event->text = "";
 }
 
+void pl_job_did(struct job *j, const char *action, const char *format, ...)
+{
+    char text[PL_DETAIL_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
+}
+
+void pl_job_leave(struct job *j, pl_err e, const char *format, ...)
+{
+    char text[2 * PL_HSM_PATH_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    report(j, PL_REPAIR_LEFT, "", NULL, text, e);
+}
+
+void pl_job_finish(struct job *j) { report(j, PL_REPAIR_FINISHED, "", NULL, "", NULL); }
+
 void pl_job_on_action(void *arg, struct pl_action a)
 {
     char text[2 * PL_DETAIL_SIZE];
@@ -47,7 +70,7 @@ void pl_job_on_action(void *arg, struct pl_action a)
     if (a.kind == PL_DO_REBUILD && *suspects)
         snprintf(text + n, sizeof(text) - n, "; before that, %s", suspects);
     j->event.replaces_shares = a.kind == PL_DO_RESHARE && !pl_plan_has_members(&j->custody.plan);
-    pl_job_report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
+    report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
     j->event.replaces_shares = false;
 }
 
@@ -67,7 +90,7 @@ void pl_job_report_error(struct job *j, const char *what, const struct pl_left *
                  *maker ? maker : "a new member with the name of its writer, who has left");
     else
         snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
-    pl_job_report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
+    report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
 }
 
 /* The custody loop takes a successor's denial for an absence, which only the vaults' lists of
@@ -119,7 +142,7 @@ static void report_resharer(struct job *j, struct pl_custody *c, const struct pl
              : policy ? "none of them may read it, so " PL_NO_RESHARER_REMEDY
                       : "an administrator's `pleiad status` says who can",
              resharer ? resharer : "");
-    pl_job_report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
+    report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
 }
 
 /* A vault that is silent is an obstacle in several parts of the plan. */
@@ -140,7 +163,7 @@ void pl_job_report_left(struct job *j, struct pl_custody *c)
         else if (left[part].failed)
             pl_job_report_error(j, what, &left[part]);
         else
-            pl_job_report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
+            report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
     }
 }
 
@@ -148,5 +171,6 @@ void pl_job_report_failure(struct job *j, const char *what, pl_err e)
 {
     struct pl_left failure = {.error = e};
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
-    pl_job_report_error(j, what, &failure);
+    if (e != PL_OK)
+        pl_job_report_error(j, what, &failure);
 }

@@ -29,13 +29,18 @@ struct job {
 /* The other member who made the item's record; NULL if it is the caller's, or has no record. */
 const char *pl_other_maker(const struct pl_health *h, const struct pl_health_entry *item);
 
-/* Counts an event, and passes it to the caller. `at` and `e` may be NULL. */
-void pl_job_report(struct job *j, enum pl_repair_news news, const char *action,
-                   const struct pl_copy *at, const char *text, pl_err e);
+/* These count an event, and pass it to the caller: an action, something that is left, and the end
+ * of the job. */
+void pl_job_did(struct job *j, const char *action, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void pl_job_leave(struct job *j, pl_err e, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void pl_job_finish(struct job *j);
 /* The `acted` of a custody order whose argument is the job. */
 void pl_job_on_action(void *arg, struct pl_action a);
-/* These report that something is left. The text begins with `what`. */
+/* Reports that something is left. The text begins with `what`. */
 void pl_job_report_error(struct job *j, const char *what, const struct pl_left *left);
+/* The same for the thread's failure, unless `e` is success. */
 void pl_job_report_failure(struct job *j, const char *what, pl_err e);
 /* Reports everything that the custody loop has left. */
 void pl_job_report_left(struct job *j, struct pl_custody *c);

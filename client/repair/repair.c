@@ -77,11 +77,10 @@ static pl_err report_split(struct job *j, const char *path)
     PL_TRY(pl_store_beside(journal, path, PL_STORE_JOURNAL));
     PL_REQUIRE(pl_file_there(journal), NAME_UNKNOWN);
     if (!j->repair->order.changes_only)
-        pl_job_report(
-            j, PL_REPAIR_LEFT, "", NULL,
+        pl_job_leave(
+            j, PL_FAIL(KEYS_SOME),
             "its split has not finished, and vaults may hold shares of it; unless the split is "
-            "still running, repeat `pleiad key split`",
-            PL_FAIL(KEYS_SOME));
+            "still running, repeat `pleiad key split`");
     return PL_OK;
 }
 
@@ -105,8 +104,7 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
     const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
     *out_exists = pl_file_there(path);
     PL_TRY(*out_exists ? PL_OK : e);
-    pl_job_report(j, PL_REPAIR_ACTION, "create", NULL, "finish or discard an interrupted creation",
-                  NULL);
+    pl_job_did(j, "create", "finish or discard an interrupted creation");
     return PL_OK;
 }
 
@@ -121,23 +119,22 @@ static pl_err spread_record(struct job *j, struct pl_custody *c)
             pl_wr_bytes(&holding, PL_ARR(copy->vault_id));
     PL_TRY(pl_sync_spread(&written, c->record, pl_wr_span(&holding)));
     if (written)
-        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+        pl_job_did(j, "record", COPIES_RECORDS);
     return PL_OK;
 }
 
 static pl_err report_claimed(void *arg, const char *path, bool temporary)
 {
     const struct pl_custody *c = &((struct job *)arg)->custody;
-    char text[2 * PL_HSM_PATH_SIZE];
     if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED ||
         pl_custody_has_set_aside(c, path) || pl_custody_names_present_share(c, path) ||
         pl_generation_is_absent(c, path))
         return PL_OK;
-    snprintf(text, sizeof(text),
-             "no administrator recorded these former copies; check them, delete them with `pleiad "
-             "key delete --descriptor %s`, and remove that file",
-             path);
-    pl_job_report(arg, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(KEYS_SOME));
+    pl_job_leave(
+        arg, PL_FAIL(KEYS_SOME),
+        "no administrator recorded these former copies; check them, have the quorum delete "
+        "them with `pleiad key delete --descriptor %s --out FOLDER`, and remove that file",
+        path);
     return PL_OK;
 }
 
@@ -167,8 +164,7 @@ void pl_job_exchange_cards(struct job *j, const struct pl_descriptor *d)
         return;
     const pl_err e = r->order.dry_run ? PL_OK : pl_shares_exchange_cards(r->run.hsm, d);
     if (part && e == PL_OK)
-        pl_job_report(j, PL_REPAIR_ACTION, "cards", NULL,
-                      "prepare the vaults to rebuild a lost share", NULL);
+        pl_job_did(j, "cards", "prepare the vaults to rebuild a lost share");
     else if (part && part->copy->cards.rebuildable && r->maintains)
         pl_job_report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
     pl_hsm_enter();
@@ -179,16 +175,15 @@ void pl_job_exchange_cards(struct job *j, const struct pl_descriptor *d)
 static void report_single_copy(struct job *j, const struct pl_custody *c)
 {
     const struct pl_plan *p = &c->plan;
-    char text[PL_DETAIL_SIZE];
     if (!p->of_team || pl_store_is_named(c->path, c->name) || j->repair->order.changes_only ||
         pl_is_removal(p->state) || p->kind != PL_KIND_REPLICAS || p->copies != 1 || p->limit <= 1 ||
         j->event.left)
         return;
-    snprintf(text, sizeof(text),
-             "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "
-             "user the new descriptor",
-             p->limit);
-    pl_job_report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
+    pl_job_leave(
+        j, PL_FAIL(REPLICA_LAGS),
+        "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "
+        "user the new descriptor",
+        p->limit);
 }
 
 static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_custody_order *order)
@@ -297,8 +292,7 @@ static pl_err repair_key(struct job *j, const char *key)
     PL_TRY(pl_custody_remove_files(c, all));
     PL_TRY(pl_custody_forget(&removed, c));
     if (removed)
-        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key",
-                      NULL);
+        pl_job_did(j, "record", "free the name of a destroyed key");
     else
         pl_job_report_left(j, c);
     report_single_copy(j, c);
@@ -313,16 +307,6 @@ static pl_err repair_unless_unchanged(struct job *j, const char *key)
     if (!j->event.actions && !j->event.left)
         pl_surveyed_add(surveyed, now);
     return PL_OK;
-}
-
-static void report_unlisted(struct job *j, const char *name)
-{
-    char text[PL_DETAIL_SIZE];
-    snprintf(text, sizeof(text),
-             "keep a value that its secret no longer lists; a client of its policy can remove it "
-             "with `pleiad key delete --key %s`",
-             name);
-    pl_job_report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
 }
 
 static pl_err reshare_value(struct job *j)
@@ -351,11 +335,10 @@ static void fill_gap(struct job *j)
         reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
     }
     if (!reads && live > c->plan.needed) {
-        pl_job_report(
-            j, PL_REPAIR_ACTION, "keep", NULL,
+        pl_job_did(
+            j, "keep",
             "keep a value that lacks a share but has a spare one; its writer's repair or `pleiad "
-            "kv migrate` completes it",
-            NULL);
+            "kv migrate` completes it");
         return;
     }
     pl_hsm_enter();
@@ -364,8 +347,7 @@ static void fill_gap(struct job *j)
         left.error = reshare_value(j);
     snprintf(left.text, sizeof(left.text), "%s", pl_hsm_detail());
     if (left.error == PL_OK)
-        pl_job_report(j, PL_REPAIR_ACTION, pl_action_word(PL_DO_RESHARE), NULL,
-                      "reshare a value that lacks a share", NULL);
+        pl_job_did(j, pl_action_word(PL_DO_RESHARE), "reshare a value that lacks a share");
     else
         pl_job_report_error(j, "cannot replace a missing share: ", &left);
 }
@@ -391,10 +373,13 @@ static pl_err repair_value(struct job *j, const char *name)
     PL_TRY(pl_kv_collect_part(&part, &j->repair->run, name, &j->repair->abandoned,
                               j->repair->order.dry_run));
     if (part == PL_KV_UNLISTED)
-        report_unlisted(j, name);
+        pl_job_did(
+            j, "keep",
+            "keep a value that its secret no longer lists; a client of its policy can remove it "
+            "with `pleiad key delete --key %s`",
+            name);
     if (part == PL_KV_GARBAGE)
-        pl_job_report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has",
-                      NULL);
+        pl_job_did(j, "destroy", "destroy a value that no secret has");
     return part == PL_KV_IN_USE ? repair_used_value(j, name) : PL_OK;
 }
 
@@ -409,16 +394,13 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
         return PL_OK;
     if (j.item && is_value)
         j.event.key = j.item->key.name;
-    struct pl_left failure = {.error = is_value ? repair_value(&j, key)
-                                                : repair_unless_unchanged(&j, key)};
+    const pl_err e = is_value ? repair_value(&j, key) : repair_unless_unchanged(&j, key);
     pl_custody_close(&j.custody);
     pl_run_end(&j.renewed);
-    if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
-        return failure.error;
-    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
-    if (failure.error != PL_OK)
-        pl_job_report_error(&j, "", &failure);
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && j.repair->order.key)
+        return e;
+    pl_job_report_failure(&j, "", e);
+    pl_job_finish(&j);
     return PL_OK;
 }
 
@@ -431,8 +413,7 @@ static void collect_entry(void *arg, const struct pl_cell *cell)
     if (pl_kv_collect_entry(abandoned, j->repair->run.hsm, cell, j->repair->order.dry_run) ==
             PL_OK &&
         abandoned->n > before)
-        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL,
-                      "discard an interrupted write of a secret", NULL);
+        pl_job_did(j, "record", "discard an interrupted write of a secret");
 }
 
 /* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
@@ -455,16 +436,15 @@ static bool repair_records(struct repair *r)
         failure.error = pl_repair_agent_policies(r->run.hsm);
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     if (order.pinned)
-        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
+        pl_job_did(&j, "record", "pin names to their keys");
     if (order.filled.copied)
-        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+        pl_job_did(&j, "record", COPIES_RECORDS);
     if (failure.error != PL_OK)
         pl_job_report_error(&j, "", &failure);
     if (order.filled.unreadable)
-        pl_job_report(
-            &j, PL_REPAIR_LEFT, "", NULL,
-            "a vault has values that are no records of this team; --accept-loss removes them",
-            PL_FAIL(RECORD_ALTERED));
+        pl_job_leave(
+            &j, PL_FAIL(RECORD_ALTERED),
+            "a vault has values that are no records of this team; --accept-loss removes them");
     return j.event.left > 0;
 }
 
@@ -482,7 +462,6 @@ static size_t review(struct repair *r, bool outside, bool reports)
         const struct pl_health_entry *item = r->inventory->entry[i], *worst = NULL;
         struct job j = {.repair = r, .event.key = item->key.name};
         struct pl_problem p;
-        char text[sizeof(p.text) + sizeof(p.command) + sizeof("; run ``")];
         PL_EACH_PART(e, item)
             worst = needs_repair(e) ? e : worst;
         if (!worst || item->key.outside != outside || is_out_of_reach(r, item))
@@ -490,19 +469,17 @@ static size_t review(struct repair *r, bool outside, bool reports)
         found++;
         if (!reports || !pl_problem_of(&p, worst))
             continue;
-        (void)snprintf(text, sizeof(text), *p.command ? "%s; run `%s`" : "%s%s", p.text, p.command);
-        pl_job_report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
-        pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+        pl_job_leave(&j, PL_FAIL(RECOVER_FEW), *p.command ? "%s; run `%s`" : "%s%s", p.text,
+                     p.command);
+        pl_job_finish(&j);
     }
     return found;
 }
 
 static void report_keys(struct job *j, const char *action, const char *doing, size_t keys)
 {
-    char text[PL_DETAIL_SIZE];
-    (void)snprintf(text, sizeof(text), "%s %zu %s", doing, keys, keys == 1 ? "key" : "keys");
     if (keys)
-        pl_job_report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
+        pl_job_did(j, action, "%s %zu %s", doing, keys, keys == 1 ? "key" : "keys");
 }
 
 /* Returns whether the item stands for data owners' keys, which are reported together. */
@@ -517,9 +494,7 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
     bool silent = false, awaits_owners = false;
     if (!item->cohort)
         return false;
-    const pl_err e = pl_owners_repair(&order, r->inventory, item);
-    if (e != PL_OK)
-        pl_job_report_failure(&j, "", e);
+    pl_job_report_failure(&j, "", pl_owners_repair(&order, r->inventory, item));
     report_keys(&j, "grant", "relay the owner's newest grant for", order.relayed);
     report_keys(&j, pl_action_word(PL_DO_TRANSFER), "make the missing replicas of", order.copied);
     PL_EACH_PART(part, item) {
@@ -527,14 +502,13 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
         awaits_owners |= pl_cohort_awaits_owners(&p, part->cohort);
     }
     if (silent)
-        pl_job_report(
-            &j, PL_REPAIR_LEFT, "", NULL,
+        pl_job_leave(
+            &j, PL_FAIL(REPLICA_FEW),
             "a vault that may have some of their copies does not serve; repair again when it "
-            "does, and run `pleiad status` for the cause if that lasts",
-            PL_FAIL(REPLICA_FEW));
+            "does, and run `pleiad status` for the cause if that lasts");
     if (awaits_owners)
-        pl_job_report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+        pl_job_leave(&j, PL_FAIL(GRANT_VAULT), "%s", p.text);
+    pl_job_finish(&j);
     return true;
 }
 
@@ -582,10 +556,9 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
 static pl_err refuse_copies(struct repair *r)
 {
     struct job j = {.repair = r, .event.key = "(copies)"};
-    pl_job_report(&j, PL_REPAIR_LEFT, "", NULL,
-                  "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
-                  "constellation confirm`, with --no-restore if there is no backup",
-                  PL_FAIL(RESTORE_AWAITED));
+    pl_job_leave(&j, PL_FAIL(RESTORE_AWAITED),
+                 "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
+                 "constellation confirm`, with --no-restore if there is no backup");
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team awaits a restore");
 }
 

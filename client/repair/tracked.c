@@ -34,7 +34,7 @@ static void rebuild_shares(struct repair *r, struct pl_health_entry *e)
             pl_job_report_failure(&j, "cannot rebuild a share: ", result);
     }
     e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_finish(&j);
 }
 
 static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
@@ -42,16 +42,14 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     struct job j = {.repair = r, .event.key = e->key.name, .item = e};
     const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
     if (result == PL_OK)
-        pl_job_report(&j, PL_REPAIR_ACTION, "freeze", NULL,
-                      !e->replaced
-                          ? "finish a freeze that has missed a vault"
-                          : "freeze the shares from before a reshare; after the next backup, "
-                            "`pleiad key delete --key '*@*'` requests their deletion",
-                      NULL);
+        pl_job_did(&j, "freeze",
+                   !e->replaced ? "finish a freeze that has missed a vault"
+                                : "freeze the shares from before a reshare; after the next backup, "
+                                  "`pleiad key delete --key '*@*'` requests their deletion");
     else
         pl_job_report_failure(&j, "", result);
     e->superseded = true; /* nothing else is repaired or reported */
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_finish(&j);
 }
 
 static pl_err settle_restriction(struct job *j, const struct pl_custody_order *order)
@@ -59,7 +57,9 @@ static pl_err settle_restriction(struct job *j, const struct pl_custody_order *o
     PL_TRY(pl_custody_open(&j->custody, &j->repair->run, order));
     PL_TRY(pl_custody_survey(&j->custody));
     PL_TRY(pl_custody_recall(&j->custody, j->item));
-    return pl_custody_settle(&j->custody);
+    PL_TRY(pl_custody_settle(&j->custody));
+    pl_job_report_left(j, &j->custody);
+    return PL_OK;
 }
 
 static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
@@ -72,13 +72,9 @@ static void finish_restriction(struct repair *r, const struct pl_health_entry *e
                                            .acted = pl_job_on_action,
                                            .arg = &j,
                                            .dry_run = r->order.dry_run};
-    const pl_err result = settle_restriction(&j, &order);
-    if (result == PL_OK)
-        pl_job_report_left(&j, &j.custody);
-    else
-        pl_job_report_failure(&j, "", result);
+    pl_job_report_failure(&j, "", settle_restriction(&j, &order));
     pl_custody_close(&j.custody);
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_finish(&j);
 }
 
 /* ---- Keys that have lost their names --------------------------------------------------------- */
@@ -169,13 +165,11 @@ static void repair_nameless(struct repair *r, struct pl_health_entry *e)
         .hsm = r->run.hsm,
         .name = e->source,
         .text = pl_wr_heap(PL_DESCRIPTOR_MAX)};
-    const pl_err result = settle_nameless(&j, &record);
-    if (result != PL_OK)
-        pl_job_report_failure(&j, "", result);
+    pl_job_report_failure(&j, "", settle_nameless(&j, &record));
     pl_custody_close(&j.custody);
     pl_run_end(&j.renewed);
     e->lacks_copy = false; /* whatever is left has been reported */
-    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_finish(&j);
 }
 
 bool pl_repair_track_restored(struct repair *r)
@@ -186,8 +180,7 @@ bool pl_repair_track_restored(struct repair *r)
         return false;
     const pl_err e = pl_deletions_track_restored(&keys, r->run.hsm, r->inventory, r->order.dry_run);
     if (keys)
-        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
-                      "track the keys that were deleted and then restored", NULL);
+        pl_job_did(&j, "record", "track the keys that were deleted and then restored");
     if (e != PL_OK) {
         pl_job_report_failure(&j, "cannot track a restored key: ", e);
         r->left++;
@@ -233,7 +226,6 @@ void pl_repair_untrack_deleted(struct repair *r)
         if ((e->ended || !pl_tally(e).possible) && !e->is_outlasted &&
             !pl_entry_may_be_prepared(e) &&
             (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
-            pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
-                          "stop tracking copies that are deleted", NULL);
+            pl_job_did(&j, "record", "stop tracking copies that are deleted");
     }
 }
