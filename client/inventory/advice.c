@@ -21,8 +21,7 @@ enum { GROUPS_MAX = 256, GROUPS_EXACT = 128, NAMES_SHOWN = 3, TEXT_BYTES = 16384
 
 /* ---- Grouping -------------------------------------------------------------------------------- */
 
-struct advisor {
-    struct pl_health *report;
+struct pl_advice_groups {
     size_t groups;
     struct group {
         struct pl_problem problem;
@@ -31,7 +30,7 @@ struct advisor {
     } group[GROUPS_MAX];
 };
 
-static struct group *find_group(struct advisor *a, const struct pl_problem *p)
+static struct group *find_group(struct pl_advice_groups *a, const struct pl_problem *p)
 {
     for (struct group *g = a->group; g < a->group + a->groups; g++)
         if (g->problem.status == p->status && strcmp(g->problem.text, p->text) == 0 &&
@@ -40,9 +39,9 @@ static struct group *find_group(struct advisor *a, const struct pl_problem *p)
     return NULL;
 }
 
-/* `name` may be NULL, and must live as long as the report. */
-static void add(struct advisor *a, const char *name, struct pl_problem p)
+void pl_health_problem(const struct pl_health *h, const char *name, struct pl_problem p)
 {
+    struct pl_advice_groups *a = h->groups;
     p.as = p.as ? p.as : "";
     struct group *g = find_group(a, &p);
     if (!g && a->groups >= GROUPS_EXACT) {
@@ -63,28 +62,26 @@ static void add(struct advisor *a, const char *name, struct pl_problem p)
     g->names++;
 }
 
-static void advise(struct advisor *a, enum pl_health_status status, const char *name,
+static void advise(struct pl_health *h, enum pl_health_status status, const char *name,
                    const char *text, const char *command)
 {
     struct pl_problem p = {.status = status};
     say(&p, command, "%s", text);
-    add(a, name, p);
+    pl_health_problem(h, name, p);
 }
 
-static void add_problem(void *advisor, const struct pl_problem *p) { add(advisor, NULL, *p); }
-
-static void add_warning(void *advisor, const char *name, const char *text)
+void pl_health_note(const struct pl_health *h, const char *name, const char *format, ...)
 {
-    advise(advisor, PL_HEALTH_OK, name, text, "");
+    struct pl_problem p = {.status = PL_HEALTH_OK};
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(p.text, PL_DETAIL_SIZE, format, args);
+    va_end(args);
+    pl_health_make_text(p.text);
+    pl_health_problem(h, name, p);
 }
 
 /* ---- The constellation ----------------------------------------------------------------------- */
-
-static bool folder_has(const struct pl_health *h, const char *file)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_hsm_join(path, h->hsm->folder, file) == PL_OK && pl_file_there(path);
-}
 
 /* Advice on the vaults has this status, so it precedes that on the items, which may need them. */
 static enum pl_health_status status_of_vaults(const struct pl_health *h)
@@ -95,97 +92,94 @@ static enum pl_health_status status_of_vaults(const struct pl_health *h)
     return outage ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED;
 }
 
-static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
+static void advise_on_vault(struct pl_health *h, const struct pl_health_vault *v)
 {
-    struct pl_health *h = a->report;
     struct pl_problem p = {.status = status_of_vaults(h)};
     if (!pl_generation_problem(&p, v))
-        pl_outage_problem(&p, h, v, folder_has(h, "/machine-0"));
-    add(a, v->place.endpoint, p);
+        pl_outage_problem(&p, h, v, pl_hsm_has_file(h->hsm->folder, "/machine-0"));
+    pl_health_problem(h, v->place.endpoint, p);
 }
 
-static void advise_on_hosts(struct advisor *a)
+static void advise_on_hosts(struct pl_health *h)
 {
-    const struct pl_health *h = a->report;
     struct pl_problem p;
     for (enum pl_host_part part = 0; part < PL_HOST_PARTS; part++)
         for (size_t i = 0; i < h->summary.members; i++)
             if (h->vault[i]->error == PL_OK && pl_host_problem(&p, h, h->vault[i], part))
-                add(a, h->vault[i]->place.endpoint, p);
+                pl_health_problem(h, h->vault[i]->place.endpoint, p);
 }
 
 /* The command that gives a constellation its first vaults. Only the simulator makes these files. */
 static const char *first_step(const struct pl_health *h)
 {
-    if (folder_has(h, "/founding"))
+    if (pl_hsm_has_file(h->hsm->folder, "/founding"))
         return "pleiad dev up --team";
-    if (folder_has(h, "/authority"))
+    if (pl_hsm_has_file(h->hsm->folder, "/authority"))
         return "pleiad dev up";
     return pl_anchor_roster(h->hsm->anchor) ? "pleiad team found REPLY..."
                                             : "pleiad constellation add ADDRESS...";
 }
 
-static void advise_on_vaults(struct advisor *a)
+static void advise_on_vaults(struct pl_health *h)
 {
-    const struct pl_health *h = a->report;
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    bool pending = folder_has(h, "/constellation.next.json");
+    bool pending = pl_hsm_has_file(h->hsm->folder, "/constellation.next.json");
     if (!h->summary.members)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet", first_step(h));
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet", first_step(h));
     /* The silent vaults come first, since the others may only lack them as witnesses. */
     for (size_t i = 0; i < h->summary.members; i++)
         if (pl_vault_is_silent(h->vault[i]))
-            advise_on_vault(a, h->vault[i]);
+            advise_on_vault(h, h->vault[i]);
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
         if (!pl_vault_is_silent(v) && (v->error != PL_OK || v->refusal))
-            advise_on_vault(a, v);
+            advise_on_vault(h, v);
         pending |= v->host.restarting || pl_err_code(v->error) == PL_E_PROFILE_CONFIG_ROOT;
         pending |= v->answered && roster && roster->m.has_config &&
                    memcmp(v->config_root, roster->m.config, sizeof(v->config_root)) != 0;
     }
     if (pending)
-        advise(a, status_of_vaults(h), NULL, "a change of the vaults is unfinished",
+        advise(h, status_of_vaults(h), NULL, "a change of the vaults is unfinished",
                "pleiad constellation resume");
 }
 
-static void advise_on_records(struct advisor *a)
+static void advise_on_records(struct pl_health *h)
 {
-    const struct pl_records_health *r = &a->report->records;
-    if (*a->report->summary.team && !*a->report->summary.member)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+    const struct pl_records_health *r = &h->records;
+    if (*h->summary.team && !*h->summary.member)
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "you are no member of the team, so the vaults do not show you what it has; an "
                "administrator can add you with `pleiad team add`",
                "");
-    if (a->report->summary.awaiting_restore)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+    if (h->summary.awaiting_restore)
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "most vaults were lost, and agents wait for the restore; an administrator's `pleiad "
                "restore BACKUPS` says whose turn it is, and `pleiad constellation confirm "
                "--no-restore` goes on without a backup",
                "");
     else if (r->lost)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "most of the vaults that kept the team's records have left",
                REPAIR " --accept-loss");
     else if (r->too_few)
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "too few vaults show the team's records, so items may be missing here", "");
     else if (r->unspread)
-        advise(a, PL_HEALTH_DEGRADED, NULL, "the team's records have not followed its vaults",
+        advise(h, PL_HEALTH_DEGRADED, NULL, "the team's records have not followed its vaults",
                REPAIR);
     if (r->altered)
-        advise(a, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
+        advise(h, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
 }
 
 /* It names only the worst consequence. Without a vault that serves, the annex may be unknown. */
-static void advise_on_protections(struct advisor *a, const struct pl_roster *roster)
+static void advise_on_protections(struct pl_health *h, const struct pl_roster *roster)
 {
-    const struct pl_roster *with_holds = a->report->holds.roster;
+    const struct pl_roster *with_holds = h->holds.roster;
     struct pl_problem p = {.status = PL_HEALTH_OK};
     const char *consequence = NULL;
     if (!pl_roster_has_annex(roster))
         consequence = "one administrator, or a former quorum, can get around this team's quorum";
-    else if (!with_holds && a->report->summary.serving)
+    else if (!with_holds && h->summary.serving)
         consequence = "nobody can be suspended, and one agent can destroy a key at once";
     else if (with_holds && !pl_roster_is_strict(with_holds))
         consequence = "one agent can destroy a key at once";
@@ -193,7 +187,7 @@ static void advise_on_protections(struct advisor *a, const struct pl_roster *ros
         return;
     say(&p, "pleiad team upgrade", "the team lacks protections, so %s%s", consequence,
         with_holds ? "" : "; first update all vaults to this release");
-    add(a, NULL, p);
+    pl_health_problem(h, NULL, p);
 }
 
 const char *pl_spare_admin_warning(const struct pl_api_roster *roster)
@@ -207,25 +201,25 @@ const char *pl_spare_admin_warning(const struct pl_api_roster *roster)
            "`pleiad team add --role admin NAME=KEY`";
 }
 
-static void advise_on_roster(struct advisor *a)
+static void advise_on_roster(struct pl_health *h)
 {
-    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     if (!roster || !roster->m.vaults.n)
         return;
-    if (pl_roster_has_annex(roster) && a->report->holds_unknown && a->report->summary.serving)
-        advise(a, PL_HEALTH_DEGRADED, NULL,
+    if (pl_roster_has_annex(roster) && h->holds_unknown && h->summary.serving)
+        advise(h, PL_HEALTH_DEGRADED, NULL,
                "the team's suspensions and retirements could not be read, so they are missing "
                "here; run this command again",
                "");
     else
-        advise_on_protections(a, roster);
+        advise_on_protections(h, roster);
     const char *no_spare = pl_spare_admin_warning(&roster->m);
     if (no_spare)
-        add_warning(a, NULL, no_spare);
+        pl_health_note(h, NULL, "%s", no_spare);
     for (size_t i = 0; i < roster->m.custodians.n; i++)
         if (!roster->m.custodians.v[i].has_signature)
-            advise(a, PL_HEALTH_OK,
-                   pl_health_text(a->report, "%s", PL_NAME_SHOWN(roster->m.custodians.v[i].name)),
+            advise(h, PL_HEALTH_OK,
+                   pl_health_text(h, "%s", PL_NAME_SHOWN(roster->m.custodians.v[i].name)),
                    "an administrator generated this custodian's recovery key, and could have kept "
                    "it; the "
                    "custodian replaces it with `pleiad team custodians --renew`",
@@ -247,12 +241,12 @@ static void say_wrongly_pinned(struct pl_problem *p, const struct pl_health_entr
             e->contest);
 }
 
-static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
+static void advise_on_name(struct pl_health *h, const struct pl_health_entry *e)
 {
     struct pl_problem p = {.status =
                                e->contest || e->forged_pin ? PL_HEALTH_DEGRADED : PL_HEALTH_OK,
                            .kind = PL_ADVICE_NAME};
-    const bool has_pins = pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor));
+    const bool has_pins = pl_roster_has_annex(pl_anchor_roster(h->hsm->anchor));
     if (e->pins == PL_PINS_DISPUTED)
         say(&p, "", "the name is disputed between the keys of %s", e->contest);
     else if (e->pins == PL_PINS_CONTESTED)
@@ -276,19 +270,19 @@ static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
             "the name is not pinned at every holder, so one administrator might give it to another "
             "key");
     if (*p.text)
-        add(a, e->key.name, p);
+        pl_health_problem(h, e->key.name, p);
 }
 
 /* A folder keeps a key that exists, even if the record has another. Without a pin, nothing else
  * shows that the name was given away. */
-static void advise_on_namesakes(struct advisor *a, const struct pl_health_entry *e,
+static void advise_on_namesakes(struct pl_health *h, const struct pl_health_entry *e,
                                 const struct pl_health_entry *next)
 {
     if (!e->source || e->source != next->source || e->contest || next->contest)
         return;
     const struct pl_tally one = pl_tally(e), other = pl_tally(next);
     if ((one.active || one.suspended) && (other.active || other.suspended))
-        advise(a, PL_HEALTH_DEGRADED, e->key.name,
+        advise(h, PL_HEALTH_DEGRADED, e->key.name,
                "the team's record gives this name to another key than the one in this folder, "
                "which still exists; find out who replaced it, and have the quorum delete the wrong "
                "key",
@@ -305,54 +299,51 @@ static bool awaits_restore(const struct pl_roster *roster, const uint8_t vault_i
 
 /* The records are lost with the last vault, so no item may be left to show that loss. Once the team
  * has healthy items again, it is only a warning. */
-static void advise_on_total_loss(struct advisor *a)
+static void advise_on_total_loss(struct pl_health *h)
 {
-    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     size_t healthy = 0;
-    if (!roster || !roster->m.vaults.n || a->report->summary.awaiting_restore ||
-        *a->report->summary.losses)
+    if (!roster || !roster->m.vaults.n || h->summary.awaiting_restore || *h->summary.losses)
         return;
     for (size_t i = 0; i < roster->m.vaults.n; i++)
         if (!awaits_restore(roster, roster->m.vaults.v[i].vault_id))
             return;
     for (size_t i = 0; i < PL_ITEM_CLASSES; i++)
-        healthy += a->report->summary.count[i][PL_VERDICT_OK];
-    advise(a, healthy ? PL_HEALTH_OK : PL_HEALTH_UNAVAILABLE, NULL,
+        healthy += h->summary.count[i][PL_VERDICT_OK];
+    advise(h, healthy ? PL_HEALTH_OK : PL_HEALTH_UNAVAILABLE, NULL,
            "all earlier vaults were lost with everything that they held; if there is a backup, the "
            "custodians restore it with `pleiad constellation recover --backup`, and an "
            "administrator then runs `pleiad constellation confirm`",
            "");
 }
 
-static void advise_on_items(struct advisor *a)
+static void advise_on_items(struct pl_health *h)
 {
-    const struct pl_health *h = a->report;
     struct pl_problem p;
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i]) {
             if (pl_chore_of(&p, e))
-                add(a, h->entry[i]->key.name, p);
+                pl_health_problem(h, h->entry[i]->key.name, p);
             if (!pl_problem_of(&p, e))
                 continue;
-            pl_problem_name_resharer(&p, a->report, e);
+            pl_problem_name_resharer(&p, h, e);
             APPEND(&p, "%s", pl_lost_remedy(h->hsm, e));
-            add(a, h->entry[i]->key.name, p);
+            pl_health_problem(h, h->entry[i]->key.name, p);
         }
 }
 
-static void advise_on_shares(struct advisor *a)
+static void advise_on_shares(struct pl_health *h)
 {
     struct pl_problem p;
-    for (size_t i = 0; i < a->report->entries; i++)
-        PL_EACH_PART(e, a->report->entry[i])
-            if (pl_shares_problem(&p, a->report, e))
-                add(a, a->report->entry[i]->key.name, p);
+    for (size_t i = 0; i < h->entries; i++)
+        PL_EACH_PART(e, h->entry[i])
+            if (pl_shares_problem(&p, h, e))
+                pl_health_problem(h, h->entry[i]->key.name, p);
 }
 
 /* A backup counts only if every vault is in it. */
-static void advise_on_backups(struct advisor *a)
+static void advise_on_backups(struct pl_health *h)
 {
-    const struct pl_health *h = a->report;
     struct pl_problem p = {.status = PL_HEALTH_OK}, ahead = p;
     say(&ahead, "",
         "its writer's clock was ahead of this computer's, so whether a backup has it is unknown; "
@@ -368,40 +359,35 @@ static void advise_on_backups(struct advisor *a)
         say(&p, "", "AT RISK, in no backup; a complete one needs every vault to serve");
     for (size_t i = 0; i < h->entries; i++)
         if (h->entry[i]->key.not_backed_up && !h->summary.awaiting_restore)
-            add(a, h->entry[i]->key.name, h->entry[i]->dated_ahead ? ahead : p);
+            pl_health_problem(h, h->entry[i]->key.name, h->entry[i]->dated_ahead ? ahead : p);
 }
 
-static void advise_repair(void *advisor, const char *name, const char *text)
+static void advise_on_leftovers(struct pl_health *h)
 {
-    advise(advisor, PL_HEALTH_DEGRADED, name, text, REPAIR);
-}
-
-static void advise_on_leftovers(struct advisor *a)
-{
-    const struct pl_inventory_summary *s = &a->report->summary;
+    const struct pl_inventory_summary *s = &h->summary;
     struct pl_problem p = {.status = s->stale ? PL_HEALTH_DEGRADED : PL_HEALTH_OK,
                            .kind = PL_ADVICE_TRACK};
     say(&p, "pleiad key track DISK|DESCRIPTOR",
         "%zu unaccounted %s, perhaps of a disk or an application's key%s", s->unaccounted,
         s->unaccounted == 1 ? "copy" : "copies",
         s->stale ? "; a vault has left since, so other copies may be missing" : "");
-    pl_deletions_each_restored(a->report, advise_repair, a);
+    pl_deletions_each_restored(h);
     if (s->unaccounted)
-        add(a, NULL, p);
-    for (const struct pl_health_entry *e = a->report->splitting; e; e = e->next)
-        add_warning(a, e->key.name,
-                    "its split has not finished, and has left active shares; unless it is still "
-                    "running, repeat it on the machine that began it, which may be using the "
-                    "secret if vaults were lost");
-    for (size_t i = 0; i < a->report->entries; i++) {
-        const struct pl_health_entry *e = a->report->entry[i];
+        pl_health_problem(h, NULL, p);
+    for (const struct pl_health_entry *e = h->splitting; e; e = e->next)
+        pl_health_note(h, e->key.name,
+                       "its split has not finished, and has left active shares; unless it is still "
+                       "running, repeat it on the machine that began it, which may be using the "
+                       "secret if vaults were lost");
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
         if (e->ended && e->has_former && !pl_kind_is_restored(e->kind, PL_BY_CEREMONY))
-            advise(a, PL_HEALTH_DEGRADED, e->key.name,
+            advise(h, PL_HEALTH_DEGRADED, e->key.name,
                    "deleted, but its former copies are not; the source of a move may need `pleiad "
                    "key hand-over --destroy-source`",
                    "pleiad key delete --key NAME");
     }
-    advise_on_backups(a);
+    advise_on_backups(h);
 }
 
 static pl_err publish(const struct pl_advice **out, struct pl_health *h, const struct group *g)
@@ -427,46 +413,47 @@ static pl_err publish(const struct pl_advice **out, struct pl_health *h, const s
     return PL_OK;
 }
 
-static void advise_on_all(struct advisor *a, struct pl_health *h)
+static void advise_on_all(struct pl_health *h)
 {
-    pl_health_overtaken(h, add_warning, a);
-    advise_on_vaults(a);
-    advise_on_hosts(a);
-    pl_health_authorities(h, add_warning, a);
-    advise_on_total_loss(a);
-    advise_on_records(a);
-    pl_health_aftermath(h, add_problem, a);
-    advise_on_items(a);
+    pl_health_overtaken(h);
+    advise_on_vaults(h);
+    advise_on_hosts(h);
+    pl_health_authorities(h);
+    advise_on_total_loss(h);
+    advise_on_records(h);
+    pl_health_aftermath(h);
+    advise_on_items(h);
     for (size_t i = 0; i < h->entries; i++)
-        advise_on_name(a, h->entry[i]);
+        advise_on_name(h, h->entry[i]);
     for (size_t i = 1; i < h->entries; i++)
-        advise_on_namesakes(a, h->entry[i - 1], h->entry[i]);
-    advise_on_shares(a);
-    advise_on_leftovers(a);
-    advise_on_roster(a);
-    pl_health_foreign(h, add_warning, a);
-    pl_health_limits(h, add_warning, a);
-    pl_health_mounts(h, add_warning, a);
-    pl_health_exposures(h, add_warning, a);
-    pl_health_providers(h, add_warning, a);
-    pl_health_issuers(h, add_warning, a);
-    pl_health_last_versions(h, add_warning, a);
-    pl_health_deletions(h, add_warning, a);
+        advise_on_namesakes(h, h->entry[i - 1], h->entry[i]);
+    advise_on_shares(h);
+    advise_on_leftovers(h);
+    advise_on_roster(h);
+    pl_health_foreign(h);
+    pl_health_limits(h);
+    pl_health_mounts(h);
+    pl_health_exposures(h);
+    pl_health_providers(h);
+    pl_health_issuers(h);
+    pl_health_last_versions(h);
+    pl_health_deletions(h);
 }
 
 pl_err pl_health_advise(struct pl_health *h)
 {
-    struct advisor *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
+    struct pl_advice_groups *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
     const struct pl_advice **advice =
         (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
     PL_REQUIRE(a && advice, NO_MEMORY);
-    a->report = h;
-    pl_health_suspensions(h, add_problem, a);
+    h->groups = a;
+    pl_health_suspensions(h);
     if (pl_inventory_caller_is_suspended(h))
-        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "you are suspended, so the vaults do not show you what the team has", "");
     else
-        advise_on_all(a, h);
+        advise_on_all(h);
+    h->groups = NULL;
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

@@ -74,7 +74,7 @@ static const char *name_awaited(struct pl_health *h)
 }
 
 /* It is only a note, since the hosts may yet return. */
-static void mention_restore(const struct pl_health *h, pl_health_advice *add, void *arg)
+static void mention_restore(const struct pl_health *h)
 {
     static const struct pl_problem note = {
         .status = PL_HEALTH_OK,
@@ -85,14 +85,14 @@ static void mention_restore(const struct pl_health *h, pl_health_advice *add, vo
         absent +=
             pl_vault_is_silent(h->vault[i]) || pl_err_code(h->vault[i]->error) == PL_E_VAULT_OTHER;
     if (h->summary.custodians && !h->summary.awaiting_restore && 2 * absent > h->summary.members)
-        add(arg, &note);
+        pl_health_problem(h, NULL, note);
 }
 
-void pl_health_aftermath(struct pl_health *h, pl_health_advice *add, void *arg)
+void pl_health_aftermath(struct pl_health *h)
 {
     const struct pl_api_team_group *group = group_of(h);
     struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
-    mention_restore(h, add, arg);
+    mention_restore(h);
     if (!group)
         return;
     const char *awaited = name_awaited(h);
@@ -102,12 +102,12 @@ void pl_health_aftermath(struct pl_health *h, pl_health_advice *add, void *arg)
                    "`pleiad team remove --group %s NAME`",
                    awaited, group->name);
     if (*awaited)
-        add(arg, &p);
+        pl_health_problem(h, NULL, p);
     (void)snprintf(p.text, sizeof(p.text),
                    "somebody has changed or removed the report of losses that the quorum signed; "
                    "run `pleiad status` in each administrator's folder, which gives it back, and "
                    "only if none has it, have the quorum run `pleiad team remove %s`",
                    group->name);
     if (!h->restore.has_report)
-        add(arg, &p);
+        pl_health_problem(h, NULL, p);
 }

@@ -9,6 +9,6 @@ void pl_aftermath_take(struct pl_health *h, const struct pl_register *reg,
                        const struct pl_value *v);
 /* Writes those records again that the vaults lack and this folder can supply. */
 void pl_aftermath_supply(struct pl_health *h);
-void pl_health_aftermath(struct pl_health *h, pl_health_advice *add, void *arg);
+void pl_health_aftermath(struct pl_health *h);
 
 #endif

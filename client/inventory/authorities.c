@@ -41,7 +41,7 @@ static const char *former_keeper(const struct pl_health *h, const struct pl_auth
     return NULL;
 }
 
-void pl_health_authorities(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_authorities(struct pl_health *h)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     struct pl_authorities listed = {0};
@@ -50,18 +50,16 @@ void pl_health_authorities(struct pl_health *h, pl_health_warning *warn, void *a
     for (const struct pl_authority *one = listed.one; one < listed.one + listed.n; one++) {
         const char *keeper = former_keeper(h, one);
         if (!keeper)
-            warn(arg, NULL,
-                 pl_health_text(h,
-                                "whoever has the key of the TPM authority %s can forge a vault's "
-                                "evidence, whatever the quorum is; unless the vaults are sealed, "
-                                "end that with `pleiad constellation set --list-tpms`",
-                                one->label));
+            pl_health_note(h, NULL,
+                           "whoever has the key of the TPM authority %s can forge a vault's "
+                           "evidence, whatever the quorum is; unless the vaults are sealed, "
+                           "end that with `pleiad constellation set --list-tpms`",
+                           one->label);
         else
-            warn(arg, NULL,
-                 pl_health_text(h,
-                                "the TPM enrolment authority %s is older than the present "
-                                "administrators, so %s's former folder may have its key, which can "
-                                "forge a vault's evidence; replace it as pleiad-tpm(1) describes",
-                                one->label, keeper));
+            pl_health_note(h, NULL,
+                           "the TPM enrolment authority %s is older than the present "
+                           "administrators, so %s's former folder may have its key, which can "
+                           "forge a vault's evidence; replace it as pleiad-tpm(1) describes",
+                           one->label, keeper);
     }
 }

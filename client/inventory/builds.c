@@ -31,12 +31,6 @@ static struct pl_build_memo *find_memo(const struct pl_health *h, const char *na
     return m;
 }
 
-static struct pl_span keep(struct pl_health *h, struct pl_span text)
-{
-    const void *copy = pl_health_copy(h, text.p, text.n);
-    return pl_span(copy, copy ? text.n : 0);
-}
-
 bool pl_builds_take(struct pl_health *h, const struct pl_value *v)
 {
     struct pl_template_memo template;
@@ -54,8 +48,8 @@ bool pl_builds_take(struct pl_health *h, const struct pl_value *v)
         return false;
     *m = (struct pl_build_memo){.next = m->next, .name = m->name};
     if (is_template)
-        m->template =
-            (struct pl_template_memo){keep(h, template.policy), keep(h, template.retired)};
+        m->template = (struct pl_template_memo){pl_health_keep(h, template.policy),
+                                                pl_health_keep(h, template.retired)};
     if (is_retirement && pl_retirement_is_in_force(&retirement, v))
         m->retirement = retirement;
     return true;
@@ -106,9 +100,8 @@ static bool is_listed(const struct pl_health *h, const struct pl_policy *p, cons
     return false;
 }
 
-static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void *arg)
+static void tell_retirements(struct pl_health *h)
 {
-    char date[PL_TIME_LEN + 1];
     struct pl_build_id id;
     for (size_t i = 0; i < h->holds.n; i++) {
         const struct pl_hold *hold =
@@ -116,10 +109,10 @@ static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void 
         if (!hold || hold != h->holds.at[i])
             continue;
         const struct pl_roster_member *signer = pl_hold_signer(hold, h->holds.roster);
-        pl_time_format(date, hold->m.date);
-        warn(arg, pl_health_text(h, "%s", id.application),
-             pl_health_text(h, "the vaults refuse the build %s, which %s retired at %s", id.name,
-                            signer ? signer->name : "a former administrator", date));
+        pl_health_note(h, pl_health_text(h, "%s", id.application),
+                       "the vaults refuse the build %s, which %s retired at %s", id.name,
+                       signer ? signer->name : "a former administrator",
+                       pl_date(hold->m.date).text);
     }
 }
 
@@ -233,8 +226,7 @@ pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,
     PL_TRY(pl_round_run(&r, h->hsm));
     const struct pl_hsm_result *answer = r.answer[0];
     PL_TRY(answer->error);
-    return load_policy(out, h, pl_json_member(pl_span(answer->bytes, answer->n), "policy"),
-                       c->is->policy);
+    return load_policy(out, h, pl_json_member(pl_result_span(answer), "policy"), c->is->policy);
 }
 
 static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
@@ -267,8 +259,6 @@ struct subject {
 
 struct warner {
     struct pl_health *report;
-    pl_health_warning *warn;
-    void *arg;
     size_t singles;
 };
 
@@ -303,11 +293,10 @@ static void warn_of_list(struct warner *w, const char *name, const struct findin
                            ? pl_health_text(w->report, "'%s*'", label)
                        : is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name
                                                                                : "NAME";
-    w->warn(w->arg, name,
-            pl_health_text(w->report,
-                           "the listed build %s cannot use it, because it has the builds of an "
-                           "older template; run `pleiad policy set --key %s --application %s`",
-                           f->missing, keys, f->application));
+    pl_health_note(w->report, name,
+                   "the listed build %s cannot use it, because it has the builds of an "
+                   "older template; run `pleiad policy set --key %s --application %s`",
+                   f->missing, keys, f->application);
 }
 
 static void warn_of_key(struct warner *w, const char *name, const struct finding *f)
@@ -319,21 +308,17 @@ static void warn_of_key(struct warner *w, const char *name, const struct finding
         return;
     const char *key = is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name : "NAME";
     if (f->retired)
-        w->warn(
-            w->arg, name,
-            pl_health_text(
-                w->report,
-                "the retired build %s can still use it; run `pleiad profile retire --key %s %s`",
-                f->retired, key, f->retired));
+        pl_health_note(
+            w->report, name,
+            "the retired build %s can still use it; run `pleiad profile retire --key %s %s`",
+            f->retired, key, f->retired);
     if (needs_staging)
-        w->warn(
-            w->arg, name,
-            pl_health_text(
-                w->report,
-                "the build %s of its application cannot use it; give that build's profile to "
-                "`pleiad "
-                "profile stage --key %s --app APP --name %s FILE`, and then review and promote it",
-                f->missing, key, f->missing));
+        pl_health_note(
+            w->report, name,
+            "the build %s of its application cannot use it; give that build's profile to "
+            "`pleiad "
+            "profile stage --key %s --app APP --name %s FILE`, and then review and promote it",
+            f->missing, key, f->missing);
 }
 
 static const struct pl_copy_health *described_copy(const struct pl_health_entry *e)
@@ -346,9 +331,9 @@ static const struct pl_copy_health *described_copy(const struct pl_health_entry 
     return NULL;
 }
 
-static void warn_of_keys(struct warner *w)
+static void warn_of_keys(struct pl_health *h)
 {
-    struct pl_health *h = w->report;
+    struct warner w = {.report = h};
     struct subject *all = pl_health_alloc(h, h->entries * sizeof(*all));
     struct finding f = {0};
     bool known = false;
@@ -364,10 +349,10 @@ static void warn_of_keys(struct warner *w)
         if (!i || !are_alike(&all[i - 1], &all[i]))
             known = examine(&f, h, all[i].copy) == PL_OK;
         if (known)
-            warn_of_key(w, all[i].name, &f);
+            warn_of_key(&w, all[i].name, &f);
         else
-            w->warn(w->arg, all[i].name,
-                    "its builds could not be checked; `pleiad key access` shows them");
+            pl_health_note(h, all[i].name,
+                           "its builds could not be checked; `pleiad key access` shows them");
     }
 }
 
@@ -400,10 +385,9 @@ static bool has_changed_a_build(const struct pl_health *h)
     return false;
 }
 
-static void warn_of_template(struct warner *w, const struct pl_api_team_policy *approved)
+static void warn_of_template(struct pl_health *h, const struct pl_api_team_policy *approved)
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    struct pl_health *h = w->report;
     const struct pl_template_memo memo = template_of(h, approved->sha256);
     if (!memo.retired.n || load_policy(&p, h, memo.policy, approved->sha256) != PL_OK)
         return;
@@ -412,23 +396,21 @@ static void warn_of_template(struct warner *w, const struct pl_api_team_policy *
         if (pl_template_memo_retires(&memo, pl_policy_profile_name(p, i)) &&
             !pl_hold_set_stops_literal(&h->holds, p, approved->name, profile) &&
             !is_listed(h, p, approved->name, profile))
-            w->warn(w->arg, approved->name,
-                    pl_health_text(
-                        h,
-                        "its template admits the retired build %s, which can still get new keys; "
-                        "approve the template that `pleiad profile retire` drafted with `pleiad "
-                        "team add --policy FILE NAME`, and then retire the build again",
-                        pl_policy_profile_name(p, i)));
+            pl_health_note(
+                h, approved->name,
+                "its template admits the retired build %s, which can still get new keys; "
+                "approve the template that `pleiad profile retire` drafted with `pleiad "
+                "team add --policy FILE NAME`, and then retire the build again",
+                pl_policy_profile_name(p, i));
     }
 }
 
-void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_builds_warn(struct pl_health *h)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    struct warner w = {.report = h, .warn = warn, .arg = arg};
     for (size_t i = 0; i < roster->approved.n; i++)
-        warn_of_template(&w, &roster->approved.v[i]);
+        warn_of_template(h, &roster->approved.v[i]);
     if (has_changed_a_build(h))
-        warn_of_keys(&w);
-    tell_retirements(h, warn, arg);
+        warn_of_keys(h);
+    tell_retirements(h);
 }

@@ -10,7 +10,7 @@ bool pl_builds_take(struct pl_health *h, const struct pl_value *v);
 bool pl_builds_knows_retired(const struct pl_health *h, const char *build);
 /* Reads each distinct policy of the items once, unless the team has never changed a build. It also
  * names the builds that holds have retired. */
-void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_builds_warn(struct pl_health *h);
 /* Asks the copy's vault for its policy. POLICY_VERSION if that is not the one that it has listed.
  */
 PL_CHECKED pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,

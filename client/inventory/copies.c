@@ -13,12 +13,11 @@
 static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const char *what,
                            int64_t expires_s)
 {
-    char when[PL_TIME_LEN + 1] = "";
     const int64_t now_s = pl_app_now().latest_s;
     if (!expires_s || expires_s - PL_EXPIRY_WARNING_S > now_s)
         return;
-    pl_time_format(when, expires_s);
-    pl_health_warn(h, e, "%s %s at %s", what, expires_s > now_s ? "expires" : "expired", when);
+    pl_health_warn(h, e, "%s %s at %s", what, expires_s > now_s ? "expires" : "expired",
+                   pl_date(expires_s).text);
 }
 
 /* ---- The wanted state ------------------------------------------------------------------------ */

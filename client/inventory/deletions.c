@@ -1,4 +1,5 @@
 #include "client/inventory/deletions.h"
+#include "client/inventory/problem.h"
 #include "client/place.h"
 #include "client/records/kinds/deleted.h"
 #include "client/records/kinds/transit.h"
@@ -30,8 +31,7 @@ static struct pl_health_entry *entry_of(struct pl_health *h, struct pl_span desc
     if (!descriptor.n || pl_descriptor_read(&d, NULL, descriptor) != PL_OK ||
         pl_entry_of(&e, h, &d) != PL_OK)
         return NULL;
-    e->key.descriptor =
-        (struct pl_bytes){pl_health_copy(h, descriptor.p, descriptor.n), descriptor.n};
+    e->key.descriptor = pl_bytes_of(pl_health_keep(h, descriptor));
     return h->no_memory ? NULL : e;
 }
 
@@ -49,8 +49,7 @@ void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bu
         return;
     d->of = e;
     const struct pl_bundled *transit = e ? pl_bundle_file(files, PL_STORE_TRANSIT) : NULL;
-    const void *copy = transit ? pl_health_copy(h, transit->bytes.p, transit->bytes.n) : NULL;
-    d->transit = copy ? pl_span(copy, transit->bytes.n) : (struct pl_span){0};
+    d->transit = transit ? pl_health_keep(h, pl_wr_span(&transit->bytes)) : (struct pl_span){0};
     d->deleted_s = e ? (int64_t)(files->version & UINT32_MAX) : 0;
 }
 
@@ -111,29 +110,28 @@ static bool is_ambiguous(const struct pl_health *h, const struct pl_deletion *d)
 }
 
 /* NAME.deleted-ID, which tells keys of one name apart. */
-static void write_full_name(struct pl_wr *out, const struct pl_deletion *d)
+static const char *full_name(char out[static PL_DELETED_NAME_SIZE], const struct pl_deletion *d)
 {
-    pl_tracked_deleted_label(out, d->of->key.name, d->of->lineage.id);
+    struct pl_wr w = pl_wr_fixed(out, PL_DELETED_NAME_SIZE - 1);
+    pl_tracked_deleted_label(&w, d->of->key.name, d->of->lineage.id);
+    out[w.n] = '\0';
+    return out;
 }
 
 /* The name that `pleiad key restore` takes for it. */
 static const char *name_of(struct pl_health *h, const struct pl_deletion *d)
 {
-    char full[PL_DELETED_NAME_SIZE] = "";
-    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
-    write_full_name(&w, d);
-    return is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name;
+    char full[PL_DELETED_NAME_SIZE];
+    return is_ambiguous(h, d) ? pl_health_text(h, "%s", full_name(full, d)) : d->of->key.name;
 }
 
 static const struct pl_deletion *find_memo(const struct pl_health *h, const char *name)
 {
     for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
         char full[PL_DELETED_NAME_SIZE];
-        struct pl_wr w = pl_wr_fixed(full, sizeof(full));
         if (!d->of)
             continue;
-        write_full_name(&w, d);
-        if (pl_span_is(pl_wr_span(&w), name) ||
+        if (strcmp(full_name(full, d), name) == 0 ||
             (strcmp(d->of->key.name, name) == 0 && is_pending(h, d) && !is_ambiguous(h, d)))
             return d;
     }
@@ -154,9 +152,7 @@ struct pl_bytes pl_inventory_next_deleted(char out_name[static PL_DELETED_NAME_S
         d = d->next;
     if (!d)
         return (struct pl_bytes){0};
-    struct pl_wr w = pl_wr_fixed(out_name, PL_DELETED_NAME_SIZE - 1);
-    write_full_name(&w, d);
-    out_name[w.n] = '\0';
+    full_name(out_name, d);
     *cursor = d;
     return d->of->key.descriptor;
 }
@@ -301,19 +297,17 @@ void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *
     }
 }
 
-static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,
-                         void *arg)
+static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d)
 {
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, d->deleted_s + PL_TOMBSTONE_S);
     const char *name = name_of(h, d);
-    const char *text = pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS,
-                                      date, outlook_of(h, d->of));
+    const char *text =
+        pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS,
+                       pl_date(d->deleted_s + PL_TOMBSTONE_S).text, outlook_of(h, d->of));
     /* A warning about many keys names only the first few, and nobody could guess a full name. */
     if (name == d->of->key.name)
-        warn(arg, name, text);
+        pl_health_note(h, name, "%s", text);
     else
-        warn(arg, NULL, pl_health_text(h, "%s: %s", name, text));
+        pl_health_note(h, NULL, "%s: %s", name, text);
 }
 
 static bool has_memo(const struct pl_health *h, const uint8_t handle[static PL_HANDLE_BYTES])
@@ -340,46 +334,41 @@ static bool begins_nameless_key(const struct pl_health *h, size_t vault, const s
     return !has_memo(h, c->item->handle);
 }
 
-static void warn_of_nameless(struct pl_health *h, pl_health_warning *warn, void *arg)
+static void warn_of_nameless(struct pl_health *h)
 {
     size_t n = 0;
     for (size_t i = 0; i < h->summary.members; i++)
         PL_EACH_HELD(c, h->vault[i])
             n += begins_nameless_key(h, i, c);
     if (n)
-        warn(arg, NULL,
-             pl_health_text(h,
-                            "%zu deleted %s no record, and will be destroyed within seven days; a "
-                            "folder that knew such a key has its descriptor in keys/",
-                            n, n == 1 ? "key has" : "keys have"));
+        pl_health_note(h, NULL,
+                       "%zu deleted %s no record, and will be destroyed within seven days; a "
+                       "folder that knew such a key has its descriptor in keys/",
+                       n, n == 1 ? "key has" : "keys have");
 }
 
-void pl_deletions_each_restored(struct pl_health *h, pl_health_warning *found, void *arg)
+void pl_deletions_each_restored(struct pl_health *h)
 {
-    for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
-        char full[PL_DELETED_NAME_SIZE] = "";
-        struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
-        if (!has_unaccounted_copy(h, d))
-            continue;
-        write_full_name(&w, d);
-        found(arg, pl_health_text(h, "%s", full),
-              "it was deleted and then restored, and the team does not track it yet");
-    }
+    char full[PL_DELETED_NAME_SIZE];
+    struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
+    say(&p, REPAIR, "it was deleted and then restored, and the team does not track it yet");
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (has_unaccounted_copy(h, d))
+            pl_health_problem(h, pl_health_text(h, "%s", full_name(full, d)), p);
 }
 
-void pl_health_deletions(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_deletions(struct pl_health *h)
 {
     for (const struct pl_deletion *d = h->deletions; d; d = d->next)
         if (is_pending(h, d))
-            warn_of_memo(h, d, warn, arg);
+            warn_of_memo(h, d);
     if (!pl_roster_is_strict(h->holds.roster))
         return;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
         if (is_deleted_item(e))
-            warn(arg, e->key.name,
-                 pl_health_text(h, "deleted, and to be destroyed within seven days%s",
-                                outlook_of(h, e)));
+            pl_health_note(h, e->key.name, "deleted, and to be destroyed within seven days%s",
+                           outlook_of(h, e));
     }
-    warn_of_nameless(h, warn, arg);
+    warn_of_nameless(h);
 }

@@ -11,11 +11,11 @@ void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bu
  * keeps only the tracked descriptor up to date. */
 void pl_deletions_omit_tracked(struct pl_health *h);
 /* These name or track each key that has a memo, and a live copy that belongs to no item. */
-void pl_deletions_each_restored(struct pl_health *h, pl_health_warning *found, void *arg);
+void pl_deletions_each_restored(struct pl_health *h);
 PL_CHECKED pl_err pl_deletions_track_restored(size_t *out_keys, struct pl_hsm *hsm,
                                               const struct pl_health *h, bool dry_run);
 /* Warns of each destruction that is still to come. */
-void pl_health_deletions(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_deletions(struct pl_health *h);
 /* Removes the memos of keys that can no longer be restored, as far as the caller may. */
 void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h);
 

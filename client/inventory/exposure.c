@@ -4,7 +4,6 @@
 #include "client/vault_list/team.h"
 
 #include <string.h>
-#include <time.h>
 
 /* Whether some set of administrators, or of custodians, was a quorum then and is none now. The
  * weakest such set includes everybody who has left. */
@@ -36,21 +35,21 @@ static size_t first_protected(const struct pl_chain *chain)
     return i;
 }
 
-static void warn_of_old_material(struct pl_health *h, pl_health_warning *warn, void *arg)
+static void warn_of_old_material(struct pl_health *h)
 {
     const struct pl_chain *chain = &h->hsm->anchor->list->chain;
     const size_t first = first_protected(chain);
-    const time_t date_s = (time_t)chain->roster[first]->m.date;
-    char when[32];
-    struct tm parts;
-    if (!first || !gmtime_r(&date_s, &parts) || !strftime(when, sizeof(when), "%FT%TZ", &parts))
+    const int64_t date_s = chain->roster[first]->m.date;
+    const struct pl_date when = pl_date(date_s);
+    if (!first)
         return;
     const bool is_change = pl_roster_has_annex(chain->roster[first - 1]);
     const char *text = pl_health_text(
         h,
         "made before %s at %s, so a former quorum that kept a vault's disk could read it; "
         "replace it with a new key if that matters",
-        is_change ? "the administrators or custodians changed" : "the team was upgraded", when);
+        is_change ? "the administrators or custodians changed" : "the team was upgraded",
+        when.text);
     /* A new team gets its annex with its first vaults, and then has nothing older. */
     bool has_past = is_change, has_undated = false;
     for (size_t i = 0; i < h->entries; i++) {
@@ -58,38 +57,40 @@ static void warn_of_old_material(struct pl_health *h, pl_health_warning *warn, v
         has_undated |= e->key.item_class != PL_ITEM_KEY;
         if (!e->created_s || e->created_s >= date_s)
             continue;
-        warn(arg, e->key.name, text);
+        pl_health_note(h, e->key.name, "%s", text);
         has_past = true;
     }
     if (has_past && has_undated)
-        warn(arg, NULL,
-             pl_health_text(h,
-                            "a former quorum that kept the vaults' disks could read any secret or "
-                            "disk key that was first stored before %s",
-                            when));
+        pl_health_note(h, NULL,
+                       "a former quorum that kept the vaults' disks could read any secret or "
+                       "disk key that was first stored before %s",
+                       when.text);
 }
 
-void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_exposures(struct pl_health *h)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     if (!roster || !roster->m.vaults.n)
         return;
-    pl_builds_warn(h, warn, arg);
+    pl_builds_warn(h);
     if (roster->m.quorum == 1)
-        warn(arg, NULL,
-             "the quorum is 1, so one administrator can change any key's policy; raise it with "
-             "`pleiad team add --role admin --quorum 2 NAME=KEY`");
+        pl_health_note(
+            h, NULL,
+            "the quorum is 1, so one administrator can change any key's policy; raise it with "
+            "`pleiad team add --role admin --quorum 2 NAME=KEY`");
     if (pl_roster_has_annex(roster))
-        warn_of_old_material(h, warn, arg);
+        warn_of_old_material(h);
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
         if (v->host_readable)
-            warn(arg, v->place.endpoint,
-                 "root on the host can read the vault's memory, whatever the quorum is; give no "
-                 "one person root on several hosts, and prefer threshold keys");
+            pl_health_note(
+                h, v->place.endpoint,
+                "root on the host can read the vault's memory, whatever the quorum is; give no "
+                "one person root on several hosts, and prefer threshold keys");
         if (v->answered && !v->witnesses)
-            warn(arg, v->place.endpoint,
-                 "no witnesses, so an old disk or a kept copy in transit can undo a freeze or a "
-                 "deletion; pleiad-constellation(1) says when vaults witness each other");
+            pl_health_note(
+                h, v->place.endpoint,
+                "no witnesses, so an old disk or a kept copy in transit can undo a freeze or a "
+                "deletion; pleiad-constellation(1) says when vaults witness each other");
     }
 }

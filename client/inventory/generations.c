@@ -17,7 +17,7 @@ static enum pl_code problem_with(const struct pl_hsm_result *report, const uint8
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_generation_report m;
     if (!report || report->error != PL_OK ||
-        pl_parse(&parsed, PL_API_generation_report, &m, pl_span(report->bytes, report->n)) != PL_OK)
+        pl_parse(&parsed, PL_API_generation_report, &m, pl_result_span(report)) != PL_OK)
         return PL_E_OK;
     for (size_t i = 0; i < m.problems.n; i++)
         if (memcmp(m.problems.v[i].vault_id, vault_id, PL_ID_BYTES) == 0)

@@ -40,6 +40,12 @@ void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes)
     return copy && bytes ? memcpy(copy, from, bytes) : copy;
 }
 
+struct pl_span pl_health_keep(struct pl_health *h, struct pl_span bytes)
+{
+    const void *copy = pl_health_copy(h, bytes.p, bytes.n);
+    return pl_span(copy, copy ? bytes.n : 0);
+}
+
 char *pl_health_make_text(char *bytes)
 {
     const uint8_t *end = (const uint8_t *)bytes + strlen(bytes);
@@ -223,13 +229,9 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
 pl_err pl_health_add(struct pl_health *h, struct pl_health_entry *e)
 {
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
-    if (h->entries == h->capacity) {
-        const size_t capacity = 2 * h->capacity + 1;
-        void *more = reallocarray((void *)h->entry, capacity, sizeof(struct pl_health_entry *));
-        PL_REQUIRE(more, NO_MEMORY);
-        h->entry = (struct pl_health_entry **)more;
-        h->capacity = capacity;
-    }
+    void *more = pl_array_grow((void *)h->entry, h->entries, sizeof(struct pl_health_entry *));
+    PL_REQUIRE(more, NO_MEMORY);
+    h->entry = (struct pl_health_entry **)more;
     h->entry[h->entries++] = e;
     return PL_OK;
 }

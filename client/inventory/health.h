@@ -247,7 +247,7 @@ struct pl_health {
     struct pl_hsm *hsm;   /* only while the report is made */
     unsigned deadline_ms; /* of each request */
     struct pl_health_entry **entry;
-    size_t entries, capacity;
+    size_t entries;
     struct pl_health_vault *vault[PL_HEALTH_VAULTS_MAX];
     size_t vaults;
     int witness_margin; /* how many more vaults may fail as witnesses; INT_MAX: any number */
@@ -278,6 +278,7 @@ struct pl_health {
         uint64_t amendments; /* the sum of the changes that owners have made to their copies */
     } owned;
     struct pl_inventory_summary summary;
+    struct pl_advice_groups *groups; /* only in pl_health_advise() */
     struct pl_steps steps;
     struct pl_wr unchanged; /* as in struct pl_sync_order */
 };
@@ -291,6 +292,8 @@ PL_CHECKED pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm 
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
 void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes);
+/* The same for a span, which is empty without memory. */
+struct pl_span pl_health_keep(struct pl_health *h, struct pl_span bytes);
 /* Replaces each byte that is not part of a UTF-8 character by a question mark. */
 char *pl_health_make_text(char *bytes);
 /* A string that lives as long as the report. Without memory it is "", and no_memory is set. */
@@ -429,6 +432,11 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e);
 /* A warning for an action of the plan that the entry's problem does not lead to. */
 bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e);
 PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
+/* While that runs, these add a problem, or a note that does not affect the status. `name` may be
+ * NULL, and must live as long as the report. */
+void pl_health_problem(const struct pl_health *h, const char *name, struct pl_problem p);
+void pl_health_note(const struct pl_health *h, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
 PL_CHECKED pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor);
@@ -496,19 +504,18 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
 PL_CHECKED pl_err pl_health_check_generations(struct pl_health *h);
 /* Sets the text and command if peers refuse the vault, or if its generation is stale. */
 bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v);
-/* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
-typedef void pl_health_warning(void *arg, const char *name, const char *text);
-void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* Warns of everything that the quorum does not protect. */
+void pl_health_exposures(struct pl_health *h);
 /* authorities.c: warns of TPM authorities whose key can forge a vault's evidence. */
-void pl_health_authorities(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_authorities(struct pl_health *h);
 /* sources.c: warns of the descriptors of other teams and owners. */
-void pl_health_foreign(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_foreign(struct pl_health *h);
 /* limits.c: warns of each limit of which the team has used four fifths. */
-void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_limits(struct pl_health *h);
 /* secrets.c: warns of old mounts. */
-void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_mounts(struct pl_health *h);
 /* versions.c: warns of keys that have used three quarters of their versions or epochs. */
-void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_last_versions(struct pl_health *h);
 /* The newest version that enough copies have (0: unknown), and the newest that they can derive. */
 struct pl_reach {
     uint32_t held, derivable;

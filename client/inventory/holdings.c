@@ -112,9 +112,8 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
                                .epoch = (uint16_t)c->epoch,
                                .epochs = (uint16_t)c->epochs,
                                .frozen_by = keep_word(h, c->has_frozen_by, c->frozen_by)};
-        const void *machines =
-            c->machines.n ? pl_health_copy(h, c->machines.p, c->machines.n) : NULL;
-        held.cards.machines = pl_span(machines, machines ? c->machines.n : 0);
+        if (c->machines.n)
+            held.cards.machines = pl_health_keep(h, c->machines);
         memcpy(held.digest, c->digest, sizeof(held.digest));
         PL_TRY(add(h, v, held, c->key.n ? c->key.v : NULL));
     }
@@ -156,7 +155,7 @@ static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hs
         return PL_OK;
     }
     PL_TRY(r->error);
-    return (v->source < PL_FROM_LIST ? take_holdings : take_list)(arg, v, pl_span(r->bytes, r->n));
+    return (v->source < PL_FROM_LIST ? take_holdings : take_list)(arg, v, pl_result_span(r));
 }
 
 /* ---- All pages ------------------------------------------------------------------------------- */
@@ -190,7 +189,7 @@ pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source sourc
 static pl_err take_newest(void *h, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
     PL_TRY(r->error);
-    return take_holdings(h, v, pl_span(r->bytes, r->n));
+    return take_holdings(h, v, pl_result_span(r));
 }
 
 pl_err pl_holdings_read_newest(struct pl_health *h)

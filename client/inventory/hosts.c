@@ -75,11 +75,10 @@ static void say_clock(struct pl_problem *p, const struct pl_health *h,
 
 static void say_floor(struct pl_problem *p, const struct pl_host_health *host)
 {
-    char floor[PL_TIME_LEN + 1];
     const bool passes = host->floor_ahead_s <= FLOOR_PASSES_S;
-    pl_time_format(floor, host->floor_s);
     p->status = passes ? PL_HEALTH_OK : PL_HEALTH_DEGRADED;
-    say(p, "", "its clock was ahead earlier, so it refuses approvals that expire by %s; %s", floor,
+    say(p, "", "its clock was ahead earlier, so it refuses approvals that expire by %s; %s",
+        pl_date(host->floor_s).text,
         passes ? "until then, write requests that are valid for longer"
                : "if you cannot wait until then, add a new vault in its place");
 }
@@ -158,19 +157,13 @@ static size_t count_lost(const struct pl_health *h)
 
 static void write_replacement(struct pl_problem *p, const struct pl_health *h, size_t lost)
 {
-    struct pl_wr w = pl_wr_fixed(p->command, sizeof(p->command) - 1);
-    pl_wr_str(&w, "pleiad constellation add");
-    for (size_t i = 1; i <= lost; i++) {
-        pl_wr_str(&w, " NEW");
-        if (lost > 1)
-            pl_wr_decimal(&w, i);
-    }
+    *p->command = '\0';
+    APPEND_COMMAND(p, "pleiad constellation add");
+    for (size_t i = 1; i <= lost; i++)
+        APPEND_COMMAND(p, lost > 1 ? " NEW%zu" : " NEW", i);
     for (size_t i = 0; i < h->summary.members; i++)
-        if (pl_vault_is_silent(h->vault[i])) {
-            pl_wr_str(&w, " --replace ");
-            pl_wr_str(&w, h->vault[i]->place.endpoint);
-        }
-    p->command[w.n] = '\0';
+        if (pl_vault_is_silent(h->vault[i]))
+            APPEND_COMMAND(p, " --replace %s", h->vault[i]->place.endpoint);
 }
 
 static void say_lost(struct pl_problem *p, const struct pl_health *h, size_t lost, bool is_dev)

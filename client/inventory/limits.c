@@ -17,13 +17,11 @@ struct usage {
     const char *what, *remedy;
 };
 
-static void check(struct pl_health *h, const char *name, struct usage u, pl_health_warning *warn,
-                  void *arg)
+static void check(struct pl_health *h, const char *name, struct usage u)
 {
     if (100 * u.used >= NEARLY_FULL_PERCENT * u.limit)
-        warn(arg, name,
-             pl_health_text(h, "the team has %zu %s, and the limit is %zu; %s", u.used, u.what,
-                            u.limit, u.remedy));
+        pl_health_note(h, name, "the team has %zu %s, and the limit is %zu; %s", u.used, u.what,
+                       u.limit, u.remedy);
 }
 
 static size_t count_requests(const struct pl_health *h)
@@ -34,8 +32,7 @@ static size_t count_requests(const struct pl_health *h)
     return n;
 }
 
-static void check_lists(struct pl_health *h, const struct pl_roster *r, pl_health_warning *warn,
-                        void *arg)
+static void check_lists(struct pl_health *h, const struct pl_roster *r)
 {
     const struct pl_listed_build *first;
     for (size_t i = 0, n = 0; i < r->listed.n; i += n) {
@@ -43,8 +40,7 @@ static void check_lists(struct pl_health *h, const struct pl_roster *r, pl_healt
         n = pl_roster_builds(&first, r, application);
         check(h, pl_health_text(h, "%s", application),
               (struct usage){n, PL_LIMIT_APPLICATION_BUILDS, "builds in this application's list",
-                             "retire old ones with `pleiad profile retire --app`"},
-              warn, arg);
+                             "retire old ones with `pleiad profile retire --app`"});
     }
 }
 
@@ -80,8 +76,7 @@ static size_t count_annex_files(const struct pl_health *h, struct pl_span annex)
 }
 
 /* The limits on policies and logins are lower for a team that cannot have supplements. */
-static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_health_warning *warn,
-                        void *arg)
+static void check_annex(struct pl_health *h, const struct pl_roster *r)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     read_annex(&text, h->hsm, r);
@@ -99,22 +94,20 @@ static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_healt
                                               ? "it rises once all vaults are updated"
                                               : "`pleiad team upgrade` raises it";
     }
-    check(h, NULL, policies, warn, arg);
-    check(h, NULL, logins, warn, arg);
+    check(h, NULL, policies);
+    check(h, NULL, logins);
     check(h, NULL,
           (struct usage){count_annex_files(h, annex), BACKUP_FILES,
                          "files of rosters for a backup, at most",
                          "each change of administrators, custodians or authorities adds some, so "
-                         "make several such changes in one request"},
-          warn, arg);
+                         "make several such changes in one request"});
     check(h, NULL,
           (struct usage){pl_json_member(annex, PL_ANNEX_BUILDS).n, PL_LIMIT_BUILD_LISTS_BYTES,
                          "bytes in its lists of builds",
-                         "retire old builds with `pleiad profile retire --app`"},
-          warn, arg);
+                         "retire old builds with `pleiad profile retire --app`"});
 }
 
-void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_limits(struct pl_health *h)
 {
     static const char remove[] = "remove unused ones with `pleiad team remove`";
     const struct pl_roster *r = h->holds.roster ?: pl_anchor_roster(h->hsm->anchor);
@@ -135,15 +128,13 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
          "destroy unused keys, or deploy a further constellation"},
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
-        check(h, NULL, all[i], warn, arg);
-    check_annex(h, r, warn, arg);
-    check_lists(h, r, warn, arg);
+        check(h, NULL, all[i]);
+    check_annex(h, r);
+    check_lists(h, r);
     if (h->records.secrets_percent >= NEARLY_FULL_PERCENT)
-        warn(
-            arg, NULL,
-            pl_health_text(h,
-                           "KV secrets take %u%% of their room in the vaults, and writes fail once "
-                           "it is full; remove unused secrets with `pleiad kv delete --all`, or "
-                           "lower max_versions",
-                           h->records.secrets_percent));
+        pl_health_note(h, NULL,
+                       "KV secrets take %u%% of their room in the vaults, and writes fail once "
+                       "it is full; remove unused secrets with `pleiad kv delete --all`, or "
+                       "lower max_versions",
+                       h->records.secrets_percent);
 }

@@ -201,7 +201,6 @@ const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entr
 
 static pl_err say_lost(const struct suspect *s)
 {
-    char date[PL_TIME_LEN + 1];
     const struct pl_losses *l = pl_losses_confirmed(s->hsm);
     if (!pl_losses_find(l, s->d.m.name, false, 0))
         return pl_hsm_explain(PL_FAIL(RESTORE_LOST), "%s was lost with %s; a backup may have it%s",
@@ -209,10 +208,10 @@ static pl_err say_lost(const struct suspect *s)
                               pl_roster_awaits_restore(roster_of(s->hsm))
                                   ? ", and `pleiad status` says how to restore that"
                                   : "");
-    pl_time_format(date, l->m.date);
     return pl_hsm_explain(PL_FAIL(RESTORE_LOST),
                           "%s was lost with the vaults before %s, at %s; %s backup may have it",
-                          s->name, date, s->hosts, l->m.has_backup ? "another" : "a");
+                          s->name, pl_date(l->m.date).text, s->hosts,
+                          l->m.has_backup ? "another" : "a");
 }
 
 /* The errors are those of pl_descriptor_check_lost(). The report knows only names, and another key
@@ -269,11 +268,9 @@ static pl_err explain(pl_err e, const struct suspect *s, const char *detail)
     const bool helps = pl_err_code(why) == PL_E_RESTORE_AWAITED
                            ? pl_err_code(e) != PL_E_STATE
                            : why != PL_OK && pl_err_code(e) == PL_E_DENIED;
-    char found[PL_DETAIL_SIZE];
-    (void)snprintf(found, sizeof(found), "%s", pl_hsm_detail());
     if (helps && pl_err_code(why) == PL_E_DENIED && *detail)
-        return pl_hsm_explain(e, "%s (%s)", found, detail);
-    return pl_hsm_explain(e, "%s", helps ? found : detail);
+        return pl_hsm_explain(e, "%s (%s)", pl_hsm_detail(), detail);
+    return pl_hsm_explain(e, "%s", helps ? pl_hsm_detail() : detail);
 }
 
 pl_err pl_lost_explain_secret(pl_err e, struct pl_hsm *hsm, struct pl_span descriptor,

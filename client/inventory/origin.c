@@ -12,7 +12,7 @@ static struct pl_origin origin_in(const struct pl_hsm_result *answer)
                               answer->error != PL_OK && pl_err_class(answer->error) == PL_C_DENIED};
     if (answer->error != PL_OK)
         return o;
-    const struct pl_span envelope = pl_json_member(pl_span(answer->bytes, answer->n), "statement");
+    const struct pl_span envelope = pl_json_member(pl_result_span(answer), "statement");
     if (pl_parse(&parsed, PL_API_key_statement, &m, pl_json_member(envelope, "statement")) != PL_OK)
         return o;
     o.described = true;

@@ -177,7 +177,7 @@ pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
     struct pl_exchange x = {.replica = &copy, .replicas = 1, .method = "GET", .path = "/policy"};
     *out = NULL;
     PL_TRY(pl_hsm_exchange(hsm, &x, &answer));
-    const struct pl_span grant = pl_json_member(pl_span(answer->bytes, answer->n), "policy");
+    const struct pl_span grant = pl_json_member(pl_result_span(answer), "policy");
     PL_REQUIRE(grant.n, VAULT_ANSWER);
     return pl_result_deliver(out, pl_result_new(grant, 0));
 }
@@ -186,12 +186,9 @@ static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct 
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILES_BYTES);
     struct pl_jw array = pl_jw(&w);
-    struct pl_span name, profile;
-    struct pl_json j;
-    pl_json_init(&j, named);
     pl_jw_open(&array, '[');
-    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
-        pl_jw_raw(&array, profile);
+    PL_EACH_FIELD(profile, named)
+        pl_jw_raw(&array, profile.value);
     pl_jw_close(&array, ']');
     pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));
@@ -224,7 +221,7 @@ static pl_err read_agreement(struct pl_agreement *a, struct pl_health *h, const 
     uint8_t builds[PL_SHA256_BYTES];
     PL_TRY(holder->error);
     PL_TRY(pl_owned_read_grant(&text, h->hsm, &k->key, &holder->place));
-    PL_TRY(pl_data_grant_read(&g, pl_span(text->bytes, text->n)));
+    PL_TRY(pl_data_grant_read(&g, pl_result_span(text)));
     const struct pl_span profiles = pl_json_member(pl_policy_text(g.policy), "vault_profiles");
     PL_TRY(pl_sha256_one(h->crypto, builds, profiles));
     PL_REQUIRE(memcmp(builds, k->is.terms.builds, sizeof(builds)) == 0, GRANT_OUTDATED);

@@ -46,16 +46,15 @@ const struct pl_waiting_info *pl_inventory_request(const struct pl_health *h, si
     return NULL;
 }
 
-void pl_health_overtaken(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_overtaken(struct pl_health *h)
 {
     for (size_t slot = 0; h->requests && slot < PL_WAITING_SLOTS; slot++) {
         const struct pl_waiting_info *r = &h->requests[slot];
         if (pl_request_is_overtaken(r, &h->hsm->anchor->list->chain))
-            warn(arg, NULL,
-                 pl_health_text(h,
-                                "request %s from %s is overtaken by another change of the team; "
-                                "ask for it again with `pleiad approve %s`, or add --decline to "
-                                "remove it",
-                                r->code, r->requester, r->code));
+            pl_health_note(h, NULL,
+                           "request %s from %s is overtaken by another change of the team; "
+                           "ask for it again with `pleiad approve %s`, or add --decline to "
+                           "remove it",
+                           r->code, r->requester, r->code);
     }
 }

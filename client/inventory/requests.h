@@ -8,6 +8,6 @@
 /* Takes the newest value of any record. Returns whether it is the head of a request. */
 bool pl_requests_take(struct pl_health *h, const struct pl_value *v);
 /* Warns of each request that another change of the team has overtaken. */
-void pl_health_overtaken(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_overtaken(struct pl_health *h);
 
 #endif

@@ -311,11 +311,12 @@ struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t
     return (struct pl_bytes){found.p, found.n};
 }
 
-void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_mounts(struct pl_health *h)
 {
     size_t cursor = 0;
     for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
-        warn(arg, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
-             "secrets in the old format, which one administrator can replace or destroy; upgrade "
-             "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
+        pl_health_note(
+            h, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
+            "secrets in the old format, which one administrator can replace or destroy; upgrade "
+            "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
 }

@@ -133,8 +133,7 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         (*out)->history = t.history;
         (*out)->has_lost_name = pl_tracked_has_lost_name(t.label, &d);
         (*out)->is_abandoned_key = pl_tracked_is_abandoned_key(&t);
-        (*out)->key.descriptor = (struct pl_bytes){
-            pl_health_copy(s->report, t.descriptor.p, t.descriptor.n), t.descriptor.n};
+        (*out)->key.descriptor = pl_bytes_of(pl_health_keep(s->report, t.descriptor));
     }
     (*out)->key.outside = true;
     return PL_OK;
@@ -168,12 +167,13 @@ static pl_err note_foreign(struct pl_health *h, const char *name)
     return PL_OK;
 }
 
-void pl_health_foreign(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_foreign(struct pl_health *h)
 {
     for (const struct pl_health_entry *e = h->foreign; e; e = e->next)
-        warn(arg, e->key.name,
-             "its descriptor in keys/ belongs to another team or owner, and is ignored; move the "
-             "file to their folder");
+        pl_health_note(
+            h, e->key.name,
+            "its descriptor in keys/ belongs to another team or owner, and is ignored; move the "
+            "file to their folder");
 }
 
 pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, const char *name,
@@ -374,7 +374,7 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
         named->created_us = 0;
     named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),
                                  strlen(s->reader->path) + 1);
-    named->sets = (struct pl_span){pl_health_copy(s->report, v->sets.p, v->sets.n), v->sets.n};
+    named->sets = pl_health_keep(s->report, v->sets);
     named->slots.at = pl_health_copy(s->report, slots->at, slots->n * sizeof(*slots->at));
     named->slots.n = slots->n;
     if (!s->rereading)
@@ -627,7 +627,7 @@ pl_err pl_sources_reread(struct pl_sources *s)
     PL_TRY(l->vaults ? list_records(s) : PL_OK);
     PL_TRY(take_doubted(s));
     const bool founded = l->mark.ballot.serial != 0;
-    const int spare = __builtin_popcountll(l->vaults) -
+    const int spare = (int)pl_count_bits(l->vaults) -
                       (int)pl_kind_row(PL_KIND_RECORD)->need(1, (unsigned)reg->n).to_use;
     r->margin = spare;
     r->too_few = spare < 0 || (founded && !pl_sets_covered(reg, l->mark.sets, l->vaults));

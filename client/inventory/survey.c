@@ -23,8 +23,7 @@ static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
     o->features = o->answer->features;
     o->signer = r->self[i].use[PL_USE_ATTESTATION];
     if (o->error == PL_OK)
-        o->error =
-            pl_parse(&o->parsed, PL_API_key, &o->key, pl_span(o->answer->bytes, o->answer->n));
+        o->error = pl_parse(&o->parsed, PL_API_key, &o->key, pl_result_span(o->answer));
 }
 
 pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms)
@@ -68,7 +67,7 @@ static pl_err take_policy(struct pl_observed *o, struct pl_crypto *c,
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_policy m;
-    PL_TRY(pl_parse(&parsed, PL_API_policy, &m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_policy, &m, pl_result_span(answer)));
     PL_TRY(pl_policy_common(c, o->common, m.policy));
     o->policy_version = m.version;
     return pl_policy_load(&o->policy, c, m.policy, NULL);

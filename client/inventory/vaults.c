@@ -138,7 +138,7 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_status m;
     PL_TRY(r->error);
-    PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(r->bytes, r->n)));
+    PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_result_span(r)));
     v->answered = true;
     v->is_older = r->features == 0;
     take_host(&v->host, &m);
@@ -218,7 +218,7 @@ static pl_err take_inspection(void *arg, struct pl_health_vault *v, const struct
     (void)arg;
     v->inspected = false;
     if (r->error == PL_OK)
-        (void)read_host(v, pl_span(r->bytes, r->n));
+        (void)read_host(v, pl_result_span(r));
     return PL_FAIL(WITNESSES_AWAITED);
 }
 

@@ -148,7 +148,7 @@ const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry 
 }
 
 static void warn_of_providers(struct pl_health *h, const struct pl_health_entry *e,
-                              const char *name, pl_health_warning *warn, void *arg)
+                              const char *name)
 {
     struct pl_vendors v;
     take_vendors(&v, h, e);
@@ -156,7 +156,7 @@ static void warn_of_providers(struct pl_health *h, const struct pl_health_entry 
         char text[PL_VENDORS_TEXT_SIZE] = "";
         struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
         if (pl_provider_parse(pl_span_str(vendor)) && put_verdict(&w, &v, vendor))
-            warn(arg, name, text + strlen("; "));
+            pl_health_note(h, name, "%s", text + strlen("; "));
     }
 }
 
@@ -166,7 +166,7 @@ static bool has_key_material(const struct pl_health_entry *e)
 }
 
 /* A provider needs only one copy of a whole key, and none if its vaults can open the others. */
-void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_providers(struct pl_health *h)
 {
     bool rents = false;
     for (size_t i = 0; i < h->vaults; i++)
@@ -174,7 +174,7 @@ void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg
     for (size_t i = 0; rents && i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
             if (has_key_material(e))
-                warn_of_providers(h, e, h->entry[i]->key.name, warn, arg);
+                warn_of_providers(h, e, h->entry[i]->key.name);
 }
 
 /* A silent vault is taken to have the operator of `own`. */

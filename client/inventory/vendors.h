@@ -21,8 +21,8 @@ void pl_vendors_describe(char out[static PL_VENDORS_TEXT_SIZE], const struct pl_
 /* That line for a threshold key or a split secret of a report, which owns it. A secret has one only
  * if a cloud provider hosts a share. */
 const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry *e);
-/* Calls `warn` for each threshold key or split secret that one cloud provider could use. */
-void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* Warns of each threshold key or split secret that one cloud provider could use. */
+void pl_health_providers(struct pl_health *h);
 /* pl_opened_by_peers() for the entry's vaults. */
 unsigned pl_health_opened_by_peers(const struct pl_health *h, const struct pl_health_entry *e);
 

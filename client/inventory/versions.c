@@ -119,7 +119,7 @@ static const char *say_remaining(struct pl_health *h, const struct pl_health_ent
     return NULL;
 }
 
-void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_last_versions(struct pl_health *h)
 {
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
@@ -129,7 +129,6 @@ void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void 
                                ? say_remaining(h, e, &e->copy[c - e->plan.copy])
                                : NULL;
         if (text)
-            warn(arg, e->key.name,
-                 pl_health_text(h, "%s; rotate it less often, or move to a new key", text));
+            pl_health_note(h, e->key.name, "%s; rotate it less often, or move to a new key", text);
     }
 }

@@ -68,7 +68,7 @@ static void judge(struct pl_health_entry *e, struct check *ck)
     }
 }
 
-void pl_health_issuers(struct pl_health *h, pl_health_warning *warn, void *arg)
+void pl_health_issuers(struct pl_health *h)
 {
     struct check ck = {.h = h};
     for (size_t i = 0; i < h->vaults; i++)
@@ -79,7 +79,7 @@ void pl_health_issuers(struct pl_health *h, pl_health_warning *warn, void *arg)
         if (!e->ended && !e->key.former && !e->cohort)
             judge(e, &ck);
         if (e->recounted)
-            warn(arg, e->key.name, PL_RECOUNTED_TEXT);
+            pl_health_note(h, e->key.name, "%s", PL_RECOUNTED_TEXT);
     }
 }
 

@@ -4,8 +4,8 @@
 
 #include "client/inventory/health.h"
 
-/* Calls `warn` for each such item, and sets its `recounted`. It asks only older vaults, once for
+/* Warns of each such item, and sets its `recounted`. It asks only older vaults, once for
  * each policy. If none of them gives it, the cause is in `owners_unread`. */
-void pl_health_issuers(struct pl_health *h, pl_health_warning *warn, void *arg);
+void pl_health_issuers(struct pl_health *h);
 
 #endif
