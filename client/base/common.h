@@ -145,6 +145,8 @@ struct pl_short_id pl_short_id(const struct pl_place *place);
 struct pl_short_id pl_short_id_of(const uint8_t vault_id[static PL_ID_BYTES]);
 /* Whether the text is 8 to 64 hex digits. NULL is not. */
 bool pl_is_id_prefix(const char *text);
+/* CALL_ARGUMENT unless all of these are. */
+PL_CHECKED pl_err pl_require_id_prefixes(const char *const *text, size_t n);
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix);
 /* The only place with this prefix; NULL if there is none, or more than one. */
 const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix);

@@ -32,6 +32,15 @@ bool pl_is_id_prefix(const char *text)
     return n >= ID_DIGITS_MIN && n <= ID_DIGITS && !text[n];
 }
 
+pl_err pl_require_id_prefixes(const char *const *text, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!pl_is_id_prefix(text[i]))
+            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                  "a vault is named by 8 to 64 digits of its id");
+    return PL_OK;
+}
+
 bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix)
 {
     return strncasecmp(pl_hex32(id).text, prefix, strlen(prefix)) == 0;

@@ -45,9 +45,7 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     r->round.deadline_ms = c->order.deadline_ms;
     PL_TRY(pl_wr_end(&r->body));
     PL_TRY(pl_round_run(&r->round, c->run->hsm));
-    const struct pl_hsm_result *answer = r->round.answer[0];
-    PL_TRY(pl_result_check(answer));
-    return pl_parse(&r->memory, kind, out, pl_result_span(answer));
+    return pl_parse_answer(&r->memory, kind, out, r->round.answer[0]);
 }
 
 /* These do no harm when they are repeated, so only approvals need an idempotency key. */
@@ -97,9 +95,7 @@ static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struc
         return PL_OK;
     r->round = (struct pl_round){.vaults = 1, .path = "/v1/identity", .as = c->order.as};
     PL_TRY(pl_round_get(&r->round, c->run->hsm, &pl_location_of(c, holder)->replica.place, 1));
-    const struct pl_hsm_result *answer = r->round.answer[0];
-    PL_TRY(answer->error);
-    PL_TRY(pl_parse(&r->memory, PL_API_identity, &identity, pl_result_span(answer)));
+    PL_TRY(pl_parse_answer(&r->memory, PL_API_identity, &identity, r->round.answer[0]));
     m->has_shown = m->has_shown_by = true;
     m->shown = pl_location_of(c, holder)->seen.key.statement;
     m->shown_by = identity.key_list;
@@ -205,9 +201,9 @@ pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first, str
         c->plan.changing = false;
         PL_EACH_COPY(copy, &c->plan)
             copy->policy_due = false;
-        snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
+        pl_failure_keep(&f, e);
         (void)!pl_custody_record(c); /* or else the end of the loop does it */
-        return pl_hsm_explain(e, "%s", f.detail);
+        return pl_failure_restore(&f);
     }
     return e;
 }
@@ -354,8 +350,7 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
     const pl_err e = pl_share_rebuild(&c->rebuild_warning, c->run->hsm, &c->stored.d, a.at->handle);
     a.at->failed |= 1U << a.kind;
     if (e != PL_OK) {
-        c->failure[a.kind].error = e;
-        (void)snprintf(c->failure[a.kind].detail, PL_DETAIL_SIZE, "%s", pl_hsm_detail());
+        pl_failure_keep(&c->failure[a.kind], e);
         c->plan.rebuilds = pl_err_code(e) != PL_E_SHARE_CARDS && pl_err_code(e) != PL_E_DENIED;
         return PL_OK;
     }
@@ -379,8 +374,7 @@ static pl_err settle_prepared(struct pl_custody *c, struct pl_action a)
 {
     pl_err e = a.kind == PL_DO_DROP ? drop_prepared(c, a) : change_state(c, a);
     if (pl_err_code(e) == PL_E_DENIED)
-        e = pl_hsm_explain(PL_FAIL(STATE), PL_NEVER_ACTIVATED,
-                           pl_short_id(&pl_location_of(c, a.at)->replica.place).text);
+        e = pl_hsm_explain(PL_FAIL(STATE), PL_NEVER_ACTIVATED, pl_short_id_of(a.at->vault_id).text);
     if (e != PL_OK) {
         fail(c, a.kind, a.at, e);
         return PL_OK;
@@ -448,8 +442,7 @@ static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_rotated m;
-    PL_TRY(pl_result_check(answer));
-    PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_result_span(answer)));
+    PL_TRY(pl_parse_answer(&memory, PL_API_rotated, &m, answer));
     pl_wr_be64(out, m.version);
     pl_wr_bytes(out, pl_span(m.seed, m.has_seed ? sizeof(m.seed) : 0));
     pl_wr_bytes(out, pl_json_member(pl_json_member(m.statement, "statement"), "public_key"));

@@ -8,8 +8,7 @@ static pl_err take_answer(struct pl_vault_changes *out, uint64_t *out_keys,
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_changes m;
-    PL_TRY(pl_result_check(answer));
-    PL_TRY(pl_parse(&memory, PL_API_changes, &m, pl_result_span(answer)));
+    PL_TRY(pl_parse_answer(&memory, PL_API_changes, &m, answer));
     out->starts = m.starts;
     out->material = m.material;
     out->changed = m.changed;

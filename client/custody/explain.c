@@ -13,8 +13,7 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
         out->error = seen;
     const size_t n = strlen(out->text);
     if (a.obstacle == PL_LEFT_SILENT && !pl_err_is_about(out->error, PL_TOPIC_NETWORK))
-        snprintf(out->text, sizeof(out->text), "vault %s: %s",
-                 pl_short_id(&pl_location_of(c, a.at)->replica.place).text,
+        snprintf(out->text, sizeof(out->text), "vault %s: %s", pl_short_id_of(a.at->vault_id).text,
                  pl_error_text(out->error));
     else if (a.obstacle == PL_LEFT_SILENT || a.obstacle == PL_LEFT_MEMBER_SILENT)
         snprintf(out->text + n, sizeof(out->text) - n,

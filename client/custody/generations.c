@@ -136,8 +136,7 @@ static bool may_be_prepared(const struct pl_health_entry *e, const struct pl_cop
            copy->state == PL_COPY_ABSENT;
 }
 
-static pl_err missed(const struct pl_custody *g, const struct pl_health_entry *e,
-                     const struct pl_copy *copy, const char *why)
+static pl_err missed(const struct pl_health_entry *e, const struct pl_copy *copy, const char *why)
 {
     if (may_be_prepared(e, copy))
         why = "a reshare is under way; repeat the command when that has finished, or after 70 "
@@ -147,7 +146,7 @@ static pl_err missed(const struct pl_custody *g, const struct pl_health_entry *e
     return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                           "generation %llu, which is %s, was not reached in vault %s: %s",
                           (unsigned long long)e->lineage.generation, e->key.name,
-                          pl_short_id(&pl_location_of(g, copy)->replica.place).text, why);
+                          pl_short_id_of(copy->vault_id).text, why);
 }
 
 static pl_err freeze(struct pl_custody *g, const struct pl_health_entry *e)
@@ -158,7 +157,7 @@ static pl_err freeze(struct pl_custody *g, const struct pl_health_entry *e)
             continue;
         if (is_open(copy) || copy->pending || copy->state == PL_COPY_UNKNOWN ||
             may_be_prepared(e, copy))
-            return missed(g, e, copy, "it refused the freeze; have an administrator repeat this");
+            return missed(e, copy, "it refused the freeze; have an administrator repeat this");
     }
     return PL_OK;
 }
@@ -180,7 +179,7 @@ static pl_err remove_shares(struct pl_custody *g, const struct pl_health_entry *
     PL_TRY(freeze(g, e));
     PL_EACH_COPY(copy, &g->plan)
         if (pl_copy_is_live(copy))
-            return missed(g, e, copy,
+            return missed(e, copy,
                           earlier ? "it is only frozen; the quorum's `pleiad key delete` also "
                                     "requests earlier generations"
                                   : "it is only frozen, because it may be in use; delete or "
@@ -206,7 +205,7 @@ static pl_err require_policy(struct pl_custody *c, const struct pl_custody *g,
         if (!copy->gone &&
             (pl_copy_is_live(copy) || !pl_copy_is_known(copy) || may_be_prepared(e, copy)) &&
             !has_policy_of(&c->plan, copy) && !pl_custody_excuse(g, copy, false))
-            return missed(g, e, copy, "it has another policy; repeat the command with that name");
+            return missed(e, copy, "it has another policy; repeat the command with that name");
     return PL_OK;
 }
 

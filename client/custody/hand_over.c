@@ -24,9 +24,7 @@ static pl_err mover_init(struct mover *m, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&m->o, sizeof(m->o), order));
     PL_REQUIRE((unsigned)o->action <= PL_HAND_OVER_DESTROY_SOURCE, CALL_ARGUMENT);
-    if (!pl_is_id_prefix(o->from) || !pl_is_id_prefix(o->to))
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "a vault is named by 8 to 64 digits of its id");
+    PL_TRY(pl_require_id_prefixes((const char *[]){o->from, o->to}, 2));
     m->target = pl_find_place(m->run.place, m->run.places, o->to);
     if (!m->target && o->action != PL_HAND_OVER_ABORT)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),

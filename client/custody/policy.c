@@ -123,7 +123,7 @@ static void following_free(struct following *f)
     pl_wr_free(&f->kept);
 }
 
-static pl_err follow_profile(struct following *f, struct pl_span name, struct pl_span text)
+static pl_err follow_profile(struct following *f, const char *name, struct pl_span text)
 {
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     bool gone;
@@ -137,7 +137,7 @@ static pl_err follow_profile(struct following *f, struct pl_span name, struct pl
         return PL_OK;
     }
     pl_wr_str(&f->kept, f->kept.n ? ",\"" : "{\"");
-    pl_wr_bytes(&f->kept, name);
+    pl_wr_str(&f->kept, name);
     pl_wr_str(&f->kept, "\":");
     pl_wr_bytes(&f->kept, pl_wr_span(&profile));
     return pl_wr_end(&f->kept);
@@ -148,14 +148,10 @@ pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, struct pl_c
 {
     struct following f PL_CLEANUP(following_free) = {
         c, run, pl_wr_heap(PL_POLICY_BYTES), pl_wr_heap((size_t)2 * PL_POLICY_BYTES), false};
-    struct pl_json j;
-    struct pl_span name, text;
     *out_removed = false;
     PL_TRY(list_configurations(&f.configurations, run->anchor));
-    pl_json_init(&j, pl_json_member(policy, "vault_profiles"));
-    /* Reading a value overwrites its key, which the canonical text has right before it. */
-    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &text);)
-        PL_TRY(follow_profile(&f, pl_span(text.p - strlen("\":") - name.n, name.n), text));
+    PL_EACH_FIELD(profile, pl_json_member(policy, "vault_profiles"))
+        PL_TRY(follow_profile(&f, profile.name, profile.value));
     if (!f.kept.n)
         return PL_OK;
     pl_wr_u8(&f.kept, '}');

@@ -421,10 +421,14 @@ static void list_copies(struct pl_api_wanted *m, struct lists *l, const struct p
     }
 }
 
-static pl_err write_record(struct pl_custody *c, struct lists *l)
+pl_err pl_custody_record(struct pl_custody *c)
 {
     const struct pl_plan *p = &c->plan;
     struct pl_api_wanted *m = &c->wanted.m;
+    if (!c->records)
+        return PL_OK;
+    struct lists *l PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*l));
+    PL_REQUIRE(l, NO_MEMORY);
     c->creating &= pl_plan_staying(p) < p->copies;
     m->copies = pl_plan_has_own_handles(p) ? 0 : p->copies;
     m->creating = c->creating;
@@ -447,13 +451,4 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
         return PL_OK;
     c->old_journal = false;
     return pl_store_remove(c->path, PL_STORE_REPLICATE);
-}
-
-pl_err pl_custody_record(struct pl_custody *c)
-{
-    if (!c->records)
-        return PL_OK;
-    struct lists *l PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*l));
-    PL_REQUIRE(l, NO_MEMORY);
-    return write_record(c, l);
 }

@@ -60,11 +60,8 @@ static pl_err check_order(const struct pl_hsm *hsm, const struct pl_replicate_or
     if (order->approvals && !order->to)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "an approval is for the vault given with --to");
-    if ((order->to && !pl_is_id_prefix(order->to)) ||
-        (order->replace && !pl_is_id_prefix(order->replace)))
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "a vault is named by 8 to 64 digits of its id");
-    return PL_OK;
+    PL_TRY(pl_require_id_prefixes(&order->to, order->to != NULL));
+    return pl_require_id_prefixes(&order->replace, order->replace != NULL);
 }
 
 /* The vault to replace may have been replaced already, or be the target of an interrupted call. */

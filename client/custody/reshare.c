@@ -643,15 +643,6 @@ static pl_err reshare(struct pl_reshare *r)
     return delete_old_shares(r, true);
 }
 
-static pl_err check_ids(const struct pl_reshare *r, const char *const *id, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (!pl_is_id_prefix(id[i]))
-            return refuse(r, PL_FAIL(CALL_ARGUMENT), "",
-                          "a vault is named by 8 to 64 digits of its id");
-    return PL_OK;
-}
-
 struct command {
     struct pl_reshare r;
     struct pl_hsm *hsm;
@@ -666,8 +657,8 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
     PL_TRY(pl_hsm_copy_sized(&r->o, sizeof(r->o), given));
     PL_REQUIRE(r->o.anchor, ANCHOR_FORM);
     PL_REQUIRE(r->o.descriptor, CALL_ARGUMENT);
-    PL_TRY(check_ids(r, r->o.replace, r->o.replaced));
-    PL_TRY(check_ids(r, r->o.add, r->o.added));
+    PL_TRY(pl_require_id_prefixes(r->o.replace, r->o.replaced));
+    PL_TRY(pl_require_id_prefixes(r->o.add, r->o.added));
     PL_REQUIRE(r->o.slot || pl_file_there(r->o.descriptor), FILE_MISSING);
     PL_TRY(pl_hsm_borrow(&m->hsm, r->app, r->o.anchor, r->o.place,
                          r->o.places < PL_VAULTS_MAX ? r->o.places : PL_VAULTS_MAX));

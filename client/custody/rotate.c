@@ -39,8 +39,7 @@ static pl_err send_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t 
         if (e != PL_OK && *out_version)
             return pl_hsm_explain(
                 PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s [%s]",
-                (unsigned)*out_version, pl_short_id(&pl_location_of(c, copy)->replica.place).text,
-                pl_error_name(e));
+                (unsigned)*out_version, pl_short_id_of(copy->vault_id).text, pl_error_name(e));
         PL_TRY(e);
     }
     return PL_OK;
@@ -77,7 +76,7 @@ static pl_err first_cause(const struct pl_custody *c, const struct pl_copy *copy
         return pl_hsm_explain(seen->error, "%s", seen->detail);
     return pl_hsm_explain(copy->pending ? PL_FAIL(KEYS_PENDING) : PL_FAIL(STATE),
                           "it is %s in vault %s", seen->key.state,
-                          pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+                          pl_short_id_of(copy->vault_id).text);
 }
 
 struct lag {
@@ -98,7 +97,7 @@ static pl_err judge_lag(struct lag *out, const struct pl_custody *c)
             continue;
         first = first ? first : copy;
         n += (size_t)snprintf(behind + n, sizeof(behind) - n, "%s%s", n ? ", " : "",
-                              pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+                              pl_short_id_of(copy->vault_id).text);
     }
     if (!first && !out->all)
         return PL_OK;
@@ -116,7 +115,7 @@ static pl_err require_same_material(const struct pl_custody *c)
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && copy->differs)
             return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS), "vault %s and another",
-                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+                                  pl_short_id_of(copy->vault_id).text);
     return PL_OK;
 }
 
@@ -285,7 +284,7 @@ static pl_err require_record(const struct pl_custody *c)
             return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
                                   "no version was added, since only the owner can rotate while "
                                   "vault %s does not answer",
-                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+                                  pl_short_id_of(copy->vault_id).text);
     return PL_OK;
 }
 
@@ -335,7 +334,7 @@ static pl_err add_to_replicas(struct pl_custody *c, struct call *call)
     rotated->resumed = !rotated->begun;
     PL_EACH_COPY(copy, &c->plan)
         if (lags(&c->plan, copy))
-            rotated->lagging = pl_short_id(&pl_location_of(c, copy)->replica.place);
+            rotated->lagging = pl_short_id_of(copy->vault_id);
     return PL_OK;
 }
 

@@ -218,7 +218,7 @@ pl_err pl_custody_require_searched(struct pl_warning *out, const struct pl_custo
     (void)snprintf(text, sizeof(text),
                    "the recorded copies have the change, but vault %s could not be asked for a "
                    "further copy; %s when it is back",
-                   pl_short_id(&pl_location_of(c, silent)->replica.place).text,
+                   pl_short_id_of(silent->vault_id).text,
                    is_due ? "run `pleiad repair`" : "repeat the command");
     if (fails)
         return pl_failure_set(PL_FAIL(KEYS_SOME), text,

@@ -322,7 +322,7 @@ static bool is_excused(const struct pl_custody *c, const struct pl_left *left)
 static void warn_of_departed_vaults(struct pl_warning *out, const struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan) {
-        const struct pl_short_id id = pl_short_id(&pl_location_of(c, copy)->replica.place);
+        const struct pl_short_id id = pl_short_id_of(copy->vault_id);
         if (copy->role != PL_ROLE_UNRECORDED && copy->gone && !strstr(out->text, id.text))
             pl_warning_add(out, PL_CAVEAT_NONE,
                            "vault %s has left the constellation with a copy; erase its disk",
@@ -338,10 +338,9 @@ static pl_err require_reached(struct pl_warning *out, struct pl_custody *c,
     struct pl_left left;
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
     if (pl_custody_left(&left, c, PL_PART_NARROWING) && !is_excused(c, &left))
-        return pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                              "a further copy in vault %s was not reached: %s%s",
-                              pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
-                              left.text, remedy_for(&c->plan, left.at));
+        return pl_hsm_explain(
+            PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s%s",
+            pl_short_id_of(left.at->vault_id).text, left.text, remedy_for(&c->plan, left.at));
     if (pl_is_removal(change))
         warn_of_departed_vaults(out, c);
     if (pl_plan_has_members(&c->plan) && c->plan.resharing)

@@ -4,15 +4,6 @@
 
 #include <string.h>
 
-static pl_err check_vaults(const char *const *prefix, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (!pl_is_id_prefix(prefix[i]))
-            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                                  "a vault is named by 8 to 64 digits of its id");
-    return PL_OK;
-}
-
 /* A vault that was replaced already is still recorded, so that a command can be repeated. */
 static pl_err check_replaced(const struct pl_custody *c, const char *prefix)
 {
@@ -27,8 +18,8 @@ static pl_err check_replaced(const struct pl_custody *c, const char *prefix)
 static pl_err open_key(struct pl_custody *c, struct pl_run *run, const char *key,
                        const struct pl_threshold_order *o, enum pl_custody_mode mode)
 {
-    PL_TRY(check_vaults(o->replace, o->replaced));
-    PL_TRY(check_vaults(o->add, o->added));
+    PL_TRY(pl_require_id_prefixes(o->replace, o->replaced));
+    PL_TRY(pl_require_id_prefixes(o->add, o->added));
     const struct pl_custody_order order = {.key = key,
                                            .mode = mode,
                                            .goals = PL_GOAL_ALL,

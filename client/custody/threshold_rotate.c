@@ -103,15 +103,12 @@ static const char *why_fresh(const struct rotation *r, bool asked)
 
 static pl_err require_all(const struct rotation *r, const char *why)
 {
-    for (unsigned i = 1; i <= r->view.m.n; i++) {
-        struct pl_short_id id;
-        pl_hex(id.text, pl_span(pl_membership_id(&r->view.m, i), sizeof(id.text) / 2));
+    for (unsigned i = 1; i <= r->view.m.n; i++)
         if (!r->view.copy[i - 1])
             return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
                                   "%s needs every member, and vault %s cannot take part; start it, "
                                   "or run `pleiad repair` if it has been replaced",
-                                  why, id.text);
-    }
+                                  why, pl_short_id_of(pl_membership_id(&r->view.m, i)).text);
     return PL_OK;
 }
 

@@ -23,11 +23,6 @@ static void reply_free(struct reply *r)
     *r = (struct reply){0};
 }
 
-static struct pl_span reply_text(const struct reply *r)
-{
-    return pl_span(r->result->bytes, r->result->n);
-}
-
 /* A POST if there is a body, and otherwise a GET. Only approvals need an idempotency key. */
 static pl_err ask(struct reply *out, const struct pl_custody *c, const struct pl_replica *vault,
                   const char *path, struct pl_span body, bool approved)
@@ -233,12 +228,13 @@ static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
         return PL_OK;
     PL_TRY(ask(&d->challenge, c, &pl_location_of(c, source)->replica, "?frozen",
                (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->challenge.parsed, PL_API_key, &key, reply_text(&d->challenge)));
+    PL_TRY(pl_parse(&d->challenge.parsed, PL_API_key, &key, pl_result_span(d->challenge.result)));
     pl_b64u(query + strlen(query), PL_ARR(key.challenge));
     PL_TRY(ask(&d->frozen, c, replica, query, (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, reply_text(&d->frozen)));
+    PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, pl_result_span(d->frozen.result)));
     PL_TRY(ask(&d->identity, c, &vault, "/v1/identity", (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity, reply_text(&d->identity)));
+    PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity,
+                    pl_result_span(d->identity.result)));
     m->has_shown = m->has_shown_by = true;
     m->shown = key.statement;
     m->shown_by = identity.key_list;
@@ -252,7 +248,7 @@ static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
     struct pl_api_key key;
     PL_TRY(ask(&d->counted, c, &pl_location_of(c, source)->replica, "?copies", (struct pl_span){0},
                false));
-    PL_TRY(pl_parse(&d->counted.parsed, PL_API_key, &key, reply_text(&d->counted)));
+    PL_TRY(pl_parse(&d->counted.parsed, PL_API_key, &key, pl_result_span(d->counted.result)));
     m->replaces.n = 0;
     for (size_t i = 0; i < key.holders.n && m->replaces.n < DECLARED_MAX; i++) {
         bool gone = pl_run_find(c->run, key.holders.v[i].p) == c->run->places;
@@ -317,7 +313,7 @@ static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
     *out_blamed = target;
     PL_TRY(ask(&offer, c, &vault, path, (struct pl_span){0}, false));
-    const pl_err e = seal(out, c, source, target, reply_text(&offer));
+    const pl_err e = seal(out, c, source, target, pl_result_span(offer.result));
     const enum pl_code code = pl_err_code(e);
     if (code != PL_E_TRANSFER_PROFILE && code != PL_E_TRANSFER_TARGET &&
         code != PL_E_TRANSFER_POST_QUANTUM)
@@ -351,7 +347,7 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
         pl_older_lacks(e, PL_NEW_MEMBER))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
-    PL_TRY(pl_parcel_delivery(&body, reply_text(&sealed), (struct pl_span){0}));
+    PL_TRY(pl_parcel_delivery(&body, pl_result_span(sealed.result), (struct pl_span){0}));
     e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);
     /* A target accepts one parcel from each source for some time, so another source may do. */
     const bool spent = pl_err_code(e) == PL_E_IMPORT_USED;
@@ -419,7 +415,7 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     memcpy(cert.policy_sha256, out->policy_sha256, sizeof(cert.policy_sha256));
     PL_TRY(pl_custody_owner_at(cert.owner_sha256, c, out->vault_id));
     const struct pl_policy *policy = location->seen.policy;
-    cert.has_handle = policy && __builtin_popcountll(pl_policy_group(policy, PL_GROUP_OWNER)) > 1;
+    cert.has_handle = policy && pl_count_bits(pl_policy_group(policy, PL_GROUP_OWNER)) > 1;
     memcpy(cert.handle, copy->handle, sizeof(cert.handle));
     PL_TRY(cert.has_handle ? check_received(c, copy) : PL_OK);
     PL_TRY(pl_owner_cert_sign(&memory->certificate, c->crypto, &cert, c->wanted.owner));

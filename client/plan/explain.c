@@ -137,10 +137,8 @@ const char *pl_action_word(enum pl_action_kind kind) { return actions[kind].word
 
 void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a)
 {
-    char id[9];
-    pl_hex(id, pl_span(a.at->vault_id, 4));
     snprintf(out, PL_DETAIL_SIZE, actions[a.kind].text,
-             a.at->role == PL_ROLE_FORMER ? "former " : "", id);
+             a.at->role == PL_ROLE_FORMER ? "former " : "", pl_short_id_of(a.at->vault_id).text);
 }
 
 /* ---- Holders of a team's key that differ ----------------------------------------------------- */
@@ -178,10 +176,9 @@ static const struct pl_copy *find_lagging(const struct pl_plan *p, enum pl_obsta
 
 static void explain_lag(struct pl_left *out, const struct pl_plan *p, const struct pl_copy *lagging)
 {
-    char id[9], change[64] = "a change of the key's policy";
+    char change[64] = "a change of the key's policy";
     const bool is_state = out->obstacle == PL_LEFT_STATE;
     const bool repairs = p->maintains && (!is_state || p->state == PL_HSM_FREEZE);
-    pl_hex(id, pl_span(lagging->vault_id, 4));
     if (is_state)
         snprintf(change, sizeof(change), "`pleiad key %s`",
                  pl_action_word((enum pl_action_kind)p->state));
@@ -189,7 +186,8 @@ static void explain_lag(struct pl_left *out, const struct pl_plan *p, const stru
         snprintf(change, sizeof(change), "`pleiad key rotate --min-version %u`",
                  (unsigned)p->min_version);
     out->at = lagging;
-    snprintf(out->text, sizeof(out->text), "vault %s has missed %s; %s", id, change,
+    snprintf(out->text, sizeof(out->text), "vault %s has missed %s; %s",
+             pl_short_id_of(lagging->vault_id).text, change,
              repairs ? "an administrator's `pleiad repair --all` finishes that"
                      : "repeat that command, and have it approved if it needs the quorum");
 }
@@ -242,12 +240,10 @@ static bool prevents_ceremony(enum pl_obstacle obstacle)
 void pl_plan_explain(struct pl_left *out, const struct pl_plan *p, struct pl_action a)
 {
     const struct pl_copy *holder = pl_plan_find(p, PL_ROLE_HOLDER);
-    char id[9], holder_id[9];
+    const struct pl_short_id id = pl_short_id_of(a.at->vault_id);
     PL_EACH_COPY(copy, p)
         if (pl_copy_stays(copy) && same_handle(copy, a.at))
             holder = copy;
-    pl_hex(id, pl_span(a.at->vault_id, 4));
-    pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
     *out = (struct pl_left){.error = pl_told_err(obstacles[a.obstacle].code),
                             .obstacle = a.obstacle,
                             .failed = prevents_ceremony(a.obstacle) ? PL_DO_RESHARE : PL_DO_NOTHING,
@@ -258,7 +254,8 @@ void pl_plan_explain(struct pl_left *out, const struct pl_plan *p, struct pl_act
         snprintf(out->text, sizeof(out->text),
                  "the key's creation has not finished in vault %s; try again, and run `pleiad "
                  "repair` if that lasts",
-                 id);
+                 id.text);
     else
-        snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id, holder_id);
+        snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id.text, id.text,
+                 pl_short_id_of((holder ? holder : a.at)->vault_id).text);
 }
