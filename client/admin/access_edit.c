@@ -88,14 +88,13 @@ static pl_err set_rule(struct pl_access_edit *e, size_t at, struct pl_span value
 {
     struct pl_wr rules PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     struct pl_jw out = pl_jw(&rules);
-    struct pl_json j;
-    struct pl_span rule;
     size_t i = 0;
-    pl_json_init(&j, pl_json_member(pl_policy_text(e->policy), "operations"));
     pl_jw_open(&out, '[');
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &rule); i++)
+    PL_EACH_ELEMENT(rule, pl_json_member(pl_policy_text(e->policy), "operations")) {
         if (i != at || value.n)
-            pl_jw_raw(&out, i == at ? value : rule);
+            pl_jw_raw(&out, i == at ? value : rule.value);
+        i++;
+    }
     if (i == at)
         pl_jw_raw(&out, value);
     pl_jw_close(&out, ']');
@@ -105,13 +104,10 @@ static pl_err set_rule(struct pl_access_edit *e, size_t at, struct pl_span value
 
 static struct pl_span rule_text(const struct pl_policy *p, size_t at)
 {
-    struct pl_json j;
-    struct pl_span rule = {0};
-    pl_json_init(&j, pl_json_member(pl_policy_text(p), "operations"));
-    pl_json_array(&j);
-    for (size_t i = 0; i <= at && pl_json_item(&j); i++)
-        pl_json_raw(&j, &rule);
-    return rule;
+    PL_EACH_ELEMENT(rule, pl_json_member(pl_policy_text(p), "operations"))
+        if (at-- == 0)
+            return rule.value;
+    return (struct pl_span){0};
 }
 
 /* Appends a list of operations: those of `list` that are in `ops`, in its order, then the rest. */
@@ -281,14 +277,11 @@ static pl_err leave_rule(struct pl_access_edit *e, size_t at)
     struct pl_wr rule PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     struct pl_jw out = pl_jw(&others);
     char reference[REFERENCE_SIZE];
-    struct pl_json j;
-    struct pl_span name;
     write_reference(reference, e);
     pl_jw_open(&out, '[');
-    pl_json_init(&j, pl_json_member(rule_text(e->policy, at), "to"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &name);)
-        if (!pl_span_is(name, reference))
-            pl_jw_raw(&out, name);
+    PL_EACH_ELEMENT(name, pl_json_member(rule_text(e->policy, at), "to"))
+        if (!pl_span_is(name.value, reference))
+            pl_jw_raw(&out, name.value);
     pl_jw_close(&out, ']');
     PL_TRY(pl_wr_end(&others));
     PL_TRY(pl_json_with(&rule, rule_text(e->policy, at), "to", pl_wr_span(&others)));

@@ -90,8 +90,7 @@ static pl_err omit_unaffected(struct pl_log_question *q, struct pl_admin *key,
     for (size_t v = 0; v < key->info.vaults; v++) {
         struct pl_json j;
         uint64_t present;
-        pl_json_init(&j,
-                     pl_json_member(pl_span(key->answer[v].body, key->answer[v].n), "min_version"));
+        pl_json_at(&j, pl_span(key->answer[v].body, key->answer[v].n), "min_version");
         if (pl_json_u53(&j, PL_U53_MAX, &present) && (present == 1 || present <= wanted)) {
             q->vaults &= ~(UINT64_C(1) << v);
             q->unrestricted |= UINT64_C(1) << v;

@@ -25,16 +25,11 @@ static pl_err refuse(pl_err e, struct pl_span profile, const char *where)
 static pl_err check_policy(struct pl_span next, struct pl_span present)
 {
     static const char *const sets[] = {"profiles", "vault_profiles"};
-    char name[PL_JSON_KEY_BYTES + 1];
-    for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++) {
-        struct pl_span profile;
-        struct pl_json j;
-        pl_json_init(&j, pl_json_member(next, sets[i]));
-        for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));)
-            if (pl_json_raw(&j, &profile) && is_open(profile) &&
-                !pl_span_eq(profile, pl_json_member(pl_json_member(present, sets[i]), name)))
-                return refuse(PL_FAIL(POLICY_VALUE), profile, "the policy");
-    }
+    for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++)
+        PL_EACH_FIELD(f, pl_json_member(next, sets[i]))
+            if (is_open(f.value) &&
+                !pl_span_eq(f.value, pl_json_member(pl_json_member(present, sets[i]), f.name)))
+                return refuse(PL_FAIL(POLICY_VALUE), f.value, "the policy");
     return PL_OK;
 }
 

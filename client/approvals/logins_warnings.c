@@ -40,8 +40,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct review *r, const ch
 
 static void begin(struct pl_json *j, struct pl_span object, const char *member)
 {
-    const struct pl_span value = pl_json_member_wide(object, member);
-    pl_json_init_wide(j, value.n ? value : PL_LIT("null"));
+    pl_json_init_wide(j, pl_json_member_wide(object, member));
 }
 
 static bool next_named(struct review *r, struct pl_json *j, struct pl_span *out)
@@ -199,13 +198,11 @@ static unsigned operations_of(struct pl_span rule, bool of_paths)
 static pl_err review_policy(struct review *r, struct pl_span rules)
 {
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(rules.n * sizeof(struct pattern));
-    struct pl_span rule;
-    struct pl_json j, list;
-    pl_json_init(&j, rules);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &rule);) {
-        struct pattern p = {.is_path = pl_json_member(rule, "paths").n};
-        p.operations = operations_of(rule, p.is_path);
-        begin(&list, rule, p.is_path ? "paths" : "keys");
+    struct pl_json list;
+    PL_EACH_ELEMENT(rule, rules) {
+        struct pattern p = {.is_path = pl_json_member(rule.value, "paths").n};
+        p.operations = operations_of(rule.value, p.is_path);
+        begin(&list, rule.value, p.is_path ? "paths" : "keys");
         for (pl_json_array(&list);
              pl_json_item(&list) && pl_json_str(&list, p.text, sizeof(p.text), 1, NULL);) {
             review_pattern(r, &p);

@@ -85,10 +85,8 @@ static void put_fields(struct pl_wr *w, struct pl_span object, const struct usua
 
 static size_t count_items(struct pl_span array)
 {
-    struct pl_json j;
     size_t n = 0;
-    pl_json_init(&j, array);
-    for (pl_json_array(&j); pl_json_item(&j); pl_json_skip(&j))
+    PL_EACH_ELEMENT(e, array)
         n++;
     return n;
 }
@@ -127,12 +125,9 @@ static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
 static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
 {
     uint64_t found = 0;
-    struct pl_span entry;
-    struct pl_json j;
-    pl_json_init(&j, list);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
+    PL_EACH_ELEMENT(entry, list)
         for (size_t i = 0; i < r->m.vaults.n; i++)
-            found |= (uint64_t)is_witness(entry, &r->m.vaults.v[i]) << i;
+            found |= (uint64_t)is_witness(entry.value, &r->m.vaults.v[i]) << i;
     return found && count_items(list) == r->m.vaults.n && pl_count_bits(found) == r->m.vaults.n;
 }
 
@@ -141,12 +136,11 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
 {
     uint8_t der[CERTIFICATE_BYTES];
     char digest[HEX_SIZE];
-    struct pl_span root, digits;
-    struct pl_json j, cert;
+    struct pl_span digits;
+    struct pl_json cert;
     bool is_first = true;
-    pl_json_init(&j, roots);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);) {
-        const bool is_plain = pl_json_plain(pl_json_at(&cert, root, "cert"), &digits);
+    PL_EACH_ELEMENT(root, roots) {
+        const bool is_plain = pl_json_plain(pl_json_at(&cert, root.value, "cert"), &digits);
         const size_t n = is_plain ? digits.n * 3 / 4 : 0;
         const bool is_read = n && n <= sizeof(der) && pl_unb64u_exact(der, n, digits) == PL_OK;
         if (is_first)
@@ -155,7 +149,7 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
         is_first = false;
         if (is_read)
             pl_wr_bytes(w, pl_span(digest_of(digest, w, c, pl_span(der, n)), SHORT_DIGITS));
-        put_fields(w, root, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
+        put_fields(w, root.value, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
     }
 }
 

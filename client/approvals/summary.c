@@ -126,13 +126,10 @@ static void put_effects(struct pl_wr *w, const struct pl_approval *a)
 /* Opening the file has verified these lines. */
 static void put_items(struct pl_wr *w, struct pl_span document)
 {
-    const struct pl_span items = pl_json_member(document, "items");
     char line[PL_BATCH_LINE];
     struct pl_json j;
     size_t n = 0;
-    if (items.n == 0)
-        return;
-    pl_json_init(&j, items);
+    pl_json_at(&j, document, "items");
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, line, sizeof(line), 1, NULL);)
         pl_display_line(w, "item %-5zu %s", ++n, line);
 }

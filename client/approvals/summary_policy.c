@@ -365,18 +365,15 @@ static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
 /* Where the signed words say WIDENS, they do not say which values are dropped. */
 static void put_losses(void *w, const struct pl_difference *d)
 {
-    struct pl_json j;
-    struct pl_span item;
     if (d->narrows || !d->was.n)
         return;
     if (d->was.p[0] != '[' || !d->is.n) {
         put_loss(w, d->was, d->pointer);
         return;
     }
-    pl_json_init(&j, d->was);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
-        if (!pl_json_array_has(d->is, item))
-            put_loss(w, item, d->pointer);
+    PL_EACH_ELEMENT(item, d->was)
+        if (!pl_json_array_has(d->is, item.value))
+            put_loss(w, item.value, d->pointer);
 }
 
 void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
@@ -397,12 +394,9 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
 static bool has_only_teams_vaults(const struct pl_policy *p, const struct pl_roster *roster)
 {
     char own[80];
-    struct pl_span name, profile;
-    struct pl_json j;
     (void)snprintf(own, sizeof(own), "{\"team\":\"%s\"}", pl_hex32(roster->team).text);
-    pl_json_init(&j, pl_json_member(pl_policy_text(p), "vault_profiles"));
-    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
-        if (!pl_span_is(profile, own))
+    PL_EACH_FIELD(profile, pl_json_member(pl_policy_text(p), "vault_profiles"))
+        if (!pl_span_is(profile.value, own))
             return false;
     return true;
 }

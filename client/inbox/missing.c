@@ -8,24 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Item i of a JSON array, or the value of member i of an object; empty after the last. out_name,
- * which may be NULL, receives the member's name. */
 enum { NAME_SIZE = 64 };
-static struct pl_span nth(struct pl_span container, size_t i, char out_name[NAME_SIZE])
-{
-    struct pl_json j;
-    struct pl_span value = {0}, name = PL_LIT("");
-    const bool object = container.n > 0 && container.p[0] == '{';
-    pl_json_init(&j, container);
-    bool more = object ? pl_json_object(&j) : pl_json_array(&j);
-    for (size_t at = 0; more && at <= i; at++) {
-        more = object ? pl_json_key(&j, &name) : pl_json_item(&j);
-        if (more && out_name)
-            snprintf(out_name, NAME_SIZE, "%.*s", (int)name.n, (const char *)name.p);
-        more = more && pl_json_raw(&j, &value);
-    }
-    return more ? value : pl_span(NULL, 0);
-}
 
 static bool is_string(struct pl_span json, const char *text)
 {
@@ -34,9 +17,8 @@ static bool is_string(struct pl_span json, const char *text)
 
 static bool lists(struct pl_span array, const char *text)
 {
-    struct pl_span item;
-    for (size_t i = 0; (item = nth(array, i, NULL)).n; i++)
-        if (is_string(item, text))
+    PL_EACH_ELEMENT(item, array)
+        if (is_string(item.value, text))
             return true;
     return false;
 }
@@ -142,15 +124,14 @@ static size_t larger(size_t a, size_t b) { return a > b ? a : b; }
 static size_t missing_for(const struct pl_approval *a,
                           struct pl_span condition) /* NOLINT(misc-no-recursion) */
 {
-    struct pl_span part;
-    size_t all = missing_of(a, pl_json_member(condition, "approvals")), any = 0;
-    for (size_t i = 0; (part = nth(pl_json_member(condition, "all"), i, NULL)).n; i++)
-        all = larger(all, missing_for(a, part));
-    for (size_t i = 0; (part = nth(pl_json_member(condition, "any"), i, NULL)).n; i++) {
-        const size_t missing = missing_for(a, part);
-        any = i == 0 || missing < any ? missing : any;
+    size_t all = missing_of(a, pl_json_member(condition, "approvals")), any = SIZE_MAX;
+    PL_EACH_ELEMENT(part, pl_json_member(condition, "all"))
+        all = larger(all, missing_for(a, part.value));
+    PL_EACH_ELEMENT(part, pl_json_member(condition, "any")) {
+        const size_t missing = missing_for(a, part.value);
+        any = missing < any ? missing : any;
     }
-    return larger(all, any);
+    return any == SIZE_MAX ? all : larger(all, any);
 }
 
 /* A guard that the policy leaves out is the owners'. */
@@ -164,21 +145,17 @@ static size_t missing_at_guard(const struct pl_approval *a, struct pl_span guard
 static bool find_requester(char out[static 2 * NAME_SIZE], const struct pl_approval *a,
                            struct pl_span policy)
 {
-    char hash[65], group_name[NAME_SIZE], name[NAME_SIZE];
-    const struct pl_span groups = pl_json_member(policy, "principals");
-    struct pl_span group, who;
-    pl_hex(hash, PL_ARR(pl_approval_about(a)->requester));
-    for (size_t g = 0; (group = nth(groups, g, group_name)).n; g++)
-        for (size_t i = 0; (who = nth(group, i, name)).n; i++)
-            if (is_string(pl_json_member(who, "spki_sha256"), hash))
-                return snprintf(out, (size_t)2 * NAME_SIZE, "%s/%s", group_name, name) > 0;
+    const struct pl_hex32 hash = pl_hex32(pl_approval_about(a)->requester);
+    PL_EACH_FIELD(group, pl_json_member(policy, "principals"))
+        PL_EACH_FIELD(who, group.value)
+            if (is_string(pl_json_member(who.value, "spki_sha256"), hash.text))
+                return snprintf(out, (size_t)2 * NAME_SIZE, "%s/%s", group.name, who.name) > 0;
     return false;
 }
 
 static bool mentions_approvals(struct pl_span condition)
 {
-    static const char word[] = "\"approvals\":";
-    return condition.n > 0 && memmem(condition.p, condition.n, word, sizeof(word) - 1);
+    return pl_span_contains(condition, "\"approvals\":");
 }
 
 /* A rule that asks for no approvals is skipped: if it applied, there would be no request. */
@@ -186,14 +163,13 @@ static size_t missing_to_use(const struct pl_approval *a, struct pl_span policy,
 {
     char requester[2 * NAME_SIZE];
     const bool known = find_requester(requester, a, policy);
-    struct pl_span rule;
     size_t least = SIZE_MAX;
-    for (size_t i = 0; (rule = nth(pl_json_member(policy, "operations"), i, NULL)).n; i++) {
-        const struct pl_span when = pl_json_member(rule, "when");
-        const struct pl_span to = pl_json_member(rule, "to");
+    PL_EACH_ELEMENT(rule, pl_json_member(policy, "operations")) {
+        const struct pl_span when = pl_json_member(rule.value, "when");
+        const struct pl_span to = pl_json_member(rule.value, "to");
         const bool applies =
             needs_quorum(a, to) || (mentions_approvals(when) && (!known || covers(to, requester)));
-        if (!applies || !lists(pl_json_member(rule, "allow"), op))
+        if (!applies || !lists(pl_json_member(rule.value, "allow"), op))
             continue;
         const size_t missing = larger(missing_for(a, when), missing_admins(a, to));
         least = missing < least ? missing : least;
@@ -214,13 +190,11 @@ static struct pl_span guarded(struct pl_span policy, const char *guard)
 
 static size_t missing_to_update(const struct pl_approval *a, struct pl_span was, struct pl_span is)
 {
-    char name[NAME_SIZE];
     const struct pl_span guards = pl_json_member(was, "mutability");
-    struct pl_span guard;
     size_t most = guards.n ? 0 : missing_at_guard(a, guards);
-    for (size_t i = 0; (guard = nth(guards, i, name)).n; i++)
-        if (!pl_span_eq(guarded(was, name), guarded(is, name)))
-            most = larger(most, missing_at_guard(a, guard));
+    PL_EACH_FIELD(guard, guards)
+        if (!pl_span_eq(guarded(was, guard.name), guarded(is, guard.name)))
+            most = larger(most, missing_at_guard(a, guard.value));
     return most;
 }
 

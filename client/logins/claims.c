@@ -34,16 +34,14 @@ static bool is_number(struct pl_span value) { return strchr("-0123456789", value
 static bool scalar_matches(struct pl_span allowed, struct pl_span value, unsigned version)
 {
     char pattern[LOGIN_TEXT_SIZE], text[PL_TOKEN_TEXT];
-    struct pl_span item;
     struct pl_json j;
     pl_json_init(&j, value);
     bool has_text = pl_json_str(&j, text, sizeof(text), 0, NULL);
     if (version == 1 && !strchr("\"{[n", value.p[0]))
         has_text = snprintf(text, sizeof(text), "%.*s", (int)value.n, (const char *)value.p) > 0;
-    pl_json_init(&j, allowed);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
-        if (item.p[0] == '"' ? has_text && glob_matches(pl_login_text(pattern, item), text)
-                             : pl_span_eq(item, value))
+    PL_EACH_ELEMENT(e, allowed)
+        if (e.value.p[0] == '"' ? has_text && glob_matches(pl_login_text(pattern, e.value), text)
+                                : pl_span_eq(e.value, value))
             return true;
     return false;
 }
@@ -51,13 +49,10 @@ static bool scalar_matches(struct pl_span allowed, struct pl_span value, unsigne
 /* Vault matches no number inside a list, and so neither does version 2. */
 static bool claim_matches(struct pl_span allowed, struct pl_span value, unsigned version)
 {
-    struct pl_span item;
-    struct pl_json j;
     if (!value.n || value.p[0] != '[')
         return value.n && scalar_matches(allowed, value, version);
-    pl_json_init(&j, value);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
-        if ((version == 1 || !is_number(item)) && scalar_matches(allowed, item, version))
+    PL_EACH_ELEMENT(e, value)
+        if ((version == 1 || !is_number(e.value)) && scalar_matches(allowed, e.value, version))
             return true;
     return false;
 }

@@ -128,10 +128,8 @@ static void require_name(struct reader *r)
 
 static void check_named(struct reader *r, check_fn *each)
 {
-    struct pl_span key;
     require(r, peek(r).p[0] == '{', "expected an object with a member for each name");
-    for (pl_json_object(&r->j); pl_json_key(&r->j, &key);) {
-        snprintf(r->text, sizeof(r->text), "%.*s", (int)key.n, (const char *)key.p);
+    for (pl_json_object(&r->j); pl_json_key_copy(&r->j, r->text, sizeof(r->text));) {
         require_name(r);
         each(r);
     }

@@ -38,14 +38,10 @@ static struct pl_span role_of(struct pl_logins *l, const struct login_token *t)
 
 struct pl_span pl_login_secret_entry(struct pl_span role, const char *member, const char *text)
 {
-    const struct pl_span entries = pl_json_member(role, "secret_ids");
     char found[LOGIN_TEXT_SIZE];
-    struct pl_span entry;
-    struct pl_json j;
-    pl_json_init(&j, entries.n ? entries : PL_LIT("[]"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
-        if (strcmp(pl_login_text(found, pl_json_member(entry, member)), text) == 0)
-            return entry;
+    PL_EACH_ELEMENT(entry, pl_json_member(role, "secret_ids"))
+        if (strcmp(pl_login_text(found, pl_json_member(entry.value, member)), text) == 0)
+            return entry.value;
     return (struct pl_span){0};
 }
 

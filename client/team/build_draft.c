@@ -47,8 +47,7 @@ static struct pl_span drafted_lists(const struct pl_team *team)
 
 static struct pl_span drafted_list(const struct pl_team *team, const char *application)
 {
-    const struct pl_span lists = drafted_lists(team);
-    return lists.n ? pl_json_member(lists, application) : lists;
+    return pl_json_member(drafted_lists(team), application);
 }
 
 static struct pl_span unless_empty(const struct pl_wr *object)
@@ -66,14 +65,6 @@ static pl_err set_build(struct pl_team *team, const struct pl_build_id *id, stru
     PL_TRY(pl_json_with(&lists, drafted_lists(team), id->application, unless_empty(&list)));
     PL_TRY(pl_json_with(&annex, pl_team_draft_annex(team), PL_ANNEX_BUILDS, pl_wr_span(&lists)));
     return pl_team_draft_set_annex(team, pl_wr_span(&annex));
-}
-
-/* Reads the next member of an object. Reading its value overwrites the parser's copy of its name.
- */
-static bool next_member(char name[static PL_POLICY_NAME + 1], struct pl_span *value,
-                        struct pl_json *j)
-{
-    return pl_json_key_copy(j, name, PL_POLICY_NAME + 1) && pl_json_raw(j, value);
 }
 
 static bool has_reference(struct pl_crypto *c, struct pl_span document)
@@ -101,17 +92,12 @@ pl_err pl_team_begin_lists(struct pl_team *team)
 /* Sets out->name to that of the drafted build with out->sha256, or to "". */
 static pl_err find_drafted(struct pl_build_id *out, const struct pl_team *team)
 {
-    const struct pl_span list = drafted_list(team, out->application);
     uint8_t sha256[PL_SHA256_BYTES];
-    char name[sizeof(out->name)];
-    struct pl_span profile;
-    struct pl_json j;
     *out->name = '\0';
-    pl_json_init(&j, list.n ? list : PL_LIT("{}"));
-    for (pl_json_object(&j); next_member(name, &profile, &j);) {
-        PL_TRY(pl_sha256_one(team->app->crypto, sha256, profile));
+    PL_EACH_FIELD(build, drafted_list(team, out->application)) {
+        PL_TRY(pl_sha256_one(team->app->crypto, sha256, build.value));
         if (memcmp(sha256, out->sha256, sizeof(sha256)) == 0)
-            (void)snprintf(out->name, sizeof(out->name), "%s", name);
+            (void)snprintf(out->name, sizeof(out->name), "%.*s", PL_POLICY_NAME, build.name);
     }
     return PL_OK;
 }
@@ -152,8 +138,7 @@ pl_err pl_team_admit(struct pl_team *team, const char *application, const char *
     PL_TRY(find_drafted(&same, team));
     if (*same.name)
         return PL_OK;
-    const struct pl_span list = drafted_list(team, application);
-    if (list.n && pl_json_member(list, name).n)
+    if (pl_json_member(drafted_list(team, application), name).n)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "%s already has another build called %s; choose a new name",
                               application, name);
@@ -189,11 +174,8 @@ pl_err pl_team_readmit(struct pl_team *team, const char *application, const uint
 
 static size_t count_builds(struct pl_span list)
 {
-    struct pl_span name;
-    struct pl_json j;
     size_t n = 0;
-    pl_json_init(&j, list);
-    for (pl_json_object(&j); pl_json_key(&j, &name); pl_json_skip(&j))
+    PL_EACH_FIELD(build, list)
         n++;
     return n;
 }
@@ -202,18 +184,14 @@ static size_t count_builds(struct pl_span list)
 static pl_err check_room(const struct pl_team *team)
 {
     const struct pl_span lists = drafted_lists(team);
-    char name[PL_POLICY_NAME + 1];
-    struct pl_span list;
-    struct pl_json j;
     if (lists.n > PL_LIMIT_BUILD_LISTS_BYTES)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "the lists of builds would exceed %d bytes; first retire a build",
                               PL_LIMIT_BUILD_LISTS_BYTES);
-    pl_json_init(&j, lists.n ? lists : PL_LIT("{}"));
-    for (pl_json_object(&j); next_member(name, &list, &j);)
-        if (count_builds(list) > PL_LIMIT_APPLICATION_BUILDS)
+    PL_EACH_FIELD(list, lists)
+        if (count_builds(list.value) > PL_LIMIT_APPLICATION_BUILDS)
             return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                                  "%s would have more than %d builds; first retire one", name,
+                                  "%s would have more than %d builds; first retire one", list.name,
                                   PL_LIMIT_APPLICATION_BUILDS);
     return PL_OK;
 }

@@ -232,11 +232,8 @@ static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
 
 static pl_err set_roots(const char *folder, struct pl_span config, bool trusted)
 {
-    struct pl_span root;
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(config, "roots"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);)
-        PL_TRY(set_root(folder, root, trusted));
+    PL_EACH_ELEMENT(root, pl_json_member(config, "roots"))
+        PL_TRY(set_root(folder, root.value, trusted));
     return PL_OK;
 }
 
