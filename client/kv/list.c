@@ -148,8 +148,7 @@ static pl_err take_entry(struct update *u, const struct pl_listed *listed)
     if (k && !listed->doubted && memcmp(k->id, listed->id, sizeof(k->id)) == 0)
         return PL_OK;
     pl_cell_free(&e->cell);
-    e->cell = (struct pl_cell){0};
-    memcpy(e->cell.name, listed->name, sizeof(e->cell.name));
+    e->cell = pl_cell_named(listed->name);
     const pl_err error = pl_kv_entry_read(e);
     if (pl_err_code(error) == PL_E_RECORD_ALTERED && e->cell.newest)
         return PL_OK;

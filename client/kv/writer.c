@@ -5,7 +5,6 @@
 #include "policy/extraction.h"
 #include "policy/rights.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -120,9 +119,8 @@ static pl_err set_part(void *bytes, struct pl_wr *out, const struct pl_value *no
 pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry, const char *name,
                         struct pl_span bytes)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     struct pl_edit edit = {.writer = w->as, .path = entry->path, .apply = set_part, .arg = &bytes};
-    snprintf(cell.name, sizeof(cell.name), "%s", name);
     return pl_guarded_edit(&entry->reg, &cell, &edit);
 }
 

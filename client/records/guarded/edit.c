@@ -16,8 +16,7 @@ struct editor {
     struct pl_ballot first, last; /* of the attempts that a vault may have; zero: there is none */
     uint64_t count;               /* the lowest count of changes among them */
     bool done;
-    pl_err result; /* once it is done */
-    char detail[PL_DETAIL_SIZE];
+    struct pl_failure result; /* once it is done; its error may be PL_OK */
 };
 
 /* A record that was dropped before this prepare has left a lower promise with the mark. */
@@ -140,16 +139,15 @@ static pl_err attempt_edit(struct editor *ed, struct pl_proposal *p)
     if (p->contested && *now->policy && !p->cell->committed)
         return rewrite_foreign(p);
     const struct pl_changes changes = changes_before(p);
-    ed->result = PL_OK;
+    ed->result.error = PL_OK;
     if (find_attempt(ed, now))
         return settle(ed, p);
     if (may_be_forgotten(ed, &changes))
         return pl_hsm_explain(PL_FAIL(RECORD_OUTCOME), "an attempt was interrupted, and the "
                                                        "record no longer shows what became of it");
-    ed->result = apply(&next, ed, now);
-    snprintf(ed->detail, sizeof(ed->detail), "%s", pl_hsm_detail());
+    pl_failure_keep(&ed->result, apply(&next, ed, now));
     const bool converts = *now->name && !*now->policy;
-    if (ed->result != PL_OK || (!converts && pl_span_eq(pl_wr_span(&next), now->payload)))
+    if (ed->result.error != PL_OK || (!converts && pl_span_eq(pl_wr_span(&next), now->payload)))
         return settle(ed, p);
     return propose(ed, p, pl_wr_span(&next));
 }
@@ -168,12 +166,11 @@ static pl_err give_up(const struct editor *ed, pl_err why)
  * write or repair does it. */
 static void leave_joint(const struct pl_register *reg, const struct pl_cell *written)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(written->name);
     uint8_t digest[32];
     if (!*written->value.policy || pl_sets_are_current(reg, written->value.sets) ||
         pl_sha256_one(reg->crypto, digest, written->value.body) != PL_OK)
         return;
-    memcpy(cell.name, written->name, sizeof(cell.name));
     memcpy(cell.promised, written->promised, sizeof(cell.promised));
     (void)!pl_guarded_copy_until(reg, &cell, PL_COPY_REWRITE, digest);
 }
@@ -204,5 +201,5 @@ pl_err pl_guarded_edit(struct pl_register *reg, struct pl_cell *cell, struct pl_
         return give_up(&ed,
                        pl_hsm_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way"));
     leave_joint(reg, cell);
-    return ed.result == PL_OK ? PL_OK : pl_hsm_explain(ed.result, "%s", ed.detail);
+    return pl_hsm_explain(ed.result.error, "%s", ed.result.detail);
 }

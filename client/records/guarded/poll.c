@@ -396,21 +396,15 @@ static pl_err poll_new(struct pl_poll **out, struct pl_proposal *p, enum pl_regi
 static pl_err write_requests(struct pl_poll *v, struct pl_api_record_request *m)
 {
     const struct pl_proposal *p = v->p;
-    m->has_address = m->has_id = true;
+    m->has_id = true;
     m->has_roster = m->has_round = m->round > 0;
     m->has_policy = p->writer != NULL;
     if (p->writer)
         m->policy = p->writer->policy;
     memcpy(m->id, v->id, sizeof(m->id));
     memcpy(m->roster, p->reg->by.roster, sizeof(m->roster));
-    for (size_t i = 0; i < v->n; i++) {
-        v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        PL_TRY(pl_register_address(m->address, p->reg, i, p->cell->name));
-        pl_register_offer_known(m, p->reg, i, v->known.ballot);
-        const pl_err e = pl_api_write_record_request(&v->x.body[i], m);
-        PL_TRY(pl_err_code(e) == PL_E_NO_SPACE ? PL_FAIL(RECORD_SIZE) : e);
-    }
-    return PL_OK;
+    const pl_err e = pl_asked_about(&v->x, p->reg, p->cell->name, *m, v->known.ballot);
+    return pl_err_code(e) == PL_E_NO_SPACE ? PL_FAIL(RECORD_SIZE) : e;
 }
 
 pl_err pl_proposal_read(struct pl_proposal *p)

@@ -44,8 +44,7 @@ static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
     struct pass *s = arg;
     reg->accept_loss = s->accept_loss;
     struct pl_listed *listed = s->l->name[item];
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    memcpy(cell.name, listed->name, sizeof(cell.name));
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(listed->name);
     for (size_t i = 0; listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
         cell.promised[i] = listed->promised;
     PL_TRY(pl_guarded_copy_until(reg, &cell, PL_COPY_EVERYWHERE, listed->descriptor));
@@ -84,10 +83,8 @@ static pl_err ask_each(struct pl_asked *x, const struct pl_register *reg,
 {
     m->has_address = m->has_id = true;
     memcpy(m->address, m->id, sizeof(m->address));
-    for (size_t i = 0; i < reg->n; i++) {
-        x->body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        PL_TRY(pl_api_write_record_request(&x->body[i], m));
-    }
+    for (size_t i = 0; i < reg->n; i++)
+        PL_TRY(pl_asked_put(x, i, m));
     return reg->exchange(reg, x);
 }
 
@@ -121,9 +118,8 @@ static pl_err drop(struct pass *s, const struct pl_register *reg, uint64_t vault
 /* The listing may have met a write in progress, or have shown only one vault's part of it. */
 static pl_err catch_up(struct pass *s, const struct pl_register *reg, struct pl_listed *listed)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(listed->name);
     const struct pl_value *v = &cell.value;
-    memcpy(cell.name, listed->name, sizeof(cell.name));
     PL_TRY(pl_proposal_read(&(struct pl_proposal){.reg = reg, .cell = &cell, .thorough = true}));
     if (*v->policy &&
         ((s->l->vaults & ~cell.holders) || cell.altered || !pl_sets_are_current(reg, v->sets))) {

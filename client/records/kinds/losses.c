@@ -54,8 +54,7 @@ pl_err pl_losses_parse(struct pl_losses *out, struct pl_span text)
 static pl_err read_record(struct pl_losses *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
     PL_REQUIRE(cell.newest, RECORD_FEW);
@@ -68,10 +67,9 @@ static pl_err read_record(struct pl_losses *out, struct pl_hsm *hsm, const char 
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_span text)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
     if (pl_payload_file(cell.value.payload, PL_STORE_KEY).n)

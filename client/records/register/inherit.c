@@ -11,8 +11,6 @@
 
 static void wipe_register(struct pl_register *reg) { pl_wipe(reg, sizeof(*reg)); }
 
-static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
-
 /* A slot may have only a pin, whose name *out then gets as a removed value. Free both in any case.
  */
 static pl_err open_as(struct pl_value *out, struct pl_shown_pin *out_pin,
@@ -51,7 +49,7 @@ pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, si
     for (size_t i = 0; roster && i < roster->m.successors.n; i++) {
         const struct pl_api_succession *s = &roster->m.successors.v[i];
         struct pl_value v PL_CLEANUP(pl_value_free) = {0};
-        struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+        struct pl_shown_pin pin PL_CLEANUP(pl_shown_pin_free) = {0};
         struct pl_inherited *record;
         bool same = false;
         if (memcmp(s->to, reg->vault_id[vault], PL_ID_BYTES) != 0 ||
@@ -122,8 +120,7 @@ static pl_err read_one(struct pl_value *out, struct pl_shown_pin *out_pin,
         .has_address = true, .has_pins = reg->by.pins, .pins = true};
     struct pl_api_record_page m;
     memcpy(request.address, record->address, sizeof(request.address));
-    x.body[record->vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-    PL_TRY(pl_api_write_record_request(&x.body[record->vault], &request));
+    PL_TRY(pl_asked_put(&x, record->vault, &request));
     PL_TRY(reg->exchange(reg, &x));
     PL_TRY(pl_page_read(&m, &memory, x.answer[record->vault]));
     PL_REQUIRE(m.slots.n == 1, RECORD_ALTERED);
@@ -141,7 +138,7 @@ struct shown {
 static void shown_free(struct shown **s)
 {
     for (size_t i = 0; *s && i < PL_VAULTS_MAX; i++)
-        pin_free(&(*s)->pin[i]);
+        pl_shown_pin_free(&(*s)->pin[i]);
     free(*s);
 }
 
@@ -193,9 +190,8 @@ static pl_err lists_unfinished_split(bool *out, const struct pl_register *reg,
 pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
                          const struct pl_inherited *record)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
-    memcpy(cell.name, record->name, sizeof(cell.name));
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(record->name);
+    struct pl_shown_pin pin PL_CLEANUP(pl_shown_pin_free) = {0};
     PL_TRY(read_one(&cell.value, &pin, reg, record));
     PL_TRY(record->doubted ? judge(&cell, reg, record) : PL_OK);
     if (cell.pins.state >= PL_PINS_CONTESTED)
@@ -213,8 +209,7 @@ pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherit
                           const struct pl_listed *listed)
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    memcpy(cell.name, record->name, sizeof(cell.name));
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(record->name);
     if (listed)
         memcpy(cell.value.id, listed->id, sizeof(listed->id));
     PL_TRY(pl_inherited_read(&value, reg, record));

@@ -225,12 +225,8 @@ static pl_err read_dormant(struct keeper *k, const struct dormant *d)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_READ,
                                                    .vaults = d->vaults & k->listing->vaults};
-    struct pl_api_record_request m = {.has_address = true, .has_pins = true, .pins = true};
-    for (size_t i = 0; i < k->reg->n; i++) {
-        x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        PL_TRY(pl_register_address(m.address, k->reg, i, d->name));
-        PL_TRY(pl_api_write_record_request(&x.body[i], &m));
-    }
+    const struct pl_api_record_request m = {.has_pins = true, .pins = true};
+    PL_TRY(pl_asked_about(&x, k->reg, d->name, m, (struct pl_ballot){0}));
     PL_TRY(k->reg->exchange(k->reg, &x));
     for (size_t i = 0; i < k->reg->n; i++) {
         const pl_err e = x.answer[i] ? take_read(k, i, x.answer[i]) : PL_OK;
@@ -250,7 +246,7 @@ static pl_err replay(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
             continue;
         facts->pinned = flags & PL_KEPT_PINNED;
         facts->doubted = flags & PL_KEPT_DOUBTED;
-        PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts));
+        PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts, 0));
     }
     return PL_OK;
 }

@@ -86,8 +86,6 @@ static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *re
     return PL_OK;
 }
 
-static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
-
 /* The holders of a key usually show the same pin and value, so the last judgement is kept. */
 static pl_err judge_pin(struct pl_pin_verdict *last, const struct pl_register *reg,
                         const struct pl_shown_pin *pin, const struct pl_value *value)
@@ -114,7 +112,7 @@ static pl_err take_pin(struct pl_slot_facts *facts, struct pl_listing *l,
                        const struct pl_register *reg, size_t vault,
                        const struct pl_api_record_slot *slot)
 {
-    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    struct pl_shown_pin pin PL_CLEANUP(pl_shown_pin_free) = {0};
     const struct pl_value *value = facts->value;
     struct pl_listed *listed;
     PL_TRY(pl_pin_read(&pin, reg, vault, slot));
@@ -181,8 +179,8 @@ static void take_judgement(struct pl_listed *listed, uint64_t vaults,
     }
 }
 
-static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, uint64_t vaults,
-                         const struct pl_slot_facts *facts, uint64_t promised)
+pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, uint64_t vaults,
+                            const struct pl_slot_facts *facts, uint64_t promised)
 {
     const struct pl_value *v = facts->value;
     struct pl_cell cell = {.value = *v}; /* it only borrows the value */
@@ -244,14 +242,8 @@ pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_
     if (l->watcher)
         l->watcher->slot(l->watcher, vault, slot, &facts);
     if (facts.value)
-        return take_value(l, reg, UINT64_C(1) << vault, &facts, slot->promised);
+        return pl_listing_add_facts(l, reg, UINT64_C(1) << vault, &facts, slot->promised);
     return l->guarded ? add_stray(l, vault, slot) : take_unreadable(l, reg, vault, slot);
-}
-
-pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, uint64_t vaults,
-                            const struct pl_slot_facts *facts)
-{
-    return take_value(l, reg, vaults, facts, 0);
 }
 
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
@@ -333,8 +325,7 @@ static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct p
         m.from = l->cursor[i];
         m.has_guarded = l->guarded || (l->guarding >> i & 1);
         m.guarded = l->guarded;
-        x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        PL_TRY(pl_api_write_record_request(&x.body[i], &m));
+        PL_TRY(pl_asked_put(&x, i, &m));
     }
     PL_TRY(reg->exchange(reg, &x));
     *open = 0;
@@ -394,10 +385,6 @@ struct fill {
     struct pl_parallel work;   /* it counts the copied records */
     _Atomic uint64_t complete; /* the vaults that have every record */
     bool garbage;              /* something can be dropped */
-    struct {
-        pl_err error;
-        char detail[PL_DETAIL_SIZE];
-    } first;
 };
 
 static bool needs_copy(void *arg, size_t item)
@@ -419,8 +406,7 @@ static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
 
 static pl_err spread(struct fill *f, const struct pl_register *reg, const struct pl_listed *listed)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    memcpy(cell.name, listed->name, sizeof(cell.name));
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(listed->name);
     for (size_t i = 0; i < reg->n; i++)
         cell.promised[i] = listed->promised;
     PL_TRY(pl_register_swap(reg, &cell, NULL));
@@ -451,7 +437,7 @@ static pl_err spread_all(struct fill *f)
     f->out->copied += f->work.done;
     for (size_t i = 0; i < f->l->names; i++)
         f->garbage |= is_garbage(f, f->l->name[i]);
-    return f->first.error ? pl_hsm_explain(f->first.error, "%s", f->first.detail) : e;
+    return e;
 }
 
 static uint64_t granted_by(const struct pl_asked *x)
@@ -500,8 +486,7 @@ static pl_err write_drop(struct pl_asked *x, const struct pl_register *reg, size
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     x->op = PL_REGISTER_DROP;
     x->vaults |= UINT64_C(1) << vault;
-    x->body[vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-    return pl_api_write_record_request(&x->body[vault], &m);
+    return pl_asked_put(x, vault, &m);
 }
 
 /* No vault may have accepted anything since it was listed, so each is held to the promise that its
@@ -581,13 +566,13 @@ static pl_err spread_both(struct pl_wr *out_sets, struct fill *f, struct pl_list
 {
     const struct pl_register *reg = f->reg;
     uint64_t complete = f->complete;
+    struct pl_failure first;
     const pl_err e = f->l->guarding ? pl_guarded_spread(f->out, &complete, reg, guarded) : PL_OK;
     f->complete = complete;
-    if (e != PL_OK) {
-        f->first.error = e;
-        snprintf(f->first.detail, sizeof(f->first.detail), "%s", pl_hsm_detail());
-    }
-    PL_TRY(spread_all(f));
+    pl_failure_keep(&first, e);
+    const pl_err plain = spread_all(f);
+    PL_TRY(pl_hsm_explain(first.error, "%s", first.detail));
+    PL_TRY(plain);
     PL_TRY(pl_sets_join(out_sets, reg, f->l->mark.sets, f->l->vaults));
     if (!pl_sets_covered(reg, pl_wr_span(out_sets), f->l->vaults))
         return listing_failure(f->l, reg);

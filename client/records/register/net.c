@@ -56,10 +56,8 @@ static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct
 struct pl_place pl_register_place(const struct pl_register *reg, size_t vault)
 {
     const struct pl_hsm *hsm = reg->arg;
-    struct pl_place listed = {0};
-    memcpy(listed.vault_id, reg->vault_id[vault], PL_ID_BYTES);
-    snprintf(listed.endpoint, sizeof(listed.endpoint), "%s",
-             pl_anchor_roster(reg->anchor)->m.vaults.v[vault].endpoint);
+    const struct pl_place listed =
+        pl_roster_place(&pl_anchor_roster(reg->anchor)->m.vaults.v[vault]);
     return pl_newest_place(listed, hsm->given_place, hsm->given_places);
 }
 

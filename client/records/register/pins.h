@@ -10,7 +10,7 @@
 #include "client/records/register/register.h"
 #include "client/records/kinds/transit.h"
 
-/* One vault's answer. Free `value`. */
+/* One vault's answer. */
 struct pl_shown_pin {
     bool live;
     bool held;          /* the copy is active, so it has not moved to another vault */
@@ -20,6 +20,7 @@ struct pl_shown_pin {
     uint8_t lifted[PL_LIFTS_BYTES];
     size_t lifted_n;
 };
+static inline void pl_shown_pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
 
 /* The copy that each vault should have of a value's key. */
 struct pl_pin_order {

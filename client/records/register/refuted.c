@@ -11,7 +11,7 @@ bool pl_refutes_entry(pl_err why)
 pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app *app,
                                    const struct pl_recover_order *order)
 {
-    struct pl_report *report = calloc(1, sizeof(*report));
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
     *out = (struct pl_entry_verdicts){0};
     PL_REQUIRE(report, NO_MEMORY);
     (void)!pl_keys_status(app, order, report);
@@ -22,6 +22,5 @@ pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app 
         out->confirmed |= (uint64_t)(!refutes && report->vault[i].step >= PL_STEP_REQUEST) << i;
         out->described |= (uint64_t)(!why && report->vault[i].step == PL_STEP_VERIFIED) << i;
     }
-    free(report);
     return PL_OK;
 }

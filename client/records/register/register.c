@@ -13,6 +13,13 @@
  * majority cannot be had otherwise. */
 enum { ATTEMPTS = 8, FAIR_ATTEMPTS = 3, FAIR_ROUND = 1 << 30 };
 
+struct pl_cell pl_cell_named(const char *name)
+{
+    struct pl_cell cell = {0};
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
+    return cell;
+}
+
 void pl_cell_free(struct pl_cell *cell)
 {
     pl_value_free(&cell->value);
@@ -53,11 +60,6 @@ static struct votes *votes_new(const struct pl_register *reg)
     for (size_t i = 0; v && i < reg->n; i++)
         v->x.vaults |= UINT64_C(1) << i;
     return v;
-}
-
-static bool is_majority(const struct pl_register *reg, uint64_t vaults)
-{
-    return pl_is_majority(vaults, reg->n);
 }
 
 /* ---- The last promises that this process saw ----------------------------------------------------
@@ -198,7 +200,7 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
                   uint64_t round)
 {
     struct pl_api_record_request m = {
-        .has_address = true, .has_roster = round > 0, .has_round = round > 0, .round = round};
+        .has_roster = round > 0, .has_round = round > 0, .round = round};
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     m.has_pins = m.pins = pl_pins_apply(reg, cell->name);
     if (round)
@@ -207,13 +209,8 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     v->outline = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     v->began_ms = pl_now_ms();
     cell->outline.vaults = 0;
-    for (size_t i = 0; i < reg->n; i++) {
-        v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        if (v->known)
-            pl_register_offer_known(&m, reg, i, v->known->ballot);
-        PL_TRY(pl_register_address(m.address, reg, i, cell->name));
-        PL_TRY(pl_api_write_record_request(&v->x.body[i], &m));
-    }
+    PL_TRY(pl_asked_about(&v->x, reg, cell->name, m,
+                          v->known ? v->known->ballot : (struct pl_ballot){0}));
     v->x.meanwhile = take_meanwhile(cell);
     PL_TRY(reg->exchange(reg, &v->x));
     take_answers(v, reg, cell);
@@ -272,7 +269,7 @@ pl_err pl_register_no_majority(const struct pl_register *reg,
                                const pl_err error[static PL_VAULTS_MAX], uint64_t answered)
 {
     return too_few(reg, error, answered,
-                   is_majority(reg, answered)
+                   pl_is_majority(answered, reg->n)
                        ? "most of the vaults from before the last change, until `pleiad repair "
                          "--all` has filled the new ones"
                        : "a majority");
@@ -425,7 +422,7 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
     const uint64_t counted = choose(cell, v, reg, v->granted);
     PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
     const bool refused = v->answered != v->granted;
-    if (!is_majority(reg, counted))
+    if (!pl_is_majority(counted, reg->n))
         return refused ? PL_OK : no_majority(v, reg);
     if (!cell->value.ballot.serial)
         return refused ? PL_OK : PL_FAIL(RECORD_UNFILLED);
@@ -452,16 +449,15 @@ pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *
             return pl_register_read(reg, cell);
     PL_TRY(read_value(&counted, v, reg, cell));
     if (counted == v->granted && cell->value.ballot.serial &&
-        pl_sets_are_current(reg, cell->value.sets) && is_majority(reg, counted))
+        pl_sets_are_current(reg, cell->value.sets) && pl_is_majority(counted, reg->n))
         cell->round = round;
     return PL_OK;
 }
 
 void pl_register_prepare_again(const struct pl_register *reg, struct pl_cell *cell)
 {
-    struct pl_cell now PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell now PL_CLEANUP(pl_cell_free) = pl_cell_named(cell->name);
     struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
-    memcpy(now.name, cell->name, sizeof(now.name));
     memcpy(now.promised, cell->promised, sizeof(now.promised));
     const bool same = prepare(&sets, reg, &now, 0) == PL_OK &&
                       pl_ballot_compare(now.value.ballot, cell->value.ballot) == 0;

@@ -31,6 +31,9 @@ struct pl_asked {
     bool skips_down; /* with `heard`: a vault that is known to be down fails at once */
 };
 void pl_asked_free(struct pl_asked *x);
+/* Makes `m` the request to one vault. */
+PL_CHECKED pl_err pl_asked_put(struct pl_asked *x, size_t vault,
+                               const struct pl_api_record_request *m);
 
 struct pl_acting;
 struct pl_cell;
@@ -147,6 +150,7 @@ struct pl_cell {
     bool offered;     /* a swap has sent its new value, which may have won; the caller clears it */
     struct pl_meanwhile meanwhile; /* runs during the next prepare or accept, and is then cleared */
 };
+struct pl_cell pl_cell_named(const char *name);
 void pl_cell_free(struct pl_cell *cell);
 
 /* Asks every vault, and takes the newest valid value. One answer is enough. RECORD_FEW,
@@ -288,7 +292,8 @@ PL_CHECKED pl_err pl_listing_add(struct pl_listing *l, const struct pl_register 
                                  const struct pl_api_record_slot *slot);
 /* The same for equal slots of these vaults that have been judged before, and have a value. */
 PL_CHECKED pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg,
-                                       uint64_t vaults, const struct pl_slot_facts *facts);
+                                       uint64_t vaults, const struct pl_slot_facts *facts,
+                                       uint64_t promised);
 /* Sorts the names after such additions. Fails if no vault is left. */
 PL_CHECKED pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg);
 /* Notes that a vault has failed, so that it no longer counts as listed. */
@@ -381,9 +386,11 @@ void pl_register_close(struct pl_register *reg);
 /* The address of a name at a vault; the empty name has that of the mark. */
 PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg,
                                       size_t vault, const char *name);
-/* Has this vault leave the value of a ballot out of its answer to a read, if it is able to. */
-void pl_register_offer_known(struct pl_api_record_request *m, const struct pl_register *reg,
-                             size_t vault, struct pl_ballot known);
+/* Makes `m` the request to each vault, with the name's address there. A vault that is able to
+ * leaves the value of the `known` ballot, which may be zero, out of its answer to a read. */
+PL_CHECKED pl_err pl_asked_about(struct pl_asked *x, const struct pl_register *reg,
+                                 const char *name, struct pl_api_record_request m,
+                                 struct pl_ballot known);
 /* Adds to a prepare or an accept what entitles an application to it. */
 void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg);
 /* Vaults do not see names, so it is the readers who keep an application to its own. RECORD_ALTERED

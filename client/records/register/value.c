@@ -34,6 +34,12 @@ void pl_asked_free(struct pl_asked *x)
     }
 }
 
+pl_err pl_asked_put(struct pl_asked *x, size_t vault, const struct pl_api_record_request *m)
+{
+    x->body[vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    return pl_api_write_record_request(&x->body[vault], m);
+}
+
 void pl_value_free(struct pl_value *v)
 {
     pl_wr_free(&v->plain);
@@ -200,12 +206,18 @@ static struct binding binding_of(const uint8_t address[static 32], struct pl_bal
     return b;
 }
 
-void pl_register_offer_known(struct pl_api_record_request *m, const struct pl_register *reg,
-                             size_t vault, struct pl_ballot known)
+pl_err pl_asked_about(struct pl_asked *x, const struct pl_register *reg, const char *name,
+                      struct pl_api_record_request m, struct pl_ballot known)
 {
-    m->has_known_serial = m->has_known_round = known.serial && (reg->conditional >> vault & 1);
-    m->known_serial = known.serial;
-    m->known_round = known.round;
+    m.has_address = true;
+    m.known_serial = known.serial;
+    m.known_round = known.round;
+    for (size_t i = 0; i < reg->n; i++) {
+        m.has_known_serial = m.has_known_round = known.serial && (reg->conditional >> i & 1);
+        PL_TRY(pl_register_address(m.address, reg, i, name));
+        PL_TRY(pl_asked_put(x, i, &m));
+    }
+    return PL_OK;
 }
 
 void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg)
@@ -220,7 +232,7 @@ void pl_register_present(struct pl_api_record_request *m, const struct pl_regist
     m->has_vouchers = m->vouchers.n > 0;
 }
 
-static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, size_t vault,
+static pl_err write_accept(struct pl_asked *x, const struct pl_register *reg, size_t vault,
                            const struct pl_value *v, const struct pl_pin_order *pins)
 {
     struct keys keys PL_CLEANUP(wipe_keys) = {0};
@@ -250,8 +262,7 @@ static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, siz
     const struct binding binding = binding_of(m.address, v->ballot);
     PL_TRY(pl_gcm_seal(reg->crypto, nonce + PL_GCM_IV_BYTES, keys.value, nonce,
                        PL_ARR(binding.bytes), pl_wr_span(&v->plain)));
-    *out = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-    return pl_api_write_record_request(out, &m);
+    return pl_asked_put(x, vault, &m);
 }
 
 pl_err pl_value_send(struct pl_asked *x, const struct pl_register *reg, const struct pl_value *v)
@@ -265,7 +276,7 @@ pl_err pl_value_send_pinned(struct pl_asked *x, const struct pl_register *reg,
     x->op = PL_REGISTER_ACCEPT;
     for (size_t i = 0; i < reg->n; i++)
         if (x->vaults >> i & 1)
-            PL_TRY(write_accept(&x->body[i], reg, i, v, pins));
+            PL_TRY(write_accept(x, reg, i, v, pins));
     return reg->exchange(reg, x);
 }
 

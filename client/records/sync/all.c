@@ -2,6 +2,7 @@
  * list goes on. */
 #include "client/records/register/parallel.h"
 #include "client/hsm/attempts.h"
+#include "client/records/kinds/tracked.h"
 #include "client/records/sync/internal.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -20,10 +21,9 @@ struct pass {
     struct pl_listing listing;
     struct pl_store_list names; /* of the keys that the folder had at the start */
     struct pl_store_index formers;
-    struct pl_parallel work; /* it counts the pinned names */
-    atomic_bool skipped;     /* a record is left for the next time */
-    pl_err failure;          /* the first; NULL: none */
-    char detail[PL_DETAIL_SIZE];
+    struct pl_parallel work;   /* it counts the pinned names */
+    atomic_bool skipped;       /* a record is left for the next time */
+    struct pl_failure failure; /* the first */
 };
 
 static void pass_free(struct pass **s)
@@ -49,10 +49,8 @@ static void note_skipped(struct pass *s, pl_err e)
 static void note(struct pass *s, pl_err e)
 {
     note_skipped(s, e);
-    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || s->failure)
-        return;
-    s->failure = e;
-    snprintf(s->detail, sizeof(s->detail), "%s", pl_hsm_detail());
+    if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY && !s->failure.error)
+        pl_failure_keep(&s->failure, e);
 }
 
 /* ---- Cursors --------------------------------------------------------------------------------- */
@@ -191,8 +189,7 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
     if (!pins)
         return PL_OK;
     /* No vault takes a pin if a creator has deleted the key. */
-    struct pl_cell written PL_CLEANUP(pl_cell_free) = {0};
-    memcpy(written.name, r->cell.name, sizeof(written.name));
+    struct pl_cell written PL_CLEANUP(pl_cell_free) = pl_cell_named(r->cell.name);
     PL_TRY(pl_register_read(&r->reg, &written));
     s->work.done += written.pins.state != PL_PINS_NONE;
     return PL_OK;
@@ -374,7 +371,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     sync_names(s);
     note(s, write_cursors(s, pl_wr_span(&cursors)));
     pl_hsm_enter();
-    return s->failure ? pl_hsm_explain(s->failure, "%s", s->detail) : PL_OK;
+    return s->failure.error ? pl_hsm_explain(s->failure.error, "%s", s->failure.detail) : PL_OK;
 }
 
 /* ---- Without a folder ------------------------------------------------------------------------ */
@@ -421,16 +418,11 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
 pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
-    snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_bundle_put(&b, reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));
     PL_TRY(pl_bundle_write(&payload, &b));
-    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
-    next.payload = pl_wr_span(&payload);
-    return pl_register_swap_until(&reg, &cell, &next, 0);
+    return pl_memo_store(&reg, &cell, pl_wr_span(&payload));
 }

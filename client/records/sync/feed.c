@@ -128,8 +128,7 @@ static pl_err list_changes(struct pl_record_feed *feed, const struct pl_register
         if (now->cursor[i] == m.from)
             continue;
         x.vaults |= UINT64_C(1) << i;
-        x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-        PL_TRY(pl_api_write_record_request(&x.body[i], &m));
+        PL_TRY(pl_asked_put(&x, i, &m));
     }
     if (x.vaults)
         PL_TRY(reg->exchange(reg, &x));

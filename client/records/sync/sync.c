@@ -315,8 +315,7 @@ static bool leaves_pinned_key(const struct pl_sync *r, struct pl_span payload)
 
 static pl_err read_pins(struct pl_sync *r)
 {
-    struct pl_cell now PL_CLEANUP(pl_cell_free) = {0};
-    memcpy(now.name, r->cell.name, sizeof(now.name));
+    struct pl_cell now PL_CLEANUP(pl_cell_free) = pl_cell_named(r->cell.name);
     PL_TRY(pl_register_read_until(&r->reg, &now, r->deadline_ms));
     pl_pins_free(&r->cell.pins);
     r->cell.pins = now.pins;
