@@ -47,15 +47,14 @@ static void find_in_roster(struct pl_grantee *g, const struct pl_policy *p,
 
 static uint64_t principals_named(const struct pl_policy *p, const struct pl_access_spec *spec)
 {
-    char full[2 * PL_POLICY_NAME + 2];
     uint64_t found = 0;
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *pr = pl_policy_principal(p, i);
-        (void)snprintf(full, sizeof(full), "%s/%s", pl_group_word(pr->group), pr->name);
+        const struct pl_principal_ref full = pl_principal_ref(pr);
         const bool named =
             spec->key_sha256
                 ? pr->kind == PL_KIND_KEY && memcmp(pr->spki_sha256, spec->key_sha256, 32) == 0
-                : strcmp(spec->who, full) == 0 || strcmp(spec->who, pr->name) == 0;
+                : strcmp(spec->who, full.text) == 0 || strcmp(spec->who, pr->name) == 0;
         found |= (uint64_t)named << i;
     }
     return found;
@@ -154,10 +153,7 @@ static void begin_right(struct view *v, size_t principal)
     pl_jw_open(&v->j, '{');
     pl_describe_who(&v->text, v->p, UINT64_C(1) << principal, v->roster);
     put_text(v, "who");
-    pl_wr_str(&v->text, pl_group_word(pr->group));
-    pl_wr_str(&v->text, "/");
-    pl_wr_str(&v->text, pr->name);
-    put_text(v, "principal");
+    pl_jw_put_text(&v->j, "principal", pl_principal_ref(pr).text);
     if (pl_principal_is_of(pr, v->roster))
         put_members(v, principal);
     if (pr->kind == PL_KIND_TEE)

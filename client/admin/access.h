@@ -37,6 +37,8 @@ struct pl_access_edit {
     struct pl_wr summary;
     bool remains; /* a right could not be removed */
 };
+/* The operations that some rule gives one of these principals, and that none always denies. */
+uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who);
 /* Whether one of these principals may approve, stage a build, or change the key or its policy. */
 bool pl_has_a_say(const struct pl_policy *p, uint64_t who);
 PL_CHECKED pl_err pl_access_allow(struct pl_access_edit *e);

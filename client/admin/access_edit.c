@@ -27,7 +27,7 @@ static void write_reference(char out[static REFERENCE_SIZE], const struct pl_acc
                    principal(e)->name);
 }
 
-static uint64_t allowed_to(const struct pl_policy *p, uint64_t who)
+uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who)
 {
     uint64_t ops = 0;
     for (size_t i = 0; i < pl_policy_rules(p); i++) {
@@ -42,7 +42,7 @@ bool pl_policy_allows_somebody(struct pl_bytes policy, const char *op)
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     return pl_crypto_new(&c) == PL_OK && pl_policy_load(&p, c, pl_span_of(policy), NULL) == PL_OK &&
-           (allowed_to(p, UINT64_MAX) & PL_OP_BIT(pl_op_of(pl_span_str(op)))) != 0;
+           (pl_allowed_to(p, UINT64_MAX) & PL_OP_BIT(pl_op_of(pl_span_str(op)))) != 0;
 }
 
 bool pl_has_a_say(const struct pl_policy *p, uint64_t who)
@@ -162,11 +162,7 @@ static void say_who(struct pl_access_edit *e)
 static void say_rule(struct pl_access_edit *e, const char *before, const char *id,
                      const char *after)
 {
-    pl_wr_str(&e->summary, before);
-    pl_wr_str(&e->summary, " rule `");
-    pl_wr_str(&e->summary, id);
-    pl_wr_str(&e->summary, "`");
-    pl_wr_str(&e->summary, after);
+    pl_wr_all(&e->summary, (const char *const[]){before, " rule `", id, "`", after, NULL});
 }
 
 /* ---- Allowing -------------------------------------------------------------------------------- */
@@ -212,7 +208,7 @@ static pl_err add_principal(struct pl_access_edit *e)
                        e->who.kind == PL_KIND_MEMBER ? "member" : "group", wish);
     PL_TRY(set_client(e, name, pl_span_str(json)));
     if (!pl_has_a_say(e->policy, e->who.own) &&
-        !(allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
+        !(pl_allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
         return PL_OK;
     return pl_admin_refuse(e->app, PL_FAIL(POLICY_WEAK),
                            "a wildcard in the policy would give a new client more than this; "
@@ -259,7 +255,7 @@ pl_err pl_access_allow(struct pl_access_edit *e)
     if (!e->who.own)
         PL_TRY(add_principal(e));
     const uint64_t wanted = (e->ops | implied) & ~pl_policy_never(e->policy);
-    const uint64_t lacking = wanted & ~allowed_to(e->policy, e->who.own);
+    const uint64_t lacking = wanted & ~pl_allowed_to(e->policy, e->who.own);
     if (lacking)
         PL_TRY(add_operations(e, lacking));
     say_who(e);
@@ -315,7 +311,7 @@ static pl_err remove_client(struct pl_access_edit *e)
         pl_has_a_say(e->policy, e->who.own) ||
         !pl_policy_guard_is_open(e->policy, PL_GUARD_CLIENTS))
         return PL_OK;
-    const uint64_t left = allowed_to(e->policy, e->who.own);
+    const uint64_t left = pl_allowed_to(e->policy, e->who.own);
     write_reference(reference, e);
     if ((left & ~(e->ops | incidental)) || (!(left & e->ops) && (left || !e->who.kind)) ||
         pl_text_from(pl_policy_text(e->policy), reference).n)
@@ -345,7 +341,7 @@ pl_err pl_access_disallow(struct pl_access_edit *e)
     PL_TRY(narrow_rules(e, false));
     PL_TRY(remove_client(e));
     PL_TRY(narrow_rules(e, true));
-    const uint64_t remaining = allowed_to(e->policy, e->who.all) & e->ops;
+    const uint64_t remaining = pl_allowed_to(e->policy, e->who.all) & e->ops;
     e->remains = remaining != 0;
     if (remaining) {
         say_remains(e, remaining);

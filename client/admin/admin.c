@@ -213,10 +213,7 @@ static pl_err open_in(struct pl_admin **out, struct pl_hsm *hsm, struct pl_span 
 {
     const struct pl_recover_order key = {.descriptor = descriptor.p,
                                          .descriptor_bytes = descriptor.n,
-                                         .anchor = hsm->anchor,
                                          .name = name,
-                                         .place = hsm->place,
-                                         .places = hsm->places,
                                          .deadline_ms = hsm->deadline_ms};
     return open_admin(out, hsm, hsm->app, &key, path);
 }
@@ -237,7 +234,7 @@ pl_err pl_admin_open(struct pl_admin **out, struct pl_hsm *hsm, const char *name
     pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = open_in(out, hsm, pl_wr_span(&text), named ? name_or_path : NULL, path);
-    return pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail());
+    return pl_explain_at(e, path);
 }
 
 const struct pl_descriptor_info *pl_admin_key(const struct pl_admin *admin) { return &admin->info; }

@@ -145,6 +145,11 @@ void pl_put_json(struct pl_jw *j, const char *name, struct pl_bytes value);
 /* Writes a string member, unless the string is NULL. Invalid UTF-8 gives an empty string. */
 void pl_put_text(struct pl_jw *j, const char *name, const char *text);
 
+/* GROUP/NAME. The text of a result that is not stored lasts until the end of the expression. */
+struct pl_principal_ref {
+    char text[2 * PL_POLICY_NAME + 2];
+};
+struct pl_principal_ref pl_principal_ref(const struct pl_principal *who);
 /* The JSON object that defines a principal in its policy. */
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who);
 /* Whether the principal is the roster's team, or one of its members or groups. `roster` may be

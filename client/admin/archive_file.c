@@ -139,8 +139,7 @@ pl_err pl_archive_segments_remove(const struct pl_archive_segments *all, size_t 
     char path[PL_HSM_PATH_SIZE];
     for (size_t i = 0; i < n; i++) {
         PL_TRY(path_of(path, all, i));
-        if (unlink(path) != 0 && errno != ENOENT)
-            return pl_hsm_explain(pl_file_err(errno), "%s", path);
+        PL_TRY(pl_hsm_explain(pl_remove_file(path), "%s", path));
     }
     return PL_OK;
 }

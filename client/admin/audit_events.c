@@ -115,12 +115,18 @@ pl_err pl_audit_events_move(struct pl_audit_events *to, struct pl_audit_events *
     return e;
 }
 
+static int by_entry(const void *a, const void *b)
+{
+    const struct pl_audit_event *x = a, *y = b;
+    const int order = memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
+    return order ? order : ORDER(x->index, y->index);
+}
+
 static int by_content(const void *a, const void *b)
 {
     const struct pl_audit_event *x = a, *y = b;
-    int order = strcmp(x->json, y->json);
-    order = order ? order : memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
-    return order ? order : ORDER(x->index, y->index);
+    const int order = strcmp(x->json, y->json);
+    return order ? order : by_entry(a, b);
 }
 
 /* An entry about a whole vault is read once for each of its keys, and an archive repeats the
@@ -137,13 +143,6 @@ static void drop_duplicates(struct pl_audit_events *all)
         event_free(event);
     }
     all->n = kept;
-}
-
-static int by_entry(const void *a, const void *b)
-{
-    const struct pl_audit_event *x = a, *y = b;
-    const int order = memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
-    return order ? order : ORDER(x->index, y->index);
 }
 
 pl_err pl_audit_events_move_new(struct pl_audit_events *to, struct pl_audit_events *from)
@@ -299,6 +298,6 @@ const char *pl_audit_field(char out[static PL_AUDIT_FIELD_SIZE], const struct pl
                            const char *name)
 {
     struct pl_json j;
-    pl_json_init(&j, pl_json_member(pl_span_str(event->json), name));
+    pl_json_at(&j, pl_span_str(event->json), name);
     return pl_json_str(&j, out, PL_AUDIT_FIELD_SIZE, 1, NULL) ? out : "";
 }

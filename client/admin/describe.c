@@ -4,6 +4,7 @@
 #include "policy/change.h"
 #include "policy/transfer.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { JSON_MAX = 64 << 20, CHANGE_MAX = 4 * PL_POLICY_BYTES };
@@ -20,6 +21,13 @@ void pl_put_text(struct pl_jw *j, const char *name, const char *text)
     if (!text)
         return;
     pl_jw_put_text(j, name, pl_utf8_ok(pl_span_str(text)) ? text : "");
+}
+
+struct pl_principal_ref pl_principal_ref(const struct pl_principal *who)
+{
+    struct pl_principal_ref ref;
+    (void)snprintf(ref.text, sizeof(ref.text), "%s/%s", pl_group_word(who->group), who->name);
+    return ref;
 }
 
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who)

@@ -159,22 +159,13 @@ pl_err pl_overtaken_name_key(pl_err e, const char *key)
                           pl_team_key_name(shown, key), pl_hsm_detail());
 }
 
-static bool narrows_at(struct pl_crypto *c, const struct pl_approval_target *target)
-{
-    struct pl_policy *was PL_CLEANUP(pl_policy_cleanup) = NULL;
-    struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;
-    return target->next.n && pl_policy_load(&was, c, pl_span_of(target->policy), NULL) == PL_OK &&
-           pl_policy_load(&next, c, pl_span_of(target->next), NULL) == PL_OK &&
-           pl_policy_change(was, next, NULL, NULL).narrows;
-}
-
 bool pl_approval_narrows(const struct pl_approval *a)
 {
-    const struct pl_approval_target *target;
-    if (pl_op_row(a->content->file.statement.op)->narrows)
+    const struct pl_approval_file *f = &a->content->file;
+    if (pl_op_row(f->statement.op)->narrows)
         return true;
-    for (size_t i = 0; (target = pl_approval_target_at(a, i)); i++)
-        if (!narrows_at(a->crypto, target))
+    for (size_t i = 0; i < f->vaults; i++)
+        if (!f->at[i].next || !pl_policy_change(f->at[i].policy, f->at[i].next, NULL, NULL).narrows)
             return false;
     return true;
 }

@@ -4,6 +4,7 @@
 #include "policy/data_owner.h"
 #include "policy/extraction.h"
 #include "policy/rights.h"
+#include "policy/team/builds.h"
 
 #include <string.h>
 
@@ -21,17 +22,12 @@ static const char *separator(uint32_t all, uint32_t left, const char *last)
 
 static bool are_several(uint32_t set) { return (set & (set - 1)) != 0; }
 
-static bool is_same_build(const struct pl_policy *p, size_t i, const struct pl_policy *other,
-                          size_t k)
-{
-    return memcmp(pl_policy_profile_sha256(p, i), pl_policy_profile_sha256(other, k), 32) == 0;
-}
-
 static bool has_namesake(const struct pl_policy *p, size_t i, const struct pl_policy *other)
 {
     for (size_t k = 0; k < pl_policy_profiles(other); k++)
         if (strcmp(pl_policy_profile_name(p, i), pl_policy_profile_name(other, k)) == 0)
-            return !is_same_build(p, i, other, k);
+            return memcmp(pl_policy_profile_sha256(p, i), pl_policy_profile_sha256(other, k), 32) !=
+                   0;
     return false;
 }
 
@@ -59,9 +55,8 @@ static uint32_t builds_not_in(const struct pl_policy *p, const struct pl_policy 
 {
     uint32_t builds = all_builds(p);
     for (size_t i = 0; i < pl_policy_profiles(p); i++)
-        for (size_t k = 0; k < pl_policy_profiles(other); k++)
-            if (is_same_build(p, i, other, k))
-                builds &= ~(UINT32_C(1) << i);
+        if (pl_policy_profiles_with(other, pl_policy_profile_sha256(p, i)))
+            builds &= ~(UINT32_C(1) << i);
     return builds;
 }
 

@@ -48,7 +48,6 @@ static void put_team_passkeys(struct pl_jw *j, const struct pl_roster *r,
 static void put_passkeys(struct pl_jw *j, const struct pl_approval *a)
 {
     const struct pl_policy *p = a->content->file.at[0].policy;
-    char name[2 * PL_POLICY_NAME + 2];
     pl_jw_put_open(j, "passkeys", '[');
     if (!p || pl_policy_names_team(p))
         put_team_passkeys(j, a->team, NULL);
@@ -58,11 +57,10 @@ static void put_passkeys(struct pl_jw *j, const struct pl_approval *a)
         if (who->kind != PL_KIND_PASSKEY)
             continue;
         const struct pl_span text = pl_principal_json(p, who);
-        (void)snprintf(name, sizeof(name), "%s/%s", pl_group_word(who->group), who->name);
         pl_jw_open(j, '{');
         pl_put_json(j, "credential_id", pl_bytes_of(pl_json_member(text, "credential_id")));
         pl_put_json(j, "origins", pl_bytes_of(pl_json_member(text, "origins")));
-        pl_put_text(j, "principal", name);
+        pl_put_text(j, "principal", pl_principal_ref(who).text);
         pl_put_json(j, "rp_id", pl_bytes_of(pl_json_member(text, "rp_id")));
         pl_jw_close(j, '}');
     }

@@ -63,11 +63,9 @@ static bool has_programs(struct pl_spans profiles, struct pl_span profile)
 
 static bool differs_only_in_config(struct pl_span was, struct pl_span is)
 {
-    struct pl_wr rest = pl_wr_heap(1);
+    struct pl_wr rest PL_CLEANUP(pl_wr_free) = pl_wr_heap(1);
     pl_display_paths(&rest, was, is, (const char *const[]){"/config_root", NULL});
-    const bool is_empty = !rest.bad && rest.n == 0;
-    pl_wr_free(&rest);
-    return is_empty;
+    return !rest.bad && rest.n == 0;
 }
 
 /* From 0 to LIKENESS_MAX. */

@@ -25,9 +25,7 @@ struct page {
 
 static struct pl_hex32 digest_of(const struct page *p, struct pl_span bytes)
 {
-    uint8_t digest[32] = {0};
-    p->w->bad |= pl_sha256_one(p->c, digest, bytes) != PL_OK;
-    return pl_hex32(digest);
+    return pl_display_digest(p->w, p->c, bytes);
 }
 
 static struct pl_hex32 digest_of_entry(const struct page *p, enum pl_api_msg kind,
@@ -704,16 +702,15 @@ static pl_err tell_request(struct page change, bool with_whole)
     struct pl_wr *out = change.w;
     struct page whole = change;
     whole.was = &nothing;
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, r->next->m.date);
+    const struct pl_date date = pl_date(r->next->m.date);
     const bool founds = change.brief && is_founding(r->current, r->next);
     if (founds)
         pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
-                        r->next->m.name, pl_hex32(r->current->team).text, date);
+                        r->next->m.name, pl_hex32(r->current->team).text, date.text);
     else
         pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                         (unsigned long long)r->current->m.serial, r->current->m.name,
-                        pl_hex32(r->current->team).text, date);
+                        pl_hex32(r->current->team).text, date.text);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
     pl_display_providers(out, r);

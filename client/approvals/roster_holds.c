@@ -279,19 +279,19 @@ static void tell_omitted(const struct telling *t, const struct pl_roster_member 
 
 static void tell_signers(const struct telling *t)
 {
-    char date[PL_TIME_LEN + 1];
     int64_t oldest_s = INT64_MAX;
     for (size_t i = 0; i < t->lists; i++)
         oldest_s = t->list[i].m.date < oldest_s ? t->list[i].m.date : oldest_s;
     const bool suffice = pl_hold_lists_suffice(t->list, t->lists, t->now);
-    pl_time_format(date, suffice ? oldest_s : 0);
+    const struct pl_date date = pl_date(suffice ? oldest_s : 0);
     for (const struct pl_roster_member *who = t->now->member;
          who < t->now->member + t->now->m.members.n; who++) {
         const bool leaves = who->admin_bit && !stays(t, who);
         if (leaves || t->next->manifest.floor > t->now->manifest.floor)
             tell_omitted(t, who);
         if (leaves && suffice)
-            pl_display_line(t->w, "End any hold that %s has signed since %s.", who->name, date);
+            pl_display_line(t->w, "End any hold that %s has signed since %s.", who->name,
+                            date.text);
         else if (leaves)
             pl_display_line(t->w,
                             "END the holds of %s UNREAD, because too few vaults have listed "
@@ -301,7 +301,7 @@ static void tell_signers(const struct telling *t)
             pl_display_line(t->w,
                             "UNDO any retirement that %s has signed with a withdrawn passkey %s%s.",
                             who->name, suffice ? "since " : "and too few vaults have listed",
-                            suffice ? date : "");
+                            suffice ? date.text : "");
     }
 }
 

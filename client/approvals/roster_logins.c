@@ -61,11 +61,10 @@ static void each_logins(const struct logins *p,
                         void (*tell)(const struct logins *p, const char *name,
                                      struct pl_span document))
 {
-    const struct pl_span all = pl_roster_logins(p->is);
     char name[PL_JSON_KEY_BYTES + 1];
     struct pl_span document;
     struct pl_json j;
-    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
+    pl_json_init_wide(&j, pl_roster_logins(p->is));
     for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));)
         if (pl_json_raw(&j, &document))
             tell(p, name, document);

@@ -79,6 +79,5 @@ struct pl_span pl_losses_among(struct pl_spans documents)
 
 struct pl_bytes pl_approval_losses(const struct pl_approval *request)
 {
-    const struct pl_span report = pl_losses_among(request->content->roster.m.policies);
-    return (struct pl_bytes){report.p, report.n};
+    return pl_bytes_of(pl_losses_among(request->content->roster.m.policies));
 }

@@ -13,7 +13,6 @@
 
 struct key {
     uint8_t sha256[32];
-    char hex[65];
     char path[PL_HSM_PATH_SIZE]; /* where the folder keeps a roster that had it */
 };
 
@@ -22,8 +21,7 @@ static pl_err identify(struct key *out, struct pl_crypto *c, const char *folder,
 {
     char name[96];
     PL_TRY(pl_sha256_one(c, out->sha256, spki));
-    pl_hex(out->hex, PL_ARR(out->sha256));
-    (void)snprintf(name, sizeof(name), WITHDRAWN "/%s.json", out->hex);
+    (void)snprintf(name, sizeof(name), WITHDRAWN "/%s.json", pl_hex32(out->sha256).text);
     return pl_hsm_join(out->path, folder, name);
 }
 
@@ -55,7 +53,8 @@ static bool note_if_listed(struct pl_wr *w, const struct pl_roster *earlier, con
         pl_display_line(w,
                         "WARNING: this READMITS THE WITHDRAWN KEY %.16s, which %s had in roster "
                         "%llu. If it was stolen, the thief gets access again.",
-                        key->hex, who->name, (unsigned long long)earlier->m.serial);
+                        pl_hex32(key->sha256).text, who->name,
+                        (unsigned long long)earlier->m.serial);
     return who != NULL;
 }
 
@@ -121,8 +120,7 @@ bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *r
         return false;
     struct pl_rd in = pl_rd(pl_span_sub(all, later->end, all.n - later->end));
     later->text = (const char *)pl_rd_vec(&in, all.n).p;
-    const struct pl_span hold = pl_rd_vec(&in, all.n);
-    later->hold = (struct pl_bytes){hold.p, hold.n};
+    later->hold = pl_bytes_of(pl_rd_vec(&in, all.n));
     later->end = all.n - pl_rd_left(&in);
     return !in.bad;
 }

@@ -9,20 +9,17 @@
 
 enum { HEX_SIZE = 65, SHORT_DIGITS = 32, CERTIFICATE_BYTES = 8192 };
 
-static const char *digest_of(char out[static HEX_SIZE], struct pl_wr *w, struct pl_crypto *c,
-                             struct pl_span bytes)
+struct pl_hex32 pl_display_digest(struct pl_wr *w, struct pl_crypto *c, struct pl_span bytes)
 {
     uint8_t digest[32] = {0};
     w->bad |= pl_sha256_one(c, digest, bytes) != PL_OK;
-    pl_hex(out, PL_ARR(digest));
-    return out;
+    return pl_hex32(digest);
 }
 
 void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r, size_t i,
                        const char *role)
 {
     const struct pl_api_team_member *m = &r->m.members.v[i];
-    char digest[HEX_SIZE];
     pl_display_line(w, "Add %s as %s", m->name, role);
     for (size_t g = 0; g < r->m.groups.n; g++) {
         const char *group = r->m.groups.v[g].name;
@@ -34,7 +31,7 @@ void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_ros
     }
     if (m->has_key) {
         pl_wr_str(w, ": key ");
-        pl_wr_str(w, digest_of(digest, w, c, m->key));
+        pl_wr_str(w, pl_display_digest(w, c, m->key).text);
     }
 }
 
@@ -47,9 +44,7 @@ void pl_display_vaults(struct pl_wr *w, const struct pl_roster *r)
         pl_wr_str(w, i ? ", " : "");
         pl_display_text(w, pl_span_str(r->m.vaults.v[i].endpoint));
         pl_hex(id, pl_span(r->m.vaults.v[i].vault_id, 8));
-        pl_wr_str(w, " (");
-        pl_wr_str(w, id);
-        pl_wr_str(w, ")");
+        pl_wr_all(w, (const char *const[]){" (", id, ")", NULL});
     }
 }
 
@@ -95,17 +90,16 @@ static size_t count_items(struct pl_span array)
 void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span profile,
                       size_t new_tpms)
 {
-    char id[HEX_SIZE], config[HEX_SIZE + 4];
-    pl_hex(id, PL_ARR(r->m.config));
-    (void)snprintf(config, sizeof(config), "[\"%s\"]", id);
+    char config[HEX_SIZE + 4], count[HEX_SIZE];
+    (void)snprintf(config, sizeof(config), "[\"%s\"]", pl_hex32(r->m.config).text);
     const size_t platforms = count_items(pl_json_member(profile, "platforms"));
     const bool counts = new_tpms && platforms == new_tpms && pl_profile_may_be_enrolled(profile);
     const struct usual usual[] = {
         {"config_root", config}, {counts ? "platforms" : NULL, NULL}, {0}};
     pl_display_line(w, "Accept a BUILD, which can then receive and read the team's keys");
     if (counts) {
-        (void)snprintf(id, sizeof(id), ", on %zu listed TPMs", platforms);
-        pl_wr_str(w, id);
+        (void)snprintf(count, sizeof(count), ", on %zu listed TPMs", platforms);
+        pl_wr_str(w, count);
     }
     pl_wr_u8(w, ':');
     pl_display_line(w, "   ");
@@ -135,7 +129,6 @@ static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
 static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots)
 {
     uint8_t der[CERTIFICATE_BYTES];
-    char digest[HEX_SIZE];
     struct pl_span digits;
     struct pl_json cert;
     bool is_first = true;
@@ -148,7 +141,7 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
         pl_wr_str(w, is_first ? " " : "; and ");
         is_first = false;
         if (is_read)
-            pl_wr_bytes(w, pl_span(digest_of(digest, w, c, pl_span(der, n)), SHORT_DIGITS));
+            pl_wr_bytes(w, pl_span(pl_display_digest(w, c, pl_span(der, n)).text, SHORT_DIGITS));
         put_fields(w, root.value, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
     }
 }

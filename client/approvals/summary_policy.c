@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { REFERENCE_SIZE = 2 * PL_POLICY_NAME + 2 };
 #define BIT(i) (UINT64_C(1) << (i))
 
 /* ---- Rights ---------------------------------------------------------------------------------- */
@@ -20,11 +19,6 @@ struct rights {
     const struct pl_roster *roster;
     uint64_t altered; /* principals that the signed words below describe */
 };
-
-static void write_reference(char out[static REFERENCE_SIZE], const struct pl_principal *pr)
-{
-    (void)snprintf(out, REFERENCE_SIZE, "%s/%s", pl_group_word(pr->group), pr->name);
-}
 
 static void put_group(const struct rights *r, struct pl_span group)
 {
@@ -44,10 +38,8 @@ static void put_group(const struct rights *r, struct pl_span group)
 static void put_principal(const struct rights *r, size_t i)
 {
     const struct pl_principal *pr = pl_policy_principal(r->p, i);
-    char reference[REFERENCE_SIZE];
     if (!pl_principal_is_of(pr, r->roster)) {
-        write_reference(reference, pr);
-        pl_wr_str(r->w, reference);
+        pl_wr_str(r->w, pl_principal_ref(pr).text);
         pl_wr_str(r->w, r->altered & BIT(i) ? " (see below)" : "");
     } else if (pr->kind == PL_KIND_TEAM) {
         pl_wr_str(r->w, "a quorum of the administrators");
@@ -83,9 +75,7 @@ static void put_right(const struct rights *r, size_t rule, uint64_t who, uint64_
         pl_wr_str(r->w, ", if ");
         pl_describe_condition(r->w, r->p, rule);
     }
-    pl_wr_str(r->w, " (rule ");
-    pl_wr_str(r->w, info.id);
-    pl_wr_str(r->w, ").");
+    pl_wr_all(r->w, (const char *const[]){" (rule ", info.id, ").", NULL});
 }
 
 static const struct {
@@ -145,12 +135,9 @@ static const char *below(const char *pointer, const char *prefix, const char *na
 
 static uint64_t principal_at(const struct pl_policy *p, const char *pointer)
 {
-    char reference[REFERENCE_SIZE];
-    for (size_t i = 0; i < pl_policy_principals(p); i++) {
-        write_reference(reference, pl_policy_principal(p, i));
-        if (below(pointer, "/principals/", reference))
+    for (size_t i = 0; i < pl_policy_principals(p); i++)
+        if (below(pointer, "/principals/", pl_principal_ref(pl_policy_principal(p, i)).text))
             return BIT(i);
-    }
     return 0;
 }
 
@@ -242,12 +229,10 @@ static uint64_t put_gains(const struct change *c, size_t rule)
 static bool is_in_condition(const struct change *c, const struct pl_principal *pr)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
-    char reference[REFERENCE_SIZE];
-    write_reference(reference, pr);
     for (size_t i = 0; i < pl_policy_rules(c->is.p); i++)
         if (pl_policy_rule(c->is.p, i).conditional)
             pl_describe_condition(&text, c->is.p, i);
-    return text.bad || pl_span_contains(pl_wr_span(&text), reference);
+    return text.bad || pl_span_contains(pl_wr_span(&text), pl_principal_ref(pr).text);
 }
 
 /* Whether the sentences about rules say who this principal is, and all that it may do. */
@@ -299,24 +284,19 @@ static void tell_says(const struct change *c)
     put_act(&c->is, widening, "take part in WIDENING their policy.");
 }
 
-static bool starts_with(struct pl_span text, size_t at, const char *word)
+static struct pl_span without_first(struct pl_span words, size_t n)
 {
-    return text.n - at >= strlen(word) && memcmp(text.p + at, word, strlen(word)) == 0;
+    return n < words.n ? pl_span_sub(words, n, words.n - n) : (struct pl_span){0};
 }
 
 /* The length of the words about the first difference. */
 static size_t first_difference(struct pl_span words)
 {
     size_t n = words.n ? 1 : 0;
-    while (n < words.n && !starts_with(words, n, " It WIDENS /") &&
-           !starts_with(words, n, " It takes away /"))
+    while (n < words.n && !pl_span_starts(without_first(words, n), " It WIDENS /") &&
+           !pl_span_starts(without_first(words, n), " It takes away /"))
         n++;
     return n;
-}
-
-static struct pl_span without_first(struct pl_span words, size_t n)
-{
-    return n < words.n ? pl_span_sub(words, n, words.n - n) : (struct pl_span){0};
 }
 
 static void put_words(struct pl_wr *w, struct pl_span words)
@@ -342,7 +322,8 @@ static void tell_rest(struct change *c, struct pl_span words)
 {
     size_t passages = 0, end = words.n;
     for (size_t at = 0; c->added && at < words.n; at++)
-        end = starts_with(words, at, " Who joins is meant here:") ? at : end;
+        if (pl_span_starts(without_first(words, at), " Who joins is meant here:"))
+            end = at;
     c->unread = pl_span(words.p, end);
     for (struct pl_span s = c->unread; s.n; s = without_first(s, first_difference(s)))
         passages++;
@@ -478,11 +459,7 @@ static const char *const overseers[] = {PL_GROUP_ADMINS, "auditors"};
 
 static void add_powers(struct pl_powers *out, const struct pl_policy *p, size_t principal)
 {
-    for (size_t i = 0; i < pl_policy_rules(p); i++) {
-        const struct pl_rule_info rule = pl_policy_rule(p, i);
-        if (!rule.deny && rule.to & BIT(principal))
-            out->ops |= rule.ops & ~pl_policy_never(p);
-    }
+    out->ops |= pl_allowed_to(p, BIT(principal));
     for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
         if (pl_policy_guard_by(p, acts[i].guard) & BIT(principal))
             out->acts |= 1U << i;

@@ -80,9 +80,7 @@ static pl_err signed_text(struct pl_wr *out, const uint8_t team[static 32],
                           struct pl_api_team_custodian entry)
 {
     entry.has_signature = false;
-    pl_wr_str(out, "pleiad-custodian-1\n");
-    pl_wr_str(out, pl_hex32(team).text);
-    pl_wr_u8(out, '\n');
+    pl_wr_all(out, (const char *const[]){"pleiad-custodian-1\n", pl_hex32(team).text, "\n", NULL});
     PL_TRY(pl_api_write_team_custodian(out, &entry));
     pl_wr_u8(out, '\n');
     return pl_wr_end(out);

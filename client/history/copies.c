@@ -45,12 +45,10 @@ pl_err pl_history_copies_add(struct pl_history_copies *all, const char *name,
 static pl_err add_described(struct pl_history_copies *all, struct pl_hsm *hsm, const char *name,
                             struct pl_span descriptor, const char *required)
 {
-    struct pl_admin *admin;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     if (pl_admin_load(&admin, hsm, descriptor.p, descriptor.n, required) != PL_OK)
         return PL_OK;
-    const pl_err e = pl_history_copies_add(all, name, pl_admin_key(admin));
-    pl_admin_close(admin);
-    return e;
+    return pl_history_copies_add(all, name, pl_admin_key(admin));
 }
 
 /* The name may belong to another key by now. */

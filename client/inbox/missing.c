@@ -1,6 +1,7 @@
 /* Estimates how many signatures a request lacks, from the policy at its first vault. The policy is
  * canonical and was validated when the request was opened, which also bounds its depth. */
 #include "client/inbox/http.h"
+#include "client/admin/admin.h"
 #include "client/approvals/approval.h"
 #include "policy/transfer.h"
 #include "private/rights.h"
@@ -38,12 +39,11 @@ static bool covers_team(const struct pl_approval *a, struct pl_span array,
                         const struct pl_roster_member *member)
 {
     const struct pl_policy *p = a->content->file.at[0].policy;
-    char name[2 * NAME_SIZE];
     bool found = false;
     for (size_t i = 0; a->team && !found && i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
-        snprintf(name, sizeof(name), "%s/%s", pl_group_word(who->group), who->name);
-        if (!covers(array, name) || memcmp(who->spki_sha256, a->team->team, 32) != 0)
+        if (!covers(array, pl_principal_ref(who).text) ||
+            memcmp(who->spki_sha256, a->team->team, 32) != 0)
             continue;
         if (!member)
             found = who->kind == PL_KIND_TEAM;

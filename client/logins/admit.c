@@ -77,7 +77,7 @@ pl_err pl_logins_secret_id(const char *name, int64_t expires_s, struct pl_hsm_re
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(LOGIN_TEXT_SIZE);
     struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    char digest[65], expires[PL_TIME_LEN + 1] = "", entry[LOGIN_TEXT_SIZE];
+    char digest[65], entry[LOGIN_TEXT_SIZE];
     *out_secret = *out_entry = NULL;
     pl_hsm_enter();
     if (!pl_login_is_name(name))
@@ -90,10 +90,9 @@ pl_err pl_logins_secret_id(const char *name, int64_t expires_s, struct pl_hsm_re
     PL_TRY(pl_result_of(&result, &secret, 0));
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(digest_secret(digest, c, pl_wr_span(&secret)));
-    if (expires_s)
-        pl_time_format(expires, expires_s);
+    const struct pl_date expires = expires_s ? pl_date(expires_s) : (struct pl_date){""};
     snprintf(entry, sizeof(entry), "{\"name\":\"%s\",\"sha256\":\"%s%s%s\"}", name, digest,
-             expires_s ? "\",\"expires\":\"" : "", expires);
+             expires_s ? "\",\"expires\":\"" : "", expires.text);
     PL_TRY(pl_result_deliver(out_entry, pl_result_new(pl_span_str(entry), 0)));
     *out_secret = result;
     result = NULL;

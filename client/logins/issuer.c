@@ -85,17 +85,16 @@ static pl_err verify(struct pl_logins *l, struct login_mount *m, const struct lo
 /* Any failure is a reason to fetch, because an issuer may give a new key the old one's kid. */
 pl_err pl_login_verify(struct pl_logins *l, struct login_mount *m, const struct login_jwt *jwt)
 {
-    char cause[PL_DETAIL_SIZE];
+    struct pl_failure fetched;
     if (!pl_json_member(m->text, "jwks_url").n)
         return verify(l, m, jwt, INT64_MAX);
     if (verify(l, m, jwt, REFETCH_MS) == PL_OK)
         return PL_OK;
     pl_hsm_enter();
-    const pl_err fetched = fetch(l, m);
-    snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
+    pl_failure_keep(&fetched, fetch(l, m));
     pl_hsm_enter();
     const pl_err e = verify(l, m, jwt, KEYS_AGE_MAX_MS);
-    return e != PL_OK && fetched != PL_OK ? pl_hsm_explain(fetched, "%s", cause) : e;
+    return e != PL_OK && fetched.error != PL_OK ? pl_failure_restore(&fetched) : e;
 }
 
 void pl_logins_set_warning(struct pl_logins *l, pl_logins_warning *warn, void *arg)

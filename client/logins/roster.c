@@ -14,8 +14,7 @@ enum { SUSPENDED_BYTES = PL_ROSTER_BYTES + PL_ROSTER_MEMBERS * PL_HOLD_TEXT_SIZE
 struct pl_bytes pl_team_logins(const struct pl_team *team, const char *name)
 {
     const struct pl_span all = pl_roster_logins(pl_anchor_roster(team->anchor));
-    const struct pl_span text = name ? pl_json_member_wide(all, name) : all;
-    return (struct pl_bytes){text.p, text.n};
+    return pl_bytes_of(name ? pl_json_member_wide(all, name) : all);
 }
 
 pl_err pl_team_require_logins(const struct pl_team *team) { return pl_team_require_annex(team); }
@@ -40,7 +39,7 @@ static pl_err read_document(struct pl_wr *out, const struct pl_team *team, struc
     PL_TRY(pl_wr_end(&meant));
     PL_TRY(pl_logins_validate(team->app->crypto, pl_wr_span(&meant)));
     pl_login_text(group, pl_json_member_wide(pl_wr_span(out), "agents"));
-    if (strcmp(group, PL_GROUP_ADMINS) == 0 || strcmp(group, PL_GROUP_CREATORS) == 0)
+    if (pl_roster_is_built_in(pl_span_str(group)))
         return pl_hsm_explain(PL_FAIL(JSON_VALUE),
                               "at /agents: each administrator alone could issue tokens; name a "
                               "group that has only agents");

@@ -42,9 +42,8 @@ bool pl_team_has_own_policies(const struct pl_team *team, const char *member)
 static pl_err copy_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
                         const uint8_t digest[static 32])
 {
-    char hex[17], name[sizeof("/policy..json") + sizeof(hex)];
-    pl_hex(hex, pl_span(digest, 8));
-    (void)snprintf(name, sizeof(name), "/policy.%s.json", hex);
+    char name[sizeof("/policy..json") + 16];
+    (void)snprintf(name, sizeof(name), "/policy.%.16s.json", pl_hex32(digest).text);
     return pl_hsm_join(out, folder, name);
 }
 
@@ -162,8 +161,7 @@ static pl_err share_approved(struct pl_hsm **hsm, const struct pl_team *team, co
 pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approval *request)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    char detail[PL_DETAIL_SIZE] = "";
-    pl_err failure = PL_OK;
+    struct pl_failure failure = {.error = PL_OK};
     const struct pl_roster *roster =
         request ? request->content->roster.next : pl_anchor_roster(team->anchor);
     for (size_t i = 0; roster && i < roster->approved.n; i++) {
@@ -173,19 +171,16 @@ pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approv
         pl_hsm_enter();
         const pl_err e = request ? share_requested(&hsm, team, name, &request->content->roster)
                                  : share_approved(&hsm, team, name);
-        if (e != PL_OK) {
-            failure = e;
-            (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-        }
+        if (e != PL_OK)
+            pl_failure_keep(&failure, e);
     }
-    return pl_hsm_explain(failure, "%s", detail);
+    return pl_failure_restore(&failure);
 }
 
 pl_err pl_hsm_check_member(const struct pl_hsm *hsm)
 {
-    const struct pl_anchor *anchor = hsm->anchor;
     pl_hsm_enter();
-    PL_REQUIRE(pl_anchor_roster(anchor) && pl_anchor_member(anchor, hsm->app), TEAM_MEMBER);
+    PL_REQUIRE(pl_anchor_member(hsm->anchor, hsm->app), TEAM_MEMBER);
     return PL_OK;
 }
 
@@ -194,9 +189,7 @@ pl_err pl_hsm_check_standing(struct pl_hsm *hsm, unsigned deadline_ms)
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
     pl_hsm_enter();
     (void)!pl_hsm_holds_within(&set, hsm, deadline_ms, false); /* the set has what is known */
-    const struct pl_anchor *anchor = hsm->anchor;
-    const struct pl_roster_member *self =
-        pl_anchor_roster(anchor) ? pl_anchor_member(anchor, hsm->app) : NULL;
+    const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
     PL_REQUIRE(self, TEAM_MEMBER);
     PL_REQUIRE(!pl_hold_set_suspension(&set, self->name), SUSPENDED);
     for (size_t i = 0; i < set.n; i++)

@@ -18,15 +18,10 @@ struct pl_builds {
     struct pl_wr all; /* of struct pl_build */
 };
 
-static struct pl_build *build_at(const struct pl_builds *b, size_t i)
-{
-    struct pl_build *first = (void *)b->all.p;
-    return i < b->all.n / sizeof(*first) ? &first[i] : NULL;
-}
-
 const struct pl_build *pl_builds_at(const struct pl_builds *builds, size_t i)
 {
-    return build_at(builds, i);
+    const struct pl_build *first = (const void *)builds->all.p;
+    return i < builds->all.n / sizeof(*first) ? &first[i] : NULL;
 }
 
 void pl_builds_free(struct pl_builds *builds)
@@ -189,10 +184,9 @@ pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds
     const struct pl_build *b;
     *out = NULL;
     pl_jw_open(&j, '[');
-    for (size_t i = 0; (b = build_at(builds, i)); i++)
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++)
         put_build(&j, b);
     pl_jw_close(&j, ']');
-    PL_TRY(pl_wr_end(&w));
     return pl_result_of(out, &w, 0);
 }
 
@@ -203,7 +197,7 @@ const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
                                              enum pl_build_state state)
 {
     const struct pl_build *b;
-    for (size_t i = 0; builds && (b = build_at(builds, i)); i++)
+    for (size_t i = 0; builds && (b = pl_builds_at(builds, i)); i++)
         if (b->state == state && strcmp(b->application, application) == 0 &&
             memcmp(b->sha256, sha256, sizeof(b->sha256)) == 0)
             return b;
@@ -222,7 +216,7 @@ static pl_err refuse_unknown(pl_err e, const struct pl_builds *builds, const cha
     char names[160];
     struct pl_wr w = pl_wr_fixed(names, sizeof(names));
     const struct pl_build *b;
-    for (size_t i = 0; (b = build_at(builds, i)); i++)
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++)
         if (b->state >= first && strcmp(b->application, application) == 0 &&
             w.cap - w.n > strlen(b->name) + strlen(", ")) {
             pl_wr_str(&w, w.n ? ", " : "");
@@ -245,7 +239,7 @@ static pl_err find(const struct pl_build **out, const struct pl_builds *builds,
     const struct pl_build *b;
     *out = NULL;
     pl_hsm_enter();
-    for (size_t i = 0; (b = build_at(builds, i)); i++) {
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++) {
         if (b->state < first || !is_called(b, application, name))
             continue;
         if (*out && (*out)->state == b->state &&

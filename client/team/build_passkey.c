@@ -27,8 +27,7 @@ static pl_err put_draft(struct pl_jw *j, struct pl_hsm *hsm, const struct pl_bui
         pl_jw_str(j, passkey->origins.v[i]);
     pl_jw_close(j, ']');
     pl_jw_put_text(j, "rp_id", passkey->rp_id);
-    pl_jw_key(j, "statement");
-    pl_jw_str(j, pl_wr_span(&statement));
+    pl_jw_put_str(j, "statement", pl_wr_span(&statement));
     pl_jw_close(j, '}');
     return PL_OK;
 }

@@ -264,7 +264,6 @@ pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out)
     pl_wr_str(&w, ",\"files\":[");
     pl_wr_bytes(&w, pl_wr_span(&files));
     pl_wr_str(&w, "],\"typ\":\"pleiad-invitation-1\"}");
-    PL_TRY(pl_wr_end(&w));
     return pl_result_of(out, &w, 0);
 }
 

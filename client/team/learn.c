@@ -222,9 +222,7 @@ static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
                CONFIG_VALUE);
     PL_TRY(pl_hsm_join(file, folder, path));
     if (!trusted)
-        return unlink(file) == 0 || errno == ENOENT
-                   ? PL_OK
-                   : pl_hsm_explain(pl_file_err(errno), "%s", file);
+        return pl_hsm_explain(pl_remove_file(file), "%s", file);
     pl_wr_pem(&pem, pl_span(der, n), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
     return pl_folder_write_trusted(folder, path, pl_wr_span(&pem));

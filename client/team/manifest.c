@@ -397,9 +397,5 @@ const char *pl_team_suspension(char out[static PL_HOLD_TEXT_SIZE], const struct 
 bool pl_team_has_retired(const struct pl_team *team, size_t i)
 {
     const struct pl_build_id *listed = &pl_anchor_roster(team->anchor)->listed.at[i].id;
-    struct pl_build_id retired;
-    for (size_t h = 0; h < team->holds->n; h++)
-        if (pl_hold_retires(&retired, team->holds->at[h]) && pl_build_is_same(&retired, listed))
-            return true;
-    return false;
+    return pl_hold_set_retirement(team->holds, listed) != NULL;
 }

@@ -226,10 +226,9 @@ static pl_err merge_policies(const struct merge *m)
 
 static pl_err merge_logins(const struct merge *m, const struct pl_roster *of)
 {
-    const struct pl_span all = pl_roster_logins(of);
     char name[PL_JSON_KEY_BYTES + 1];
     struct pl_json j;
-    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
+    pl_json_init_wide(&j, pl_roster_logins(of));
     for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)); pl_json_skip(&j)) {
         const struct pl_span was = pl_json_member_wide(pl_roster_logins(m->was), name);
         const struct pl_span is = pl_json_member_wide(pl_roster_logins(m->is), name);
@@ -248,10 +247,7 @@ static pl_err merge_builds(const struct merge *m)
 {
     for (size_t i = 0; i < m->is->listed.n; i++) {
         const struct pl_listed_build *b = &m->is->listed.at[i];
-        bool is_new = true;
-        for (size_t k = 0; k < m->was->listed.n; k++)
-            is_new &= !pl_build_is_same(&m->was->listed.at[k].id, &b->id);
-        if (is_new)
+        if (!pl_roster_lists(m->was, b->id.application, b->id.sha256))
             PL_TRY(pl_team_admit(m->team, b->id.application, b->id.name, pl_bytes_of(b->profile),
                                  NULL));
     }

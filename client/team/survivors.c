@@ -47,7 +47,6 @@ static pl_err take_status(struct survey *s, size_t i)
     PL_TRY(answer->error);
     PL_REQUIRE(memcmp(s->claims[i].pleiad.vault_id, id, PL_ID_BYTES) == 0, VAULT_OTHER);
     pl_parsed_free(&one->memory);
-    one->memory = (struct pl_parsed){0};
     PL_TRY(pl_parse(&one->memory, PL_API_survivor_status, &one->status, pl_result_span(answer)));
     pl_vault_origin(one->origin, id);
     return pl_note_key(s->app->crypto, &one->log, PL_NOTE_SIGN, pl_span_str(one->origin),
