@@ -2,7 +2,6 @@
  * already under way, so it sees whatever was written before it began. */
 #include "client/kv/wrapped.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,8 +19,7 @@ static void perform(struct pl_kv_shared_read *r, struct pl_kv *kv)
 {
     r->running = true;
     pthread_mutex_unlock(&kv->caches);
-    r->failure.error = pl_kv_read(&r->entry, kv, r->path);
-    snprintf(r->failure.detail, sizeof(r->failure.detail), "%s", pl_hsm_detail());
+    pl_failure_keep(&r->failure, pl_kv_read(&r->entry, kv, r->path));
     pthread_mutex_lock(&kv->caches);
     *find(kv, r->path, true) = r->next;
     r->done = true;

@@ -41,6 +41,8 @@ struct pl_kv {
     struct pl_kv_seen *seen[PL_KV_SEEN];
 };
 
+static inline void pl_kv_slots_free(struct pl_kv_slots *s) { free(s->at); }
+
 static inline pthread_mutex_t *pl_kv_lock_of(const struct pl_kv_entry *e)
 {
     return &e->kv->writing[strtoul(e->cell.name + PL_KV_ENTRY_NAME - 3, NULL, 16) % PL_KV_LOCKS];

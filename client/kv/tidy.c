@@ -1,10 +1,7 @@
 /* Freeing what removed paths, interrupted writes and conversions leave behind in new mounts. */
 #include "client/kv/wrapped.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-static void free_slots(struct pl_kv_slots *s) { free(s->at); }
 
 static pl_err forget(void *destroyed, struct pl_kv_entry *entry)
 {
@@ -17,7 +14,7 @@ static pl_err forget(void *destroyed, struct pl_kv_entry *entry)
 
 pl_err pl_kv_tidy_entry(const struct pl_kv_writer *w, struct pl_kv_entry *entry)
 {
-    struct pl_kv_slots destroyed PL_CLEANUP(free_slots) = {0};
+    struct pl_kv_slots destroyed PL_CLEANUP(pl_kv_slots_free) = {0};
     PL_EACH_SLOT(slot, &entry->slots)
         if (slot->sealed.method == PL_KV_SPLIT && !slot->version &&
             pl_sealed_discard(entry->hsm, entry->cell.name, &slot->sealed) == PL_OK)

@@ -4,6 +4,7 @@
 #include "client/admin/profiles.h"
 #include "client/custody/custody.h"
 #include "client/records/register/refuted.h"
+#include "client/store/app_names.h"
 #include "platform/input/input.h"
 #include "private/cleanup.h"
 
@@ -197,13 +198,11 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
 
 static pl_err name_key(pl_err e, const struct pl_admin *key)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
-    const char *name = pl_team_key_name(shown, key->info.name);
     if (pl_err_code(e) == PL_E_APPROVAL_OP)
         return pl_hsm_explain(e,
                               "the vaults do not show you the key %s, so you cannot approve it "
                               "here; its requester can give you a file with --out",
-                              name);
+                              PL_KEY_SHOWN(key->info.name));
     return pl_overtaken_name_key(e, key->info.name);
 }
 
@@ -249,8 +248,8 @@ static pl_err plan(const struct pl_waiting *w, size_t i, struct pl_admin *key)
         return PL_OK;
     }
     if (op == PL_OP_RETIRE) {
-        pl_json_init(&j, pl_json_member(document, "profile"));
-        PL_REQUIRE(pl_json_str(&j, name, sizeof(name), 1, NULL), APPROVAL_FILE);
+        PL_REQUIRE(pl_json_str(pl_json_at(&j, document, "profile"), name, sizeof(name), 1, NULL),
+                   APPROVAL_FILE);
         return pl_admin_plan_retire(key, name);
     }
     pl_hex(name, PL_ARR(w->item[i]->content->file.at[0].act.params.document_sha256));

@@ -12,6 +12,8 @@ bool pl_app_name_join(char out[static PL_HSM_NAME_MAX + 1], struct pl_span appli
 const char *pl_app_name_split(struct pl_span *out_application, const char *stored);
 /* Turns NAME/KEY into the stored name. Returns any other text unchanged. */
 const char *pl_app_name_stored(char buffer[static PL_HSM_NAME_MAX + 1], const char *given);
+/* pl_team_key_name() for a message. The text lasts until the end of the enclosing block. */
+#define PL_KEY_SHOWN(stored) pl_team_key_name((char[PL_HSM_NAME_MAX + 1]){0}, stored)
 /* Whether `given` is one of the names of the key whose descriptor says `stored`. */
 bool pl_name_matches(const char *given, const char *stored);
 /* paths.c: creates the folder DESCRIPTOR.record if it is missing, and resolves its path. */

@@ -8,7 +8,6 @@
  *  4. Destroy the dropped values through the custody loop. */
 #include "client/kv/wrapped.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { PAUSES = 5 };
@@ -37,10 +36,8 @@ static void change_free(struct change *c)
 {
     pl_kv_entry_free(c->entry);
     pl_wr_free(&c->metadata);
-    free(c->dropped.at);
+    pl_kv_slots_free(&c->dropped);
 }
-
-static void free_slots(struct pl_kv_slots *s) { free(s->at); }
 
 static pl_err note_dropped(struct change *c, struct pl_sealed sealed)
 {
@@ -53,7 +50,7 @@ typedef pl_err step_fn(struct change *c);
 
 static pl_err apply(struct change *c, step_fn *step)
 {
-    struct pl_kv_slots before PL_CLEANUP(free_slots) = {0};
+    struct pl_kv_slots before PL_CLEANUP(pl_kv_slots_free) = {0};
     const struct pl_kv_slots *now = &c->entry->slots;
     for (size_t i = 0; i < now->n; i++)
         PL_TRY(pl_kv_slots_add(&before, now->at[i]));

@@ -2,17 +2,10 @@
 #include "client/custody/custody.h"
 #include "client/kv/kv.h"
 
-#include <time.h>
-
 static pl_err expire(struct pl_kv_entry *e, bool dry_run)
 {
     PL_TRY(pl_kv_entry_load(e));
     return pl_kv_entry_expire(e) && !dry_run ? pl_kv_entry_store(e) : PL_OK;
-}
-
-static bool is_expired(const struct pl_kv_slot *slot)
-{
-    return slot && !slot->version && slot->until_s < time(NULL);
 }
 
 /* Any administrator can remove a value from its entry, but only its clients can delete a share. */
@@ -47,8 +40,8 @@ pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_run *run, const char *
         *out = PL_KV_GARBAGE;
         return dry_run ? PL_OK : pl_sealed_discard_part(hsm, name);
     }
-    bool garbage = is_expired(slot) || pl_kv_slots_find(abandoned, id);
-    if (is_expired(slot)) {
+    bool garbage = pl_kv_slot_is_abandoned(slot) || pl_kv_slots_find(abandoned, id);
+    if (pl_kv_slot_is_abandoned(slot)) {
         PL_TRY(expire(e, dry_run));
         slot = pl_kv_slots_find(&e->slots, id);
     }
@@ -73,8 +66,8 @@ pl_err pl_kv_collect_entry(struct pl_kv_slots *abandoned, struct pl_hsm *hsm,
     const size_t before = abandoned->n;
     PL_TRY(pl_kv_entry_new(&e, hsm, NULL, listed->name));
     PL_TRY(pl_kv_entry_parse(e, &listed->value));
-    for (size_t i = 0; i < e->slots.n; i++)
-        if (is_expired(&e->slots.at[i]))
-            PL_TRY(pl_kv_slots_add(abandoned, e->slots.at[i]));
+    PL_EACH_SLOT(slot, &e->slots)
+        if (pl_kv_slot_is_abandoned(slot))
+            PL_TRY(pl_kv_slots_add(abandoned, *slot));
     return abandoned->n > before ? expire(e, dry_run) : PL_OK;
 }

@@ -45,26 +45,24 @@ void pl_kv_slots_remove(struct pl_kv_slots *s, struct pl_kv_slot *slot)
         *slot = s->at[--s->n];
 }
 
-bool pl_kv_entry_expire(struct pl_kv_entry *e)
+bool pl_kv_slot_is_abandoned(const struct pl_kv_slot *slot)
 {
-    const size_t before = e->slots.n;
-    const int64_t now_s = time(NULL);
-    for (size_t i = before; i-- > 0;)
-        if (!e->slots.at[i].version && e->slots.at[i].until_s < now_s)
-            pl_kv_slots_remove(&e->slots, &e->slots.at[i]);
-    return e->slots.n < before;
+    return slot && !slot->version && slot->until_s < time(NULL);
 }
 
-bool pl_kv_entry_expire_parts(struct pl_kv_entry *e)
+static bool expire(struct pl_kv_slots *s, bool keeps_split)
 {
-    const size_t before = e->slots.n;
-    for (size_t i = before; i-- > 0;) {
-        struct pl_kv_slot *slot = &e->slots.at[i];
-        if (!slot->version && slot->sealed.method != PL_KV_SPLIT && slot->until_s < time(NULL))
-            pl_kv_slots_remove(&e->slots, slot);
-    }
-    return e->slots.n < before;
+    const size_t before = s->n;
+    for (size_t i = before; i-- > 0;)
+        if (pl_kv_slot_is_abandoned(&s->at[i]) &&
+            !(keeps_split && s->at[i].sealed.method == PL_KV_SPLIT))
+            pl_kv_slots_remove(s, &s->at[i]);
+    return s->n < before;
 }
+
+bool pl_kv_entry_expire(struct pl_kv_entry *e) { return expire(&e->slots, false); }
+
+bool pl_kv_entry_expire_parts(struct pl_kv_entry *e) { return expire(&e->slots, true); }
 
 pl_err pl_kv_entry_announce(struct pl_kv_entry *e, const struct pl_sealed *s)
 {
@@ -205,8 +203,7 @@ static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e, uint
         pl_wr_vec(out, e->mount.key);
         pl_wr_vec(out, e->mount.policy);
     }
-    for (size_t i = 0; i < e->slots.n; i++) {
-        const struct pl_kv_slot *slot = &e->slots.at[i];
+    PL_EACH_SLOT(slot, &e->slots) {
         pl_wr_be32(out, slot->version);
         pl_wr_u8(out, slot->sealed.method);
         pl_wr_u8(out, slot->sealed.parts);

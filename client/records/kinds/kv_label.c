@@ -77,39 +77,31 @@ pl_err pl_kv_label_open(struct pl_kv_label *out, const struct pl_register *reg,
 
 struct search {
     struct pl_kv_entry *reader;
-    struct pl_listing listing;
     pl_secret_path_callback *each;
     void *arg;
 };
 
-static void search_free(struct search *s)
-{
-    pl_kv_entry_free(s->reader);
-    pl_listing_free(&s->listing);
-}
+static void search_free(struct search *s) { pl_kv_entry_free(s->reader); }
 
 static void on_value(void *arg, const struct pl_value *v)
 {
     struct search *s = arg;
-    const struct pl_register *reg = &s->reader->reg;
-    char name[PL_HSM_NAME_MAX + 1];
     uint8_t id[32];
     if (v->removed || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY ||
         pl_kv_entry_parse(s->reader, v) != PL_OK)
         return;
-    const struct pl_span path = pl_span_str(s->reader->path);
-    if (!is_text(path) || pl_kv_entry_name(name, reg->crypto, path) != PL_OK ||
-        pl_guarded_id(id, reg, name) != PL_OK)
-        return;
-    s->each(s->arg, pl_hex32(id).text, s->reader->path);
+    if (is_text(pl_span_str(s->reader->path)) &&
+        pl_guarded_id(id, &s->reader->reg, v->name) == PL_OK)
+        s->each(s->arg, pl_hex32(id).text, s->reader->path);
 }
 
 pl_err pl_secret_paths(struct pl_hsm *hsm, pl_secret_path_callback *each, void *arg)
 {
-    struct search s PL_CLEANUP(search_free) = {
-        .listing = {.guarded = true, .newer = on_value, .arg = &s}, .each = each, .arg = arg};
+    struct search s PL_CLEANUP(search_free) = {.each = each, .arg = arg};
+    struct pl_listing l PL_CLEANUP(pl_listing_free) = {
+        .guarded = true, .newer = on_value, .arg = &s};
     pl_hsm_enter();
     PL_REQUIRE(pl_register_exists(hsm), TEAM_FOLDER);
     PL_TRY(pl_kv_entry_new(&s.reader, hsm, NULL, ""));
-    return pl_register_list(&s.reader->reg, &s.listing);
+    return pl_register_list(&s.reader->reg, &l);
 }

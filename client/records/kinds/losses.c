@@ -331,14 +331,13 @@ pl_err pl_losses_say(pl_err e, const struct pl_losses *l, const struct pl_api_lo
  * A path whose removal is still recorded was not lost. */
 static pl_err check_unused(const struct pl_kv_entry *entry, const struct pl_losses *l)
 {
-    char date[PL_TIME_LEN + 1];
     if (!pl_anchor_has_losses(entry->hsm->anchor) || *entry->cell.value.name)
         return PL_OK;
-    pl_time_format(date, l ? l->m.date : roster_of(entry->hsm)->m.date);
+    const int64_t date_s = l ? l->m.date : roster_of(entry->hsm)->m.date;
     return pl_hsm_explain(PL_FAIL(RESTORE_LOST),
                           "there is no secret at %.600s; if one was written after the restored "
                           "backup, it was lost with the vaults before %s",
-                          entry->path, date);
+                          entry->path, pl_date(date_s).text);
 }
 
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)

@@ -136,10 +136,8 @@ void pl_request_manifest_write(struct pl_wr *out, const struct pl_waiting_info *
 
 static bool read_hex(uint8_t out[static 32], struct pl_span object, const char *name)
 {
-    struct pl_span digits;
     struct pl_json j;
-    return pl_json_plain(pl_json_at(&j, object, name), &digits) &&
-           pl_unhex(out, 32, digits) == PL_OK;
+    return pl_json_hex_exact(pl_json_at(&j, object, name), out, 32);
 }
 
 static void read_parts(struct pl_waiting_info *info, struct pl_span text)

@@ -32,12 +32,11 @@ bool pl_transit_is_kept(struct pl_span payload, struct pl_span later)
 
 static bool lists_key(struct pl_span list, const char *name)
 {
-    struct pl_span entry, text;
-    struct pl_json entries, j;
-    pl_json_init(&entries, list);
-    for (pl_json_array(&entries); pl_json_item(&entries) && pl_json_raw(&entries, &entry);) {
-        const struct pl_span key = pl_json_member(entry, "key");
-        pl_json_init(&j, key.n ? key : entry);
+    struct pl_span text;
+    struct pl_json j;
+    PL_EACH_ELEMENT(entry, list) {
+        const struct pl_span key = pl_json_member(entry.value, "key");
+        pl_json_init(&j, key.n ? key : entry.value);
         if (pl_json_plain(&j, &text) && pl_span_is(text, name))
             return true;
     }

@@ -7,7 +7,6 @@
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { FILE_BYTES = 512 * 1024, ID_BYTES = 16 };
@@ -44,7 +43,6 @@ pl_err pl_wanted_set_change(struct pl_wanted *w, struct pl_span text)
     pl_wr_bytes(&w->change_text, text);
     pl_wr_free(&previous);
     pl_parsed_free(&w->change_memory);
-    w->change_memory = (struct pl_parsed){0};
     w->change = (struct pl_api_change_journal){0};
     w->m.has_change = text.n > 0;
     w->m.change = pl_wr_span(&w->change_text);
@@ -198,14 +196,12 @@ static pl_err forget_position(const struct pl_wanted *w)
 static bool keeps_all_but_hints(struct pl_span was, struct pl_span is)
 {
     char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, value;
+    struct pl_span value;
     struct pl_json j;
     pl_json_init(&j, was);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        const bool is_hint =
-            pl_span_is(key, "formers") || pl_span_is(key, "incoming") || pl_span_is(key, "leaving");
-        /* Reading the value overwrites `key`. */
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name));) {
+        const bool is_hint = strcmp(name, "formers") == 0 || strcmp(name, "incoming") == 0 ||
+                             strcmp(name, "leaving") == 0;
         if (pl_json_raw(&j, &value) && !is_hint && !pl_span_eq(value, pl_json_member(is, name)))
             return false;
     }

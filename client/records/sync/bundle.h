@@ -29,6 +29,8 @@ struct pl_bundle {
 void pl_bundle_free(struct pl_bundle *b);
 struct pl_bundled *pl_bundle_find(const struct pl_bundle *b, const char *suffix);
 struct pl_bundled *pl_bundle_file(const struct pl_bundle *b, enum pl_store_kind kind);
+/* The contents of that file; empty if there is none. */
+struct pl_span pl_bundle_contents(const struct pl_bundle *b, enum pl_store_kind kind);
 /* Adds or replaces a file. RECORD_SIZE. */
 PL_CHECKED pl_err pl_bundle_put(struct pl_bundle *b, struct pl_crypto *c, const char *suffix,
                                 struct pl_span bytes);

@@ -37,6 +37,12 @@ struct pl_bundled *pl_bundle_file(const struct pl_bundle *b, enum pl_store_kind 
     return pl_bundle_find(b, pl_store_row(kind)->suffix);
 }
 
+struct pl_span pl_bundle_contents(const struct pl_bundle *b, enum pl_store_kind kind)
+{
+    const struct pl_bundled *file = pl_bundle_file(b, kind);
+    return file ? pl_wr_span(&file->bytes) : (struct pl_span){0};
+}
+
 void pl_bundle_remove(struct pl_bundle *b, struct pl_bundled *file)
 {
     if (!file)
@@ -287,13 +293,11 @@ pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r)
     return PL_OK;
 }
 
-static pl_err write_file(const struct pl_sync *r, const struct pl_bundled *file, bool aside)
+static pl_err write_file(const struct pl_sync *r, const struct pl_bundled *file)
 {
     const struct pl_span bytes = pl_wr_span(&file->bytes);
     const unsigned mode = pl_store_row(pl_store_kind_of(file->suffix))->mode;
     char path[PL_HSM_PATH_SIZE];
-    if (aside)
-        return pl_store_write(r->cache.folder, r->cell.name, file->suffix, file->sha256, bytes);
     PL_TRY(pl_sync_path(path, r, file->suffix));
     return pl_hsm_explain(pl_file_write(path, bytes, mode, PL_FILE_REPLACE), "%s", path);
 }
@@ -307,7 +311,8 @@ static pl_err set_aside(struct pl_sync *r, const struct pl_bundle *local,
         const bool unsent = !pl_bundle_has(&r->cached.bundle, f);
         if (pl_bundle_has(next, f) || (!ends && !unsent))
             continue;
-        PL_TRY(write_file(r, f, true));
+        PL_TRY(pl_store_write(r->cache.folder, r->cell.name, f->suffix, f->sha256,
+                              pl_wr_span(&f->bytes)));
         r->displaced |= unsent;
     }
     return PL_OK;
@@ -323,8 +328,8 @@ pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
     if (pl_kv_name_kind(pl_span_str(r->cell.name)) != PL_KV_PART)
         PL_TRY(set_aside(r, local, next, other_key));
     for (const struct pl_bundled *f = next->file; f < next->file + next->n; f++)
-        PL_TRY(f == key || pl_bundle_has(local, f) ? PL_OK : write_file(r, f, false));
-    PL_TRY(!key || pl_bundle_has(local, key) ? PL_OK : write_file(r, key, false));
+        PL_TRY(f == key || pl_bundle_has(local, f) ? PL_OK : write_file(r, f));
+    PL_TRY(!key || pl_bundle_has(local, key) ? PL_OK : write_file(r, key));
     for (const struct pl_bundled *f = local->file; f < local->file + local->n; f++) {
         PL_TRY(pl_sync_path(path, r, f->suffix));
         if (!pl_bundle_find(next, f->suffix))

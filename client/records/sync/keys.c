@@ -310,14 +310,13 @@ void pl_hsm_key_doubt(struct pl_hsm_key *key)
 pl_err pl_sync_check_absent(struct pl_hsm *hsm, const struct pl_descriptor *d,
                             struct pl_span descriptor)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     const pl_err e = pl_sync_fetch(&text, hsm, d->m.name);
     if (e == PL_OK && pl_kin_continues(pl_kinship_of(descriptor, pl_wr_span(&text))))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "the team keeps this descriptor, so a copy cannot be changed; give "
                               "--key %s in a member's folder",
-                              pl_team_key_name(shown, d->m.name));
+                              PL_KEY_SHOWN(d->m.name));
     pl_hsm_enter();
     return PL_OK;
 }

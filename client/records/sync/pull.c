@@ -21,8 +21,7 @@ static void sides_free(struct sides *s)
 
 static struct pl_span key_in(const struct pl_bundle *b)
 {
-    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
-    return key ? pl_wr_span(&key->bytes) : (struct pl_span){0};
+    return pl_bundle_contents(b, PL_STORE_KEY);
 }
 
 bool pl_sync_has_own_lease(const struct pl_sync *r)
@@ -70,13 +69,11 @@ static pl_err next_files(struct pl_bundle *out, const struct pl_sync *r, const s
 
 static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     struct pl_bundle files PL_CLEANUP(pl_bundle_free) = {0};
     const struct pl_bundled *key = pl_bundle_file(&s->next, PL_STORE_KEY);
     if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
-                              "the team's record of %s was not taken",
-                              pl_team_key_name(shown, r->cell.name)));
+                              "the team's record of %s was not taken", PL_KEY_SHOWN(r->cell.name)));
     if (key && (!key_in(&s->local).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next))))
         PL_TRY(pl_application_check_key(r->hsm, r->cell.name, key_in(&s->next)));
     PL_TRY(next_files(&files, r, s, other_key));
@@ -105,11 +102,10 @@ static pl_err follow_same(struct pl_sync *r, const struct sides *s)
 
 static pl_err rolled_back(const struct pl_sync *r, const struct sides *s)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
-    return pl_hsm_explain(
-        PL_FAIL(RECORD_ROLLBACK), "%s: the folder has version %llu, and they %llu",
-        pl_team_key_name(shown, r->cell.name), (unsigned long long)r->cached.bundle.version,
-        (unsigned long long)s->next.version);
+    return pl_hsm_explain(PL_FAIL(RECORD_ROLLBACK),
+                          "%s: the folder has version %llu, and they %llu",
+                          PL_KEY_SHOWN(r->cell.name), (unsigned long long)r->cached.bundle.version,
+                          (unsigned long long)s->next.version);
 }
 
 static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
@@ -124,7 +120,6 @@ static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 /* The record has no key, and the folder has one. A key that exists never loses its descriptor. */
 static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     const bool known = r->cached.exists && (pl_bundle_file(&r->cached.bundle, PL_STORE_KEY) ||
                                             pl_bundle_file(&s->local, PL_STORE_KEY));
     if (!r->cell.newest)
@@ -137,7 +132,7 @@ static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
     if (gone == PL_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW),
                               "%s has no record, and its vaults cannot say whether it still exists",
-                              pl_team_key_name(shown, r->cell.name));
+                              PL_KEY_SHOWN(r->cell.name));
     if (pl_bundle_has_key(&s->next))
         return other_key(r, gone);
     r->lacking = true;
@@ -207,10 +202,9 @@ static pl_err follow_without_key(struct pl_sync *r, const struct sides *s, bool 
  * desk may have taken the lease since, in order to finish the same key. */
 static bool has_finished_creation(const struct pl_sync *r, const struct sides *s)
 {
-    const struct pl_bundled *pending = pl_bundle_file(&s->next, PL_STORE_PENDING);
+    const struct pl_span pending = pl_bundle_contents(&s->next, PL_STORE_PENDING);
     return !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY) &&
-           (pl_sync_has_own_lease(r) ||
-            (pending && pl_is_same_key(pl_wr_span(&pending->bytes), key_in(&s->local))));
+           (pl_sync_has_own_lease(r) || pl_is_same_key(pending, key_in(&s->local)));
 }
 
 static pl_err follow(struct pl_sync *r, const struct sides *s)
@@ -263,17 +257,11 @@ static pl_err keep_older_versions(const struct pl_sync *r, const struct sides *s
                           pl_wr_span(&own->bytes));
 }
 
-static struct pl_span transit_in(const struct pl_bundle *b)
-{
-    const struct pl_bundled *file = pl_bundle_file(b, PL_STORE_TRANSIT);
-    return file ? pl_wr_span(&file->bytes) : (struct pl_span){0};
-}
-
 /* The folder may have taken a forged file while the holders were silent. */
 static pl_err take_pinned_transit(struct pl_sync *r, const struct sides *s)
 {
-    const struct pl_span pinned = transit_in(&s->next);
-    if (pl_transit_is_same(transit_in(&s->local), pinned))
+    const struct pl_span pinned = pl_bundle_contents(&s->next, PL_STORE_TRANSIT);
+    if (pl_transit_is_same(pl_bundle_contents(&s->local, PL_STORE_TRANSIT), pinned))
         return PL_OK;
     PL_TRY(keep_older_versions(r, s));
     r->changed = true;

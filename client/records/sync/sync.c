@@ -32,12 +32,11 @@ static _Thread_local struct pl_sync *innermost;
 static bool is_cache(const struct pl_hsm *hsm, const char *folder)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
-    char path[PL_HSM_PATH_SIZE], team[65];
+    char path[PL_HSM_PATH_SIZE];
     if (!pl_register_exists(hsm) || pl_hsm_join(path, folder, "/team.json") != PL_OK)
         return false;
-    pl_hex(team, PL_ARR(hsm->anchor->owner_sha256));
     if (pl_file_read(&text, path, ANCHOR_BYTES) == PL_OK)
-        return text.n && memmem(text.p, text.n, team, strlen(team));
+        return pl_span_contains(pl_wr_span(&text), pl_hex32(hsm->anchor->owner_sha256).text);
     return !pl_hsm_has_file(folder, "/owner.pem") && !pl_hsm_has_file(folder, "/owner.pub") &&
            ((hsm->folder && strcmp(folder, hsm->folder) == 0) ||
             pl_store_cache_has(folder, PL_CACHE_DIRECTORY, ""));
@@ -202,13 +201,12 @@ bool pl_sync_is_current(const struct pl_sync *r) { return r->pulled && !lease_le
 
 static pl_err check_lease(const struct pl_sync *r)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     if (!pl_sync_is_leased(r))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                           "another client is working on %s; if it has stopped, its lease ends in "
                           "%lld s",
-                          pl_team_key_name(shown, r->cell.name), (long long)lease_left_s(r));
+                          PL_KEY_SHOWN(r->cell.name), (long long)lease_left_s(r));
 }
 
 pl_err pl_sync_pull_patiently(struct pl_sync *r)
@@ -256,10 +254,9 @@ bool pl_sync_is_writable(const struct pl_sync *r)
 
 pl_err pl_sync_overtaken(const struct pl_sync *r)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                           "another client has changed %s; run the command again",
-                          pl_team_key_name(shown, r->cell.name));
+                          PL_KEY_SHOWN(r->cell.name));
 }
 
 static pl_err describe(struct pl_value *out, const struct pl_sync *r, const struct pl_bundle *b)
@@ -326,7 +323,6 @@ static pl_err read_pins(struct pl_sync *r)
 /* The caller must not go on to retire shares that the name still belongs to. */
 static pl_err check_lifted(struct pl_sync *r)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     PL_TRY(read_pins(r));
     if (r->cell.pins.state < PL_PINS_CONTESTED)
         return PL_OK;
@@ -334,7 +330,7 @@ static pl_err check_lifted(struct pl_sync *r)
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "%s stays with its key, since only a member who may recover a secret can "
                           "replace its shares; `pleiad repair --all` restores the record",
-                          pl_team_key_name(shown, r->cell.name));
+                          PL_KEY_SHOWN(r->cell.name));
 }
 
 /* Another writer may have pinned the key before its restore had stored all versions. */
@@ -409,7 +405,6 @@ static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
 /* The caller has worked with the files as they were. */
 static pl_err check_before_lease(struct pl_sync *r)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     if (!r->pulled) {
         r->changed = false;
         PL_TRY(pl_sync_pull_patiently(r));
@@ -422,7 +417,7 @@ static pl_err check_before_lease(struct pl_sync *r)
                           memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
     if (!followed)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the record of %s",
-                              pl_team_key_name(shown, r->cell.name));
+                              PL_KEY_SHOWN(r->cell.name));
     return PL_OK;
 }
 
@@ -588,31 +583,32 @@ pl_err pl_sync_spread(bool *out_written, struct pl_sync *r, struct pl_span holdi
     return pl_register_swap_until(&r->reg, &r->cell, NULL, r->deadline_ms);
 }
 
-pl_err pl_sync_remove(struct pl_sync *r)
+static pl_err remove_key(struct pl_sync *r)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     struct pl_bundle recorded PL_CLEANUP(pl_bundle_free) = {0};
     static const struct pl_bundle none;
+    if (!r->held)
+        PL_TRY(check_before_lease(r));
+    PL_TRY(pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload));
+    const struct pl_bundled *key = pl_bundle_file(&recorded, PL_STORE_KEY);
+    if (r->cell.pins.state != PL_PINS_NONE)
+        PL_TRY(read_pins(r));
+    if (r->cell.pins.state != PL_PINS_NONE ||
+        (key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE))
+        return pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s",
+                              PL_KEY_SHOWN(r->cell.name));
+    PL_TRY(pl_files_read(&local, r));
+    PL_TRY(pl_files_replace(r, &local, &none, true));
+    return pl_sync_keep(r);
+}
+
+pl_err pl_sync_remove(struct pl_sync *r)
+{
     if (!r)
         return PL_OK;
     r->removing = true;
-    pl_err e = r->held ? PL_OK : check_before_lease(r);
-    if (e == PL_OK)
-        e = pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload);
-    const struct pl_bundled *key = pl_bundle_file(&recorded, PL_STORE_KEY);
-    if (e == PL_OK && r->cell.pins.state != PL_PINS_NONE)
-        e = read_pins(r);
-    if (e == PL_OK && (r->cell.pins.state != PL_PINS_NONE ||
-                       (key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)))
-        e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s",
-                           pl_team_key_name(shown, r->cell.name));
-    if (e == PL_OK)
-        e = pl_files_read(&local, r);
-    if (e == PL_OK)
-        e = pl_files_replace(r, &local, &none, true);
-    if (e == PL_OK)
-        e = pl_sync_keep(r);
+    const pl_err e = remove_key(r);
     r->removing = false;
     return e;
 }

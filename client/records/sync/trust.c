@@ -61,9 +61,8 @@ static uint64_t known_min_version(const struct pl_api_wanted *m, const struct pl
                                   const struct pl_bundle *local)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_bundled *key = pl_bundle_file(local, PL_STORE_KEY);
-    if (!key || known->min_version <= 1 ||
-        pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
+    if (known->min_version <= 1 ||
+        pl_descriptor_read(&d, NULL, pl_bundle_contents(local, PL_STORE_KEY)) != PL_OK)
         return 0;
     return m->versions_due.n < d.m.vaults.n ? known->min_version : 0;
 }
@@ -141,8 +140,7 @@ static pl_err put_harmless(struct pl_bundle *b, struct pl_crypto *c, const struc
 static bool is_applications(const struct pl_bundle *b)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
-    return key && pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) == PL_OK &&
+    return pl_descriptor_read(&d, NULL, pl_bundle_contents(b, PL_STORE_KEY)) == PL_OK &&
            d.type == PL_KEY_RAW_SHARE && pl_app_name_split(NULL, d.m.name);
 }
 
