@@ -17,7 +17,7 @@
 struct pl_hold_set {
     struct pl_roster *roster; /* with its annex; NULL: the team takes no holds */
     struct pl_hold **at;
-    size_t n, capacity;
+    size_t n;
     /* The retirements in the folders that a roster has ended only to make room. A
      * restore may need them again. */
     struct pl_hold **lapsed;

@@ -55,16 +55,13 @@ uint32_t pl_hold_set_flooding(const struct pl_hold_set *set)
 
 enum taken { INVALID, ENDED, KNOWN, ADDED };
 
-/* Takes the hold over, unless the set has it already. */
-static pl_err add_lapsed(struct pl_hold_set *set, struct pl_hold **hold)
+/* Moves the hold to the end of a list. */
+static pl_err append(struct pl_hold ***list, size_t *n, struct pl_hold **hold)
 {
-    for (size_t i = 0; i < set->lapses; i++)
-        if (memcmp(set->lapsed[i]->id, (*hold)->id, PL_HOLD_ID) == 0)
-            return PL_OK;
-    struct pl_hold **more = reallocarray(set->lapsed, set->lapses + 1, sizeof(struct pl_hold *));
+    struct pl_hold **more = pl_array_grow(*list, *n, sizeof(struct pl_hold *));
     PL_REQUIRE(more, NO_MEMORY);
-    set->lapsed = more;
-    set->lapsed[set->lapses++] = *hold;
+    *list = more;
+    more[(*n)++] = *hold;
     *hold = NULL;
     return PL_OK;
 }
@@ -86,14 +83,7 @@ static pl_err take(enum taken *out, struct pl_hold_set *set, struct pl_crypto *c
         .flooded = set->n > PL_HOLDS_FLOOD ? pl_hold_set_flooding(set) : 0};
     if (pl_hold_set_find(set, hold->id) || !pl_hold_is_wanted(hold, set->roster, &own))
         return PL_OK;
-    if (set->n == set->capacity) {
-        struct pl_hold **more = realloc(set->at, (2 * set->n + 8) * sizeof(struct pl_hold *));
-        PL_REQUIRE(more, NO_MEMORY);
-        set->at = more;
-        set->capacity = 2 * set->n + 8;
-    }
-    set->at[set->n++] = hold;
-    hold = NULL;
+    PL_TRY(append(&set->at, &set->n, &hold));
     *out = ADDED;
     return PL_OK;
 }
@@ -129,7 +119,10 @@ static pl_err take_line(enum taken *out, struct pl_hold_set *set, struct pl_cryp
     if (!hold || !pl_retirement_has_lapsed(hold, set->roster))
         return PL_OK;
     *out = KNOWN;
-    return add_lapsed(set, &hold);
+    for (size_t i = 0; i < set->lapses; i++)
+        if (memcmp(set->lapsed[i]->id, hold->id, PL_HOLD_ID) == 0)
+            return PL_OK;
+    return append(&set->lapsed, &set->lapses, &hold);
 }
 
 /* *out_ended: the file has nothing but holds that a roster has ended. */

@@ -66,13 +66,9 @@ void pl_store_list_free(struct pl_store_list *list)
 
 static pl_err append(struct pl_store_list *list, const char *text)
 {
-    if (list->n == list->capacity) {
-        const size_t capacity = 2 * list->capacity + 16;
-        char **more = (char **)reallocarray((void *)list->text, capacity, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        list->text = more;
-        list->capacity = capacity;
-    }
+    char **more = (char **)pl_array_grow((void *)list->text, list->n, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    list->text = more;
     list->text[list->n] = strdup(text);
     PL_REQUIRE(list->text[list->n], NO_MEMORY);
     list->n++;

@@ -111,7 +111,7 @@ PL_CHECKED pl_err pl_store_each(const char *folder, pl_store_entry_fn *found, vo
 /* Strings in the order of strcmp(). Free a zeroed list in any case. */
 struct pl_store_list {
     char **text;
-    size_t n, capacity;
+    size_t n;
 };
 void pl_store_list_free(struct pl_store_list *list);
 /* Adds the name of each PL_STORE_KEY and PL_STORE_PENDING, including those of KV values. */

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ANCHOR_BYTES = 64 * 1024 };
-
 const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
 {
     return a->list ? pl_chain_head(&a->list->chain) : NULL;
@@ -147,11 +145,8 @@ pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c, 
 
 pl_err pl_team_anchor_text(struct pl_wr *out, const char *folder)
 {
-    char path[PL_HSM_PATH_SIZE];
-    *out = pl_wr_heap(ANCHOR_BYTES);
-    PL_TRY(pl_hsm_join(path, folder, PL_TEAM_FILE));
-    PL_TRY(pl_hsm_explain(pl_file_read(out, path, ANCHOR_BYTES), "%s", path));
-    pl_input_text(out);
+    struct pl_span trimmed;
+    PL_TRY(pl_folder_read_line(&trimmed, out, folder, PL_TEAM_FILE));
     return pl_wr_end(out);
 }
 

@@ -43,19 +43,17 @@ static pl_err check_shape(const struct pl_vault_list *list)
 
 static pl_err parse(struct pl_vault_list *list, struct pl_crypto *c, struct pl_span text)
 {
-    const size_t size = pl_api_scratch(PL_API_vault_list) + 64;
+    struct pl_parsed parsed = {0};
     list->text = pl_wr_heap(PL_CARRIER_MAX + 1);
-    list->scratch = malloc(size);
-    PL_REQUIRE(list->scratch, NO_MEMORY);
     PL_TRY(pl_jcs(&list->text, pl_without_bom(text)));
     pl_wr_u8(&list->text, 0);
     PL_TRY(pl_wr_end(&list->text));
     list->text.n--;
     PL_TRY(pl_signed_read(c, &list->statement, &list->signer, PL_VAULT_LIST_TYP,
                           pl_wr_span(&list->text)));
-    struct pl_arena scratch = pl_arena(list->scratch, size);
-    struct pl_api_in in = {.body = list->statement, .scratch = &scratch};
-    PL_TRY(pl_api_read_vault_list(&list->m, &in));
+    const pl_err e = pl_parse(&parsed, PL_API_vault_list, &list->m, list->statement);
+    list->scratch = parsed.scratch;
+    PL_TRY(e);
     return check_shape(list);
 }
 

@@ -251,7 +251,6 @@ static bool has_required_roster(const struct search *s)
     return found;
 }
 
-/* Sets s->why to PL_OK if the anchor's list is current. It may instead adopt a newer one. */
 /* Whether the anchor's terms exclude the list, so that no vault need be asked. */
 static bool is_excluded(struct search *s)
 {
@@ -273,6 +272,7 @@ static bool is_excluded(struct search *s)
     return false;
 }
 
+/* Sets s->why to PL_OK if the anchor's list is current. It may instead adopt a newer one. */
 static pl_err confirm(struct search *s)
 {
     const struct pl_api_vault_list *m = &s->anchor->list->m;
@@ -431,13 +431,11 @@ pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,
                             const struct pl_list_terms *terms)
 {
     PL_REQUIRE(app->loop, VAULT_LIST_NONE);
-    struct search *s = calloc(1, sizeof(*s));
+    struct search *s PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*s));
     PL_REQUIRE(s, NO_MEMORY);
     s->anchor = a;
     s->app = app;
     s->terms = *terms;
     pl_vault_list_path(s->path, a->owner_sha256);
-    const pl_err e = terms->given.n ? take_given(s) : obtain(s);
-    free(s);
-    return e;
+    return terms->given.n ? take_given(s) : obtain(s);
 }

@@ -165,13 +165,10 @@ static pl_err set_terms(struct draft *d)
 static pl_err check(const struct draft *d, struct pl_span carrier)
 {
     struct pl_vault_list *list;
-    struct pl_anchor *a = calloc(1, sizeof(*a));
+    struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = calloc(1, sizeof(*a));
     PL_REQUIRE(a, NO_MEMORY);
-    pl_err e = pl_vault_list_read(&list, d->app->crypto, &d->owner, carrier);
-    if (e == PL_OK)
-        e = pl_anchor_follow(a, d->app, list);
-    pl_anchor_free(a);
-    return e;
+    PL_TRY(pl_vault_list_read(&list, d->app->crypto, &d->owner, carrier));
+    return pl_anchor_follow(a, d->app, list);
 }
 
 static pl_err sign(struct pl_wr *out, struct draft *d)
