@@ -21,7 +21,9 @@ struct inquiry {
     uint8_t policy[32];
     struct pl_hsm_key *key;
     bool accepted, refused, contradicted;
-    unsigned descriptions; /* of a pending key */
+    unsigned descriptions;                             /* of a pending key */
+    uint8_t kv_policy[PL_VAULTS_MAX][PL_KV_POLICY_ID]; /* as each vault has stated it */
+    size_t kv_policies;
     struct pl_standings answers;
 };
 
@@ -30,15 +32,6 @@ static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
 static bool is_approved_as(const struct inquiry *q, const char *name)
 {
     return pl_chain_has_approved(q->rosters, q->policy, name);
-}
-
-static pl_err read_statement(struct pl_api_key_statement *out, struct pl_parsed *memory,
-                             const struct inquiry *q, struct pl_span envelope)
-{
-    struct pl_span text;
-    struct pl_pub signer;
-    PL_TRY(pl_signed_read(q->crypto, &text, &signer, "pleiad-key-1", envelope));
-    return pl_parse(memory, PL_API_key_statement, out, text);
 }
 
 /* A genuine copy must not lend its provenance to a descriptor with another name, type or first
@@ -64,8 +57,8 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
     PL_TRY(answer->error);
-    PL_TRY(read_statement(&m, &memory, q,
-                          pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
+    PL_TRY(pl_key_statement_read(&m, &memory, NULL, q->crypto,
+                                 pl_json_member(pl_result_span(answer), "statement")));
     PL_REQUIRE(m.has_provenance, VAULT_ANSWER);
     PL_TRY(compare_with_descriptor(q, answer));
     q->accepted |= m.provenance != PL_API_PROVENANCE_MEMBER ||
@@ -108,7 +101,7 @@ static bool predates_upgrade(struct inquiry *q, const struct pl_hsm_key *key,
         const struct pl_pub *own = &self[i].use[PL_USE_ATTESTATION];
         struct pl_api_key_statement m;
         if (!own->type || memcmp(key->replica[i].signer.raw, own->raw, sizeof(own->raw)) != 0 ||
-            read_statement(&m, &memory, q, d.m.vaults.v[i].statement) != PL_OK)
+            pl_key_statement_read(&m, &memory, NULL, q->crypto, d.m.vaults.v[i].statement) != PL_OK)
             continue;
         is_old |= m.has_created_latest && m.created_latest < q->rosters->roster[upgrade]->m.date;
         if (m.version == 1 && m.has_public_key) {
@@ -255,40 +248,32 @@ pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key)
 
 /* ---- KV keys --------------------------------------------------------------------------------- */
 
-struct kv_inquiry {
-    struct inquiry inquiry;
-    uint8_t said[PL_VAULTS_MAX][PL_KV_POLICY_ID];
-    size_t answers;
-};
-
-static void kv_inquiry_free(struct kv_inquiry *q) { inquiry_free(&q->inquiry); }
-
 static bool on_kv_answer(struct pl_round *round, size_t i)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     const struct pl_hsm_result *answer = round->answer[i];
-    struct kv_inquiry *q = round->user;
+    struct inquiry *q = round->user;
     struct pl_api_key_statement m;
     size_t agreeing = 0;
     pl_err e = answer->error;
     if (e == PL_OK)
-        e = read_statement(&m, &memory, &q->inquiry,
-                           pl_json_member(pl_span(answer->bytes, answer->n), "statement"));
+        e = pl_key_statement_read(&m, &memory, NULL, q->crypto,
+                                  pl_json_member(pl_result_span(answer), "statement"));
     if (e == PL_OK && !m.has_kv)
         e = PL_FAIL(ANCHOR_KEY);
-    count_answer(&q->inquiry, round, i, e);
-    if (e != PL_OK || q->inquiry.accepted)
+    count_answer(q, round, i, e);
+    if (e != PL_OK || q->accepted)
         return false;
-    memcpy(q->said[q->answers++], m.kv, sizeof(m.kv));
-    for (size_t j = 0; j < q->answers; j++)
-        agreeing += memcmp(q->said[j], m.kv, sizeof(m.kv)) == 0;
-    round->stop = q->inquiry.accepted = agreeing >= round->need;
+    memcpy(q->kv_policy[q->kv_policies++], m.kv, sizeof(m.kv));
+    for (size_t j = 0; j < q->kv_policies; j++)
+        agreeing += memcmp(q->kv_policy[j], m.kv, sizeof(m.kv)) == 0;
+    round->stop = q->accepted = agreeing >= round->need;
     return false;
 }
 
 static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
 {
-    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {.inquiry.answers.of_team = true};
+    struct inquiry q PL_CLEANUP(inquiry_free) = {.answers.of_team = true};
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "GET",
@@ -296,22 +281,22 @@ static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
                                                        .need = key->threshold ? key->threshold : 1,
                                                        .answered = on_kv_answer,
                                                        .user = &q};
-    PL_TRY(pl_crypto_new(&q.inquiry.crypto));
+    PL_TRY(pl_crypto_new(&q.crypto));
     PL_TRY(pl_round_run(&round, key->hsm));
-    const pl_err failure = pl_verdict_of(&q.inquiry.answers, round.need).error;
-    if (!q.inquiry.accepted && pl_err_code(failure) == PL_E_DENIED)
+    const pl_err failure = pl_verdict_of(&q.answers, round.need).error;
+    if (!q.accepted && pl_err_code(failure) == PL_E_DENIED)
         return pl_lost_explain_key(
             pl_hsm_explain(failure,
                            "you may not use the KV key %s, or it no longer exists; an agent that "
                            "was added with --own-keys shares no secret with other agents",
                            key->name),
             key);
-    if (!q.inquiry.accepted)
+    if (!q.accepted)
         return pl_lost_explain_key(pl_hsm_explain(failure != PL_OK ? failure : PL_FAIL(ANCHOR_KEY),
                                                   "too few vaults confirm that %s is a KV key",
                                                   key->name),
                                    key);
-    memcpy(out, q.said[q.answers - 1], PL_KV_POLICY_ID);
+    memcpy(out, q.kv_policy[q.kv_policies - 1], PL_KV_POLICY_ID);
     return PL_OK;
 }
 

@@ -30,11 +30,8 @@ static bool was_generated(const struct pl_hsm_key *key, struct pl_crypto *c)
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
-    struct pl_span text;
-    struct pl_pub signer;
     return pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)) == PL_OK &&
-           pl_signed_read(c, &text, &signer, "pleiad-key-1", d.m.vaults.v->statement) == PL_OK &&
-           pl_parse(&memory, PL_API_key_statement, &m, text) == PL_OK &&
+           pl_key_statement_read(&m, &memory, NULL, c, d.m.vaults.v->statement) == PL_OK &&
            m.origin == PL_API_ORIGIN_GENERATED;
 }
 

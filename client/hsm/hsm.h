@@ -192,6 +192,10 @@ bool pl_hsm_recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by
 bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
 /* The key as it is now, for the functions of pleiad.h. */
 struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
+/* Verifies and parses a vault's statement about a key. out_signer may be NULL. */
+PL_CHECKED pl_err pl_key_statement_read(struct pl_api_key_statement *out, struct pl_parsed *memory,
+                                        struct pl_pub *out_signer, struct pl_crypto *c,
+                                        struct pl_span envelope);
 /* pl_descriptor_verify() for a caller that needs only the verdict. */
 PL_CHECKED pl_err pl_descriptor_check(struct pl_app *app, const struct pl_recover_order *order);
 

@@ -95,6 +95,16 @@ bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struc
     return out->successor;
 }
 
+pl_err pl_key_statement_read(struct pl_api_key_statement *out, struct pl_parsed *memory,
+                             struct pl_pub *out_signer, struct pl_crypto *c,
+                             struct pl_span envelope)
+{
+    struct pl_span text;
+    struct pl_pub signer;
+    PL_TRY(pl_signed_read(c, &text, out_signer ? out_signer : &signer, "pleiad-key-1", envelope));
+    return pl_parse(memory, PL_API_key_statement, out, text);
+}
+
 static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
                           const struct pl_descriptor *d, size_t at)
 {
@@ -102,15 +112,13 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
     struct pl_replica *replica = &key->replica[key->replicas++];
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
-    struct pl_span text;
     /* No owner certifies the entries of a team's key, and a check of one vouches for the others. */
     if (key->hsm->anchor->team && memcmp(v->handle, key->handle, sizeof(key->handle)) != 0)
         return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT), "its entries are of different keys");
     const bool successor = pl_hsm_locate(replica, key->hsm, d, at);
-    PL_TRY(pl_signed_read(c, &text, &replica->signer, "pleiad-key-1", v->statement));
+    PL_TRY(pl_key_statement_read(&m, &parsed, &replica->signer, c, v->statement));
     if (successor) /* the statement is its predecessor's */
         replica->signer.type = PL_PUB_NONE;
-    PL_TRY(pl_parse(&parsed, PL_API_key_statement, &m, text));
     /* A pin vouches for the first public key. A writer of the record could invent later ones. */
     if (m.has_public_key && m.has_version &&
         (m.version == 1 || !pl_roster_has_annex(pl_anchor_roster(key->hsm->anchor))))
@@ -330,10 +338,7 @@ bool pl_hsm_recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by
 
 bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
 {
-    pthread_mutex_lock(&key->lock);
-    const uint8_t *k = lookup(key, &(struct pl_known_version){.version = version}, false);
-    const bool differs = k && !pl_span_eq(pub, pl_span(k + offsetof(struct pl_known_version, pub),
-                                                       pl_hsm_row(key)->public_n));
-    pthread_mutex_unlock(&key->lock);
-    return differs;
+    struct pl_known_version known = {.version = version};
+    return pl_hsm_recall(key, &known, false) &&
+           !pl_span_eq(pub, pl_span(known.pub, pl_hsm_row(key)->public_n));
 }

@@ -11,10 +11,7 @@ static bool says_generated(struct pl_crypto *c, struct pl_span envelope)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
-    struct pl_span text;
-    struct pl_pub signer;
-    return pl_signed_read(c, &text, &signer, "pleiad-key-1", envelope) == PL_OK &&
-           pl_parse(&memory, PL_API_key_statement, &m, text) == PL_OK && m.has_origin &&
+    return pl_key_statement_read(&m, &memory, NULL, c, envelope) == PL_OK && m.has_origin &&
            m.origin == PL_API_ORIGIN_GENERATED && m.version == 1;
 }
 
