@@ -160,15 +160,6 @@ static bool answered(struct pl_round *r, size_t i)
     return false;
 }
 
-static pl_err fix_idempotency_key(struct asking *a, size_t i)
-{
-    uint8_t random[16];
-    PL_TRY(pl_entropy(random, sizeof(random)));
-    pl_hex(a->at[i].idempotency_key, PL_ARR(random));
-    a->request[i].idempotency_key = a->at[i].idempotency_key;
-    return PL_OK;
-}
-
 static pl_err prepare_all(struct asking *a, struct pl_round *r, bool has_keys)
 {
     for (size_t i = 0; i < r->report->vaults; i++) {
@@ -178,7 +169,10 @@ static pl_err prepare_all(struct asking *a, struct pl_round *r, bool has_keys)
         a->at[i].unfit = passed_over ? PL_OK : prepare(a, i);
         a->request[i].only_connect = passed_over || a->at[i].unfit != PL_OK;
         r->vaults |= (uint64_t)!r->report->vault[i].why << i;
-        PL_TRY(has_keys ? fix_idempotency_key(a, i) : PL_OK);
+        if (has_keys) {
+            PL_TRY(pl_hsm_idempotency_key(a->at[i].idempotency_key));
+            a->request[i].idempotency_key = a->at[i].idempotency_key;
+        }
     }
     return PL_OK;
 }

@@ -120,9 +120,8 @@ void pl_hsm_watch_vaults(struct pl_hsm *hsm)
 static bool admit(struct pl_engine *engine)
 {
     pthread_mutex_lock(&engine->lock);
-    struct pl_queue inbox = engine->inbox;
+    struct pl_queue inbox = pl_queue_take(&engine->inbox);
     const bool stop = engine->stop;
-    engine->inbox = (struct pl_queue){0};
     engine->woken = false;
     if (engine->inherited.loop)
         pl_kept_receive(engine->channels.app, engine->inherited);
@@ -296,10 +295,10 @@ void pl_engine_stop(struct pl_engine *engine)
     engine_free(engine);
 }
 
-pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
+pl_err pl_hsm_idempotency_key(char out[static 33])
 {
     uint8_t random[16];
     PL_TRY(pl_entropy(random, sizeof(random)));
-    pl_hex(x->idempotency_key, PL_ARR(random));
+    pl_hex(out, PL_ARR(random));
     return PL_OK;
 }

@@ -148,7 +148,7 @@ void pl_engine_rest(struct pl_engine *engine);
 /* Whether the caller is a completion callback of this engine. */
 bool pl_engine_is_current(const struct pl_engine *engine);
 
-/* Gives the exchange a random idempotency key. */
-PL_CHECKED pl_err pl_hsm_idempotency_key(struct pl_exchange *x);
+/* Generates a random idempotency key. */
+PL_CHECKED pl_err pl_hsm_idempotency_key(char out[static 33]);
 
 #endif

@@ -70,7 +70,6 @@ struct pl_hsm_result *pl_exchange_result(const struct pl_exchange *x, pl_err e,
 struct raw_call {
     struct pl_exchange exchange; /* first */
     struct pl_waiter waiter;
-    pl_err started;
 };
 
 static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
@@ -79,37 +78,25 @@ static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, c
     pl_waiter_wake(&c->waiter, pl_exchange_result(x, e, in, detail));
 }
 
-static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x)
-{
-    c->exchange = *x;
-    c->exchange.at = 0;
-    c->exchange.repeatable = true;
-    c->exchange.done = on_raw_done;
-    if (!x->deadline_ms)
-        pl_hsm_set_deadline(&c->exchange, hsm, 0);
-    if (strcmp(x->method, "GET") != 0 && !x->repeatable)
-        PL_TRY(pl_hsm_idempotency_key(&c->exchange));
-    PL_TRY(pl_waiter_init(&c->waiter, hsm));
-    c->started = pl_engine_submit(hsm->engine, &c->exchange);
-    return PL_OK;
-}
-
-static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *x)
-{
-    struct pl_hsm_result *r = pl_waiter_finish(&c->waiter, c->started);
-    x->at = c->exchange.at;
-    x->signer = c->exchange.signer;
-    return r;
-}
-
 pl_err pl_hsm_exchange_with(struct pl_hsm *hsm, struct pl_exchange *x,
                             struct pl_meanwhile meanwhile, struct pl_hsm_result **out)
 {
-    struct raw_call c;
-    PL_TRY(raw_start(&c, hsm, x));
+    struct raw_call c = {.exchange = *x};
+    c.exchange.at = 0;
+    c.exchange.repeatable = true;
+    c.exchange.done = on_raw_done;
+    if (!x->deadline_ms)
+        pl_hsm_set_deadline(&c.exchange, hsm, 0);
+    if (strcmp(x->method, "GET") != 0 && !x->repeatable)
+        PL_TRY(pl_hsm_idempotency_key(c.exchange.idempotency_key));
+    PL_TRY(pl_waiter_init(&c.waiter, hsm));
+    const pl_err started = pl_engine_submit(hsm->engine, &c.exchange);
     if (meanwhile.run)
         meanwhile.run(meanwhile.arg);
-    return pl_result_deliver(out, raw_finish(&c, x));
+    struct pl_hsm_result *r = pl_waiter_finish(&c.waiter, started);
+    x->at = c.exchange.at;
+    x->signer = c.exchange.signer;
+    return pl_result_deliver(out, r);
 }
 
 pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)

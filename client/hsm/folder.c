@@ -20,22 +20,21 @@ enum { PROFILE_BYTES = 16 * 1024, INSTANCE_BYTES = 256 };
 /* The packages create an empty folder for collateral, which vaults on TPMs do not need. */
 static bool is_missing_or_empty(const char *path)
 {
-    DIR *dir = opendir(path);
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(path);
     if (!dir)
         return !pl_file_there(path);
     const struct dirent *entry = readdir(dir);
     while (entry && entry->d_name[0] == '.')
         entry = readdir(dir);
-    const bool empty = entry == NULL;
-    closedir(dir);
-    return empty;
+    return entry == NULL;
 }
 
-static pl_err open_with_roots(struct pl_app **out, struct pl_app_config cfg, const char *folder,
-                              struct pl_root_paths *custom)
+static pl_err open_with_roots(struct pl_app **out, struct pl_app_config cfg, const char *folder)
 {
+    struct pl_root_paths *custom PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*custom));
     char development[PL_HSM_PATH_SIZE], collateral[PL_HSM_PATH_SIZE];
     struct pl_root_file file[PL_ROOTS_MAX + 1];
+    PL_REQUIRE(custom, NO_MEMORY);
     PL_TRY(pl_hsm_join(development, folder, "/authority/root.pem"));
     if (pl_file_there(development))
         file[cfg.roots++] = (struct pl_root_file){development, "dev", "sgx", true};
@@ -54,10 +53,7 @@ pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg, c
     *out = NULL;
     char list[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(list, folder, "/" PL_VAULT_LIST_FILE));
-    struct pl_root_paths *roots = calloc(1, sizeof(*roots));
-    PL_REQUIRE(roots, NO_MEMORY);
-    pl_err e = cfg->roots ? pl_app_open(out, cfg) : open_with_roots(out, *cfg, folder, roots);
-    free(roots);
+    pl_err e = cfg->roots ? pl_app_open(out, cfg) : open_with_roots(out, *cfg, folder);
     if (e == PL_OK)
         e = pl_app_add_vault_list_source(*out, list);
     if (e == PL_OK)
@@ -221,13 +217,11 @@ static pl_err make_team_anchor(char **out_json, struct pl_app *app, const char *
                                const struct pl_anchor_order *terms)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
-    struct pl_anchor *a;
+    struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = NULL;
     pl_app_say(app, "", "a team's anchor takes its vault profiles from the roster");
     PL_REQUIRE(terms->vault_profiles == 0, CALL_ARGUMENT);
     PL_TRY(read_team_anchor(&a, app, folder));
-    const pl_err e = pl_team_anchor_write(&text, a, terms->k);
-    pl_anchor_free(a);
-    PL_TRY(e);
+    PL_TRY(pl_team_anchor_write(&text, a, terms->k));
     *out_json = pl_text_copy(pl_wr_span(&text));
     PL_REQUIRE(*out_json, NO_MEMORY);
     return PL_OK;
@@ -246,14 +240,12 @@ pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app, const char
 pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    char *json;
+    char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
     *out = NULL;
     if (pl_team_is_folder(folder))
         return read_team_anchor(out, app, folder);
     PL_TRY(make_anchor(&json, &list, app, folder, &(struct pl_anchor_order){0}));
-    const pl_err e = pl_anchor_read(out, app, json, strlen(json));
-    free(json);
-    PL_TRY(e);
+    PL_TRY(pl_anchor_read(out, app, json, strlen(json)));
     (*out)->list = list; /* for its successors */
     list = NULL;
     return PL_OK;
@@ -330,7 +322,6 @@ pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, const char 
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     struct pl_vault_list_spec spec;
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
-    spec.size = sizeof(spec);
     if (spec.vault_profiles == 0) {
         PL_TRY(read_profiles(&profiles, app, folder, previous));
         spec.vault_profile = profiles.text;
@@ -350,7 +341,6 @@ pl_err pl_vault_list_sign_folder(char **out_json, struct pl_app *app, const char
     char path[PL_HSM_PATH_SIZE];
     *out_json = NULL;
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
-    spec.size = sizeof(spec);
     PL_TRY(pl_hsm_join(path, folder, "/vaults"));
     PL_TRY(app->owner ? pl_any_public(app->crypto, &owner, app->owner) : PL_OK);
     PL_TRY(read_list(&previous, app, app->owner ? &owner : NULL, folder));

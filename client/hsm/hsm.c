@@ -149,11 +149,8 @@ static pl_err open_view(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     PL_REQUIRE(config->places <= PL_VAULTS_MAX, PLACE_FORM);
     for (; hsm->given_places < config->places; hsm->given_places++)
         hsm->given_place[hsm->given_places] = config->place[hsm->given_places];
-    if (config->anchor) {
-        const pl_err e = open_anchor_file(hsm, config);
-        return pl_hsm_explain(e, "%s%s%s", config->anchor, *pl_hsm_detail() ? ": " : "",
-                              pl_hsm_detail());
-    }
+    if (config->anchor)
+        return pl_explain_at(open_anchor_file(hsm, config), config->anchor);
     if (!hsm->folder || config->measured_anchor)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no anchor is given");
     return pl_hsm_read_view(hsm);
@@ -182,15 +179,13 @@ pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config)
 {
     *out = NULL;
     pl_hsm_enter();
-    struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = calloc(1, sizeof(*hsm));
     PL_REQUIRE(hsm, NO_MEMORY);
     hsm->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
-    const pl_err e = open_hsm(hsm, config);
-    if (e == PL_OK)
-        *out = hsm;
-    else
-        pl_hsm_close(hsm);
-    return e;
+    PL_TRY(open_hsm(hsm, config));
+    *out = hsm;
+    hsm = NULL;
+    return PL_OK;
 }
 
 pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app, const struct pl_anchor *anchor,
@@ -199,7 +194,7 @@ pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app, const struct pl_an
     *out = NULL;
     PL_REQUIRE(!app->busy, WORK_BUSY);
     PL_REQUIRE(places <= PL_VAULTS_MAX, PLACE_FORM);
-    struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = calloc(1, sizeof(*hsm));
     PL_REQUIRE(hsm, NO_MEMORY);
     hsm->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
     hsm->borrowed = true;
@@ -209,12 +204,10 @@ pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app, const struct pl_an
     hsm->place = hsm->given_place;
     for (; hsm->places < places; hsm->places++)
         hsm->place[hsm->places] = place[hsm->places];
-    const pl_err e = pl_engine_borrow(&hsm->engine, hsm);
-    if (e == PL_OK)
-        *out = hsm;
-    else
-        pl_hsm_close(hsm);
-    return e;
+    PL_TRY(pl_engine_borrow(&hsm->engine, hsm));
+    *out = hsm;
+    hsm = NULL;
+    return PL_OK;
 }
 
 void pl_hsm_close(struct pl_hsm *hsm)

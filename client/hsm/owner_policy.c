@@ -1,5 +1,6 @@
 /* The policy of a key that is created without one. */
 #include "client/owner_grant.h"
+#include "client/text.h"
 #include "policy/rights.h"
 
 /* The owner may change every part of it later. */
@@ -13,9 +14,7 @@ pl_err pl_owner_policy_allowing(struct pl_wr *out, uint64_t ops)
     for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
         if (!(ops & PL_OP_BIT(op)))
             continue;
-        pl_wr_str(out, before);
-        pl_wr_str(out, pl_op_row(op)->word);
-        pl_wr_str(out, "\"");
+        pl_wr_all(out, (const char *[]){before, pl_op_row(op)->word, "\"", NULL});
         before = ",\"";
     }
     pl_wr_str(out, "]},{\"id\":\"inspect\",\"to\":[\"owner/*\"],"

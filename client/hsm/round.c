@@ -84,7 +84,7 @@ static pl_err submit(struct run *run, size_t i)
     if (key)
         snprintf(c->x.idempotency_key, sizeof(c->x.idempotency_key), "%s", key);
     else if (needs_idempotency_key(r))
-        PL_TRY(pl_hsm_idempotency_key(&c->x));
+        PL_TRY(pl_hsm_idempotency_key(c->x.idempotency_key));
     return pl_engine_submit(run->hsm->engine, &c->x);
 }
 
@@ -237,7 +237,7 @@ pl_err pl_round_run(struct pl_round *r, struct pl_hsm *hsm) { return run_round(r
 
 pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_place *place, size_t n)
 {
-    struct pl_replica *vault = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     PL_REQUIRE(vault, NO_MEMORY);
     for (size_t i = 0; i < n; i++)
         vault[i].place = place[i];
@@ -245,13 +245,13 @@ pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_plac
     r->method = "GET";
     const pl_err e = pl_round_run(r, hsm);
     r->replica = NULL;
-    free(vault);
     return e;
 }
 
 static pl_err run_as(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor)
 {
-    struct pl_hsm *borrowed, *hsm = app->locked_in;
+    struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_hsm *hsm = app->locked_in;
     if (app->owner_connects && r->as == PL_AS_CALLER)
         r->as = PL_AS_OWNER;
     if (app->no_redial)
@@ -259,9 +259,7 @@ static pl_err run_as(struct pl_round *r, struct pl_app *app, const struct pl_anc
     if (hsm && (pl_hsm_has_anchor(hsm, anchor) || pl_only_observes(r->as)))
         return run_round(r, hsm, true);
     PL_TRY(pl_hsm_borrow(&borrowed, app, anchor, NULL, 0));
-    const pl_err e = pl_round_run(r, borrowed);
-    pl_hsm_close(borrowed);
-    return e;
+    return pl_round_run(r, borrowed);
 }
 
 pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor)

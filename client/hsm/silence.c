@@ -16,11 +16,17 @@ enum {
 static int64_t larger(int64_t a, int64_t b) { return a > b ? a : b; }
 static int64_t smaller(int64_t a, int64_t b) { return a < b ? a : b; }
 
-struct pl_silence *pl_silence_of(struct pl_hsm *hsm, const struct pl_place *place)
+static struct pl_silence *find(const struct pl_hsm *hsm, const struct pl_place *place)
 {
     struct pl_silence *s = hsm->silence;
     while (s && strcmp(s->endpoint, place->endpoint) != 0)
         s = s->next;
+    return s;
+}
+
+struct pl_silence *pl_silence_of(struct pl_hsm *hsm, const struct pl_place *place)
+{
+    struct pl_silence *s = find(hsm, place);
     if (!s && (s = malloc(sizeof(*s)))) {
         *s = (struct pl_silence){.next = hsm->silence,
                                  .hsm = hsm,
@@ -38,14 +44,6 @@ void pl_silence_free(struct pl_hsm *hsm)
         next = s->next;
         free(s);
     }
-}
-
-static const struct pl_silence *find(const struct pl_hsm *hsm, const struct pl_place *place)
-{
-    const struct pl_silence *s = hsm->silence;
-    while (s && strcmp(s->endpoint, place->endpoint) != 0)
-        s = s->next;
-    return s;
 }
 
 bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place)

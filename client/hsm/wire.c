@@ -227,7 +227,7 @@ pl_err pl_encoded_request(struct pl_exchange *x, struct pl_wr *body, const struc
     x->path = e->batch ? operations[e->op].batch_path : operations[e->op].path;
     x->body = pl_wr_span(body);
     x->repeatable = statements.n == 0; /* an approval is spent by the first attempt */
-    return e->op == PL_HSM_ROTATE ? pl_hsm_idempotency_key(x) : PL_OK;
+    return e->op == PL_HSM_ROTATE ? pl_hsm_idempotency_key(x->idempotency_key) : PL_OK;
 }
 
 /* ---- Responses ------------------------------------------------------------------------------- */
