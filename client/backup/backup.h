@@ -79,9 +79,10 @@ PL_CHECKED pl_err pl_backup_reader_next(struct pl_backup_reader *r);
 /* Reads the rest of the file, and sets the event's date and numbers. */
 PL_CHECKED pl_err pl_backup_reader_end(struct pl_backup_event *out, struct pl_backup_reader *r);
 void pl_backup_reader_close(struct pl_backup_reader *r);
-/* Reads a whole file. *out borrows from `set` and `vault_id`, and has the thread's detail. */
-void pl_backup_check(struct pl_backup_event *out, const struct pl_backup_set *set,
-                     const uint8_t vault_id[static 32]);
+/* Reads a whole file. *out borrows from `set` and `vault_id`. It has the error that this returns,
+ * with the thread's detail. */
+pl_err pl_backup_check(struct pl_backup_event *out, const struct pl_backup_set *set,
+                       const uint8_t vault_id[static 32]);
 
 /* The backups in a folder, newest first; or the folder, if it is one itself. */
 struct pl_backup_list {
@@ -101,8 +102,8 @@ PL_CHECKED pl_err pl_backup_order_read(struct pl_backup_order *out,
                                        const struct pl_backup_order *given);
 /* Returns event->error, or PL_OK if that is NULL. */
 pl_err pl_backup_report(const struct pl_backup_order *order, const struct pl_backup_event *event);
-/* Makes *event one with this error and the thread's detail, unless `e` is success. */
-void pl_backup_fail(struct pl_backup_event *event, pl_err e);
+/* Makes *event one with this error and the thread's detail, unless `e` is success. Returns `e`. */
+pl_err pl_backup_fail(struct pl_backup_event *event, pl_err e);
 
 /* ---- index.c: vaults are numbered as in the backup's roster ---------------------------------- */
 

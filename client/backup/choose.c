@@ -39,8 +39,7 @@ static struct worth assess(const struct pl_roster *roster, const struct pl_backu
         w.lost = true;
         if (w.faulty)
             break;
-        pl_backup_check(&file, &set, s->from);
-        w.faulty = file.error != NULL;
+        w.faulty = pl_backup_check(&file, &set, s->from) != PL_OK;
         w.keys += file.keys;
         w.records += file.records;
         const size_t to = (size_t)(pl_roster_vault(roster, s->to) - roster->m.vaults.v);

@@ -210,24 +210,20 @@ pl_err pl_backup_reader_end(struct pl_backup_event *out, struct pl_backup_reader
     return PL_OK;
 }
 
-static pl_err read_all(struct pl_backup_event *out, const struct pl_backup_set *set)
-{
-    struct pl_backup_reader r PL_CLEANUP(pl_backup_reader_close) = {0};
-    PL_TRY(pl_backup_reader_open(&r, set, out->vault_id));
-    return pl_backup_reader_end(out, &r);
-}
-
-void pl_backup_fail(struct pl_backup_event *event, pl_err e)
+pl_err pl_backup_fail(struct pl_backup_event *event, pl_err e)
 {
     event->error = e == PL_OK ? NULL : e;
     event->detail = e == PL_OK ? "" : pl_hsm_detail();
+    return e;
 }
 
-void pl_backup_check(struct pl_backup_event *out, const struct pl_backup_set *set,
-                     const uint8_t vault_id[static 32])
+pl_err pl_backup_check(struct pl_backup_event *out, const struct pl_backup_set *set,
+                       const uint8_t vault_id[static 32])
 {
+    struct pl_backup_reader r PL_CLEANUP(pl_backup_reader_close) = {0};
     *out = (struct pl_backup_event){.path = set->path, .vault_id = vault_id, .team = set->m.team};
-    pl_backup_fail(out, read_all(out, set));
+    PL_TRY(pl_backup_fail(out, pl_backup_reader_open(&r, set, vault_id)));
+    return pl_backup_fail(out, pl_backup_reader_end(out, &r));
 }
 
 /* ---- A folder of backups --------------------------------------------------------------------- */
@@ -325,8 +321,7 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path, 
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     struct pl_backup_event event = {.path = path};
     pl_err first = PL_OK;
-    pl_backup_fail(&event, pl_backup_open(&set, path));
-    if (event.error)
+    if (pl_backup_fail(&event, pl_backup_open(&set, path)) != PL_OK)
         return pl_backup_report(order, &event);
     const uint64_t dispensable = is_newest ? 0 : pl_backup_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++) {

@@ -66,14 +66,11 @@ static pl_err open_with(uint8_t *out, const struct pl_team *team, const struct p
 
 pl_err pl_instance_open(uint8_t out[static 32], struct pl_custodian *custodian, struct pl_span file)
 {
-    struct pl_span item;
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(file, "sealed"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+    PL_EACH_ELEMENT(item, pl_json_member(file, "sealed")) {
         struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
         const struct pl_holder_keys *keys;
         struct pl_api_unlock_part m;
-        PL_REQUIRE(pl_parse(&memory, PL_API_unlock_part, &m, item) == PL_OK, BACKUP_DAMAGED);
+        PL_REQUIRE(pl_parse(&memory, PL_API_unlock_part, &m, item.value) == PL_OK, BACKUP_DAMAGED);
         const struct pl_api_team_custodian *entry = entry_with(custodian, m.holder);
         if (!entry)
             continue;
@@ -103,7 +100,7 @@ pl_err pl_restore_check_instance(struct pl_hsm *hsm)
     for (size_t i = 0; !all.inheritances && i < all.strays; i++)
         unreadable |= (uint64_t)all.stray[i].altered << all.stray[i].vault;
     const bool no_mark_opens = pl_err_code(e) == PL_E_RECORD_ALTERED;
-    if (!no_mark_opens && __builtin_popcountll(unreadable) < (reg.n > 1 ? 2 : 1))
+    if (!no_mark_opens && pl_count_bits(unreadable) < (reg.n > 1 ? 2U : 1U))
         return e;
     return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                           "its instance id opens none of the restored records, so nothing was "

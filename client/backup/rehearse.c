@@ -70,8 +70,8 @@ static pl_err prefer_damage(const struct rehearsing *r, size_t i, pl_err e)
         return e;
     pl_failure_keep(&failure, e);
     pl_hsm_enter();
-    pl_backup_check(&local, r->set, r->vault[i].place.vault_id);
-    return local.error ? local.error : pl_failure_restore(&failure);
+    PL_TRY(pl_backup_check(&local, r->set, r->vault[i].place.vault_id));
+    return pl_failure_restore(&failure);
 }
 
 static void conclude(struct rehearsing *r, size_t i, pl_err e)

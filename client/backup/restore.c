@@ -4,8 +4,8 @@
 #include "client/backup/backup.h"
 #include "client/approvals/roster_request.h"
 #include "client/backup/instance.h"
-#include "client/backup/reply.h"
 #include "client/holds/holds.h"
+#include "client/hsm/round.h"
 #include "client/team/state.h"
 #include "policy/team/generation.h"
 #include "private/restoring.h"
@@ -70,11 +70,11 @@ static void report(struct restoring *r, struct pl_backup_event *event, pl_err e)
 
 /* ---- The successor --------------------------------------------------------------------------- */
 
-/* The team's anchor admits only the listed vault, in a build that the roster accepts. */
-static pl_err ask(void *out, enum pl_api_msg kind, struct pl_reply *reply,
+/* The team's anchor admits only the listed vault, in a build that the roster accepts. *out borrows
+ * from `memory` and `round`. */
+static pl_err ask(void *out, enum pl_api_msg kind, struct pl_parsed *memory, struct pl_round *round,
                   const struct restoring *r, struct target *t)
 {
-    struct pl_round *round = &reply->round;
     round->replica = &t->vault;
     round->vaults = 1;
     round->method = round->body.n ? "POST" : "GET";
@@ -87,26 +87,29 @@ static pl_err ask(void *out, enum pl_api_msg kind, struct pl_reply *reply,
     const char *detail = pl_hsm_result_detail(a);
     PL_TRY(pl_hsm_explain(a->error, "its successor at %s%s%s", t->vault.place.endpoint,
                           *detail ? ": " : "", detail));
-    return pl_reply_parse(reply, kind, out);
+    PL_REQUIRE(pl_parse(memory, kind, out, pl_result_span(a)) == PL_OK, VAULT_ANSWER);
+    return PL_OK;
 }
 
 static pl_err exchange(const struct restoring *r, struct target *t, const char *path,
                        struct pl_span body)
 {
-    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round = {.path = path, .body = body}};
-    return ask(&t->status, PL_API_restore_status, &reply, r, t);
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.path = path, .body = body};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    return ask(&t->status, PL_API_restore_status, &memory, &round, r, t);
 }
 
 static pl_err fetch_import_key(const struct restoring *r, struct target *t)
 {
-    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = "/v1/import-key?hybrid"};
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.path = "/v1/import-key?hybrid"};
+    struct pl_parsed offer_memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_crypto *c = r->team->app->crypto;
     struct pl_api_import_offer offer;
     struct pl_api_import_key key;
     struct pl_span text;
     struct pl_pub signer;
-    PL_TRY(ask(&offer, PL_API_import_offer, &reply, r, t));
+    PL_TRY(ask(&offer, PL_API_import_offer, &offer_memory, &round, r, t));
     PL_TRY(pl_roster_accepts_vault(r->roster, &t->claims, pl_app_now()));
     PL_TRY(pl_roster_accepts_generation(r->roster, &t->claims));
     PL_TRY(pl_signed_read(c, &text, &signer, "pleiad-import-key-1", offer.import_key));
@@ -232,8 +235,7 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
     if (pl_roster_vault(r->roster, vault_id) || r->targets == PL_VAULTS_MAX)
         return;
     pl_hsm_enter();
-    pl_backup_check(&t->event, &r->set, vault_id);
-    if (!t->event.error && restores_nothing(r, &t->event)) {
+    if (pl_backup_check(&t->event, &r->set, vault_id) == PL_OK && restores_nothing(r, &t->event)) {
         r->empty = true; /* it would only use up the successor's one restore */
         return;
     }
@@ -260,13 +262,13 @@ static void inspect_all(struct restoring *r)
 
 /* ---- Sending --------------------------------------------------------------------------------- */
 
-static pl_err send_part(const struct restoring *r, struct target *t, const struct pl_parts *parts)
+static pl_err send_part(const struct restoring *r, struct target *t)
 {
     struct pl_wr part PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
-    PL_TRY(pl_custodian_send(&part, r->custodian, parts, &t->key, t->not_after_s));
+    PL_TRY(pl_custodian_send(&part, r->custodian, &t->parts, &t->key, t->not_after_s));
     PL_TRY(pl_api_write_restore_part(
-        &body, &(struct pl_api_restore_part){.part = pl_wr_span(&part), .parts = parts->text}));
+        &body, &(struct pl_api_restore_part){.part = pl_wr_span(&part), .parts = t->parts.text}));
     return exchange(r, t, "/v1/restore/part", pl_wr_span(&body));
 }
 
@@ -287,7 +289,7 @@ static pl_err restore(const struct restoring *r, struct target *t)
 {
     PL_TRY(t->status.complete ? PL_OK : pl_hold_set_is_delivered(&r->holds, t->event.successor));
     if (r->custodian && !t->status.opened && !t->status.complete)
-        PL_TRY(send_part(r, t, &t->parts));
+        PL_TRY(send_part(r, t));
     PL_TRY(*r->set.path ? send_pages(r, t) : PL_OK);
     const bool has_these = memcmp(t->status.parts, t->parts.sha256, sizeof(t->parts.sha256)) == 0;
     t->event.shares = t->status.opened ? t->event.quorum
@@ -539,17 +541,15 @@ pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
                        const struct pl_backup_order *order)
 {
     struct restoring *r PL_CLEANUP(restoring_free) = NULL;
-    struct pl_span parts;
-    struct pl_json j;
     PL_TRY(restoring_new(&r, custodian->team, order));
     r->custodian = custodian;
-    pl_json_init(&j, pl_json_member(backup, "parts"));
-    for (pl_json_array(&j);
-         r->targets < PL_VAULTS_MAX && pl_json_item(&j) && pl_json_raw(&j, &parts);) {
+    PL_EACH_ELEMENT(parts, pl_json_member(backup, "parts")) {
+        if (r->targets == PL_VAULTS_MAX)
+            break;
         struct target *t = &r->target[r->targets];
         t->event = (struct pl_backup_event){.path = r->order.folder, .team = r->roster->team};
         pl_hsm_enter();
-        const pl_err e = inspect(r, t, parts);
+        const pl_err e = inspect(r, t, parts.value);
         if (e == PL_OK)
             r->targets++;
         else

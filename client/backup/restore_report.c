@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GROWTH = 256, LINES_BYTES = 1 << 28 };
+enum { LINES_BYTES = 1 << 28 };
 
 /* ---- The list -------------------------------------------------------------------------------- */
 
@@ -22,11 +22,9 @@ void pl_loss_list_free(struct pl_loss_list *list)
 
 pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item)
 {
-    if (list->n % GROWTH == 0) {
-        struct pl_api_loss_item *more = reallocarray(list->item, list->n + GROWTH, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        list->item = more;
-    }
+    struct pl_api_loss_item *more = pl_array_grow(list->item, list->n, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    list->item = more;
     char shown[PL_HSM_NAME_MAX + 1];
     char *name = strdup(item.path ? item.name : pl_team_key_name(shown, item.name));
     PL_REQUIRE(name, NO_MEMORY);

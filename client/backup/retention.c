@@ -87,12 +87,10 @@ static const struct kept *verified(struct pruning *p, size_t at)
     k->is_damaged = k->is_damaged || pl_secrets_check(&set) != PL_OK;
     for (size_t i = 0; i < vaults; i++) {
         const uint8_t *id = set.roster->m.vaults.v[i].vault_id;
-        struct pl_backup_event event = {0};
+        struct pl_backup_event event;
         if (!pl_backup_has_vault(path, id))
             continue;
-        if (at != p->first)
-            pl_backup_check(&event, &set, id);
-        if (event.error)
+        if (at != p->first && pl_backup_check(&event, &set, id) != PL_OK)
             k->is_damaged = true;
         else
             memcpy(k->vault_id[k->intact++], id, PL_ID_BYTES);
@@ -258,10 +256,10 @@ static int64_t read_needed_since(const struct pl_backup_set *set)
 static void note_need(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
 {
     const int64_t since_s = p->now_s > set->m.date ? p->now_s : set->m.date;
-    char path[PL_HSM_PATH_SIZE], date[PL_TIME_LEN + 1];
-    pl_time_format(date, since_s);
+    char path[PL_HSM_PATH_SIZE];
     if (pl_hsm_join(path, set->path, NEEDED_FILE) == PL_OK && pl_backup_remove(path) == PL_OK &&
-        pl_backup_append(path, pl_span_str(date), true) == PL_OK && p->order->needed)
+        pl_backup_append(path, pl_span_str(pl_date(since_s).text), true) == PL_OK &&
+        p->order->needed)
         p->order->needed(p->order->arg, set->path, c.example, c.lacking, since_s + needed_for_s(p));
 }
 

@@ -97,6 +97,12 @@ static void report(void *review, const char *key, const char *text, pl_err e)
     pthread_mutex_unlock(&r->lock);
 }
 
+static void note_failure(struct review *r, const char *subject, pl_err e)
+{
+    if (e != PL_OK)
+        report(r, subject, pl_hsm_detail(), e);
+}
+
 static bool is_restored(const struct review *r, const struct pl_copy *copy)
 {
     return pl_review_is_restored(&r->order, copy->vault_id);
@@ -221,8 +227,7 @@ static pl_err review_key(struct pl_each_key *each, const char *name)
     pl_err e = survey(&c, r, name, (struct pl_span){0});
     if (e == PL_OK)
         e = keep_frozen(r, &c, verdict(r, &c));
-    if (e != PL_OK)
-        report(r, name, pl_hsm_detail(), e);
+    note_failure(r, name, e);
     return PL_OK;
 }
 
@@ -239,10 +244,8 @@ static pl_err review_descriptor(struct review *r, struct pl_span text)
 static void review_tracked(struct review *r, const struct pl_key_health *item)
 {
     pl_hsm_enter();
-    const pl_err e =
-        item->descriptor.n ? review_descriptor(r, pl_span_of(item->descriptor)) : PL_OK;
-    if (e != PL_OK)
-        report(r, item->name, pl_hsm_detail(), e);
+    if (item->descriptor.n)
+        note_failure(r, item->name, review_descriptor(r, pl_span_of(item->descriptor)));
 }
 
 /* ---- Descriptors that only the backup has ---------------------------------------------------- */
@@ -559,9 +562,7 @@ static pl_err review_records(struct review *r)
             pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY)
             continue;
         pl_hsm_enter();
-        const pl_err e = review_record(r, &reg, record, listed);
-        if (e != PL_OK)
-            report(r, record->name, pl_hsm_detail(), e);
+        note_failure(r, record->name, review_record(r, &reg, record, listed));
     }
     return PL_OK;
 }
@@ -576,12 +577,6 @@ static void pin_names(struct review *r)
     struct pl_sync_order order = {.fills = true, .pins_restored = true};
     if (r->failed || pl_sync_all(r->run.hsm, &order) != PL_OK)
         report(r, "(records)", "may lack their pins until `pleiad repair --all` has run", PL_OK);
-}
-
-static void note_failure(struct review *r, const char *subject, pl_err e)
-{
-    if (e != PL_OK)
-        report(r, subject, pl_hsm_detail(), e);
 }
 
 static pl_err note_reverted(struct review *r, const struct pl_api_loss_item *item, size_t n)

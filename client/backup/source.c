@@ -38,17 +38,11 @@ static uint64_t highest_serial(const struct pl_backup_set *set)
     return serial;
 }
 
-static pl_err examine_file(const struct pl_backup_set *set, const uint8_t *vault_id)
-{
-    struct pl_backup_event file;
-    pl_backup_check(&file, set, vault_id);
-    return file.error ? file.error : PL_OK;
-}
-
 /* Verifies the backup at source->path, and sets the other members. */
 static pl_err examine(struct pl_backup_source *source, const uint8_t *team)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_backup_event file;
     struct pl_index_head head;
     PL_TRY(pl_backup_open(&set, source->path));
     if (memcmp(set.m.team, team, sizeof(set.m.team)) != 0)
@@ -58,7 +52,7 @@ static pl_err examine(struct pl_backup_source *source, const uint8_t *team)
     const uint64_t dispensable = pl_backup_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++)
         if (!(dispensable >> i & 1))
-            PL_TRY(examine_file(&set, set.roster->m.vaults.v[i].vault_id));
+            PL_TRY(pl_backup_check(&file, &set, set.roster->m.vaults.v[i].vault_id));
         else
             source->lacks_vaults = true;
     PL_TRY(pl_index_check(&head, &set));

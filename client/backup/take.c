@@ -15,7 +15,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct taking {
     struct pl_backup_draft d;
@@ -38,8 +37,7 @@ static void taking_free(struct taking **taking)
         return;
     if (*t->d.path)
         (void)!pl_backup_remove(t->d.path);
-    if (t->lock >= 0)
-        close(t->lock);
+    pl_fd_cleanup(&t->lock);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
         pl_wr_free(&t->d.file[i].header);
         pl_wr_free(&t->d.file[i].parts);
@@ -251,8 +249,7 @@ static pl_err check(struct taking *t)
         struct pl_backup_event *event = &d->file[i].event;
         if (event->error)
             continue;
-        pl_backup_check(event, &set, d->vault[i].place.vault_id);
-        if (event->error)
+        if (pl_backup_check(event, &set, d->vault[i].place.vault_id) != PL_OK)
             pl_backup_draft_fail(d, i, event->error);
     }
     PL_TRY(is_indexed(d) ? pl_index_write(&d->index, &set, d->hsm) : PL_OK);

@@ -6,7 +6,7 @@
  * If only some have, a person must decide. */
 #include "client/inventory/health.h"
 #include "client/backup/unrecorded.h"
-#include "client/backup/reply.h"
+#include "client/vault_list/list.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -120,9 +120,7 @@ static pl_err read_lists(struct lists *l, size_t vaults)
 static struct pl_replica replica_of(const struct copy *c)
 {
     struct pl_replica at = *c->vault;
-    char handle[PL_B64U_LEN(HANDLE) + 1];
-    pl_b64u(handle, PL_ARR(c->handle));
-    snprintf(at.prefix, sizeof(at.prefix), "/v1/keys/%s", handle);
+    pl_key_prefix(at.prefix, c->handle, NULL);
     return at;
 }
 
@@ -131,12 +129,13 @@ static pl_err describe(const struct lists *l, struct copy *c)
     if (c->described)
         return PL_OK;
     const struct pl_replica at = replica_of(c);
-    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {
-        .round = {.replica = &at, .vaults = 1, .method = "GET", .path = "", .as = PL_AS_OWNER}};
+    struct pl_round round PL_CLEANUP(pl_round_free) = {
+        .replica = &at, .vaults = 1, .method = "GET", .path = "", .as = PL_AS_OWNER};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
-    PL_TRY(pl_round_run(&reply.round, l->hsm));
-    PL_TRY(pl_hsm_explain(reply.round.answer[0]->error, "vault %s", pl_short_id(&at.place).text));
-    PL_TRY(pl_reply_parse(&reply, PL_API_key, &m));
+    PL_TRY(pl_round_run(&round, l->hsm));
+    PL_TRY(pl_hsm_explain(round.answer[0]->error, "vault %s", pl_short_id(&at.place).text));
+    PL_REQUIRE(pl_parse_answer(&memory, PL_API_key, &m, round.answer[0]) == PL_OK, VAULT_ANSWER);
     c->generation = m.generation;
     c->earliest_s = m.created_earliest;
     c->latest_s = m.created_latest;
