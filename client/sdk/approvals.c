@@ -33,13 +33,11 @@ pl_err pl_manage_approval_request(struct pl_manage_call *c)
 /* As in `pleiad approval sign`, signing also works without the vaults. */
 static pl_err check_pins(const struct pl_approval *a, struct pl_hsm *hsm)
 {
-    struct pl_health *inventory = NULL;
+    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
     if (!hsm->anchor->team || !pl_approval_ends_pins(a) ||
         pl_inventory_take(&inventory, hsm, NULL) != PL_OK)
         return PL_OK;
-    const pl_err e = pl_approval_check_pins(a, inventory);
-    pl_health_free(inventory);
-    return e;
+    return pl_approval_check_pins(a, inventory);
 }
 
 /* A roster needs checks that only the command makes, such as those of the custodians' keys. */

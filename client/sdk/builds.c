@@ -6,19 +6,14 @@
 
 #include <string.h>
 
-static pl_err put_builds(struct pl_manage_call *c, enum pl_builds_scope scope)
+pl_err pl_manage_build_list(struct pl_manage_call *c)
 {
     struct pl_builds *builds PL_CLEANUP(pl_builds_cleanup) = NULL;
     struct pl_hsm_result *json PL_CLEANUP(pl_result_cleanup) = NULL;
-    PL_TRY(pl_builds_read(&builds, c->hsm, c->in.app, scope));
+    PL_TRY(pl_builds_read(&builds, c->hsm, c->in.app, PL_BUILDS_AND_PROPOSALS));
     PL_TRY(pl_builds_json(&json, builds));
     pl_jw_put_raw(&c->json, "builds", pl_result_span(json));
     return PL_OK;
-}
-
-pl_err pl_manage_build_list(struct pl_manage_call *c)
-{
-    return put_builds(c, PL_BUILDS_AND_PROPOSALS);
 }
 
 pl_err pl_manage_build_stage(struct pl_manage_call *c)

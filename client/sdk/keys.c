@@ -43,16 +43,13 @@ pl_err pl_manage_key_descriptor(struct pl_manage_call *c)
     return PL_OK;
 }
 
-pl_err pl_manage_key_status(struct pl_manage_call *c)
-{
-    return described(c, pl_admin_status(c->admin));
-}
+pl_err pl_manage_key_read(struct pl_manage_call *c) { return described(c, c->row->read(c->admin)); }
 
 pl_err pl_manage_key_change(struct pl_manage_call *c)
 {
     struct pl_bytes memory[PL_MANAGE_LIST_MAX];
     const struct pl_admin_options options = with_approvals(memory, &c->in.approvals);
-    return described(c, pl_admin_change(c->admin, c->change, &options));
+    return described(c, pl_admin_change(c->admin, c->row->change, &options));
 }
 
 /* ---- Policies and profiles ------------------------------------------------------------------- */
@@ -93,24 +90,12 @@ pl_err pl_manage_plan(struct pl_manage_call *c, const char *op)
     return retires ? pl_admin_plan_retire(c->admin, in->name) : PL_OK;
 }
 
-static pl_err apply(struct pl_manage_call *c, const char *op)
+pl_err pl_manage_key_apply(struct pl_manage_call *c)
 {
     struct pl_bytes memory[PL_MANAGE_LIST_MAX];
     const struct pl_admin_options options = with_approvals(memory, &c->in.approvals);
-    PL_TRY(pl_manage_plan(c, op));
+    PL_TRY(pl_manage_plan(c, c->row->op));
     return described(c, pl_admin_apply(c->admin, &options));
-}
-
-pl_err pl_manage_policy_show(struct pl_manage_call *c)
-{
-    return described(c, pl_admin_read_policy(c->admin));
-}
-
-pl_err pl_manage_policy_set(struct pl_manage_call *c) { return apply(c, "update_policy"); }
-
-pl_err pl_manage_profile_list(struct pl_manage_call *c)
-{
-    return described(c, pl_admin_read_staged(c->admin));
 }
 
 struct pl_stage_spec pl_manage_stage_spec(const struct pl_manage_arguments *in)
@@ -129,9 +114,3 @@ pl_err pl_manage_profile_review(struct pl_manage_call *c)
 {
     return described(c, pl_manage_plan(c, "promote"));
 }
-
-pl_err pl_manage_profile_promote(struct pl_manage_call *c) { return apply(c, "promote"); }
-
-pl_err pl_manage_profile_revoke(struct pl_manage_call *c) { return apply(c, "revoke"); }
-
-pl_err pl_manage_profile_retire(struct pl_manage_call *c) { return apply(c, "retire"); }

@@ -8,49 +8,46 @@
 enum { RESULT_BYTES = 256 << 20 };
 
 #define KEY "key deadline_ms? "
-static const struct action {
-    const char *name, *takes;
-    pl_manage_action *perform;
-    enum pl_hsm_change change;
-} actions[] = {
-    {"status", "deadline_ms?", pl_manage_status, 0},
-    {"registry.list", "url tee? measurement? label? deadline_ms?", pl_manage_registry_list, 0},
-    {"vault.list", "", pl_manage_vault_list, 0},
-    {"vault.status", "vault", pl_manage_vault_status, 0},
-    {"vault.call", "vault path method? body? deadline_ms?", pl_manage_vault_call, 0},
-    {"key.list", "", pl_manage_key_list, 0},
-    {"key.descriptor", KEY, pl_manage_key_descriptor, 0},
-    {"key.status", KEY, pl_manage_key_status, 0},
-    {"key.freeze", KEY "approvals?", pl_manage_key_change, PL_HSM_FREEZE},
-    {"key.unfreeze", KEY "approvals?", pl_manage_key_change, PL_HSM_UNFREEZE},
-    {"key.delete", KEY "approvals?", pl_manage_key_change, PL_HSM_DELETE},
-    {"key.restore", KEY "approvals?", pl_manage_key_change, PL_HSM_RESTORE},
-    {"key.destroy", KEY "approvals?", pl_manage_key_change, PL_HSM_DESTROY},
-    {"policy.show", KEY, pl_manage_policy_show, 0},
-    {"policy.set", KEY "policy seen approvals?", pl_manage_policy_set, 0},
-    {"profile.list", KEY, pl_manage_profile_list, 0},
-    {"profile.stage", KEY "app name profile claims? note?", pl_manage_profile_stage, 0},
-    {"profile.review", KEY "name", pl_manage_profile_review, 0},
-    {"profile.promote", KEY "name seen document? approvals?", pl_manage_profile_promote, 0},
-    {"profile.revoke", KEY "name approvals?", pl_manage_profile_revoke, 0},
-    {"profile.retire", KEY "name approvals?", pl_manage_profile_retire, 0},
-    {"build.list", "app?", pl_manage_build_list, 0},
-    {"build.stage", "app name profile claims? note?", pl_manage_build_stage, 0},
-    {"build.promote", "app name seen reason?", pl_manage_build_promote, 0},
-    {"build.retire", "app name", pl_manage_build_retire, 0},
+static const struct pl_manage_row actions[] = {
+    {"status", "deadline_ms?", .perform = pl_manage_status},
+    {"registry.list", "url tee? measurement? label? deadline_ms?",
+     .perform = pl_manage_registry_list},
+    {"vault.list", "", .perform = pl_manage_vault_list},
+    {"vault.status", "vault", .perform = pl_manage_vault_status},
+    {"vault.call", "vault path method? body? deadline_ms?", .perform = pl_manage_vault_call},
+    {"key.list", "", .perform = pl_manage_key_list},
+    {"key.descriptor", KEY, .perform = pl_manage_key_descriptor},
+    {"key.status", KEY, pl_manage_key_read, .read = pl_admin_status},
+    {"key.freeze", KEY "approvals?", pl_manage_key_change, .change = PL_HSM_FREEZE},
+    {"key.unfreeze", KEY "approvals?", pl_manage_key_change, .change = PL_HSM_UNFREEZE},
+    {"key.delete", KEY "approvals?", pl_manage_key_change, .change = PL_HSM_DELETE},
+    {"key.restore", KEY "approvals?", pl_manage_key_change, .change = PL_HSM_RESTORE},
+    {"key.destroy", KEY "approvals?", pl_manage_key_change, .change = PL_HSM_DESTROY},
+    {"policy.show", KEY, pl_manage_key_read, .read = pl_admin_read_policy},
+    {"policy.set", KEY "policy seen approvals?", pl_manage_key_apply, .op = "update_policy"},
+    {"profile.list", KEY, pl_manage_key_read, .read = pl_admin_read_staged},
+    {"profile.stage", KEY "app name profile claims? note?", .perform = pl_manage_profile_stage},
+    {"profile.review", KEY "name", .perform = pl_manage_profile_review},
+    {"profile.promote", KEY "name seen document? approvals?", pl_manage_key_apply, .op = "promote"},
+    {"profile.revoke", KEY "name approvals?", pl_manage_key_apply, .op = "revoke"},
+    {"profile.retire", KEY "name approvals?", pl_manage_key_apply, .op = "retire"},
+    {"build.list", "app?", .perform = pl_manage_build_list},
+    {"build.stage", "app name profile claims? note?", .perform = pl_manage_build_stage},
+    {"build.promote", "app name seen reason?", .perform = pl_manage_build_promote},
+    {"build.retire", "app name", .perform = pl_manage_build_retire},
     {"approval.request", KEY "op name? policy? seen? document? requester? life_s? reason?",
-     pl_manage_approval_request, 0},
-    {"approval.show", "approval", pl_manage_approval_show, 0},
-    {"approval.sign", "approval seen identity?", pl_manage_approval_sign, 0},
+     .perform = pl_manage_approval_request},
+    {"approval.show", "approval", .perform = pl_manage_approval_show},
+    {"approval.sign", "approval seen identity?", .perform = pl_manage_approval_sign},
     {"grant.draft", "policy? previous? state? owner? identity? name? type? life_s?",
-     pl_manage_grant_draft, 0},
-    {"grant.show", "grant previous?", pl_manage_grant_show, 0},
-    {"grant.sign", "grant seen identity? assertion?", pl_manage_grant_sign, 0},
-    {"grant.apply", "grant descriptor?", pl_manage_grant_apply, 0},
-    {"audit.read", KEY "limit?", pl_manage_audit_read, 0},
+     .perform = pl_manage_grant_draft},
+    {"grant.show", "grant previous?", .perform = pl_manage_grant_show},
+    {"grant.sign", "grant seen identity? assertion?", .perform = pl_manage_grant_sign},
+    {"grant.apply", "grant descriptor?", .perform = pl_manage_grant_apply},
+    {"audit.read", KEY "limit?", .perform = pl_manage_audit_read},
 };
 
-static const struct action *find_action(const char *name)
+static const struct pl_manage_row *find_action(const char *name)
 {
     for (size_t i = 0; i < sizeof(actions) / sizeof(*actions); i++)
         if (strcmp(actions[i].name, name) == 0)
@@ -80,8 +77,7 @@ static pl_err open_key(struct pl_manage_call *c)
         .name = strchr(c->in.key, '/') ? NULL : c->in.key,
         .deadline_ms = c->in.deadline_ms ? (unsigned)c->in.deadline_ms : c->hsm->deadline_ms};
     const pl_err e = pl_admin_open_as(&c->admin, c->hsm, &key, *path ? path : NULL);
-    return pl_hsm_explain(e, "%s%s%s", *path ? path : c->in.key, *pl_hsm_detail() ? ": " : "",
-                          pl_hsm_detail());
+    return pl_explain_at(e, *path ? path : c->in.key);
 }
 
 /* Replaces a summary by a vault's refusal, unless another vault has done what was asked. */
@@ -113,16 +109,15 @@ pl_err pl_hsm_manage(struct pl_hsm *hsm, const char *action, struct pl_bytes arg
     *out = NULL;
     PL_REQUIRE(hsm && action && (arguments.p || !arguments.n), CALL_ARGUMENT);
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    const struct action *row = find_action(action);
-    if (!row)
+    c.row = find_action(action);
+    if (!c.row)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "there is no action \"%.64s\"; see libpleiad-sdk(3) for the list",
                               action);
-    PL_TRY(pl_manage_read(&c.in, pl_span_of(arguments), row->takes));
+    PL_TRY(pl_manage_read(&c.in, pl_span_of(arguments), c.row->takes));
     PL_TRY(c.in.key ? open_key(&c) : PL_OK);
-    c.change = row->change;
     pl_jw_open(&c.json, '{');
-    PL_TRY(specific(row->perform(&c), c.admin));
+    PL_TRY(specific(c.row->perform(&c), c.admin));
     pl_jw_close(&c.json, '}');
     if (!c.result)
         return pl_result_of(out, &text, 0);

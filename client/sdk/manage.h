@@ -30,23 +30,29 @@ PL_CHECKED pl_err pl_manage_read(struct pl_manage_arguments *out, struct pl_span
 struct pl_manage_call {
     struct pl_hsm *hsm;
     struct pl_manage_arguments in;
-    struct pl_admin *admin;       /* of in.key, if the action has that argument */
-    struct pl_signing_key *named; /* in.identity, once it is open */
-    enum pl_hsm_change change;    /* from the action's row */
-    struct pl_jw json;            /* an open object, which becomes the result */
-    struct pl_hsm_result *result; /* if an action sets this, it is the result instead */
+    struct pl_admin *admin;          /* of in.key, if the action has that argument */
+    struct pl_signing_key *named;    /* in.identity, once it is open */
+    const struct pl_manage_row *row; /* of the action */
+    struct pl_jw json;               /* an open object, which becomes the result */
+    struct pl_hsm_result *result;    /* if an action sets this, it is the result instead */
 };
 
 typedef pl_err pl_manage_action(struct pl_manage_call *c);
+
+struct pl_manage_row {
+    const char *name, *takes;
+    pl_manage_action *perform;
+    pl_err (*read)(struct pl_admin *admin); /* for pl_manage_key_read() */
+    enum pl_hsm_change change;              /* for pl_manage_key_change() */
+    const char *op;                         /* for pl_manage_key_apply() */
+};
 
 /* vaults.c */
 pl_manage_action pl_manage_status, pl_manage_registry_list, pl_manage_vault_list,
     pl_manage_vault_status, pl_manage_vault_call;
 /* keys.c */
-pl_manage_action pl_manage_key_list, pl_manage_key_descriptor, pl_manage_key_status,
-    pl_manage_key_change, pl_manage_policy_show, pl_manage_policy_set, pl_manage_profile_list,
-    pl_manage_profile_stage, pl_manage_profile_review, pl_manage_profile_promote,
-    pl_manage_profile_revoke, pl_manage_profile_retire;
+pl_manage_action pl_manage_key_list, pl_manage_key_descriptor, pl_manage_key_read,
+    pl_manage_key_change, pl_manage_key_apply, pl_manage_profile_stage, pl_manage_profile_review;
 /* Plans the operation with the call's arguments, if it is one that changes the policy or the staged
  * profiles. POLICY_VERSION if in.seen is given and outdated. */
 PL_CHECKED pl_err pl_manage_plan(struct pl_manage_call *c, const char *op);
