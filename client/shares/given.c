@@ -96,9 +96,8 @@ struct inquiry {
     struct pl_key_vaults *key;
     struct pl_exclusions unconfirmed;
     struct pl_crypto *crypto;
-    uint64_t possible; /* the holders that have neither refused nor contradicted the gift */
-    uint64_t silent;   /* of those: they have not answered */
-    struct pl_failure refusal, outage;
+    uint64_t possible; /* the holders that have neither failed nor contradicted the gift */
+    char refusal[PL_DETAIL_SIZE], outage[PL_DETAIL_SIZE]; /* the last detail of each kind */
 };
 
 static void inquiry_free(struct inquiry *q)
@@ -142,7 +141,7 @@ static pl_err judge_policy(const struct inquiry *q, size_t i, struct pl_span ans
 static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
 {
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = q->key->replica,
-                                                       .vaults = q->possible & ~q->silent,
+                                                       .vaults = q->possible,
                                                        .method = "GET",
                                                        .path = path,
                                                        .need = q->key->d.m.k,
@@ -151,19 +150,16 @@ static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
     for (size_t i = 0; i < q->key->d.m.vaults.n; i++) {
         const struct pl_hsm_result *answer = round.answer[i];
         const pl_err e = !answer                  ? PL_OK
-                         : answer->error == PL_OK ? judge(q, i, pl_span(answer->bytes, answer->n))
+                         : answer->error == PL_OK ? judge(q, i, pl_result_span(answer))
                                                   : answer->error;
         if (e == PL_OK)
             continue;
-        struct pl_failure *kept = pl_failure_is_absence(e) ? &q->outage : &q->refusal;
-        kept->error = q->unconfirmed.why[i] = e;
-        (void)snprintf(kept->detail, sizeof(kept->detail), "%s", pl_hsm_result_detail(answer));
-        if (kept == &q->outage)
-            q->silent |= UINT64_C(1) << i;
-        else
-            q->possible &= ~(UINT64_C(1) << i);
+        char *detail = pl_failure_is_absence(e) ? q->outage : q->refusal;
+        (void)snprintf(detail, PL_DETAIL_SIZE, "%s", pl_hsm_result_detail(answer));
+        q->unconfirmed.why[i] = e;
+        q->possible &= ~(UINT64_C(1) << i);
     }
-    if ((uint64_t)__builtin_popcountll(q->possible & ~q->silent) >= q->key->d.m.k)
+    if (pl_count_bits(q->possible) >= q->key->d.m.k)
         return PL_OK;
     struct pl_standings answers = {.of_team = true};
     for (size_t i = 0; i < q->key->d.m.vaults.n; i++) {
@@ -173,7 +169,7 @@ static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
     const struct pl_round_verdict v = pl_verdict_of(&answers, q->key->d.m.k);
     PL_REQUIRE(v.at < answers.n, RECOVER_FEW);
     const bool is_outage = pl_is_away(answers.answer[v.at].standing);
-    return pl_hsm_explain(v.error, "%s", is_outage ? q->outage.detail : q->refusal.detail);
+    return pl_hsm_explain(v.error, "%s", is_outage ? q->outage : q->refusal);
 }
 
 /* This also computes each share's commitment from the descriptor's own terms. */

@@ -116,7 +116,6 @@ static void run_free(struct run *r)
 
 static uint64_t bit(size_t position) { return UINT64_C(1) << position; }
 static size_t first_of(uint64_t set) { return (size_t)__builtin_ctzll(set); }
-static unsigned count(uint64_t set) { return (unsigned)__builtin_popcountll(set); }
 
 static struct pl_span answer_of(const struct run *r, size_t i)
 {
@@ -177,14 +176,13 @@ static pl_err find_holders(struct run *r, uint64_t listed)
             r->holders &= ~bit(i);
     }
     PL_TRY(collect(r->relay.offer, r, r->holders));
-    PL_REQUIRE(count(r->holders) >= r->relay.terms.k, RECOVER_FEW);
+    PL_REQUIRE(pl_count_bits(r->holders) >= r->relay.terms.k, RECOVER_FEW);
     return PL_OK;
 }
 
 static pl_err begin(struct run *r, const struct pl_descriptor *d)
 {
     struct pl_split_terms *terms = &r->relay.terms;
-    uint64_t listed = 0;
     pl_hsm_enter();
     PL_REQUIRE(pl_descriptor_takes_cards(r->hsm->anchor, d), SHARE_CARDS);
     r->claims = calloc(PL_CARDS_MAX, sizeof(*r->claims));
@@ -200,12 +198,11 @@ static pl_err begin(struct run *r, const struct pl_descriptor *d)
         (void)pl_hsm_locate(&r->share[i], r->hsm, d, i);
         r->vault[i].place = r->share[i].place;
         if (pl_roster_vault(pl_anchor_roster(r->hsm->anchor), r->vault[i].place.vault_id))
-            listed |= bit(i);
+            r->listed |= bit(i);
     }
-    PL_TRY(ask(r, r->vault, listed, PL_EVIDENCE_PATH, (struct pl_span){0}));
-    PL_TRY(collect(r->relay.evidence, r, listed));
-    r->listed = listed;
-    return find_holders(r, listed);
+    PL_TRY(ask(r, r->vault, r->listed, PL_EVIDENCE_PATH, (struct pl_span){0}));
+    PL_TRY(collect(r->relay.evidence, r, r->listed));
+    return find_holders(r, r->listed);
 }
 
 static pl_err store_cards(struct run *r)
@@ -241,18 +238,14 @@ static pl_err add_dealing(struct pl_wr *sum, struct pl_wr *notes, struct pl_span
 }
 
 /* The offers go beside the parcel, where the helper that sealed it cannot change or omit them. */
-static pl_err deliver(struct run *r, size_t lost, uint64_t helpers, struct pl_span answer)
+static pl_err deliver(struct run *r, struct pl_api_rebuild terms, struct pl_span answer)
 {
-    const struct pl_api_rebuild terms = {.has_helpers = true,
-                                         .helpers = helpers,
-                                         .has_lost = true,
-                                         .lost = lost,
-                                         .step = PL_API_STEP_CERTIFY};
     struct pl_wr offers PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_transferred sent;
     PL_REQUIRE(pl_parse(&memory, PL_API_transferred, &sent, answer) == PL_OK, PARCEL);
+    terms.step = PL_API_STEP_CERTIFY;
     PL_TRY(pl_share_relay_request(&offers, &r->relay, terms));
     const struct pl_api_create m = {.has_ceremony = true,
                                     .ceremony = pl_wr_span(&offers),
@@ -263,20 +256,19 @@ static pl_err deliver(struct run *r, size_t lost, uint64_t helpers, struct pl_sp
                                     .has_voucher = sent.has_voucher,
                                     .voucher = sent.voucher};
     PL_TRY(pl_api_write_create(&body, &m));
-    PL_TRY(ask(r, r->vault, bit(lost), "/v1/keys", pl_wr_span(&body)));
-    return collect(NULL, r, bit(lost));
+    PL_TRY(ask(r, r->vault, bit(terms.lost), "/v1/keys", pl_wr_span(&body)));
+    return collect(NULL, r, bit(terms.lost));
 }
 
 static pl_err rebuild_with(struct run *r, size_t lost, uint64_t helpers)
 {
     struct pl_wr sum PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_wr notes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    struct pl_api_rebuild m = {.has_helpers = true,
-                               .helpers = helpers,
-                               .has_lost = true,
-                               .lost = lost,
-                               .step = PL_API_STEP_OPEN};
+    const struct pl_api_rebuild terms = {
+        .has_helpers = true, .helpers = helpers, .has_lost = true, .lost = lost};
+    struct pl_api_rebuild m = terms;
     const size_t sealer = first_of(helpers);
+    m.step = PL_API_STEP_OPEN;
     PL_TRY(step(r, r->listed & ~bit(lost), m));
     m.step = PL_API_STEP_DEAL;
     PL_TRY(step(r, helpers & ~bit(sealer), m));
@@ -286,14 +278,14 @@ static pl_err rebuild_with(struct run *r, size_t lost, uint64_t helpers)
     m.sum = pl_wr_span(&sum);
     m.notes = pl_wr_span(&notes);
     PL_TRY(step(r, bit(sealer), m));
-    return deliver(r, lost, helpers, answer_of(r, sealer));
+    return deliver(r, terms, answer_of(r, sealer));
 }
 
 /* The k holders from this position on, in a circle. Some start leaves out any one faulty holder. */
 static uint64_t helpers_from(const struct run *r, size_t start)
 {
     uint64_t helpers = 0;
-    for (size_t i = start; count(helpers) < r->relay.terms.k; i++)
+    for (size_t i = start; pl_count_bits(helpers) < r->relay.terms.k; i++)
         helpers |= r->holders & bit(i % PL_CARDS_MAX);
     return helpers;
 }
@@ -303,10 +295,8 @@ static void name_helpers(struct pl_wr *text, const struct run *r, uint64_t helpe
     pl_wr_str(text,
               text->n ? ", and with " : "a contribution was wrong or unconfirmed with the vaults ");
     for (; helpers; helpers &= helpers - 1) {
-        char id[9];
-        pl_hex(id, pl_span(r->vault[first_of(helpers)].place.vault_id, 4));
-        pl_wr_str(text, id);
-        pl_wr_str(text, count(helpers) > 1 ? "+" : "");
+        pl_wr_str(text, pl_short_id(&r->vault[first_of(helpers)].place).text);
+        pl_wr_str(text, pl_count_bits(helpers) > 1 ? "+" : "");
     }
 }
 

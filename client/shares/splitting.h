@@ -36,7 +36,6 @@ struct split {
     struct pl_locked locked;
     uint8_t *mac_key, *y; /* in it */
     size_t y_bytes;
-    pl_err undo_why;
     struct pl_share_relay cards;
     unsigned card_rounds;    /* that have begun */
     struct pl_report stored; /* the report before a late exchange of cards */
