@@ -248,17 +248,11 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
         say_reusable(out, key->type, k, n);
 }
 
-static void add_caveat(struct pl_wr *w, const char *text)
-{
-    pl_wr_str(w, w->n && *text ? "; " : "");
-    pl_wr_str(w, text);
-}
-
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
                          struct pl_hsm_result **out)
 {
     struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)3 * PL_CAVEAT_BYTES);
+    struct pl_warning all = {0};
     char text[PL_CAVEAT_BYTES] = "";
     *out = NULL;
     pl_hsm_enter();
@@ -268,23 +262,23 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     else if (key->hsm->default_threshold > 1)
         say_whole(text, key, &s);
     if (key->threshold && key->type == PL_KEY_P256)
-        add_caveat(&w,
-                   "threshold P-256 is experimental: its protocol has no published proof and no "
-                   "outside review");
-    add_caveat(&w, text);
-    if (key->vacancies) {
-        snprintf(text, sizeof(text),
-                 "this key has only %zu of its %zu members, because too few vaults could take "
-                 "part; run `pleiad repair --all` once they serve again",
-                 key->replicas, key->replicas + key->vacancies);
-        add_caveat(&w, text);
-    }
+        pl_warning_add(
+            &all, PL_CAVEAT_NONE,
+            "threshold P-256 is experimental: its protocol has no published proof and no "
+            "outside review");
+    pl_warning_add(&all, PL_CAVEAT_NONE, "%s", text);
+    if (key->vacancies)
+        pl_warning_add(
+            &all, PL_CAVEAT_NONE,
+            "this key has only %zu of its %zu members, because too few vaults could take "
+            "part; run `pleiad repair --all` once they serve again",
+            key->replicas, key->replicas + key->vacancies);
     if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
-        !pl_app_name_split(NULL, key->name)) {
-        add_caveat(&w, "the team has no record of this key, so nobody repairs it; give its "
+        !pl_app_name_split(NULL, key->name))
+        pl_warning_add(&all, PL_CAVEAT_NONE,
+                       "the team has no record of this key, so nobody repairs it; give its "
                        "descriptor to `pleiad key track`");
-    }
-    return w.n ? pl_result_of(out, &w, 0) : PL_OK;
+    return *all.text ? pl_result_deliver(out, pl_result_new(pl_span_str(all.text), 0)) : PL_OK;
 }
 
 bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin)

@@ -85,10 +85,8 @@ static pl_err describe_policy(struct creation *c)
     struct pl_ceremony *ceremony = &c->ceremony;
     const struct pl_span first = pl_wr_span(&c->placement[0].policy);
     PL_TRY(pl_policy_load(&c->policy, c->crypto, first, NULL));
-    for (size_t i = 0; i < ceremony->parties; i++) {
+    for (size_t i = 0; !c->run.anchor->team && i < ceremony->parties; i++) {
         struct pl_owner_cert cert;
-        if (c->run.anchor->team)
-            continue;
         PL_TRY(pl_owner_cert_verify(c->crypto, &cert, pl_wr_span(&c->placement[i].certificate)));
         memcpy(ceremony->party[i].owner, cert.owner_sha256, sizeof(cert.owner_sha256));
     }

@@ -39,8 +39,6 @@ static pl_err describe(struct response *r, struct pl_hsm *hsm, const struct pl_r
     const pl_err e = get(r, hsm, vault, "?copies", PL_API_key, out);
     if (!pl_older_lacks(e, PL_NEW_QUERY))
         return e;
-    free_response(r);
-    *r = (struct response){0};
     pl_hsm_enter();
     return get(r, hsm, vault, "", PL_API_key, out);
 }

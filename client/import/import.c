@@ -457,20 +457,19 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
     struct import m PL_CLEANUP(free_import) = {0};
     struct pl_placement placement PL_CLEANUP(pl_placement_free) = {0};
     struct pl_place *place PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*place));
-    char vault[2 * PL_ID_BYTES + 1];
     size_t n;
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(place, NO_MEMORY);
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app, hsm->anchor, sealed)));
-    pl_hex(vault, PL_ARR(m.to.key.vault_id));
+    const struct pl_hex32 vault = pl_hex32(m.to.key.vault_id);
     struct pl_hsm_key_spec spec =
         PL_HSM_KEY_SPEC(.name = m.terms.name, .type = m.terms.type, .descriptor = descriptor,
                         .policy = {m.terms.policy.p, m.terms.policy.n},
                         .exportable = m.terms.exportable, .fault_check = m.terms.fault_check);
     PL_TRY(choose_offline_custody(&spec, hsm));
-    spec.vault = vault;
+    spec.vault = vault.text;
     PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));
     PL_TRY(pl_hsm_place_exactly(&placement, hsm, spec.name, place, m.terms.policy));
     struct pl_api_create request = pl_placement_request(&placement, &spec);

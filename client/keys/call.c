@@ -97,18 +97,17 @@ static pl_err narrow_batch(struct call *c)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_jw out = pl_jw(&body);
-    struct pl_json in;
-    struct pl_span text;
+    const struct item *item = c->item;
     size_t kept = 0;
-    pl_json_init(&in, pl_json_member(pl_wr_span(&c->body), "items"));
-    pl_json_array(&in);
     pl_jw_open(&out, '{');
     pl_jw_put_open(&out, "items", '[');
-    for (size_t i = 0; pl_json_item(&in) && pl_json_raw(&in, &text); i++)
-        if (c->item[i].again) {
-            pl_jw_raw(&out, text);
-            c->item[kept++] = c->item[i];
+    PL_EACH_ELEMENT(sent, pl_json_member(pl_wr_span(&c->body), "items")) {
+        if (item->again) {
+            pl_jw_raw(&out, sent.value);
+            c->item[kept++] = *item;
         }
+        item++;
+    }
     pl_jw_close(&out, ']');
     pl_jw_close(&out, '}');
     PL_TRY(pl_wr_end(&body));

@@ -121,11 +121,9 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, order)));
     if (!e.options.reason && !e.options.file_name)
         return pl_result_deliver(out, pl_result_new(pl_span_str(json), 0));
-    struct pl_approval *claimed;
+    struct pl_approval *claimed PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_approval_open_claimed(&claimed, json, e.options.reason, e.options.file_name));
-    struct pl_hsm_result *text = pl_result_new(pl_span_of(pl_approval_bytes(claimed)), 0);
-    pl_approval_close(claimed);
-    return pl_result_deliver(out, text);
+    return pl_result_deliver(out, pl_result_new(pl_span_of(pl_approval_bytes(claimed)), 0));
 }
 
 /* ---- State ----------------------------------------------------------------------------------- */

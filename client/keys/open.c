@@ -70,8 +70,7 @@ static pl_err open_key(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *
         (void)!pl_hsm_sync(hsm, name_or_path);
         e = open_file(out, hsm, path, name_or_path);
     }
-    return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
-                 : e;
+    return named ? pl_explain_at(e, path) : e;
 }
 
 pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)

@@ -190,9 +190,8 @@ static struct pl_hsm_result *too_few(const struct joint *j, const struct item *i
         pl_outage_add(&outage, j->located->replica[m].place.endpoint, pl_err_code(e ? e : PL_OK));
         if (!e)
             continue;
-        pl_wr_str(&names, ", vault ");
-        pl_wr_str(&names, pl_short_id(&j->located->replica[m].place).text);
-        pl_wr_str(&names, excuse_of(j, item, m));
+        const struct pl_short_id id = pl_short_id(&j->located->replica[m].place);
+        pl_wr_all(&names, (const char *[]){", vault ", id.text, excuse_of(j, item, m), NULL});
     }
     detail[names.n] = '\0';
     char lost[PL_OUTAGE_SIZE];
@@ -301,13 +300,12 @@ static void decide_describe(struct joint *j, struct item *item)
 {
     const struct answer *a = agreed(j, item, false);
     const size_t size = pl_api_scratch(PL_API_key);
-    void *memory = a ? malloc(size) : NULL;
     if (!a)
         return;
+    void *memory PL_CLEANUP(pl_heap_cleanup) = malloc(size);
     struct pl_arena scratch = pl_arena(memory, memory ? size : 0);
     item->result = pl_decode(j->key, PL_HSM_DESCRIBE, 0,
                              &(struct pl_api_in){.body = a->data, .scratch = &scratch});
-    free(memory);
 }
 
 const struct joint_kind pl_joint_verify = {.decide = decide_verify};
