@@ -218,7 +218,7 @@ static pl_err change_plain(struct change *c)
     const pl_err e = pl_kv_change_split(c->request);
     if (e == PL_OK && c->request->created) {
         PL_TRY(catch_up(c));
-        pl_hsm_enter();
+        c->request->warning = (struct pl_warning){0}; /* none is given for a new path */
     }
     if (pl_err_code(e) != PL_E_RECORD_GUARDED)
         return e;
@@ -276,10 +276,10 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
     PL_TRY(pl_kv_entry_open(&c.entry, kv, path, NULL));
     const pl_err e = run(&c, MOUNT_AGE_MS);
     if (c.wrapped == PL_OK)
-        return e;
+        return pl_warning_publish(&request.warning, e);
     /* Nothing was written. The mount may have another key by now, or the key other members. */
     pl_kv_key_forget(kv, c.key);
-    return run(&c, -1);
+    return pl_warning_publish(&request.warning, run(&c, -1));
 }
 
 pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,

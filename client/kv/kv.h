@@ -68,7 +68,8 @@ struct pl_kv_request {
     pl_kv_edit *edit;
     void *arg;
     const struct pl_kv_entry *beside;
-    bool created; /* a result: the path was unused */
+    bool created;              /* a result: the path was unused */
+    struct pl_warning warning; /* likewise: dropped values remain */
 };
 /* Changes a plain record. RECORD_GUARDED if it has been converted without this change. */
 PL_CHECKED pl_err pl_kv_change_split(struct pl_kv_request *request);

@@ -13,10 +13,8 @@
 enum { PAUSES = 5 };
 
 struct change {
-    struct pl_kv *kv;
+    const struct pl_kv_request *request;
     struct pl_kv_entry *entry;
-    pl_kv_edit *edit;
-    void *arg;
     struct pl_sealed sealed;
     bool once;       /* the step cannot recognise its own effect, so it must not be repeated */
     bool created;    /* the path was unused */
@@ -52,8 +50,8 @@ static pl_err apply(struct change *c, step_fn *step)
 {
     struct pl_kv_slots before PL_CLEANUP(pl_kv_slots_free) = {0};
     const struct pl_kv_slots *now = &c->entry->slots;
-    for (size_t i = 0; i < now->n; i++)
-        PL_TRY(pl_kv_slots_add(&before, now->at[i]));
+    PL_EACH_SLOT(slot, now)
+        PL_TRY(pl_kv_slots_add(&before, *slot));
     c->created |= !c->entry->metadata.n;
     PL_TRY(step(c));
     const struct pl_kv_slot *own = pl_kv_slots_find(now, c->sealed.id);
@@ -67,7 +65,7 @@ static pl_err apply(struct change *c, step_fn *step)
 static pl_err swap_locked(struct change *c, step_fn *step)
 {
     const struct pl_register *reg = &c->entry->reg;
-    const int64_t until_ms = pl_now_ms() + c->kv->hsm->deadline_ms;
+    const int64_t until_ms = pl_now_ms() + c->entry->hsm->deadline_ms;
     for (unsigned attempt = 0;; attempt++) {
         const bool current = c->stored;
         c->stored = false;
@@ -102,7 +100,7 @@ static pl_err swap(struct change *c, step_fn *step)
 static pl_err only_edit(struct change *c)
 {
     pl_kv_entry_expire(c->entry);
-    return c->edit(c->arg, c->entry);
+    return c->request->edit(c->request->arg, c->entry);
 }
 
 static pl_err edit_with_value(struct change *c)
@@ -164,20 +162,17 @@ static pl_err withdraw(struct change *c)
     return PL_OK;
 }
 
-/* Leaves a detail if something remains. */
-static void discard_dropped(const struct change *c)
+/* Tries each value, and returns the first failure. */
+static pl_err discard_dropped(const struct change *c)
 {
     pl_err first = PL_OK;
-    for (size_t i = 0; i < c->dropped.n; i++) {
-        const struct pl_sealed *sealed = &c->dropped.at[i].sealed;
-        const pl_err e = pl_kv_slots_find(&c->entry->slots, sealed->id)
+    PL_EACH_SLOT(slot, &c->dropped) {
+        const pl_err e = pl_kv_slots_find(&c->entry->slots, slot->sealed.id)
                              ? PL_OK
-                             : pl_sealed_discard(c->kv->hsm, c->entry->cell.name, sealed);
+                             : pl_sealed_discard(c->entry->hsm, c->entry->cell.name, &slot->sealed);
         first = first == PL_OK ? e : first;
     }
-    pl_hsm_enter();
-    pl_hsm_explain(first, "shares of a dropped value remain until `pleiad repair --all` [%s]",
-                   pl_error_name(first));
+    return first;
 }
 
 static pl_err give_up(struct change *c, pl_err error)
@@ -185,18 +180,18 @@ static pl_err give_up(struct change *c, pl_err error)
     struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) = pl_result_of_failure(error);
     c->stored = false;
     if (note_dropped(c, c->sealed) == PL_OK && swap(c, withdraw) == PL_OK)
-        discard_dropped(c);
+        (void)!discard_dropped(c);
     return pl_failure_set(error, pl_hsm_result_detail(failure), failure->diagnosis);
 }
 
 static pl_err write_value(struct change *c, struct pl_span value)
 {
-    if (!c->kv->policy.n)
+    if (!c->request->kv->policy.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
     PL_TRY(pl_sealed_new(&c->sealed, value.n));
     PL_TRY(swap(c, announce));
-    pl_err e =
-        pl_seal(c->kv->hsm, c->entry->cell.name, &c->sealed, pl_wr_span(&c->kv->policy), value);
+    pl_err e = pl_seal(c->entry->hsm, c->entry->cell.name, &c->sealed,
+                       pl_wr_span(&c->request->kv->policy), value);
     if (e == PL_OK)
         e = swap(c, commit);
     return e == PL_OK ? PL_OK : give_up(c, e);
@@ -230,14 +225,14 @@ static pl_err unless_converted(struct change *c, pl_err error)
     pl_hsm_enter();
     if (has_converted(c->entry, &c->sealed))
         return PL_OK;
-    (void)!pl_sealed_discard(c->kv->hsm, c->entry->cell.name, &c->sealed);
+    (void)!pl_sealed_discard(c->entry->hsm, c->entry->cell.name, &c->sealed);
     pl_hsm_enter();
     return !c->proposed || was_never_added(c) ? PL_FAIL(RECORD_GUARDED) : PL_FAIL(RECORD_OUTCOME);
 }
 
 pl_err pl_kv_change_split(struct pl_kv_request *r)
 {
-    struct change c PL_CLEANUP(change_free) = {.kv = r->kv, .edit = r->edit, .arg = r->arg};
+    struct change c PL_CLEANUP(change_free) = {.request = r};
     PL_TRY(pl_kv_entry_open(&c.entry, r->kv, r->path, NULL));
     c.entry->beside = r->beside;
     c.once = r->value.n == 0;
@@ -245,6 +240,11 @@ pl_err pl_kv_change_split(struct pl_kv_request *r)
     if (e != PL_OK)
         return unless_converted(&c, e);
     r->created = c.created;
-    discard_dropped(&c);
+    const pl_err remains = discard_dropped(&c);
+    if (remains != PL_OK)
+        pl_warning_add(&r->warning, PL_CAVEAT_NONE,
+                       "shares of a dropped value remain until `pleiad repair --all` [%s]",
+                       pl_error_name(remains));
+    pl_hsm_enter();
     return PL_OK;
 }
