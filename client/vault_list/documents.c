@@ -56,39 +56,38 @@ static bool is_wanted(const struct pl_named_document *w, struct pl_crypto *c, st
            memcmp(digest, w->annex_sha256, sizeof(digest)) == 0;
 }
 
-static void consider(struct pl_wr *out, struct pl_crypto *c, const struct pl_named_document *w,
-                     struct pl_span found)
-{
-    const struct pl_span text = w->member ? pl_json_member(found, w->member) : found;
-    if (!out->n && is_wanted(w, c, text))
-        pl_wr_bytes(out, text);
-}
-
 struct search {
     struct pl_wr *out;
     struct pl_crypto *crypto;
     const struct pl_named_document *wanted;
 };
 
+static void consider(const struct search *s, struct pl_span found)
+{
+    const struct pl_span text =
+        s->wanted->member ? pl_json_member(found, s->wanted->member) : found;
+    if (!s->out->n && is_wanted(s->wanted, s->crypto, text))
+        pl_wr_bytes(s->out, text);
+}
+
 /* The first copy ends the round, since its digest proves it. */
 static bool answered(struct pl_round *r, size_t i)
 {
     const struct search *s = r->user;
     if (r->answer[i]->error == PL_OK)
-        consider(s->out, s->crypto, s->wanted, pl_result_span(r->answer[i]));
+        consider(s, pl_result_span(r->answer[i]));
     r->stop = s->out->n > 0;
     return false;
 }
 
-static pl_err consider_file(struct pl_wr *out, struct pl_document_sources from,
-                            const struct pl_named_document *w)
+static pl_err consider_file(const struct search *s, const char *folder)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(path, from.folder, w->file));
+    PL_TRY(pl_hsm_join(path, folder, s->wanted->file));
     if (pl_file_read(&file, path, FILE_BYTES) == PL_OK) {
         pl_input_canonical(&file);
-        consider(out, from.app->crypto, w, pl_wr_span(&file));
+        consider(s, pl_wr_span(&file));
     }
     return PL_OK;
 }
@@ -98,7 +97,7 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
     struct search search = {out, from.app->crypto, wanted};
-    PL_TRY(from.folder ? consider_file(out, from, wanted) : PL_OK);
+    PL_TRY(from.folder ? consider_file(&search, from.folder) : PL_OK);
     if (out->n)
         return pl_wr_end(out);
     PL_TRY(pl_roster_round_new(&r, from, wanted->route));

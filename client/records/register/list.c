@@ -477,35 +477,29 @@ static pl_err mark(struct fill *f, struct pl_span sets)
 
 /* ---- Dropping -------------------------------------------------------------------------------- */
 
-static pl_err write_drop(struct pl_asked *x, const struct pl_register *reg, size_t vault,
-                         const uint8_t address[static 32], uint64_t promised)
+static struct pl_api_record_request drop_request(const struct pl_register *reg, uint64_t promised)
 {
     struct pl_api_record_request m = {
         .has_address = true, .has_roster = true, .has_round = true, .round = promised};
-    memcpy(m.address, address, sizeof(m.address));
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
-    x->op = PL_REGISTER_DROP;
-    x->vaults |= UINT64_C(1) << vault;
-    return pl_asked_put(x, vault, &m);
+    return m;
 }
 
 /* No vault may have accepted anything since it was listed, so each is held to the promise that its
  * removal made. A later promise keeps the record until the next time. */
 static pl_err drop_removed(struct fill *f, const struct pl_listed *listed)
 {
-    struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_DROP,
+                                                   .vaults = pl_first_vaults(f->reg->n)};
     const uint64_t promised =
         listed->ballot.serial == f->reg->by.serial ? listed->ballot.round + 1 : 0;
-    uint8_t address[32];
     if (listed->promised > promised) {
         PL_TRY(spread(f, f->reg, listed));
         f->out->copied++;
         return PL_OK;
     }
-    for (size_t i = 0; i < f->reg->n; i++) {
-        PL_TRY(pl_register_address(address, f->reg, i, listed->name));
-        PL_TRY(write_drop(&x, f->reg, i, address, promised));
-    }
+    PL_TRY(pl_asked_about(&x, f->reg, listed->name, drop_request(f->reg, promised),
+                          (struct pl_ballot){0}));
     PL_TRY(f->reg->exchange(f->reg, &x));
     f->out->dropped += granted_by(&x) != 0;
     return PL_OK;
@@ -525,7 +519,9 @@ static bool is_replaced(const struct fill *f, const struct pl_stray *s)
 
 static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
 {
-    struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_DROP,
+                                                   .vaults = UINT64_C(1) << s->vault};
+    struct pl_api_record_request m = drop_request(f->reg, s->promised);
     if (s->altered && is_replaced(f, s))
         return PL_OK;
     if (s->promised > PL_ROUND_DROPPED ||
@@ -533,7 +529,8 @@ static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
         f->out->unreadable += s->altered;
         return PL_OK;
     }
-    PL_TRY(write_drop(&x, f->reg, s->vault, s->address, s->promised));
+    memcpy(m.address, s->address, sizeof(m.address));
+    PL_TRY(pl_asked_put(&x, s->vault, &m));
     return f->reg->exchange(f->reg, &x);
 }
 

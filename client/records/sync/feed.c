@@ -54,8 +54,7 @@ static pl_err take_position(struct positions *out, const struct pl_round *round,
     struct pl_api_changes m;
     if (pl_code_is_silence(pl_err_code(answer->error)))
         return PL_OK;
-    PL_TRY(answer->error);
-    PL_TRY(pl_parse(&memory, PL_API_changes, &m, pl_result_span(answer)));
+    PL_TRY(pl_parse_answer(&memory, PL_API_changes, &m, answer));
     out->answered |= UINT64_C(1) << vault;
     memcpy(out->process[vault], round->claims[vault].report_data, sizeof(*out->process));
     out->cursor[vault] = m.has_keys_changed ? m.keys_changed : m.changed;
