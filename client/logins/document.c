@@ -58,7 +58,7 @@ struct reader {
     const struct member *role;             /* the members of this mount's roles */
     size_t mounts;
     unsigned version;
-    bool denies;                /* the rule that is being read */
+    bool denies, has_paths;     /* the rule that is being read */
     char text[LOGIN_TEXT_SIZE]; /* the last string or name */
     char cause[2 * LOGIN_TEXT_SIZE];
 };
@@ -156,8 +156,9 @@ static void require_unique(struct reader *r, const char *member)
 
 /* ---- Policies -------------------------------------------------------------------------------- */
 
-static void check_operation(struct reader *r, const char *known)
+static void check_operation(struct reader *r)
 {
+    const char *known = r->has_paths ? PL_LOGIN_PATH_OPERATIONS : PL_LOGIN_KEY_OPERATIONS;
     const char *rest = known;
     bool found = false;
     check_text(r);
@@ -169,46 +170,37 @@ static void check_operation(struct reader *r, const char *known)
     require(r, found, "the operations are %s", known);
 }
 
-static void check_key_operation(struct reader *r) { check_operation(r, PL_LOGIN_KEY_OPERATIONS); }
-static void check_path_operation(struct reader *r) { check_operation(r, PL_LOGIN_PATH_OPERATIONS); }
-
-static void check_operations(struct reader *r, check_fn *each)
+static void check_operations(struct reader *r)
 {
     if (r->denies)
         pl_json_skip(&r->j);
     else
-        check_some(r, each);
+        check_some(r, check_operation);
 }
 
-static void check_key_operations(struct reader *r) { check_operations(r, check_key_operation); }
-static void check_path_operations(struct reader *r) { check_operations(r, check_path_operation); }
-
-static void check_pattern(struct reader *r, bool is_path)
+static void check_pattern(struct reader *r)
 {
     check_text(r);
-    const char *fault = r->version > 1 ? pl_login_pattern_fault(r->text, is_path) : NULL;
+    const char *fault = r->version > 1 ? pl_login_pattern_fault(r->text, r->has_paths) : NULL;
     require(r, !fault, "%s", fault ? fault : "");
     require(r, !r->denies || !pl_logins_names_route(r->text),
             "this would deny nothing, since a path is written without the API's route, such as "
             "data/ or destroy/; for a folder of that name, write + or end its name with *");
 }
 
-static void check_key_pattern(struct reader *r) { check_pattern(r, false); }
-static void check_path_pattern(struct reader *r) { check_pattern(r, true); }
-static void check_key_patterns(struct reader *r) { check_some(r, check_key_pattern); }
-static void check_path_patterns(struct reader *r) { check_some(r, check_path_pattern); }
+static void check_patterns(struct reader *r) { check_some(r, check_pattern); }
 
 static void check_rule(struct reader *r)
 {
-    static const struct member of_keys[] = {
-        {"keys", check_key_patterns, false}, {"operations", check_key_operations, false}, {0}};
-    static const struct member of_paths[] = {
-        {"paths", check_path_patterns, false}, {"operations", check_path_operations, false}, {0}};
     const bool has_keys = pl_json_member(peek(r), "keys").n;
+    const struct member members[] = {{has_keys ? "keys" : "paths", check_patterns, false},
+                                     {"operations", check_operations, false},
+                                     {0}};
+    r->has_paths = !has_keys;
     r->denies = r->version > 1 &&
                 pl_span_is(pl_json_member(peek(r), "operations"), "[\"" PL_LOGIN_DENY "\"]");
     require(r, has_keys == !pl_json_member(peek(r), "paths").n, "a rule has either keys or paths");
-    check_object(r, has_keys ? of_keys : of_paths);
+    check_object(r, members);
 }
 
 static void check_rules(struct reader *r) { check_list(r, check_rule); }

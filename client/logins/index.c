@@ -11,33 +11,25 @@ static int by_key(const void *a, const void *b)
     return strcmp(((const struct login_entry *)a)->key, ((const struct login_entry *)b)->key);
 }
 
-static size_t count_members(struct pl_span object)
-{
-    struct pl_span key;
-    struct pl_json j;
-    size_t n = 0;
-    pl_json_init_wide(&j, object);
-    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_skip(&j);)
-        n++;
-    return n;
-}
-
 pl_err pl_login_index(struct login_index *out, struct pl_span object, const char *by)
 {
-    const size_t n = count_members(object);
     char name[PL_JSON_KEY_BYTES + 1], text[LOGIN_TEXT_SIZE];
+    struct pl_span value;
     struct pl_json j;
-    *out = (struct login_index){.entry = calloc(n + 1, sizeof(*out->entry))};
-    PL_REQUIRE(out->entry, NO_MEMORY);
+    *out = (struct login_index){0};
     pl_json_init_wide(&j, object);
-    for (pl_json_object(&j); out->n < n && pl_json_key_copy(&j, name, sizeof(name)); out->n++) {
-        struct login_entry *e = &out->entry[out->n];
+    for (pl_json_object(&j); pl_json_key_copy(&j, name, sizeof(name)) && pl_json_raw(&j, &value);) {
+        struct login_entry *more = pl_array_grow(out->entry, out->n, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        out->entry = more;
+        struct login_entry *e = &more[out->n++];
+        *e = (struct login_entry){.value = value};
         (void)snprintf(e->name, sizeof(e->name), "%.*s", (int)sizeof(e->name) - 1, name);
-        pl_json_raw(&j, &e->value);
-        e->key = strdup(by && *pl_login_text(text, pl_json_member(e->value, by)) ? text : name);
+        e->key = strdup(by && *pl_login_text(text, pl_json_member(value, by)) ? text : name);
         PL_REQUIRE(e->key, NO_MEMORY);
     }
-    qsort(out->entry, out->n, sizeof(*out->entry), by_key);
+    if (out->n)
+        qsort(out->entry, out->n, sizeof(*out->entry), by_key);
     return PL_OK;
 }
 

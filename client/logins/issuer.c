@@ -3,7 +3,6 @@
 #include "client/logins/logins.h"
 #include "platform/input/input.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum {
