@@ -6,8 +6,10 @@
 
 enum { SLOTS_MAX = 256, VALUE_MAX = 4096 };
 
-static pl_err failed(const char *function, CK_RV rv)
+static pl_err require_ok(const char *function, CK_RV rv)
 {
+    if (rv == CKR_OK)
+        return PL_OK;
     return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "%s returned 0x%lx", function, rv);
 }
 
@@ -33,13 +35,10 @@ static pl_err load_module(struct pl_token *t, const char *path)
     if (!symbol)
         return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "%s", dlerror());
     memcpy(&get_functions, &symbol, sizeof(symbol));
-    CK_RV rv = get_functions(&t->f);
-    if (rv != CKR_OK)
-        return failed("C_GetFunctionList", rv);
-    rv = t->f->C_Initialize(&args);
+    PL_TRY(require_ok("C_GetFunctionList", get_functions(&t->f)));
+    const CK_RV rv = t->f->C_Initialize(&args);
     t->initialized = rv == CKR_OK;
-    return rv == CKR_OK || rv == CKR_CRYPTOKI_ALREADY_INITIALIZED ? PL_OK
-                                                                  : failed("C_Initialize", rv);
+    return rv == CKR_CRYPTOKI_ALREADY_INITIALIZED ? PL_OK : require_ok("C_Initialize", rv);
 }
 
 /* ---- The token ------------------------------------------------------------------------------- */
@@ -65,9 +64,7 @@ static pl_err open_session(struct pl_token *t, CK_FLAGS *out_flags, const struct
 {
     CK_SLOT_ID slots[SLOTS_MAX], slot = 0;
     CK_ULONG n = SLOTS_MAX, matches = 0;
-    CK_RV rv = t->f->C_GetSlotList(CK_TRUE, slots, &n);
-    if (rv != CKR_OK)
-        return failed("C_GetSlotList", rv);
+    PL_TRY(require_ok("C_GetSlotList", t->f->C_GetSlotList(CK_TRUE, slots, &n)));
     for (CK_ULONG i = 0; i < n && i < SLOTS_MAX; i++) {
         CK_TOKEN_INFO info;
         if (t->f->C_GetTokenInfo(slots[i], &info) != CKR_OK || !token_matches(uri, &info))
@@ -78,8 +75,8 @@ static pl_err open_session(struct pl_token *t, CK_FLAGS *out_flags, const struct
     }
     if (matches != 1)
         return pl_hsm_explain(PL_FAIL(IMPORT_OBJECT), "%lu tokens match", matches);
-    rv = t->f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &t->session);
-    return rv == CKR_OK ? PL_OK : failed("C_OpenSession", rv);
+    return require_ok("C_OpenSession",
+                      t->f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &t->session));
 }
 
 pl_err pl_token_open(struct pl_token *t, CK_FLAGS *out_flags, const char *module,
@@ -124,13 +121,10 @@ pl_err pl_token_find(CK_OBJECT_HANDLE *out, const struct pl_token *t, CK_ATTRIBU
                      CK_ULONG n, const char *type)
 {
     CK_OBJECT_HANDLE found[2];
-    CK_RV rv = t->f->C_FindObjectsInit(t->session, template, n);
-    if (rv != CKR_OK)
-        return failed("C_FindObjectsInit", rv);
-    rv = t->f->C_FindObjects(t->session, found, 2, &n);
+    PL_TRY(require_ok("C_FindObjectsInit", t->f->C_FindObjectsInit(t->session, template, n)));
+    const CK_RV rv = t->f->C_FindObjects(t->session, found, 2, &n);
     t->f->C_FindObjectsFinal(t->session);
-    if (rv != CKR_OK)
-        return failed("C_FindObjects", rv);
+    PL_TRY(require_ok("C_FindObjects", rv));
     if (n != 1)
         return pl_hsm_explain(PL_FAIL(IMPORT_OBJECT), "%s keys of type=%s match",
                               n ? "several" : "no", type);
