@@ -23,8 +23,7 @@ static const struct pl_principal *principal(const struct pl_access_edit *e)
 /* With its quotes. */
 static void write_reference(char out[static REFERENCE_SIZE], const struct pl_access_edit *e)
 {
-    (void)snprintf(out, REFERENCE_SIZE, "\"%s/%s\"", pl_group_word(principal(e)->group),
-                   principal(e)->name);
+    (void)snprintf(out, REFERENCE_SIZE, "\"%s\"", pl_principal_ref(principal(e)).text);
 }
 
 uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who)

@@ -18,7 +18,7 @@ pl_err pl_admin_lock(struct pl_admin *a)
     return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && a->key.anchor->team ? pl_for_now(e) : e;
 }
 
-static void unlock_descriptor(struct pl_admin *a)
+void pl_admin_unlock(struct pl_admin *a)
 {
     if (a->lock >= 0)
         close(a->lock);
@@ -42,7 +42,7 @@ static void forget(struct pl_admin *a)
     a->plan = (struct pl_admin_plan){0};
     a->derived = a->widens = a->remains = false;
     a->apply = NULL;
-    unlock_descriptor(a);
+    pl_admin_unlock(a);
 }
 
 void pl_admin_close(struct pl_admin *admin)
@@ -136,7 +136,7 @@ pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
         e = e == PL_OK ? viewed : e;
     }
     if (!a->apply)
-        unlock_descriptor(a);
+        pl_admin_unlock(a);
     for (size_t i = 0; i < a->report.vaults; i++)
         a->view[i].approvable =
             a->app->approvable && pl_err_code(a->report.vault[i].why) == PL_E_DENIED;
@@ -179,21 +179,18 @@ static pl_err read_descriptor(struct pl_admin *a, const char *path)
 static pl_err open_admin(struct pl_admin **out, struct pl_hsm *hsm, struct pl_app *app,
                          const struct pl_recover_order *key, const char *path)
 {
-    struct pl_admin *a = calloc(1, sizeof(*a));
+    struct pl_admin *a PL_CLEANUP(pl_admin_cleanup) = calloc(1, sizeof(*a));
     *out = NULL;
     PL_REQUIRE(a, NO_MEMORY);
     a->hsm = hsm;
     a->app = app;
     a->key = *key;
     a->lock = -1;
-    pl_err e = pl_admin_enter(a);
-    if (e == PL_OK)
-        e = pl_admin_leave(a, read_descriptor(a, path));
-    if (e == PL_OK)
-        *out = a;
-    else
-        pl_admin_close(a);
-    return e;
+    PL_TRY(pl_admin_enter(a));
+    PL_TRY(pl_admin_leave(a, read_descriptor(a, path)));
+    *out = a;
+    a = NULL;
+    return PL_OK;
 }
 
 pl_err pl_admin_attach(struct pl_admin **out, struct pl_app *app,
@@ -208,6 +205,7 @@ pl_err pl_admin_open_as(struct pl_admin **out, struct pl_hsm *hsm,
     return open_admin(out, hsm, hsm->app, key, path);
 }
 
+/* pl_admin_enter() gives the key its anchor and places. */
 static pl_err open_in(struct pl_admin **out, struct pl_hsm *hsm, struct pl_span descriptor,
                       const char *name, const char *path)
 {

@@ -99,6 +99,7 @@ PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
 /* Locks the descriptor, if it is a file, until the plan is applied or dropped. DESCRIPTOR_BUSY,
  * which in a team passes as a lease does. */
 PL_CHECKED pl_err pl_admin_lock(struct pl_admin *a);
+void pl_admin_unlock(struct pl_admin *a);
 
 /* ---- follow.c -------------------------------------------------------------------------------- */
 

@@ -141,13 +141,13 @@ static bool is_retired(const struct approved *t, size_t build)
            pl_template_memo_retires(&t->memo, pl_policy_profile_name(t->policy, build));
 }
 
-static pl_err set_retired(struct approved *t, struct pl_span build,
-                          const uint8_t profile[static 32], bool retired)
+static pl_err set_retired(struct approved *t, const char *build, const uint8_t profile[static 32],
+                          bool retired)
 {
     struct pl_retirement r;
     (void)snprintf(r.application, sizeof(r.application), "%s",
                    t->name ? t->name : PL_UNNAMED_APPLICATION);
-    (void)snprintf(r.build, sizeof(r.build), "%.*s", (int)build.n, (const char *)build.p);
+    (void)snprintf(r.build, sizeof(r.build), "%s", build);
     memcpy(r.profile, profile, sizeof(r.profile));
     return pl_retirement_set(&t->reg, &r, retired);
 }
@@ -158,7 +158,7 @@ static pl_err set_each_retired(struct approved *t, const struct pl_policy *with,
 {
     for (size_t i = 0; i < pl_policy_profiles(with); i++)
         if (!pl_profile_is_reference(with, i) && !admits(without, profile_of(with, i)))
-            PL_TRY(set_retired(t, pl_span_str(pl_policy_profile_name(with, i)),
+            PL_TRY(set_retired(t, pl_policy_profile_name(with, i),
                                pl_policy_profile_sha256(with, i), retired));
     return PL_OK;
 }
@@ -174,10 +174,10 @@ static pl_err record_retirements(struct approved *t, const struct pl_update *u)
         PL_TRY(set_each_retired(t, t->seat->was, t->seat->next, true));
         return set_each_retired(t, t->seat->next, t->seat->was, false);
     }
-    pl_json_init(&j, pl_json_member(u->document, "profile"));
+    pl_json_at(&j, u->document, "profile");
     PL_REQUIRE(pl_json_str(&j, name, sizeof(name), 1, NULL), POLICY_NAME);
     PL_TRY(pl_sha256_one(t->reg.crypto, digest, pl_span_str(name)));
-    return set_retired(t, pl_span_str(name), digest, true);
+    return set_retired(t, name, digest, true);
 }
 
 bool pl_admin_removes_build(const struct pl_admin *a)

@@ -68,20 +68,17 @@ static pl_err prepare(struct pl_audit_reader *r)
 pl_err pl_audit_open(struct pl_audit_reader **out, struct pl_admin *admin,
                      const struct pl_audit_options *options)
 {
-    struct pl_audit_reader *r = calloc(1, sizeof(*r) + admin->info.vaults * sizeof(r->vault[0]));
+    struct pl_audit_reader *r PL_CLEANUP(pl_audit_cleanup) =
+        calloc(1, sizeof(*r) + admin->info.vaults * sizeof(r->vault[0]));
     *out = NULL;
     PL_REQUIRE(r, NO_MEMORY);
     r->admin = admin;
-    pl_err e = pl_hsm_copy_sized(&r->options, sizeof(r->options), options);
-    if (e == PL_OK)
-        e = pl_admin_begin(admin);
-    if (e == PL_OK)
-        e = pl_admin_leave(admin, prepare(r));
-    if (e == PL_OK)
-        *out = r;
-    else
-        free(r);
-    return e;
+    PL_TRY(pl_hsm_copy_sized(&r->options, sizeof(r->options), options));
+    PL_TRY(pl_admin_begin(admin));
+    PL_TRY(pl_admin_leave(admin, prepare(r)));
+    *out = r;
+    r = NULL;
+    return PL_OK;
 }
 
 void pl_audit_close(struct pl_audit_reader *reader)

@@ -170,9 +170,7 @@ static void name_member(struct pl_audit_entry *entry, const struct pl_anchor *an
         if (member && (!entry->member || roster->m.date <= entry->when_s))
             entry->member = member->name;
     }
-    entry->former = entry->member != NULL;
-    for (size_t i = 0; newest && entry->former && i < newest->m.members.n; i++)
-        entry->former = strcmp(newest->m.members.v[i].name, entry->member) != 0;
+    entry->former = entry->member && !pl_roster_named(newest, pl_span_str(entry->member));
 }
 
 static const char *approving_members(char out[static TEXT_SIZE], const char *approvers)

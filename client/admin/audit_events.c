@@ -18,9 +18,8 @@ enum {
 
 static void put_text(struct pl_jw *j, const char *name, const char *text)
 {
-    if (!text)
-        return;
-    pl_jw_put_text(j, name, text);
+    if (text)
+        pl_jw_put_text(j, name, text);
 }
 
 static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, const char *key)

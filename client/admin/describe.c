@@ -11,16 +11,14 @@ enum { JSON_MAX = 64 << 20, CHANGE_MAX = 4 * PL_POLICY_BYTES };
 
 void pl_put_json(struct pl_jw *j, const char *name, struct pl_bytes value)
 {
-    if (!value.n)
-        return;
-    pl_jw_put_raw(j, name, pl_span_of(value));
+    if (value.n)
+        pl_jw_put_raw(j, name, pl_span_of(value));
 }
 
 void pl_put_text(struct pl_jw *j, const char *name, const char *text)
 {
-    if (!text)
-        return;
-    pl_jw_put_text(j, name, pl_utf8_ok(pl_span_str(text)) ? text : "");
+    if (text)
+        pl_jw_put_text(j, name, pl_utf8_ok(pl_span_str(text)) ? text : "");
 }
 
 struct pl_principal_ref pl_principal_ref(const struct pl_principal *who)

@@ -14,7 +14,6 @@
 #include "policy/change.h"
 
 #include <string.h>
-#include <unistd.h>
 
 pl_err pl_admin_read_policy(struct pl_admin *admin)
 {
@@ -210,10 +209,8 @@ static pl_err restore(struct pl_admin *a, struct pl_sync *team, const struct pl_
 
 static void try_lock(struct pl_admin *a)
 {
-    if (a->lock < 0 && a->path && pl_update_lock(&a->lock, a->path) != PL_OK && a->lock >= 0) {
-        close(a->lock);
-        a->lock = -1;
-    }
+    if (a->lock < 0 && a->path && pl_update_lock(&a->lock, a->path) != PL_OK)
+        pl_admin_unlock(a);
 }
 
 /* If the progress cannot be recorded, the record from before still allows resuming. Retiring a

@@ -19,15 +19,13 @@ enum { ID_DIGITS_MIN = 8, PATH_SIZE = 80 };
 static pl_err check_document(struct pl_crypto *c, const struct pl_api_pending_profile *p)
 {
     uint8_t id[32];
-    _Alignas(max_align_t) uint8_t strings[PL_STAGED_BYTES + 1024];
     struct pl_wr same PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);
-    struct pl_arena scratch = pl_arena(strings, sizeof(strings));
-    struct pl_api_in in = {.body = p->document, .scratch = &scratch};
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_staged m;
     PL_TRY(pl_sha256_one(c, id, p->document));
     PL_REQUIRE(memcmp(id, p->id, sizeof(id)) == 0, VAULT_ANSWER);
     PL_TRY(pl_jcs_check(&same, p->document));
-    return pl_api_read_staged(&m, &in);
+    return pl_parse(&parsed, PL_API_staged, &m, p->document);
 }
 
 static void take_list(struct pl_admin *a, size_t i)

@@ -82,8 +82,7 @@ static void fill_signature(struct pl_approval_signature *s, const struct pl_appr
         const struct pl_principal *who = pl_policy_principal(p, i);
         if ((who->kind == PL_KIND_KEY || who->kind == PL_KIND_PASSKEY) &&
             memcmp(who->spki_sha256, by->authenticator, 32) == 0)
-            (void)snprintf(s->principal, sizeof(s->principal), "%s/%s", pl_group_word(who->group),
-                           who->name);
+            (void)snprintf(s->principal, sizeof(s->principal), "%s", pl_principal_ref(who).text);
     }
 }
 
@@ -213,16 +212,14 @@ static pl_err parse(struct pl_approval *a, struct pl_span text)
 
 pl_err pl_approval_open(struct pl_approval **out, const void *text, size_t n)
 {
-    struct pl_approval *a = calloc(1, sizeof(*a));
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = calloc(1, sizeof(*a));
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(a, NO_MEMORY);
-    const pl_err e = parse(a, pl_span(text, n));
-    if (e == PL_OK)
-        *out = a;
-    else
-        pl_approval_close(a);
-    return e;
+    PL_TRY(parse(a, pl_span(text, n)));
+    *out = a;
+    a = NULL;
+    return PL_OK;
 }
 
 void pl_approval_close(struct pl_approval *a)
@@ -433,7 +430,7 @@ static struct pl_span find_passkey(const struct pl_approval_file *f, struct pl_s
                 pl_principal_json(f->at[v].policy, pl_policy_principal(f->at[v].policy, i));
             struct pl_json j;
             size_t n;
-            pl_json_init(&j, pl_json_member(who, "credential_id"));
+            pl_json_at(&j, who, "credential_id");
             if (pl_json_b64u(&j, id, sizeof(id), &n) && pl_span_eq(pl_span(id, n), credential_id))
                 return pl_json_member(who, "public_key");
         }
@@ -448,11 +445,6 @@ void pl_passkey_of_team(struct pl_wr *out, const struct pl_roster *r, struct pl_
             pl_jw_b64u(&j, r->m.passkeys.v[i].public_key);
 }
 
-static void put_base64(struct pl_jw *j, const char *name, struct pl_bytes value)
-{
-    pl_jw_put_b64u(j, name, pl_span_of(value));
-}
-
 pl_err pl_passkey_envelope(struct pl_wr *out, const struct pl_passkey_assertion *assertion,
                            struct pl_span key, struct pl_span statement)
 {
@@ -460,11 +452,11 @@ pl_err pl_passkey_envelope(struct pl_wr *out, const struct pl_passkey_assertion 
     pl_jw_open(&j, '{');
     pl_jw_put_open(&j, "proof", '{');
     pl_jw_put_open(&j, "passkey", '{');
-    put_base64(&j, "authenticator_data", assertion->authenticator_data);
-    put_base64(&j, "client_data", assertion->client_data);
-    put_base64(&j, "credential_id", assertion->credential_id);
+    pl_jw_put_b64u(&j, "authenticator_data", pl_span_of(assertion->authenticator_data));
+    pl_jw_put_b64u(&j, "client_data", pl_span_of(assertion->client_data));
+    pl_jw_put_b64u(&j, "credential_id", pl_span_of(assertion->credential_id));
     pl_put_json(&j, "public_key", pl_bytes_of(key));
-    put_base64(&j, "signature", assertion->signature);
+    pl_jw_put_b64u(&j, "signature", pl_span_of(assertion->signature));
     pl_jw_close(&j, '}');
     pl_jw_close(&j, '}');
     pl_put_json(&j, "statement", pl_bytes_of(statement));

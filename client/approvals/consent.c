@@ -26,8 +26,7 @@ static bool has_namesake(const struct pl_policy *p, size_t i, const struct pl_po
 {
     for (size_t k = 0; k < pl_policy_profiles(other); k++)
         if (strcmp(pl_policy_profile_name(p, i), pl_policy_profile_name(other, k)) == 0)
-            return memcmp(pl_policy_profile_sha256(p, i), pl_policy_profile_sha256(other, k), 32) !=
-                   0;
+            return !(pl_policy_profiles_with(other, pl_policy_profile_sha256(p, i)) >> k & 1);
     return false;
 }
 

@@ -71,14 +71,10 @@ pl_err pl_check_enrolment(const struct pl_approval_content *request)
 /* Whether one of the first n profiles of an enrolment authority has the value in this list. */
 static bool is_listed(struct pl_spans profiles, size_t n, const char *list, struct pl_span value)
 {
-    for (size_t i = 0; i < n; i++) {
-        struct pl_span one;
-        struct pl_json j;
-        pl_json_init(&j, pl_json_member(profiles.v[i], list));
-        for (pl_json_array(&j); pl_json_item(&j) && pl_json_plain(&j, &one);)
-            if (pl_span_eq(one, value) && pl_profile_may_be_enrolled(profiles.v[i]))
-                return true;
-    }
+    for (size_t i = 0; i < n; i++)
+        if (pl_profile_may_be_enrolled(profiles.v[i]) &&
+            pl_json_array_has(pl_json_member(profiles.v[i], list), value))
+            return true;
     return false;
 }
 
@@ -86,14 +82,12 @@ static void tell_own(struct pl_wr *w, struct pl_spans own, struct pl_spans other
                      const char *title)
 {
     for (size_t i = 0; i < own.n; i++) {
-        struct pl_span value;
-        struct pl_json j;
         if (!pl_profile_may_be_enrolled(own.v[i]))
             continue;
-        pl_json_init(&j, pl_json_member(own.v[i], list));
-        for (pl_json_array(&j); pl_json_item(&j) && pl_json_plain(&j, &value);)
-            if (!is_listed(other, other.n, list, value) && !is_listed(own, i, list, value))
-                pl_display_line(w, "%s %.*s", title, (int)value.n, (const char *)value.p);
+        PL_EACH_ELEMENT(e, pl_json_member(own.v[i], list)) /* hex digits in quotes */
+            if (!is_listed(other, other.n, list, e.value) && !is_listed(own, i, list, e.value))
+                pl_display_line(w, "%s %.*s", title, (int)e.value.n - 2,
+                                (const char *)e.value.p + 1);
     }
 }
 

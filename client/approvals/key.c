@@ -16,7 +16,6 @@ struct search {
     struct pl_app *app;
     const struct pl_anchor *anchor;
     bool asks_vaults;
-    bool is_team;  /* any member can then invent a descriptor */
     bool by_name;  /* this pass reads the files of the claimed name; otherwise, all others */
     bool matches;  /* a descriptor of the claimed name has all handles */
     bool misnamed; /* that of another name has one */
@@ -70,7 +69,8 @@ static void compare(struct search *s, const char *path, const char *name)
     if (e != PL_OK ||
         (s->asks_vaults && pl_descriptor_judge_entries(&said, s->app, &order) != PL_OK))
         return;
-    const uint64_t confirmed = s->is_team ? confirmed_entries(s, &key, &said) : UINT64_MAX;
+    const bool is_team = s->anchor && s->anchor->team; /* any member can then invent a descriptor */
+    const uint64_t confirmed = is_team ? confirmed_entries(s, &key, &said) : UINT64_MAX;
     /* Once one entry is refuted, those of silent vaults get no benefit of the doubt. */
     const size_t n = count_targets(s->request, &key, said.refuted ? confirmed : UINT64_MAX);
     s->misnamed = !s->by_name && n > 0;
@@ -100,7 +100,6 @@ static pl_err find(struct search s, const char *folder)
     *a->known_key = '\0';
     if (!info->targets)
         return PL_OK;
-    s.is_team = s.anchor && s.anchor->team;
     s.by_name = true;
     if (pl_hsm_folder_file(path, folder, info->key, "key") == PL_OK)
         compare(&s, path, info->key);

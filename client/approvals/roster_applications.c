@@ -9,10 +9,9 @@
 
 static bool has_entry(const struct pl_roster *r, const struct pl_listed_build *b)
 {
-    const struct pl_listed_build *list;
-    const size_t n = pl_roster_builds(&list, r, b->id.application);
-    for (size_t i = 0; i < n; i++)
-        if (strcmp(list[i].id.name, b->id.name) == 0 && pl_build_is_same(&list[i].id, &b->id))
+    for (size_t i = 0; i < r->listed.n; i++)
+        if (strcmp(r->listed.at[i].id.name, b->id.name) == 0 &&
+            pl_build_is_same(&r->listed.at[i].id, &b->id))
             return true;
     return false;
 }

@@ -394,9 +394,9 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     return PL_OK;
 }
 
-static bool is_changed_policy(const struct pl_api_team_policy *one, const struct pl_roster *other)
+bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
-    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(other, one);
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(r, one);
 }
 
 /* A name can have several policies, one for each step of an application's upgrade. */
@@ -458,11 +458,11 @@ static pl_err tell_policies(const struct page *p)
     struct pl_wr digests PL_CLEANUP(pl_wr_free) =
         pl_wr_heap(p->request->m.policies.n * PL_SHA256_BYTES);
     for (size_t i = 0; i < p->was->approved.n; i++)
-        if (is_changed_policy(&p->was->approved.v[i], p->is))
+        if (pl_is_unapproved_in(p->is, &p->was->approved.v[i]))
             tell_withdrawal(p, &p->was->approved.v[i]);
     for (size_t i = 0; i < p->is->approved.n; i++) {
         const struct pl_api_team_policy *one = &p->is->approved.v[i];
-        if (!is_changed_policy(one, p->was))
+        if (!pl_is_unapproved_in(p->was, one))
             continue;
         if (count_kept(p->is, p->was, one->name))
             pl_display_line(p->w, "Add a version of the policy %s. The present one stays approved.",
@@ -758,10 +758,10 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     if (!same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
     for (size_t i = 0; i < was->approved.n; i++)
-        if (is_changed_policy(&was->approved.v[i], is))
+        if (pl_is_unapproved_in(is, &was->approved.v[i]))
             tell_withdrawal(&p, &was->approved.v[i]);
     for (size_t i = 0; i < is->approved.n; i++)
-        if (is_changed_policy(&is->approved.v[i], was))
+        if (pl_is_unapproved_in(was, &is->approved.v[i]))
             pl_display_line(out, "Approve version %.8s of the policy %s.",
                             pl_hex32(is->approved.v[i].sha256).text, is->approved.v[i].name);
     if (pl_roster_lacks_policies(was) || pl_roster_lacks_policies(is))

@@ -60,6 +60,7 @@ void pl_display_issuers(struct pl_wr *w, const struct pl_roster *was, const stru
 
 /* ---- roster_whole.c: the parts of a whole roster's summary ----------------------------------- */
 
+/* The SHA-256 of the bytes. It writes nothing to `w`, which only takes a failure. */
 struct pl_hex32 pl_display_digest(struct pl_wr *w, struct pl_crypto *c, struct pl_span bytes);
 void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r, size_t i,
                        const char *role);

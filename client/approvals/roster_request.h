@@ -55,6 +55,8 @@ bool pl_roster_names_config(const struct pl_roster *r, struct pl_crypto *c, stru
 /* The configuration of one of the request's rosters; empty if it is not known. */
 struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struct pl_crypto *c,
                                         const struct pl_roster *of);
+/* Whether `one` is a policy, and not the annex, and `r` does not approve it. */
+bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_policy *one);
 /* Whether `r` has exactly this entry. */
 bool pl_roster_has_custodian(const struct pl_roster *r, const struct pl_api_team_custodian *entry);
 

@@ -225,9 +225,8 @@ pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *kind, struct pl_hs
     if (read_copy(&copy, reg.crypto, hsm->folder, digest))
         return pl_result_of(out, &copy, 0);
     PL_TRY(pl_template_memo_read(&memo, &reg, &cell, digest));
-    const struct pl_span text = memo.policy;
-    PL_TRY(text.n ? PL_OK : missing(name));
+    PL_TRY(memo.policy.n ? PL_OK : missing(name));
     if (hsm->folder)
-        (void)!keep_copy(hsm->folder, digest, text);
-    return pl_result_deliver(out, pl_result_new(text, 0));
+        (void)!keep_copy(hsm->folder, digest, memo.policy);
+    return pl_result_deliver(out, pl_result_new(memo.policy, 0));
 }

@@ -160,15 +160,13 @@ static void put_build(struct pl_jw *j, const struct pl_build *b)
         pl_jw_put_text(j, "by", b->by);
     if (b->by_suspended)
         pl_jw_put_bool(j, "by_suspended", true);
-    if (b->claims.n)
-        pl_jw_put_raw(j, "claims", pl_span_of(b->claims));
+    pl_put_json(j, "claims", b->claims);
     if (b->date_s)
         pl_jw_put_time(j, "date", b->date_s);
     pl_jw_put_text(j, "name", b->name);
     if (*b->note)
         pl_jw_put_text(j, "note", b->note);
-    if (b->profile.n)
-        pl_jw_put_raw(j, "profile", pl_span_of(b->profile));
+    pl_put_json(j, "profile", b->profile);
     pl_jw_put_hex(j, "sha256", PL_ARR(b->sha256));
     pl_jw_put_text(j, "state", states[b->state]);
     if (b->was_retired)
@@ -429,14 +427,12 @@ pl_err pl_build_stage(struct pl_hsm *hsm, const struct pl_stage_spec *spec, uint
 {
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     struct edit e PL_CLEANUP(edit_free) = {0};
-    const struct pl_listed_build *listed;
     PL_TRY(begin_edit(&e, hsm));
     PL_TRY(pl_build_check(&profile, &e.id, e.reg.crypto, spec));
     if (out_sha256)
         memcpy(out_sha256, e.id.sha256, sizeof(e.id.sha256));
-    const size_t n = pl_roster_builds(&listed, e.holds.roster, e.id.application);
-    for (size_t i = 0; i < n; i++)
-        if (takes_name(&listed[i].id, &e.id))
+    for (size_t i = 0; i < e.holds.roster->listed.n; i++)
+        if (takes_name(&e.holds.roster->listed.at[i].id, &e.id))
             return refuse_name(&e.id, "");
     PL_TRY(sign_proposal(&e, hsm, spec));
     return finish_edit(&e, hsm);

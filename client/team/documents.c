@@ -59,21 +59,14 @@ pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_ro
                    (struct requirement){annex, "an upgraded team", PL_FEATURE_COUNT, must_answer});
 }
 
-pl_err pl_team_supports_supplements(const struct pl_team *team, const struct pl_api_roster *m,
-                                    bool must_answer)
+pl_err pl_team_supports_feature(const struct pl_team *team, const struct pl_api_roster *m,
+                                enum pl_feature feature, bool must_answer)
 {
+    static const char *const novelty[PL_FEATURE_COUNT] = {
+        [PL_FEATURE_SUPPLEMENTS] = "a team with more than 63 policies or 48 KiB of logins",
+        [PL_FEATURE_THRESHOLD_P256] = "threshold P-256 keys"};
     return require(team, m,
-                   (struct requirement){PL_ANNEX_EMPTY,
-                                        "a team with more than 63 policies or 48 KiB of logins",
-                                        PL_FEATURE_SUPPLEMENTS, must_answer});
-}
-
-pl_err pl_team_supports_p256(const struct pl_team *team, const struct pl_api_roster *m,
-                             bool must_answer)
-{
-    return require(team, m,
-                   (struct requirement){PL_ANNEX_EMPTY, "threshold P-256 keys",
-                                        PL_FEATURE_THRESHOLD_P256, must_answer});
+                   (struct requirement){PL_ANNEX_EMPTY, novelty[feature], feature, must_answer});
 }
 
 struct pl_document_sources pl_team_sources(const struct pl_team *team)

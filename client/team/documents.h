@@ -10,12 +10,11 @@
 PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
                                          const char *annex, bool must_answer);
 
-/* The same for threshold P-256 keys, and an annex that makes them the default. */
-PL_CHECKED pl_err pl_team_supports_p256(const struct pl_team *team, const struct pl_api_roster *m,
-                                        bool must_answer);
-/* The same for an annex that names supplements. */
-PL_CHECKED pl_err pl_team_supports_supplements(const struct pl_team *team,
-                                               const struct pl_api_roster *m, bool must_answer);
+/* The same for PL_FEATURE_THRESHOLD_P256, with an annex that makes such keys the default, or for
+ * PL_FEATURE_SUPPLEMENTS, with an annex that names supplements. */
+PL_CHECKED pl_err pl_team_supports_feature(const struct pl_team *team,
+                                           const struct pl_api_roster *m, enum pl_feature feature,
+                                           bool must_answer);
 
 /* draft_annex.c. The annex of the next roster; empty if there is none, or if its text is not known.
  */

@@ -116,7 +116,7 @@ pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
         return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
     if (!team->draft->m.has_threshold)
         return refuse("the team keeps all new keys whole; add --threshold 2");
-    PL_TRY(pl_team_supports_p256(team, &team->draft->m, true));
+    PL_TRY(pl_team_supports_feature(team, &team->draft->m, PL_FEATURE_THRESHOLD_P256, true));
     return set_member(team, PL_ANNEX_P256, PL_LIT("true"));
 }
 
@@ -232,9 +232,9 @@ pl_err pl_draft_check_newcomers(const struct pl_team *team)
     if (!team->info.upgraded || !added.vaults.n)
         return PL_OK;
     if (now->threshold_p256)
-        return pl_team_supports_p256(team, &added, false);
+        return pl_team_supports_feature(team, &added, PL_FEATURE_THRESHOLD_P256, false);
     if (pl_chain_has_supplements(&team->anchor->list->chain))
-        return pl_team_supports_supplements(team, &added, false);
+        return pl_team_supports_feature(team, &added, PL_FEATURE_SUPPLEMENTS, false);
     return pl_team_supports_annex(
         team, &added, pl_roster_takes_holds(now) ? PL_ANNEX_FIRST : PL_ANNEX_EMPTY, false);
 }
@@ -244,6 +244,6 @@ pl_err pl_draft_check_supplements(const struct pl_team *team)
     const struct pl_roster_draft *d = team->draft;
     const bool names_any = d->supplement[PL_PART_POLICIES].n || d->supplement[PL_PART_LOGINS].n;
     return names_any && !pl_annex_has_supplements(pl_anchor_roster(team->anchor))
-               ? pl_team_supports_supplements(team, &d->m, true)
+               ? pl_team_supports_feature(team, &d->m, PL_FEATURE_SUPPLEMENTS, true)
                : PL_OK;
 }

@@ -185,18 +185,17 @@ static pl_err open_team(struct pl_team *team, const char *folder)
 
 pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder)
 {
-    struct pl_team *team = calloc(1, sizeof(*team));
+    struct pl_team *team PL_CLEANUP(pl_team_cleanup) = calloc(1, sizeof(*team));
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(team, NO_MEMORY);
     team->app = app;
     team->holds = calloc(1, sizeof(*team->holds));
-    const pl_err e = team->holds ? open_team(team, folder) : PL_FAIL(NO_MEMORY);
-    if (e == PL_OK)
-        *out = team;
-    else
-        pl_team_close(team);
-    return e;
+    PL_REQUIRE(team->holds, NO_MEMORY);
+    PL_TRY(open_team(team, folder));
+    *out = team;
+    team = NULL;
+    return PL_OK;
 }
 
 void pl_team_close(struct pl_team *team)

@@ -6,11 +6,9 @@
 #include "platform/input/input.h"
 #include "policy/config.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { TEXT_BYTES = 64 * 1024 };
 

@@ -44,11 +44,10 @@ static void drafting_free(struct drafting *d)
 /* ---- What the vaults have -------------------------------------------------------------------- */
 
 /* Appends each valid list to `documents` as a vec. */
-static pl_err ask_for_lists(struct drafting *d, struct pl_wr *documents)
+static pl_err ask_for_lists(struct drafting *d, struct pl_wr *documents,
+                            struct pl_document_sources from)
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
-    struct pl_document_sources from = pl_team_sources(d->team);
-    from.deadline_ms = LISTS_MS;
     PL_TRY(pl_roster_round_new(&r, from, PL_HOLDS_ROUTE));
     r->round.idempotent = true;
     PL_TRY(pl_roster_round_run(r, from));
@@ -89,7 +88,7 @@ static pl_err gather(struct drafting *d, struct pl_wr *documents)
     from.deadline_ms = LISTS_MS;
     PL_TRY(pl_hold_set_open(&d->set, from, d->now));
     PL_TRY(d->set.n ? pl_hold_set_exchange(&d->set, from) : PL_OK);
-    PL_TRY(ask_for_lists(d, documents));
+    PL_TRY(ask_for_lists(d, documents, from));
     const bool is_whole = has_all_listed(d) && pl_hold_lists_suffice(d->list, d->lists, d->now) &&
                           !pl_hold_lists_omit(d->list, d->lists, 1);
     PL_TRY(is_whole ? PL_OK : pl_hold_set_exchange(&d->set, from));

@@ -162,18 +162,13 @@ static pl_err merge_people(const struct merge *m)
 
 /* ---- Policies -------------------------------------------------------------------------------- */
 
-static bool lacks_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
-{
-    return strcmp(one->name, PL_ANNEX_POLICY) != 0 &&
-           pl_approved_find(r->approved, one) == r->approved.n;
-}
-
 /* The draft may have no version of this name that the request does not know. */
 static pl_err check_versions(const struct merge *m, const char *name)
 {
     for (size_t i = 0; i < m->ours->approved.n; i++) {
         const struct pl_api_team_policy *one = &m->ours->approved.v[i];
-        if (strcmp(one->name, name) == 0 && lacks_policy(m->was, one) && lacks_policy(m->is, one))
+        if (strcmp(one->name, name) == 0 && pl_is_unapproved_in(m->was, one) &&
+            pl_is_unapproved_in(m->is, one))
             return conflict("the policy ", name);
     }
     return PL_OK;
@@ -188,7 +183,7 @@ static pl_err add_policy(const struct merge *m, const struct pl_api_team_policy 
     size_t at = all.n;
     for (size_t i = 0; i < m->was->approved.n; i++) {
         const struct pl_api_team_policy *former = &m->was->approved.v[i];
-        if (strcmp(former->name, one->name) == 0 && lacks_policy(m->ours, former))
+        if (strcmp(former->name, one->name) == 0 && pl_is_unapproved_in(m->ours, former))
             return conflict("the policy ", one->name);
     }
     for (size_t i = 0; i < all.n; i++)
@@ -205,7 +200,7 @@ static pl_err merge_policies(const struct merge *m)
 {
     for (size_t i = 0; i < m->is->approved.n; i++) {
         const struct pl_api_team_policy *one = &m->is->approved.v[i];
-        if (!lacks_policy(m->was, one) || !lacks_policy(m->ours, one))
+        if (!pl_is_unapproved_in(m->was, one) || !pl_is_unapproved_in(m->ours, one))
             continue;
         PL_TRY(check_versions(m, one->name));
         PL_TRY(add_policy(m, one));
@@ -213,7 +208,7 @@ static pl_err merge_policies(const struct merge *m)
     for (size_t i = 0; i < m->was->approved.n; i++) {
         const struct pl_api_team_policy *one = &m->was->approved.v[i];
         const struct pl_approved_policies all = pl_team_draft_policies(m->team);
-        if (!lacks_policy(m->is, one))
+        if (!pl_is_unapproved_in(m->is, one))
             continue;
         PL_TRY(check_versions(m, one->name));
         if (pl_approved_find(all, one) < all.n)

@@ -161,8 +161,7 @@ static const char *role_of(const struct pl_roster *r, const struct pl_roster_mem
 
 static bool names_group(const struct pl_roster *r, const char *name)
 {
-    return pl_roster_has_group(r, pl_span_str(name)) || is(name, PL_GROUP_ADMINS) ||
-           is(name, PL_GROUP_CREATORS) || is(name, "agents") || is(name, "auditors");
+    return pl_roster_has_group(r, pl_span_str(name)) || is(name, "agents") || is(name, "auditors");
 }
 
 /* A reply changes no member, except that a service whose machine was lost gets a new key. */

@@ -125,9 +125,8 @@ static void put_survivor(struct pl_jw *j, const struct survivor *one)
     char key[PL_ORIGIN_LEN + 64];
     struct pl_wr w = pl_wr_fixed(key, sizeof(key) - 1);
     pl_note_key_write(&w, &one->log);
-    key[w.n] = '\0';
     pl_jw_open(j, '{');
-    pl_jw_put_text(j, "log", key);
+    pl_jw_put_str(j, "log", pl_wr_span(&w));
     pl_jw_put_hex(j, "root", PL_ARR(one->status.root));
     pl_jw_put_u64(j, "size", one->status.size);
     pl_jw_close(j, '}');
