@@ -23,11 +23,10 @@ static const struct pl_principal *principal(const struct pl_access_edit *e)
 /* With its quotes. */
 static void write_reference(char out[static REFERENCE_SIZE], const struct pl_access_edit *e)
 {
-    (void)snprintf(out, REFERENCE_SIZE, "\"%s/%s\"", pl_group_word(principal(e)->group),
-                   principal(e)->name);
+    (void)snprintf(out, REFERENCE_SIZE, "\"%s\"", pl_principal_ref(principal(e)).text);
 }
 
-static uint64_t allowed_to(const struct pl_policy *p, uint64_t who)
+uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who)
 {
     uint64_t ops = 0;
     for (size_t i = 0; i < pl_policy_rules(p); i++) {
@@ -42,7 +41,7 @@ bool pl_policy_allows_somebody(struct pl_bytes policy, const char *op)
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     return pl_crypto_new(&c) == PL_OK && pl_policy_load(&p, c, pl_span_of(policy), NULL) == PL_OK &&
-           (allowed_to(p, UINT64_MAX) & PL_OP_BIT(pl_op_of(pl_span_str(op)))) != 0;
+           (pl_allowed_to(p, UINT64_MAX) & PL_OP_BIT(pl_op_of(pl_span_str(op)))) != 0;
 }
 
 bool pl_has_a_say(const struct pl_policy *p, uint64_t who)
@@ -88,14 +87,13 @@ static pl_err set_rule(struct pl_access_edit *e, size_t at, struct pl_span value
 {
     struct pl_wr rules PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     struct pl_jw out = pl_jw(&rules);
-    struct pl_json j;
-    struct pl_span rule;
     size_t i = 0;
-    pl_json_init(&j, pl_json_member(pl_policy_text(e->policy), "operations"));
     pl_jw_open(&out, '[');
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &rule); i++)
+    PL_EACH_ELEMENT(rule, pl_json_member(pl_policy_text(e->policy), "operations")) {
         if (i != at || value.n)
-            pl_jw_raw(&out, i == at ? value : rule);
+            pl_jw_raw(&out, i == at ? value : rule.value);
+        i++;
+    }
     if (i == at)
         pl_jw_raw(&out, value);
     pl_jw_close(&out, ']');
@@ -105,13 +103,10 @@ static pl_err set_rule(struct pl_access_edit *e, size_t at, struct pl_span value
 
 static struct pl_span rule_text(const struct pl_policy *p, size_t at)
 {
-    struct pl_json j;
-    struct pl_span rule = {0};
-    pl_json_init(&j, pl_json_member(pl_policy_text(p), "operations"));
-    pl_json_array(&j);
-    for (size_t i = 0; i <= at && pl_json_item(&j); i++)
-        pl_json_raw(&j, &rule);
-    return rule;
+    PL_EACH_ELEMENT(rule, pl_json_member(pl_policy_text(p), "operations"))
+        if (at-- == 0)
+            return rule.value;
+    return (struct pl_span){0};
 }
 
 /* Appends a list of operations: those of `list` that are in `ops`, in its order, then the rest. */
@@ -166,11 +161,7 @@ static void say_who(struct pl_access_edit *e)
 static void say_rule(struct pl_access_edit *e, const char *before, const char *id,
                      const char *after)
 {
-    pl_wr_str(&e->summary, before);
-    pl_wr_str(&e->summary, " rule `");
-    pl_wr_str(&e->summary, id);
-    pl_wr_str(&e->summary, "`");
-    pl_wr_str(&e->summary, after);
+    pl_wr_all(&e->summary, (const char *const[]){before, " rule `", id, "`", after, NULL});
 }
 
 /* ---- Allowing -------------------------------------------------------------------------------- */
@@ -216,7 +207,7 @@ static pl_err add_principal(struct pl_access_edit *e)
                        e->who.kind == PL_KIND_MEMBER ? "member" : "group", wish);
     PL_TRY(set_client(e, name, pl_span_str(json)));
     if (!pl_has_a_say(e->policy, e->who.own) &&
-        !(allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
+        !(pl_allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
         return PL_OK;
     return pl_admin_refuse(e->app, PL_FAIL(POLICY_WEAK),
                            "a wildcard in the policy would give a new client more than this; "
@@ -263,7 +254,7 @@ pl_err pl_access_allow(struct pl_access_edit *e)
     if (!e->who.own)
         PL_TRY(add_principal(e));
     const uint64_t wanted = (e->ops | implied) & ~pl_policy_never(e->policy);
-    const uint64_t lacking = wanted & ~allowed_to(e->policy, e->who.own);
+    const uint64_t lacking = wanted & ~pl_allowed_to(e->policy, e->who.own);
     if (lacking)
         PL_TRY(add_operations(e, lacking));
     say_who(e);
@@ -281,14 +272,11 @@ static pl_err leave_rule(struct pl_access_edit *e, size_t at)
     struct pl_wr rule PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     struct pl_jw out = pl_jw(&others);
     char reference[REFERENCE_SIZE];
-    struct pl_json j;
-    struct pl_span name;
     write_reference(reference, e);
     pl_jw_open(&out, '[');
-    pl_json_init(&j, pl_json_member(rule_text(e->policy, at), "to"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &name);)
-        if (!pl_span_is(name, reference))
-            pl_jw_raw(&out, name);
+    PL_EACH_ELEMENT(name, pl_json_member(rule_text(e->policy, at), "to"))
+        if (!pl_span_is(name.value, reference))
+            pl_jw_raw(&out, name.value);
     pl_jw_close(&out, ']');
     PL_TRY(pl_wr_end(&others));
     PL_TRY(pl_json_with(&rule, rule_text(e->policy, at), "to", pl_wr_span(&others)));
@@ -322,7 +310,7 @@ static pl_err remove_client(struct pl_access_edit *e)
         pl_has_a_say(e->policy, e->who.own) ||
         !pl_policy_guard_is_open(e->policy, PL_GUARD_CLIENTS))
         return PL_OK;
-    const uint64_t left = allowed_to(e->policy, e->who.own);
+    const uint64_t left = pl_allowed_to(e->policy, e->who.own);
     write_reference(reference, e);
     if ((left & ~(e->ops | incidental)) || (!(left & e->ops) && (left || !e->who.kind)) ||
         pl_text_from(pl_policy_text(e->policy), reference).n)
@@ -352,7 +340,7 @@ pl_err pl_access_disallow(struct pl_access_edit *e)
     PL_TRY(narrow_rules(e, false));
     PL_TRY(remove_client(e));
     PL_TRY(narrow_rules(e, true));
-    const uint64_t remaining = allowed_to(e->policy, e->who.all) & e->ops;
+    const uint64_t remaining = pl_allowed_to(e->policy, e->who.all) & e->ops;
     e->remains = remaining != 0;
     if (remaining) {
         say_remains(e, remaining);

@@ -25,9 +25,7 @@ struct page {
 
 static struct pl_hex32 digest_of(const struct page *p, struct pl_span bytes)
 {
-    uint8_t digest[32] = {0};
-    p->w->bad |= pl_sha256_one(p->c, digest, bytes) != PL_OK;
-    return pl_hex32(digest);
+    return pl_display_digest(p->w, p->c, bytes);
 }
 
 static struct pl_hex32 digest_of_entry(const struct page *p, enum pl_api_msg kind,
@@ -396,9 +394,9 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     return PL_OK;
 }
 
-static bool is_changed_policy(const struct pl_api_team_policy *one, const struct pl_roster *other)
+bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
-    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(other, one);
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(r, one);
 }
 
 /* A name can have several policies, one for each step of an application's upgrade. */
@@ -460,11 +458,11 @@ static pl_err tell_policies(const struct page *p)
     struct pl_wr digests PL_CLEANUP(pl_wr_free) =
         pl_wr_heap(p->request->m.policies.n * PL_SHA256_BYTES);
     for (size_t i = 0; i < p->was->approved.n; i++)
-        if (is_changed_policy(&p->was->approved.v[i], p->is))
+        if (pl_is_unapproved_in(p->is, &p->was->approved.v[i]))
             tell_withdrawal(p, &p->was->approved.v[i]);
     for (size_t i = 0; i < p->is->approved.n; i++) {
         const struct pl_api_team_policy *one = &p->is->approved.v[i];
-        if (!is_changed_policy(one, p->was))
+        if (!pl_is_unapproved_in(p->was, one))
             continue;
         if (count_kept(p->is, p->was, one->name))
             pl_display_line(p->w, "Add a version of the policy %s. The present one stays approved.",
@@ -704,16 +702,15 @@ static pl_err tell_request(struct page change, bool with_whole)
     struct pl_wr *out = change.w;
     struct page whole = change;
     whole.was = &nothing;
-    char date[PL_TIME_LEN + 1];
-    pl_time_format(date, r->next->m.date);
+    const struct pl_date date = pl_date(r->next->m.date);
     const bool founds = change.brief && is_founding(r->current, r->next);
     if (founds)
         pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
-                        r->next->m.name, pl_hex32(r->current->team).text, date);
+                        r->next->m.name, pl_hex32(r->current->team).text, date.text);
     else
         pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                         (unsigned long long)r->current->m.serial, r->current->m.name,
-                        pl_hex32(r->current->team).text, date);
+                        pl_hex32(r->current->team).text, date.text);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     PL_TRY(pl_display_holds(out, change.c, r));
     pl_display_providers(out, r);
@@ -761,10 +758,10 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     if (!same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
     for (size_t i = 0; i < was->approved.n; i++)
-        if (is_changed_policy(&was->approved.v[i], is))
+        if (pl_is_unapproved_in(is, &was->approved.v[i]))
             tell_withdrawal(&p, &was->approved.v[i]);
     for (size_t i = 0; i < is->approved.n; i++)
-        if (is_changed_policy(&is->approved.v[i], was))
+        if (pl_is_unapproved_in(was, &is->approved.v[i]))
             pl_display_line(out, "Approve version %.8s of the policy %s.",
                             pl_hex32(is->approved.v[i].sha256).text, is->approved.v[i].name);
     if (pl_roster_lacks_policies(was) || pl_roster_lacks_policies(is))

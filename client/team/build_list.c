@@ -18,15 +18,10 @@ struct pl_builds {
     struct pl_wr all; /* of struct pl_build */
 };
 
-static struct pl_build *build_at(const struct pl_builds *b, size_t i)
-{
-    struct pl_build *first = (void *)b->all.p;
-    return i < b->all.n / sizeof(*first) ? &first[i] : NULL;
-}
-
 const struct pl_build *pl_builds_at(const struct pl_builds *builds, size_t i)
 {
-    return build_at(builds, i);
+    const struct pl_build *first = (const void *)builds->all.p;
+    return i < builds->all.n / sizeof(*first) ? &first[i] : NULL;
 }
 
 void pl_builds_free(struct pl_builds *builds)
@@ -165,15 +160,13 @@ static void put_build(struct pl_jw *j, const struct pl_build *b)
         pl_jw_put_text(j, "by", b->by);
     if (b->by_suspended)
         pl_jw_put_bool(j, "by_suspended", true);
-    if (b->claims.n)
-        pl_jw_put_raw(j, "claims", pl_span_of(b->claims));
+    pl_put_json(j, "claims", b->claims);
     if (b->date_s)
         pl_jw_put_time(j, "date", b->date_s);
     pl_jw_put_text(j, "name", b->name);
     if (*b->note)
         pl_jw_put_text(j, "note", b->note);
-    if (b->profile.n)
-        pl_jw_put_raw(j, "profile", pl_span_of(b->profile));
+    pl_put_json(j, "profile", b->profile);
     pl_jw_put_hex(j, "sha256", PL_ARR(b->sha256));
     pl_jw_put_text(j, "state", states[b->state]);
     if (b->was_retired)
@@ -189,10 +182,9 @@ pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds
     const struct pl_build *b;
     *out = NULL;
     pl_jw_open(&j, '[');
-    for (size_t i = 0; (b = build_at(builds, i)); i++)
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++)
         put_build(&j, b);
     pl_jw_close(&j, ']');
-    PL_TRY(pl_wr_end(&w));
     return pl_result_of(out, &w, 0);
 }
 
@@ -203,7 +195,7 @@ const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
                                              enum pl_build_state state)
 {
     const struct pl_build *b;
-    for (size_t i = 0; builds && (b = build_at(builds, i)); i++)
+    for (size_t i = 0; builds && (b = pl_builds_at(builds, i)); i++)
         if (b->state == state && strcmp(b->application, application) == 0 &&
             memcmp(b->sha256, sha256, sizeof(b->sha256)) == 0)
             return b;
@@ -222,7 +214,7 @@ static pl_err refuse_unknown(pl_err e, const struct pl_builds *builds, const cha
     char names[160];
     struct pl_wr w = pl_wr_fixed(names, sizeof(names));
     const struct pl_build *b;
-    for (size_t i = 0; (b = build_at(builds, i)); i++)
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++)
         if (b->state >= first && strcmp(b->application, application) == 0 &&
             w.cap - w.n > strlen(b->name) + strlen(", ")) {
             pl_wr_str(&w, w.n ? ", " : "");
@@ -245,7 +237,7 @@ static pl_err find(const struct pl_build **out, const struct pl_builds *builds,
     const struct pl_build *b;
     *out = NULL;
     pl_hsm_enter();
-    for (size_t i = 0; (b = build_at(builds, i)); i++) {
+    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++) {
         if (b->state < first || !is_called(b, application, name))
             continue;
         if (*out && (*out)->state == b->state &&
@@ -435,14 +427,12 @@ pl_err pl_build_stage(struct pl_hsm *hsm, const struct pl_stage_spec *spec, uint
 {
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     struct edit e PL_CLEANUP(edit_free) = {0};
-    const struct pl_listed_build *listed;
     PL_TRY(begin_edit(&e, hsm));
     PL_TRY(pl_build_check(&profile, &e.id, e.reg.crypto, spec));
     if (out_sha256)
         memcpy(out_sha256, e.id.sha256, sizeof(e.id.sha256));
-    const size_t n = pl_roster_builds(&listed, e.holds.roster, e.id.application);
-    for (size_t i = 0; i < n; i++)
-        if (takes_name(&listed[i].id, &e.id))
+    for (size_t i = 0; i < e.holds.roster->listed.n; i++)
+        if (takes_name(&e.holds.roster->listed.at[i].id, &e.id))
             return refuse_name(&e.id, "");
     PL_TRY(sign_proposal(&e, hsm, spec));
     return finish_edit(&e, hsm);

@@ -6,11 +6,9 @@
 #include "platform/input/input.h"
 #include "policy/config.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { TEXT_BYTES = 64 * 1024 };
 
@@ -222,9 +220,7 @@ static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
                CONFIG_VALUE);
     PL_TRY(pl_hsm_join(file, folder, path));
     if (!trusted)
-        return unlink(file) == 0 || errno == ENOENT
-                   ? PL_OK
-                   : pl_hsm_explain(pl_file_err(errno), "%s", file);
+        return pl_hsm_explain(pl_remove_file(file), "%s", file);
     pl_wr_pem(&pem, pl_span(der, n), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
     return pl_folder_write_trusted(folder, path, pl_wr_span(&pem));
@@ -232,11 +228,8 @@ static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
 
 static pl_err set_roots(const char *folder, struct pl_span config, bool trusted)
 {
-    struct pl_span root;
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(config, "roots"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);)
-        PL_TRY(set_root(folder, root, trusted));
+    PL_EACH_ELEMENT(root, pl_json_member(config, "roots"))
+        PL_TRY(set_root(folder, root.value, trusted));
     return PL_OK;
 }
 

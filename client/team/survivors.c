@@ -47,7 +47,6 @@ static pl_err take_status(struct survey *s, size_t i)
     PL_TRY(answer->error);
     PL_REQUIRE(memcmp(s->claims[i].pleiad.vault_id, id, PL_ID_BYTES) == 0, VAULT_OTHER);
     pl_parsed_free(&one->memory);
-    one->memory = (struct pl_parsed){0};
     PL_TRY(pl_parse(&one->memory, PL_API_survivor_status, &one->status, pl_result_span(answer)));
     pl_vault_origin(one->origin, id);
     return pl_note_key(s->app->crypto, &one->log, PL_NOTE_SIGN, pl_span_str(one->origin),
@@ -126,9 +125,8 @@ static void put_survivor(struct pl_jw *j, const struct survivor *one)
     char key[PL_ORIGIN_LEN + 64];
     struct pl_wr w = pl_wr_fixed(key, sizeof(key) - 1);
     pl_note_key_write(&w, &one->log);
-    key[w.n] = '\0';
     pl_jw_open(j, '{');
-    pl_jw_put_text(j, "log", key);
+    pl_jw_put_str(j, "log", pl_wr_span(&w));
     pl_jw_put_hex(j, "root", PL_ARR(one->status.root));
     pl_jw_put_u64(j, "size", one->status.size);
     pl_jw_close(j, '}');
