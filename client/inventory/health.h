@@ -190,6 +190,7 @@ struct pl_health_entry {
     bool ended;               /* it was deleted on request */
     bool unfinished;          /* its wanted state has something that is still due */
     bool has_former;          /* a former copy of it is not deleted */
+    bool has_open_former;     /* and a share from before a reshare is even active */
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
     bool survivor_ahead;      /* a member has a newer share than the restored ones */

@@ -53,7 +53,7 @@ static void leave_to_user(struct pl_problem *p, const struct pl_health_entry *e)
         APPEND_COMMAND(p, "pleiad repair --key DESCRIPTOR");
         return;
     }
-    APPEND_COMMAND(p, is_disk ? "pleiad luks reshare DISK --grant POLICY"
+    APPEND_COMMAND(p, is_disk ? "pleiad luks reshare DISK --anchor ANCHOR --grant POLICY"
                               : "pleiad key reshare --key DESCRIPTOR");
     PL_EACH_HOLDER(c, e)
         if (pl_holder_is_absent(c) || c->is->state == PL_COPY_DELETED)
@@ -376,6 +376,10 @@ bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e)
     if (e->forecast.first_step && !e->key.repairable && !e->changing && !e->fresh &&
         !e->key.outside && !e->kv_key)
         say(out, REPAIR, "a repair has yet to %s", e->forecast.first_step);
+    else if (e->has_open_former && !e->forecast.first_step && !e->changing)
+        say(out, "",
+            "the shares from before a reshare can still open it; an administrator's `pleiad repair "
+            "--all` stops them, or says how the quorum deletes them");
     return *out->text != '\0';
 }
 

@@ -135,11 +135,14 @@ static bool belongs_to_item(const struct pl_mention *m)
 static pl_err explain_spare_copy(struct pl_health *h, struct pl_held *held,
                                  const struct pl_mention *m)
 {
+    struct pl_health_entry *e = m->by->recorded;
     const bool is_spare = held->live && !held->explained;
     if (belongs_to_item(m)) {
         held->explained = true;
-        if (is_spare && m->by->recorded)
-            m->by->recorded->has_former = true;
+        if (is_spare && e) {
+            e->has_former = true;
+            e->has_open_former |= !held->frozen_by && m->of.generation < e->lineage.generation;
+        }
     }
     if (is_spare && m->by->is_splitting)
         return note_unfinished_split(h, m->by->name);

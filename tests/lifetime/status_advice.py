@@ -4,7 +4,7 @@ import shlex
 
 from judge import Lapse, is_excused
 from user_model import ACTIVE, DELETED
-from harness.reference import Failed, policy, said
+from harness.reference import ANCHOR, Failed, policy, said
 from harness.waiting import CODE, approve
 
 PIECES_MAX = 20
@@ -38,7 +38,7 @@ def carry_out(life, piece):
     outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
                and {'DISK', 'DESCRIPTOR'} & set(words)]
     for thing in outside:
-        values = {'DISK': thing.key, 'DESCRIPTOR': thing.key, 'POLICY': policy('disk')}
+        values = {'DISK': thing.key, 'DESCRIPTOR': thing.key, 'ANCHOR': ANCHOR, 'POLICY': policy('disk')}
         team.does(thing.user if 'DISK' in words else admin, *[values.get(word, word) for word in words])
         thing.follow_up(admin)
     if not outside:  # A repair may fix this problem and fail for another, so the exit status says nothing.

@@ -15,7 +15,7 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
     suite: ['e2e'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
     depends: reference_programs)
 endforeach
-foreach part : ['team', 'sole', 'changes']
+foreach part : ['team', 'sole', 'changes', 'shares']
   test('inventory_remedies_' + part, simulated, args: [files('remedies.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
@@ -38,5 +38,5 @@ test('inventory_rules', executable('test_inventory_rules',
   'test_repairing.c', 'test_warnings.c',
   link_args: ',--wrap='.join('-Wl', 'pl_deleted_remove', 'pl_health_advise', 'pl_listing_find', 'pl_origin_of',
     'pl_sources_find', 'pl_sync_has_cache', 'pl_tracked_verify', 'pl_health_check_vaults', 'pl_listing_add',
-    'pl_sources_read', 'pl_sources_reread', 'pl_trust_expiry'),
+    'pl_health_note', 'pl_sources_read', 'pl_sources_reread', 'pl_trust_expiry'),
   kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """For each kind of item, lost vault and missed change, the status advises a repair exactly when one helps."""
 import json
+import os
 import re
 import shlex
 import sys
 
-from harness.reference import APP, Reference, constellation, end, ok, play, policy, said
+from harness.reference import ANCHOR, APP, Reference, constellation, end, ok, play, policy, said
 from harness.waiting import CODE, approve
 
 NEEDS_VAULT = re.compile(r'start or add (one|a vault)$')
@@ -54,8 +55,9 @@ def with_approval(deployment, who, *words):
 
 def follow_advice(deployment):
     for piece in problems(deployment):
-        values = {'DISK': 'disk.img', 'POLICY': policy('disk')}
+        values = {'DISK': 'disk.img', 'ANCHOR': ANCHOR, 'POLICY': policy('disk')}
         words = [values.get(word, word) for word in shlex.split(piece['command'])[1:]]
+        assert '--grant' not in words or '--anchor' in words  # The harness would add a missing anchor.
         with_approval(deployment, APP if 'DISK' in piece['command'] else piece['as'] or 'ann', *words)
 
 
@@ -135,6 +137,27 @@ def missed_changes():
     ok('repeating the commands does', not problems(team), problems(team))
 
 
+def earlier_shares():
+    """An agent may reshare its own secret, but can neither freeze nor delete the old shares."""
+    team = Reference()
+
+    def is_noted(name):
+        return any(name in piece['text'] and 'can still open it' in piece['text'] for piece in team.status()['advice'])
+
+    for name in 'secret', 'unlinkable':
+        team.does('agent1', 'key', *KEYS[name], '--name', name, input='a secret')
+        ok(f'the status mentions no earlier shares of a new {name}', not is_noted(name))
+        team.at('agent1', 'key', 'reshare', '--key', name)
+        ok('it does after a reshare', is_noted(name), team.status()['advice'])
+        command = re.search(r'`pleiad (key delete .*) --out FOLDER`', said(team.at('ann', 'repair', '--all')))[1]
+        team.at('ann', *command.split(), '--out', name)
+        team.does('ben', 'approval', 'sign', name, '--yes')
+        team.does('ann', *command.split(), '--approval', name)
+        os.remove(command.split()[-1])
+        ok("the repair's advice removes them", not is_noted(name) and team.at('ann', 'repair', '--all').returncode == 0)
+        ok('and the secret is intact', team.does('agent1', 'key', 'recover', '--key', name) == 'a secret')
+
+
 def losses():
     deployment = SoleOwner() if sys.argv[1] == 'sole' else Reference()
     up = ['dev', 'up'] + ([] if sys.argv[1] == 'sole' else ['--team', '--no-maintainer'])
@@ -149,4 +172,4 @@ def losses():
     heals(deployment, items, 'after a vault was added')
 
 
-play(missed_changes if sys.argv[1] == 'changes' else losses, end)
+play({'changes': missed_changes, 'shares': earlier_shares}.get(sys.argv[1], losses), end)

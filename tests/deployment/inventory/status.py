@@ -6,7 +6,7 @@ import os
 import shlex
 import threading
 
-from harness.reference import APP, HOME, OlderTeam, constellation, end, ok, play, policy, read, said, write
+from harness.reference import ANCHOR, APP, HOME, OlderTeam, constellation, end, ok, play, policy, read, said, write
 
 DISK = 'a "disk"\\\x1b'
 NAMES = ['data', 'release', 'secret/db', 'split', DISK]
@@ -131,7 +131,7 @@ def degraded(team):
        and 'pleiad_stale_copies 3' in read('metrics'), read('metrics'))
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
     command = advice(status, DISK)['command'].replace('DISK', 'disk.img').replace('POLICY', policy('disk'))
-    team.does(APP, *shlex.split(command)[1:])
+    team.does(APP, *shlex.split(command.replace('ANCHOR', ANCHOR))[1:])
     ok('the earlier shares stay an item, because a clone may need them',
        verdicts(team.status())[DISK + '@0'] == 'degraded')
     team.at('cy', 'key', 'freeze', '--key', DISK + '@0')  # the replaced vault cannot confirm it
