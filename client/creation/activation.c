@@ -103,7 +103,9 @@ static pl_err survey_members(struct members *m, const struct pl_hsm_key *key)
 {
     const size_t n = key->anchor->team ? key->replicas : 0;
     PL_ASSERT(n <= PL_MEMBERS_MAX);
-    PL_TRY(n ? pl_survey_run(&m->survey, key->hsm, key->replica, n, 0) : PL_OK);
+    m->survey = (struct pl_survey){.hsm = key->hsm, .replica = key->replica};
+    if (n)
+        PL_TRY(pl_survey_describe(&m->survey, n, 0));
     m->plan = (struct pl_plan){.copy = m->copy, .n = n};
     for (size_t i = 0; i < n; i++) {
         m->copy[i].role = PL_ROLE_HOLDER;

@@ -1,5 +1,6 @@
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
+#include "client/plan/shared.h"
 #include "client/shares/tracking.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
@@ -190,8 +191,7 @@ static pl_err remove_shares(struct pl_custody *g, const struct pl_health_entry *
 static bool has_policy_of(const struct pl_plan *p, const struct pl_copy *copy)
 {
     PL_EACH_COPY(holder, p)
-        if (holder->role == PL_ROLE_HOLDER && !pl_span_zero(PL_ARR(holder->policy)) &&
-            memcmp(holder->policy, copy->policy, sizeof(copy->policy)) == 0)
+        if (is_holder(holder) && equal(holder->policy, copy->policy))
             return true;
     return false;
 }

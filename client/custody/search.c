@@ -8,6 +8,7 @@
 #include "client/custody/missed.h"
 #include "client/plan/shared.h"
 #include "client/split.h"
+#include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "pleiad/team.h"
 
@@ -114,22 +115,21 @@ pl_err pl_custody_freeze_further(struct pl_custody *c)
 
 static pl_err name_copy(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
-    char id[9], holder[9] = "";
-    pl_hex(id, pl_span(copy->vault_id, 4));
+    const struct pl_short_id id = pl_short_id_of(copy->vault_id);
+    struct pl_short_id holder = {""};
     PL_EACH_COPY(h, &c->plan)
-        if (is_holder(h) && memcmp(h->handle, copy->handle, sizeof(h->handle)) == 0)
-            pl_hex(holder, pl_span(h->vault_id, 4));
+        if (is_holder(h) && same_handle(h, copy))
+            holder = pl_short_id_of(h->vault_id);
     if (!frozen)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                               "vault %s holds a further copy, which lacks the change and could not "
                               "be frozen; have an administrator repeat the command",
-                              id);
+                              id.text);
     return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                           "vault %s holds a further copy, which was frozen instead; unless this "
                           "descriptor is outdated, remove it with `pleiad key hand-over --key %s "
                           "--from %s --to %s --destroy-source`",
-                          id, pl_team_key_name(shown, c->name), id, holder);
+                          id.text, PL_KEY_SHOWN(c->name), id.text, holder.text);
 }
 
 pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)

@@ -5,8 +5,7 @@
 
 bool pl_run_is_administrator(const struct pl_run *run)
 {
-    const struct pl_roster_member *member =
-        run->anchor->team ? pl_anchor_member(run->anchor, run->hsm->app) : NULL;
+    const struct pl_roster_member *member = pl_anchor_member(run->anchor, run->hsm->app);
     return member && member->admin_bit;
 }
 

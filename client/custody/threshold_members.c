@@ -105,8 +105,7 @@ static pl_err ask_states(struct states **out, const struct pl_custody *c)
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_hsm_result *r = s->round.answer[i];
         if (r->error == PL_OK)
-            (void)!pl_parse(&s->parsed[i], PL_API_ceremony_state, &s->m[i],
-                            pl_span(r->bytes, r->n));
+            (void)!pl_parse(&s->parsed[i], PL_API_ceremony_state, &s->m[i], pl_result_span(r));
     }
     return PL_OK;
 }

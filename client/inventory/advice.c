@@ -440,6 +440,8 @@ static void advise_on_all(struct pl_health *h)
     pl_health_deletions(h);
 }
 
+static void add_suspension(void *h, const struct pl_problem *p) { pl_health_problem(h, NULL, *p); }
+
 pl_err pl_health_advise(struct pl_health *h)
 {
     struct pl_advice_groups *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
@@ -447,7 +449,7 @@ pl_err pl_health_advise(struct pl_health *h)
         (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
     PL_REQUIRE(a && advice, NO_MEMORY);
     h->groups = a;
-    pl_health_suspensions(h);
+    pl_health_suspensions(h, add_suspension, h);
     if (pl_inventory_caller_is_suspended(h))
         advise(h, PL_HEALTH_UNAVAILABLE, NULL,
                "you are suspended, so the vaults do not show you what the team has", "");

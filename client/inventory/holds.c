@@ -147,9 +147,8 @@ static bool is_repeated(const struct pl_hold_set *set, size_t at)
     return false;
 }
 
-static void advise_on_damage(const struct pl_health *h)
+static void advise_on_damage(const struct pl_hold_set *set, pl_health_advice *add, void *arg)
 {
-    const struct pl_hold_set *set = &h->holds;
     const struct pl_roster *roster = set->roster;
     const uint32_t flooding = pl_hold_set_flooding(set);
     struct pl_problem p = {.status = PL_HEALTH_UNAVAILABLE};
@@ -162,7 +161,7 @@ static void advise_on_damage(const struct pl_health *h)
                  "`pleiad team resume --all`",
                  roster->member[i].name);
         if (roster->member[i].admin_bit & flooding)
-            pl_health_problem(h, NULL, p);
+            add(arg, &p);
     }
     for (size_t at = 0; at < roster->manifest.kept.n; at += PL_HOLD_ID)
         lacks |= !pl_hold_set_find(set, roster->manifest.kept.p + at);
@@ -173,10 +172,10 @@ static void advise_on_damage(const struct pl_health *h)
         "has it, have the quorum end it");
     snprintf(p.command, sizeof(p.command), "pleiad team resume --all");
     if (lacks)
-        pl_health_problem(h, NULL, p);
+        add(arg, &p);
 }
 
-void pl_health_suspensions(const struct pl_health *h)
+void pl_health_suspensions(const struct pl_health *h, pl_health_advice *add, void *arg)
 {
     const struct pl_hold_set *set = &h->holds;
     for (size_t i = 0; i < set->n; i++) {
@@ -186,10 +185,10 @@ void pl_health_suspensions(const struct pl_health *h)
             is_repeated(set, i))
             continue;
         say_suspended(&p, hold, set->roster);
-        pl_health_problem(h, NULL, p);
+        add(arg, &p);
     }
     if (set->roster && h->summary.serving)
-        advise_on_damage(h);
+        advise_on_damage(set, add, arg);
 }
 
 /* ---- Noticing a restriction ------------------------------------------------------------------ */

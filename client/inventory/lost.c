@@ -3,6 +3,7 @@
 #include "client/inventory/sources.h"
 #include "client/records/kinds/losses.h"
 #include "client/place.h"
+#include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
@@ -54,11 +55,9 @@ size_t pl_lost_hosts(char out[static PL_LOST_HOSTS_SIZE], const struct pl_hsm *h
 
 static bool suspect_read(struct suspect *s, struct pl_span descriptor, const char *name)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     if (!roster_of(s->hsm) || pl_descriptor_read(&s->d, NULL, descriptor) != PL_OK)
         return false;
-    (void)snprintf(s->name, sizeof(s->name), "%s",
-                   name ? name : pl_team_key_name(shown, s->d.m.name));
+    (void)snprintf(s->name, sizeof(s->name), "%s", name ? name : PL_KEY_SHOWN(s->d.m.name));
     s->remaining = s->d.m.vaults.n - pl_lost_hosts(s->hosts, s->hsm, &s->d);
     return true;
 }
@@ -100,9 +99,7 @@ static pl_err add_all_vaults(struct pl_health *h)
     const struct pl_api_roster *roster = &roster_of(h->hsm)->m;
     for (size_t i = 0; i < roster->vaults.n; i++) {
         struct pl_health_vault *v;
-        struct pl_place place = {0};
-        memcpy(place.vault_id, roster->vaults.v[i].vault_id, sizeof(place.vault_id));
-        (void)snprintf(place.endpoint, sizeof(place.endpoint), "%s", roster->vaults.v[i].endpoint);
+        const struct pl_place place = pl_roster_place(&roster->vaults.v[i]);
         PL_TRY(pl_health_vault(&v, h, &place));
     }
     return PL_OK;
@@ -285,7 +282,6 @@ pl_err pl_lost_explain_secret(pl_err e, struct pl_hsm *hsm, struct pl_span descr
 /* No report names a data owner's key, and its name may also be that of one of the team's. */
 static pl_err explain_owned(pl_err e, const struct pl_hsm_key *key, const char *detail)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
     if (!pl_hsm_awaits_restore(key->hsm))
         return pl_hsm_explain(
             e,
@@ -295,7 +291,7 @@ static pl_err explain_owned(pl_err e, const struct pl_hsm_key *key, const char *
     return pl_hsm_explain(e,
                           "the vaults of %s were lost, and a backup may have it; `pleiad status` "
                           "says how to restore that",
-                          pl_team_key_name(shown, key->name));
+                          PL_KEY_SHOWN(key->name));
 }
 
 /* Whether too few of the vaults that its descriptor names remain to use the key. */

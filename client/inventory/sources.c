@@ -474,9 +474,8 @@ static const char *dispute_text(const struct pl_sources *s, const struct pl_pins
 /* The item of a contested name is the pinned key. */
 static pl_err take_pins(struct pl_sources *s, const char *name)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     const struct pl_pins *pins = &cell.pins;
-    memcpy(cell.name, name, sizeof(cell.name));
     if (pl_register_read(&s->reader->reg, &cell) != PL_OK)
         return PL_OK;
     struct pl_named *named = pl_sources_find(s, name);

@@ -47,21 +47,6 @@ pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms)
     return PL_OK;
 }
 
-pl_err pl_survey_run(struct pl_survey *out, struct pl_hsm *hsm, const struct pl_replica *replica,
-                     size_t n, unsigned deadline_ms)
-{
-    *out = (struct pl_survey){.hsm = hsm, .replica = replica};
-    return pl_survey_describe(out, n, deadline_ms);
-}
-
-uint64_t pl_survey_answered(const struct pl_survey *s)
-{
-    uint64_t vaults = 0;
-    for (size_t i = 0; i < s->n; i++)
-        vaults |= (uint64_t)s->at[i].answered << i;
-    return vaults;
-}
-
 static pl_err take_policy(struct pl_observed *o, struct pl_crypto *c,
                           const struct pl_hsm_result *answer)
 {
@@ -75,7 +60,10 @@ static pl_err take_policy(struct pl_observed *o, struct pl_crypto *c,
 
 pl_err pl_survey_policies(struct pl_survey *s)
 {
-    return pl_survey_policies_of(s, pl_survey_answered(s));
+    uint64_t answered = 0;
+    for (size_t i = 0; i < s->n; i++)
+        answered |= (uint64_t)s->at[i].answered << i;
+    return pl_survey_policies_of(s, answered);
 }
 
 pl_err pl_survey_policies_of(struct pl_survey *s, uint64_t vaults)

@@ -28,17 +28,13 @@ struct pl_survey {
     unsigned deadline_ms; /* of one round */
     struct pl_observed *at;
 };
-/* Describes the key at each vault. Free *out in any case. */
-PL_CHECKED pl_err pl_survey_run(struct pl_survey *out, struct pl_hsm *hsm,
-                                const struct pl_replica *replica, size_t n, unsigned deadline_ms);
-/* The same for a survey whose hsm, replica and `as` are set. */
+/* Describes the key at each vault. Set hsm, replica and `as` first, and free *s in any case. */
 PL_CHECKED pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms);
 /* Reads the policy at the vaults that answered, where the caller may. */
 PL_CHECKED pl_err pl_survey_policies(struct pl_survey *s);
 PL_CHECKED pl_err pl_survey_policies_of(struct pl_survey *s, uint64_t vaults);
 void pl_observed_free(struct pl_observed *o);
 void pl_survey_free(struct pl_survey *s);
-uint64_t pl_survey_answered(const struct pl_survey *s);
 
 /* Whether the policy lets the caller ask for this operation, apart from quotas. */
 bool pl_observed_allows(const struct pl_observed *o, const char *op);

@@ -15,9 +15,8 @@
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(name);
     struct pl_tracked old;
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     if (!reg.by.creator)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only a creator or an administrator tracks keys");
@@ -150,9 +149,8 @@ static pl_err check_gone(const struct pl_hsm *hsm, const struct pl_health_entry 
 static pl_err abandon(struct pl_hsm *hsm, const struct pl_health_entry *e)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(e->source);
     struct pl_tracked tracked;
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", e->source);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_tracked_read(&tracked, &reg, &cell));
     PL_REQUIRE(tracked.label.n, NAME_UNKNOWN);

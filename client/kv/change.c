@@ -216,10 +216,8 @@ static pl_err change_plain(struct change *c)
         return change_guarded(c);
     }
     const pl_err e = pl_kv_change_split(c->request);
-    if (e == PL_OK && c->request->created) {
+    if (e == PL_OK && c->request->created)
         PL_TRY(catch_up(c));
-        c->request->warning = (struct pl_warning){0}; /* none is given for a new path */
-    }
     if (pl_err_code(e) != PL_E_RECORD_GUARDED)
         return e;
     PL_TRY(pl_kv_mount_read(&c->mount, c->request->kv, c->request->path));

@@ -36,11 +36,9 @@ static pl_err locate(struct drill *d, struct pl_crypto *c, size_t i)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
-    struct pl_span text;
     struct pl_pub signer;
     const bool moved = pl_hsm_locate(&d->replica[i], d->hsm, &d->d, i);
-    PL_TRY(pl_signed_read(c, &text, &signer, "pleiad-key-1", d->d.m.vaults.v[i].statement));
-    PL_TRY(pl_parse(&parsed, PL_API_key_statement, &m, text));
+    PL_TRY(pl_key_statement_read(&m, &parsed, &signer, c, d->d.m.vaults.v[i].statement));
     if (!moved)
         d->replica[i].signer = signer;
     memcpy(d->commitment[i], m.commitment, sizeof(m.commitment));
@@ -222,7 +220,7 @@ static void judge_kek(struct drill *d, size_t i, const struct pl_observed *kek,
 static pl_err check_keks(struct drill *d)
 {
     struct pl_replica *kek = pl_health_alloc(d->report, d->survey.n * sizeof(*kek));
-    struct pl_survey s PL_CLEANUP(pl_survey_free) = {0};
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {.hsm = d->hsm, .replica = kek};
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = kek,
                                                    .method = "POST",
                                                    .path = "/policy/explain",
@@ -242,7 +240,7 @@ static pl_err check_keks(struct drill *d)
     if (n == 0)
         return PL_OK;
     r.vaults = pl_first_vaults(n);
-    PL_TRY(pl_survey_run(&s, d->hsm, kek, n, d->order.deadline_ms));
+    PL_TRY(pl_survey_describe(&s, n, d->order.deadline_ms));
     PL_TRY(pl_survey_policies(&s));
     PL_TRY(pl_round_run(&r, d->hsm));
     for (size_t i = 0; i < n; i++)

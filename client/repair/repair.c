@@ -54,9 +54,7 @@ static const struct pl_health_entry *find_item(const struct pl_health *h, const 
 
 static void read_role(struct repair *r)
 {
-    const struct pl_anchor *anchor = r->run.hsm->anchor;
-    const struct pl_roster_member *member =
-        anchor->team ? pl_anchor_member(anchor, r->run.hsm->app) : NULL;
+    const struct pl_roster_member *member = pl_anchor_member(r->run.hsm->anchor, r->run.hsm->app);
     r->is_member = member != NULL;
     r->is_admin = member && member->admin_bit;
     r->maintains = r->is_admin || (member && pl_member_maintains(member));

@@ -102,10 +102,9 @@ static pl_err save_descriptor(void *arg, const void *descriptor, size_t bytes)
 {
     struct recorded *r = arg;
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(r->name);
     const struct pl_span next = pl_span(descriptor, bytes);
     struct pl_tracked t;
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", r->name);
     PL_TRY(pl_register_open(&reg, r->hsm, 0));
     PL_TRY(pl_tracked_read(&t, &reg, &cell));
     if (!pl_span_eq(t.descriptor, pl_wr_span(&r->text)) && !pl_span_eq(t.descriptor, next))

@@ -3,22 +3,36 @@
 #include "client/vault_list/team.h"
 #include "tests/deployment/inventory/report.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 static struct pl_api_roster former;
 static struct pl_api_team_member admin[2];
 static struct pl_api_team_custodian custodian[2];
 
-static void strike_if_found(void *arg, const char *name, const char *text)
+static const char *sought;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name */
+__typeof__(pl_health_note) __wrap_pl_health_note;
+void __wrap_pl_health_note(const struct pl_health *h, const char *name, const char *format, ...)
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 {
-    const char **sought = arg;
+    char text[PL_DETAIL_SIZE];
+    va_list args;
+    (void)h;
     (void)name;
-    if (*sought && strstr(text, *sought))
-        *sought = NULL;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (sought && strstr(text, sought))
+        sought = NULL;
 }
 
 static bool warns(__typeof__(pl_health_limits) *source, const char *of)
 {
-    source(report, strike_if_found, (void *)&of);
-    return !of;
+    sought = of;
+    source(report);
+    return !sought;
 }
 
 static void unchanged(void)
