@@ -23,7 +23,8 @@ struct pl_relay {
     bool has_outcome;
     bool shows_freeze; /* the members that do not deal have voted, since they are frozen */
     unsigned failures; /* in the last step */
-    bool met_freeze;   /* some vault has refused a step because of its copy's state */
+    bool unconfirmed, unwitnessed; /* some of those were OUTCOME_UNKNOWN, or WITNESSES_AWAY */
+    bool met_freeze;               /* some vault has refused a step because of its copy's state */
     struct pl_hsm_result *kept[2 * STEPS * PL_PARTICIPANTS_MAX];
     size_t kept_n;
 };
@@ -173,6 +174,7 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
     struct pl_standings answers = {.of_team = c->hsm->anchor->team};
     PL_REQUIRE(asked, NO_MEMORY);
     c->relay->failures = 0;
+    c->relay->unconfirmed = c->relay->unwitnessed = false;
     for (size_t i = 0; i < c->parties; i++) {
         if (!round->answer[i])
             continue;
@@ -180,6 +182,8 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
         const pl_err e = take(c, step, i, round->answer[i]);
         *out_done |= e == PL_OK ? bit(i) : 0;
         c->relay->failures += e != PL_OK;
+        c->relay->unconfirmed |= pl_err_code(e) == PL_E_OUTCOME_UNKNOWN;
+        c->relay->unwitnessed |= pl_err_code(e) == PL_E_WITNESSES_AWAY;
         c->relay->met_freeze |= pl_err_code(e) == PL_E_STATE;
         asked[answers.n].party = i;
         pl_failure_keep(&asked[answers.n].failure, e);
@@ -417,27 +421,28 @@ static uint64_t vote_despite_freeze(struct pl_ceremony *c, uint64_t dealers)
     return voted;
 }
 
-/* A dealer that has voted no longer uses its share. So if a slow disk or witness makes vaults
- * withhold their votes, new terms cannot help, and those vaults are asked again. */
-static pl_err collect_votes(uint64_t *out_voted, struct pl_ceremony *c)
+/* A dealer that has voted no longer uses its share, and new terms cannot help then. So while a slow
+ * disk or witness withholds votes that may have been cast, or delays the rest, those dealers are
+ * asked again. Returns the dealers that have voted. */
+static uint64_t collect_votes(struct pl_failure *out_failure, struct pl_ceremony *c)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    pl_err e;
+    const struct pl_relay *r = c->relay;
+    pl_err slow = PL_FAIL(OUTCOME_UNKNOWN);
+    uint64_t voted = 0;
     pl_attempts_begin(&attempts, c->approved.deadline_ms);
     do
-        e = run_step(out_voted, c, PL_API_STEP_VOTE, c->relay->dealers & ~*out_voted);
-    while (!is_quorum(c, *out_voted) &&
-           (pl_err_code(e) == PL_E_OUTCOME_UNKNOWN || pl_err_code(e) == PL_E_WITNESSES_AWAY) &&
-           pl_try_again(&attempts, c->hsm, &e));
-    return e;
+        pl_failure_keep(out_failure, run_step(&voted, c, PL_API_STEP_VOTE, r->dealers & ~voted));
+    while (!is_quorum(c, voted) && !c->never_waits &&
+           (r->unconfirmed || (voted && r->unwitnessed)) && pl_try_again(&attempts, c->hsm, &slow));
+    return voted;
 }
 
 static pl_err vote_and_commit(struct pl_ceremony *c)
 {
     const struct pl_relay *r = c->relay;
     struct pl_failure f = {0};
-    uint64_t voted = 0;
-    pl_failure_keep(&f, collect_votes(&voted, c));
+    uint64_t voted = collect_votes(&f, c);
     if (!is_quorum(c, voted) && r->met_freeze && (r->members & ~r->dealers))
         voted |= vote_despite_freeze(c, r->dealers & ~voted);
     if (is_quorum(c, voted))

@@ -40,6 +40,7 @@ struct pl_ceremony {
     struct pl_span imported;        /* the private key; empty unless this is an import */
     struct pl_hsm_options approved; /* the approvals, and the deadline of each step */
     enum pl_connect_as as;
+    bool never_waits;               /* for votes that a slow vault withholds */
     bool kv;                        /* it generates a KV key */
     struct pl_party_offers *offers; /* that the first attempt takes over; may be NULL */
     struct pl_meanwhile while_opening;
@@ -67,7 +68,8 @@ PL_CHECKED pl_err pl_ceremony_run(struct pl_ceremony *c);
 /* Whether the members of the last attempt have certified the membership with this digest. */
 bool pl_ceremony_has_outcome(const struct pl_ceremony *c, const uint8_t digest[static 32]);
 /* Continues an interrupted ceremony of this key from the proof that a participant has stored, at
- * the participants that are among `live`. The caller sets only hsm, crypto, approved and as. */
+ * the participants that are among `live`. The caller sets only hsm, crypto, approved, as and
+ * never_waits. */
 PL_CHECKED pl_err pl_ceremony_resume(struct pl_ceremony *c,
                                      const uint8_t handle[static PL_HANDLE_BYTES],
                                      const struct pl_place *live, size_t n, struct pl_span proof);
@@ -85,6 +87,7 @@ struct pl_finishing {
     const uint8_t *handle;
     const struct pl_place *live; /* the vaults that have a copy of the key */
     size_t lives;
+    bool never_waits;
 };
 /* pl_ceremony_resume() for each distinct proof that is not empty. The vaults judge the proofs, so
  * one that is forged or outdated does no harm. Only they can say whether a ceremony is now

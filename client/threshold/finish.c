@@ -15,6 +15,7 @@ static void resume(const struct pl_finishing *f, struct pl_span proof)
     c->hsm = f->hsm;
     c->crypto = f->crypto;
     c->as = f->as;
+    c->never_waits = f->never_waits;
     c->approved.deadline_ms = f->deadline_ms;
     (void)!pl_ceremony_resume(c, f->handle, f->live, f->lives, proof);
     pl_ceremony_free(c);
@@ -93,6 +94,7 @@ void pl_joint_finish_ceremony(struct pl_hsm_key *key, struct pl_hsm *through)
                                    .handle = key->handle,
                                    .live = s->live,
                                    .lives = n,
+                                   .never_waits = true, /* the caller may hold the library's lock */
                                    .deadline_ms = s->round.deadline_ms};
     pl_ceremony_finish(&f, (struct pl_spans){s->proof, n});
 }

@@ -218,6 +218,8 @@ def slow_disks(team):
             status, output = interrupt(team, 'ann', step(at), 'slow', *command, name)
             ok(f'{" ".join(command[:2])} survives slow disks in the step {at}', status == 0, output)
             ok('and the key signs', signs(team, name))
+    status, output = interrupt(team, 'ann', step('vote'), 'slow 1', 'key', 'rotate', '--fresh', '--key', keys['vote'])
+    ok('a lost answer does not hide that the other votes were withheld', status == 0, output)
 
 
 def frozen_midway(team):

@@ -7,6 +7,7 @@
  *   cut N    The first such round reaches only N vaults. It then fails, as do all later ones.
  *   lose T   In every such round, the answers that contain the text T are lost.
  *   slow     In the first three such rounds, all vaults act, but none confirms that in time.
+ *   slow 1   The same, but the answer of the first vault is lost.
  *   CODE     In the first such round, one vault acts, but its answer is this error. */
 #include "client/hsm/round.h"
 #include "platform/platform.h"
@@ -67,14 +68,15 @@ static pl_err lose_answers(struct pl_round *r, struct pl_hsm *hsm, const char *t
     return PL_OK;
 }
 
-static pl_err withhold_answers(struct pl_round *r, struct pl_hsm *hsm)
+static pl_err withhold_answers(struct pl_round *r, struct pl_hsm *hsm, bool loses_first)
 {
     static atomic_uint rounds;
     PL_TRY(__real_pl_round_run(r, hsm));
     for (uint64_t left = rounds++ < 3 ? r->vaults : 0; left; left &= left - 1) {
         struct pl_hsm_result **answer = &r->answer[__builtin_ctzll(left)];
         pl_hsm_result_free(*answer);
-        *answer = pl_result_failed(PL_FAIL(OUTCOME_UNKNOWN), "");
+        *answer = pl_result_failed(
+            loses_first && left == r->vaults ? PL_FAIL(NET_CONNECT) : PL_FAIL(OUTCOME_UNKNOWN), "");
     }
     return PL_OK;
 }
@@ -98,8 +100,8 @@ pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
         return cut(r, hsm, first ? strtol(fault + 4, NULL, 10) : 0);
     if (strncmp(fault, "lose ", 5) == 0)
         return lose_answers(r, hsm, fault + 5);
-    if (strcmp(fault, "slow") == 0)
-        return withhold_answers(r, hsm);
+    if (strncmp(fault, "slow", 4) == 0)
+        return withhold_answers(r, hsm, strcmp(fault, "slow 1") == 0);
     if (strcmp(fault, "die") == 0)
         _exit(9);
     if (first && strcmp(fault, "stop") != 0)
