@@ -184,7 +184,7 @@ static pl_err judge_identity(struct pl_vc *vc, const struct pl_ratls *cert)
     if (!vc->fan->anchor) /* to be shown, not believed: whoever it says it is */
         memcpy(vc->place.vault_id, claims->pleiad.vault_id, 32);
     PL_REQUIRE(memcmp(claims->pleiad.vault_id, vc->place.vault_id, 32) == 0, VAULT_OTHER);
-    PL_REQUIRE(claims->pleiad.epoch > 0, VAULT_LOCKED);
+    PL_REQUIRE(pl_claims_are_of_open_vault(claims), VAULT_LOCKED);
     struct pl_leaf leaf = {.epoch = claims->pleiad.epoch,
                            .not_after_s = claims->pleiad.not_after_s};
     PL_TRY(pl_ratls_extension_value(cert, pl_leaf_oid(), &proof));

@@ -342,6 +342,13 @@ PL_CHECKED pl_err pl_evidence_verify(const struct pl_verifier *v, struct pl_clai
  * values that need no certificate. `trust` stays NONE, so they match no profile. */
 PL_CHECKED pl_err pl_evidence_stated(struct pl_crypto *c, struct pl_claims *out,
                                      struct pl_span evidence);
+/* A locked vault has the epoch 0. Its evidence repeats whatever id is on its disk, and does not say
+ * who can open it, so that evidence must never pass for a sealed vault's. */
+static inline bool pl_claims_are_of_open_vault(const struct pl_claims *c)
+{
+    return c->has_pleiad && c->pleiad.epoch > 0;
+}
+
 /* The same program on the same kind of trust: TEE, root, measurement, debug, svn, platform. For the
  * session's evidence beside the certificate's. */
 bool pl_claims_same_instance(const struct pl_claims *a, const struct pl_claims *b);

@@ -150,8 +150,8 @@ pl_err pl_data_owner_accepts_vault(struct pl_crypto *c, const struct pl_policy *
                                    const struct pl_roster *roster, const struct pl_claims *vault,
                                    struct pl_interval now)
 {
-    PL_REQUIRE(vault && vault->has_pleiad && pl_policy_check_unlock(c, p, vault) == PL_OK,
-               GRANT_VAULT);
+    PL_REQUIRE(vault && pl_claims_are_of_open_vault(vault), GRANT_VAULT);
+    PL_REQUIRE(pl_policy_check_unlock(c, p, vault) == PL_OK, GRANT_VAULT);
     const pl_err e = pl_policy_accepts_vault(p, roster, vault, now);
     return e == PL_OK || pl_err_class(e) == PL_C_AGAIN ? e : PL_FAIL(GRANT_VAULT);
 }

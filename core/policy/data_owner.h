@@ -62,7 +62,7 @@ PL_CHECKED pl_err pl_data_owner_statement(struct pl_data_statement *out, struct 
 PL_CHECKED pl_err pl_data_owner_verify(struct pl_crypto *c, const struct pl_policy *p);
 
 /* GRANT_VAULT unless a vault with this evidence may hold the key, or an error of class AGAIN. For
- * a key of sealed vaults, the roster has no part in that. */
+ * a key of sealed vaults, the roster has no part in that. It also takes a customer's policy. */
 PL_CHECKED pl_err pl_data_owner_accepts_vault(struct pl_crypto *c, const struct pl_policy *p,
                                               const struct pl_roster *roster,
                                               const struct pl_claims *vault,

@@ -48,14 +48,22 @@ void pl_policy_profile(const struct pl_policy *p, size_t i, struct pl_profile *o
     pl_profile_unpack(out, p->packed + profile_at(p, i)->packed_at);
 }
 
-bool pl_policy_hangs_on(const struct pl_policy *p, enum pl_belief belief)
+bool pl_policy_names_issuers(const struct pl_policy *p)
 {
     bool issuers = p->roles > 0;
     for (unsigned i = 0; i < p->principals; i++) {
         const enum pl_kind k = pl_policy_principal(p, i)->kind;
         issuers |= k == PL_KIND_OIDC || k == PL_KIND_ROLES;
     }
-    return belief == PL_BELIEF_ISSUERS ? issuers : belief != PL_BELIEF_LABELS || p->vaults > 0;
+    return issuers;
+}
+
+/* pl_customer_check() admits no policy that depends on the configuration. */
+bool pl_policy_hangs_on(const struct pl_policy *p, enum pl_belief belief)
+{
+    if (belief == PL_BELIEF_ISSUERS)
+        return pl_policy_names_issuers(p);
+    return belief == PL_BELIEF_LABELS ? p->vaults > 0 : !p->has_customer;
 }
 
 enum pl_tri pl_policy_accepts(const struct pl_policy *p, const struct pl_facts *f)

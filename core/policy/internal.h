@@ -2,6 +2,7 @@
 #ifndef PL_POLICY_INTERNAL_H
 #define PL_POLICY_INTERNAL_H
 
+#include "policy/customer.h"
 #include "policy/data_owner.h"
 
 /* ---- Compiled ------------------------------------------------------------------------------- */
@@ -76,7 +77,7 @@ struct pl_policy {
     uint8_t sha256[32];
     struct pl_lifecycle life;
     unsigned owner_quorum;
-    bool has_mutability, names_team, has_data_owner;
+    bool has_mutability, names_team, has_data_owner, has_customer;
     bool follows_lists; /* it has references, and they are valid */
     struct guard guard[PL_GUARD_COUNT];
     uint64_t group[PL_GROUP_COUNT];
@@ -93,6 +94,7 @@ struct pl_policy {
     struct pl_quota *quota;
     struct word *word;
     struct pl_data_owner *data_owner;
+    struct pl_customer *customer;
     /* packed: profiles, by pl_profile_pack; of passkeys SHA-256(rp_id), u16 length, credential id
      */
     uint8_t *text, *packed;
@@ -198,6 +200,7 @@ struct load {
     struct pl_quota quota[PL_POLICY_QUOTAS];
     struct word word[PL_POLICY_WORDS];
     struct pl_data_owner data_owner;
+    struct pl_customer customer;
     bool same_config; /* a vault profile has "config_root": "same" */
     /* Sets of principals: for each, himself and all of his OIDC issuer; those of kind ROLES. */
     uint64_t same_issuer[PL_POLICY_PRINCIPALS], by_role;
@@ -277,6 +280,11 @@ void pl_load_data_owner(struct load *l, struct pl_json *j);
 PL_CHECKED pl_err pl_check_data_owner(struct load *l); /* once all fields are loaded */
 /* The sentences about `data_owner`, each after a full stop; nothing without that field. */
 void pl_say_data_owner(struct pl_wr *w, const struct pl_policy *p);
+
+void pl_load_customer(struct load *l, struct pl_json *j);
+void pl_say_customer(struct pl_wr *w, const struct pl_policy *p); /* likewise */
+/* facts.c: whether a principal or a condition depends on a token's issuer. */
+bool pl_policy_names_issuers(const struct pl_policy *p);
 
 /* unlock.c: what `lifecycle.unlock` adds to the sentence about a key's life; "" without it. */
 struct pl_clause {

@@ -237,7 +237,7 @@ static void load_profile_set(struct load *l, struct pl_json *j, struct profile *
             pl_load_profile(l->why, j, &compiled);
         else if (pl_load_vault_profile(l->why, j, &compiled))
             l->same_config = true;
-        else if (compiled.config_roots == 0)
+        else if (compiled.config_roots == 0 && !l->present[FIELD_CUSTOMER])
             pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE),
                            "vault profile `%s` has no config_root: list the accepted configuration "
                            "roots (pleiad vault verify prints them)",
@@ -374,6 +374,7 @@ static size_t lay_out(struct pl_policy *p, uint8_t *block, const struct pl_polic
     p->quota = place(block, &at, from->quota, p->quotas, sizeof(*p->quota));
     p->word = place(block, &at, from->word, p->words, sizeof(*p->word));
     p->data_owner = place(block, &at, from->data_owner, p->has_data_owner, sizeof(*p->data_owner));
+    p->customer = place(block, &at, from->customer, p->has_customer, sizeof(*p->customer));
     p->text = place(block, &at, text.p, text.n, 1);
     p->packed = place(block, &at, from->packed, p->packed_n, 1);
     return at;
@@ -427,6 +428,7 @@ static pl_err load_canonical(struct pl_policy **out, struct pl_crypto *c, struct
     l->p.quota = l->quota;
     l->p.word = l->word;
     l->p.data_owner = &l->data_owner;
+    l->p.customer = &l->customer;
     l->p.packed = l->packed.p;
     l->p.packed_n = (uint32_t)l->packed.n;
     PL_TRY(compact(out, c, &l->p, canonical));

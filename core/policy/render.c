@@ -696,6 +696,7 @@ pl_err pl_policy_render(struct pl_wr *out, const struct pl_policy *p)
     begin(&g);
     say(&g, "Anything that this policy does not allow is denied");
     pl_say_data_owner(out, p);
+    pl_say_customer(out, p);
     end(&g);
     render_changes(&g);
     return pl_wr_end(out);

@@ -49,7 +49,8 @@
  *   exp            at most PL_GRANT_LIFE_MAX_S after iat
  * A grant's target covers the complete policy at that vault by its digest: with its salt, its
  * owners, rules and profiles. So there is no policy_sha256 beside it, which would differ at each
- * vault or link them. A holder chooses vaults among the targets, nothing else.
+ * vault or link them. A holder chooses vaults among the targets, nothing else. Under a customer's
+ * policy, the target has zeros for the vault, and is valid at every vault.
  *
  * Verification costs one hash and one signature and looks at no key: the vault verifies before it
  * looks up the handle, at most PL_STATEMENTS_MAX, only for connections with a client key. What is

@@ -1,4 +1,5 @@
 /* Statements, the vault's side. */
+#include "policy/customer.h"
 #include "policy/jwt.h"
 #include "policy/statement_internal.h"
 #include "policy/webauthn.h"
@@ -415,7 +416,10 @@ pl_err pl_grant_covers(struct pl_crypto *c, const struct pl_statement *s, const 
     PL_REQUIRE(act->op == PL_OP_CREATE && s->op == PL_OP_CREATE, STATEMENT_OP);
     PL_REQUIRE(s->type == act->params.type, STATEMENT_PARAMS);
     PL_REQUIRE(memcmp(act->params.policy_sha256, pl_policy_sha256(p), 32) == 0, STATEMENT_TARGET);
-    PL_TRY(pl_statement_covers_target(c, s, act));
+    struct pl_act target = *act;
+    if (pl_policy_customer(p)) /* it outlives the hosts */
+        memset(target.vault_id, 0, sizeof(target.vault_id));
+    PL_TRY(pl_statement_covers_target(c, s, &target));
     PL_REQUIRE(memcmp(s->owner, s->signer.authenticator, 32) == 0 && owns(p, s->owner),
                GRANT_OWNER);
     const uint8_t *subject = s->has_profile ? s->profile_sha256 : s->requester;

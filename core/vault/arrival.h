@@ -8,8 +8,6 @@
 struct arrival {
     bool needed; /* the team's consent rests on the source's voucher */
     uint8_t source[32];
-    bool attested; /* the source's evidence came with the parcel, and names this generation key: */
-    uint8_t source_key[PL_P256_PUB_BYTES];
     struct pl_confirm_question question;
     struct pl_confirmation result;
 };

@@ -1,5 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
+#include "vault/customer.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
 #include "vault/records/kv_key.h"
@@ -64,8 +65,8 @@ static void note_sponsor(struct pl_turn *t, const uint8_t key[static 32])
  * Keys that `anyone` alone lets be made have a bound of their own. */
 static pl_err check_creator(const struct pl_vault *v, struct pl_turn *t)
 {
-    if (pl_policy_data_owner(t->policy->policy)) /* pl_owned_consent() has decided */
-        return PL_OK;
+    if (pl_policy_data_owner(t->policy->policy) || pl_policy_customer(t->policy->policy))
+        return PL_OK; /* pl_owned_consent() or pl_customer_consent() has decided */
     note_sponsor(t, t->peer.spki_sha256);
     for (unsigned i = 0; i < t->requests; i++)
         if (t->proofs->request[i].form == PL_PROOF_JWS)
@@ -204,6 +205,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_REQUIRE(pl_vault_admits(v, (t->next ? t->next : t->policy)->policy), UNLOCK_POLICY);
     PL_TRY(pl_check_further(t));
     PL_TRY(pl_owned_check_new(v, t));
+    PL_TRY(pl_customer_check_request(v, t));
     PL_TRY(t->unfit);
     PL_TRY(pl_reserved_check(t));
     if (t->call.op == PL_OP_WRAP && !t->record->birth.typed.threshold)

@@ -81,13 +81,13 @@ pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *env,
     const pl_err e = pl_data_owner_accepts_vault(env->crypto, p, t->roster, peer, env->now);
     if (pl_err_code(e) == PL_E_GRANT_VAULT)
         return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
-                              t->received ? "the owner's grant does not accept the parcel's source"
+                              t->received ? "the owner does not accept the parcel's source"
                                           : "the owner's grant does not accept the target");
     PL_TRY(e);
     if (!pl_roster_vault(t->roster, peer->pleiad.vault_id))
         return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
                               "the roster does not list the other vault");
-    if (pl_policy_data_owner(p)->sealed &&
+    if (pl_policy_data_owner(p) && pl_policy_data_owner(p)->sealed &&
         memcmp(peer->pleiad.config_root, t->config->root, sizeof(t->config->root)) != 0)
         return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
                               "the two vaults have different configurations");
@@ -96,8 +96,8 @@ pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *env,
 
 /* The quorum decides which vaults are listed, and so whose generation keys the peers follow. The
  * voucher's key must therefore come from evidence that the grant accepts. */
-static pl_err check_received(struct pl_turn *t, const struct pl_env *env,
-                             const struct pl_api_create *m)
+pl_err pl_check_attested_parcel(struct pl_turn *t, const struct pl_env *env,
+                                const struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = m->voucher, .scratch = env->secrets};
     struct pl_api_voucher voucher;
@@ -110,9 +110,7 @@ static pl_err check_received(struct pl_turn *t, const struct pl_env *env,
     PL_TRY(pl_import_offer_read(&unused, &source, env, voucher.vault_id, m->source));
     PL_TRY(pl_owned_check_peer(t, env, &source));
     pl_arrival_vouched(t, voucher.vault_id);
-    t->arrival.attested = true;
-    memcpy(t->arrival.source_key, source.pleiad.generation.key, sizeof(t->arrival.source_key));
-    const pl_err e = pl_voucher_verify(t, env, &voucher, m->parcel);
+    const pl_err e = pl_voucher_verify(t, env, &voucher, m->parcel, &source);
     return e == PL_OK
                ? e
                : pl_turn_refuse(t, e, "its source has not vouched for it under this configuration");
@@ -128,7 +126,7 @@ pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env, const struc
                GRANT_TEMPLATE);
     PL_TRY(pl_data_owner_verify(env->crypto, p));
     PL_REQUIRE(t->change.birth.type == grant->type, GRANT_OTHER);
-    PL_TRY(m->has_parcel ? check_received(t, env, m) : check_generated(t, env, m));
+    PL_TRY(m->has_parcel ? pl_check_attested_parcel(t, env, m) : check_generated(t, env, m));
     t->facts.consent |= pl_policy_group(p, PL_GROUP_OWNER);
     t->change.birth.has_sponsor = true;
     return pl_sha256(env->crypto, t->change.birth.sponsor, application, 2);
@@ -239,7 +237,7 @@ void pl_owned_forget(struct pl_vault *v, const struct record *r)
 void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call)
 {
     uint8_t key_id[2 * PL_HANDLE_BYTES];
-    if (!call->has_owner)
+    if (!call->has_owner || call->of_customer)
         return;
     called_id(key_id, call);
     const uint8_t *handle = pl_map_get(&v->owned, key_id);

@@ -26,6 +26,10 @@ const char *pl_owned_explain_state(const struct record *r);
  * its application. */
 PL_CHECKED pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env,
                                    const struct pl_api_create *m);
+/* For the parcel of a data owner's key or a customer's share: the caller may transfer it, and a
+ * vault that the policy accepts has vouched for it. */
+PL_CHECKED pl_err pl_check_attested_parcel(struct pl_turn *t, const struct pl_env *env,
+                                           const struct pl_api_create *m);
 /* Checks the other vault of a transfer, at the source and at the target. TRANSFER_PROFILE. */
 PL_CHECKED pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *env,
                                       const struct pl_claims *peer);

@@ -346,6 +346,8 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     if (t->call.ceremony)
         return pl_member_show(body, r);
+    if (t->call.descriptor)
+        return pl_cards_write_descriptor(body, r);
     PL_TRY(sign_key(t, env, &carrier, r));
     struct pl_api_key m = {
         .allowed = {ops, allowed(t, ops)},

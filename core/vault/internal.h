@@ -535,9 +535,12 @@ PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
 PL_CHECKED pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t,
                                    const struct pl_env *env, struct pl_span parcel);
 
-/* PARCEL unless the voucher's vault has signed this text. It need not be listed. */
+/* PARCEL unless the voucher's vault has signed this text. It need not be listed. With `evidence`,
+ * which is that vault's, the key comes from there and not from the generations that this vault
+ * follows. */
 PL_CHECKED pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
-                                    const struct pl_api_voucher *voucher, struct pl_span text);
+                                    const struct pl_api_voucher *voucher, struct pl_span text,
+                                    const struct pl_claims *evidence);
 
 /* Is each request and approval dated after this time? Who signed before did not know of it. */
 bool pl_signed_after(const struct pl_turn *t, int64_t s);

@@ -1,5 +1,6 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
 #include "policy/change.h"
+#include "vault/customer.h"
 #include "vault/data_owner.h"
 #include "vault/team/holdings.h"
 #include "vault/member/member.h"
@@ -124,6 +125,10 @@ pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t, si
     const struct list_facts *facts = &t->list_facts[i];
     if (!facts->may_describe)
         return PL_OK;
+    const struct pl_customer *customer = pl_policy_customer(r->policy->policy);
+    item->has_customer = customer && pl_features_have(t->call.features, PL_FEATURE_CUSTOMERS);
+    if (item->has_customer)
+        memcpy(item->customer, customer->key, sizeof(item->customer));
     item->has_expires = facts->expires_s != INT64_MAX;
     item->expires = facts->expires_s;
     item->has_frozen_by = pl_record_state(r, t->since) == PL_STATE_FROZEN;

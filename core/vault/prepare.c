@@ -1,6 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
+#include "vault/customer.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
 #include "vault/records/kv_key.h"
@@ -243,7 +244,7 @@ static pl_err could_cover(const struct pl_turn *t, const struct pl_statement *s)
 static pl_err could_create(struct pl_turn *t)
 {
     if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256) ||
-        pl_team_could_create(t))
+        pl_team_could_create(t) || pl_customer_asks(t))
         return PL_OK;
     for (unsigned i = 0; i < t->statements; i++) {
         const struct pl_statement *s = &t->proofs->statement[i];
@@ -678,20 +679,30 @@ static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
+static pl_err take_consent(struct pl_turn *t, const struct pl_env *env,
+                           const struct pl_api_create *m)
+{
+    PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
+    if (pl_policy_customer(t->policy->policy))
+        return pl_customer_consent(t, env, m);
+    if (pl_policy_data_owner(t->policy->policy))
+        return pl_owned_consent(t, env, m);
+    return pl_team_consent(t, env, m);
+}
+
 static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
                              const struct pl_api_create *m)
 {
     if (pl_turn_relays_grant(t))
         return pl_prepare_relayed(t, env, m->policy);
-    if (t->call.op == PL_OP_CREATE) {
-        PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
-        PL_TRY(pl_policy_data_owner(t->policy->policy) ? pl_owned_consent(t, env, m)
-                                                       : pl_team_consent(t, env, m));
-    }
+    if (t->call.op == PL_OP_CREATE)
+        PL_TRY(take_consent(t, env, m));
     if (t->principal)
         PL_TRY(read_change(t, env, m));
     if (t->next && t->unfit == PL_OK)
         t->unfit = check_references(t, t->next);
+    if (t->next && t->unfit == PL_OK)
+        t->unfit = pl_customer_check_next(t, env, t->next->policy);
     if (t->unfit == PL_OK || pl_err_code(t->unfit) == PL_E_TURN_AGAIN) /* see pl_turn_unseal() */
         PL_TRY(check_words(t));
     if (t->use.round >= 2) { /* round one has spent the statements and charged the quotas */

@@ -95,9 +95,10 @@ static pl_err match(struct pl_call *out, struct pl_span method, struct pl_span w
 
 static pl_err read_handle(struct pl_call *out, struct pl_span text)
 {
-    const struct pl_span handle = until(&text, '.');
+    const struct pl_span handle = until(&text, pl_span_contains(text, "~") ? '~' : '.');
     PL_REQUIRE(pl_unb64u_exact(out->handle, sizeof(out->handle), handle) == PL_OK, PATH_HANDLE);
-    out->has_owner = take(&text, ".");
+    out->of_customer = take(&text, "~");
+    out->has_owner = out->of_customer || take(&text, ".");
     PL_REQUIRE(!out->has_owner || pl_unb64u_exact(out->owner, sizeof(out->owner), text) == PL_OK,
                PATH_HANDLE);
     out->has_handle = true;
@@ -117,6 +118,7 @@ static pl_err read_collection(struct pl_call *out, struct pl_span *path)
 static pl_err read_view(struct pl_call *out, struct pl_span *query)
 {
     out->copies = out->op == PL_OP_DESCRIBE && take(query, "?copies");
+    out->descriptor = out->op == PL_OP_DESCRIBE && take(query, "?descriptor");
     out->provenance = out->op == PL_OP_DESCRIBE && take(query, "?provenance");
     out->frozen = out->op == PL_OP_DESCRIBE && take(query, "?frozen");
     out->has_challenge = out->frozen && take(query, "=");
@@ -134,7 +136,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
 {
     struct pl_span query = path, word = {0};
     out->op = PL_OP_NONE;
-    out->has_handle = out->has_owner = false;
+    out->has_handle = out->has_owner = out->of_customer = false;
     out->page = 0;
     memset(out->staged, 0, sizeof(out->staged));
     struct pl_span rest = until(&query, '?');

@@ -1,6 +1,7 @@
 /* Profiles that were proposed for a key and wait to be promoted: a list behind its sealed bytes,
  * the oldest first; a key without any keeps no byte for it. They give no access. */
 #include "policy/transfer.h"
+#include "vault/customer.h"
 #include "vault/internal.h"
 
 #include <string.h>
@@ -117,7 +118,7 @@ static bool name_proposer(struct pl_turn *t)
 static pl_err propose(struct pl_turn *t, const struct pl_env *env, const struct staged *s, size_t n)
 {
     struct staged *mine = &t->change.staged;
-    struct pl_policy *next;
+    struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct staged *same = find(s, n, mine->id);
     if (!name_proposer(t))
         return PL_OK;
@@ -138,8 +139,7 @@ static pl_err propose(struct pl_turn *t, const struct pl_env *env, const struct 
     bool own = gone < n && pl_span_eq(s[gone].by, mine->by);
     PL_REQUIRE(!own || s[gone].at.latest_s <= env->now.latest_s - PL_STAGED_RENEW_S, STAGED_OFTEN);
     PL_TRY(pl_policy_promote(&next, env->crypto, p, mine->document, &t->why));
-    pl_policy_free(next);
-    return PL_OK;
+    return pl_customer_check_next(t, env, next);
 }
 
 static pl_err another_policy(struct pl_turn *t, const struct pl_env *env, const struct staged *s,

@@ -1,3 +1,4 @@
+#include "vault/customer.h"
 #include "vault/data_owner.h"
 #include "api/api.h"
 #include "vault/member/member.h"
@@ -36,10 +37,14 @@ pl_err pl_peer_claims(struct pl_crypto *c, struct pl_peer *peer, const struct pl
     return pl_claims_digest(c, peer->claims_sha256, claims);
 }
 
-static bool is_owned_by(const struct record *r, const uint8_t owner[static PL_HANDLE_BYTES])
+static bool is_owned_by(const struct record *r, const struct pl_call *call)
 {
     const struct pl_policy *p = r->policy->policy;
+    const struct pl_customer *customer = pl_policy_customer(p);
+    const uint8_t *owner = call->owner;
     bool found = false;
+    if (call->of_customer) /* no such share exists without its owner's consent */
+        return customer && pl_ct_eq(customer->key, owner, PL_HANDLE_BYTES);
     if (pl_record_grant(r))
         return pl_ct_eq(pl_record_grant(r)->key_id, owner, PL_HANDLE_BYTES);
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
@@ -54,7 +59,7 @@ static bool is_owned_by(const struct record *r, const uint8_t owner[static PL_HA
 struct record *pl_vault_find_called(const struct pl_vault *v, const struct pl_call *call)
 {
     struct record *r = pl_vault_find(v, call->handle);
-    return r && call->has_owner && !is_owned_by(r, call->owner) ? NULL : r;
+    return r && call->has_owner && !is_owned_by(r, call) ? NULL : r;
 }
 
 void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *call,

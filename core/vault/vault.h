@@ -243,8 +243,10 @@ struct pl_call {
      * then counts as unknown unless that key agreed to own it, by a request and not by a grant.
      * Whoever may create keys can choose the handle of a handed-over key, so a client that has no
      * statement from this vault relies on this check instead. For a data owner's key, OWNER is the
-     * start of the grant's key id. */
-    bool has_owner;
+     * start of the grant's key id.
+     *
+     * HANDLE~OWNER, which also sets of_customer, finds only a share of that customer. */
+    bool has_owner, of_customer;
     uint8_t owner[PL_HANDLE_BYTES];
     bool has_challenge; /* describe: the statement is to repeat another vault's challenge */
     uint8_t challenge[PL_CHALLENGE_BYTES];
@@ -262,6 +264,7 @@ struct pl_call {
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
     bool frozen;                    /* describe: it reads frozen_at and a challenge */
+    bool descriptor;                /* describe: the descriptor of a customer's share instead */
     bool provenance;                /* describe: it reads those about the provenance */
     bool voucher;                   /* read_policy: it asks for a policy_voucher */
     bool ceremony;                  /* describe: the state of a threshold key instead */

@@ -18,9 +18,10 @@ FUZZ_DOUBLE(pl_err, pl_import_unseal,
 
 FUZZ_DOUBLE(pl_err, pl_voucher_verify,
             (const struct pl_turn *t, const struct pl_env *env,
-             const struct pl_api_voucher *voucher, struct pl_span text))
+             const struct pl_api_voucher *voucher, struct pl_span text,
+             const struct pl_claims *evidence))
 {
-    (void)t, (void)env, (void)voucher, (void)text;
+    (void)t, (void)env, (void)voucher, (void)text, (void)evidence;
     return PL_OK;
 }
 

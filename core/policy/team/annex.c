@@ -165,6 +165,7 @@ static pl_err take_annex(struct pl_roster *r, struct pl_crypto *c, struct pl_spa
     PL_TRY(lists.n ? pl_build_lists_read(r, c, lists) : PL_OK);
     r->whole = pl_wr_span(&w);
     r->annex = copy;
+    r->customers = pl_json_member(copy, PL_ANNEX_CUSTOMERS);
     for (enum pl_annex_part part = PL_PART_POLICIES; part < PL_ANNEX_PARTS; part++)
         name_supplement(&r->supplement[part], pl_json_member(copy, pl_supplement_member(part)));
     return PL_OK;

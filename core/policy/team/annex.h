@@ -25,6 +25,7 @@
 #define PL_ANNEX_FIRST  "{\"holds\":{},\"typ\":\"" PL_ANNEX_TYP "\"}"
 #define PL_ANNEX_ROUTE  "/v1/team/annexes/"
 #define PL_ANNEX_P256   "threshold_p256"
+#define PL_ANNEX_CUSTOMERS "customers"
 #define PL_ANNEX_LOGINS "logins"
 #define PL_ANNEX_LOGINS_BYTES "logins_bytes"
 enum {

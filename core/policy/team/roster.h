@@ -98,6 +98,7 @@ struct pl_roster {
     struct pl_manifest manifest;
     struct pl_build_lists listed;
     bool strict, threshold_p256;
+    struct pl_span customers; /* see policy/customer.h; empty: none */
 
     /* Private. */
     struct pl_roster_credential *credential;

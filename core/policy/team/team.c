@@ -43,14 +43,14 @@ static uint64_t quorum_principals(const struct pl_policy *p, const uint8_t team[
 }
 
 /* A maintainer stands for any one administrator, but only on keys that the team alone owns, and on
- * those of data owners. The evaluator then limits what it may do. */
+ * those of data owners and customers. The evaluator then limits what it may do. */
 static uint64_t maintainer_principals(const struct pl_policy *p, const struct pl_roster *r)
 {
     static const struct pl_roster_member anonymous = {
         .name = "", .role = PL_API_ROLE_ADMIN, .admin_bit = 1};
-    return p->has_data_owner || pl_policy_team_owner(p, r->team) == p->group[PL_GROUP_OWNER]
-               ? pl_member_principals(p, r, &anonymous)
-               : 0;
+    const bool is_teams = pl_policy_team_owner(p, r->team) == p->group[PL_GROUP_OWNER];
+    return is_teams || p->has_data_owner || p->has_customer ? pl_member_principals(p, r, &anonymous)
+                                                            : 0;
 }
 
 /* As with owners, approvals alone never make the quorum: an administrator must ask. */

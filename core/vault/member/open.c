@@ -48,11 +48,7 @@ static pl_err own_vendor(const char **out, const struct pl_env *env, struct pl_s
     struct pl_api_import_offer offer;
     struct pl_claims claims;
     PL_TRY(pl_api_read_import_offer(&offer, &in));
-    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
-    PL_TRY(env->vault_claims(env->vault_claims_arg, &claims, offer.certificate));
-    PL_REQUIRE(claims.has_pleiad &&
-                   memcmp(claims.pleiad.vault_id, env->self->vault_id, HOLDER_BYTES) == 0,
-               TRANSFER_TARGET);
+    PL_TRY(pl_offer_claims(&claims, env, env->self->vault_id, &offer));
     *out = pl_claims_vendor(&claims);
     return PL_OK;
 }

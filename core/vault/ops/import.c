@@ -52,6 +52,16 @@ pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env
 
 /* The evidence names the vault, the vault's identity signs its key list, and a key on that list
  * signs the import key. */
+pl_err pl_offer_claims(struct pl_claims *out, const struct pl_env *env,
+                       const uint8_t vault_id[static 32], const struct pl_api_import_offer *offer)
+{
+    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
+    PL_TRY(env->vault_claims(env->vault_claims_arg, out, offer->certificate));
+    PL_REQUIRE(pl_claims_are_of_open_vault(out) && memcmp(out->pleiad.vault_id, vault_id, 32) == 0,
+               TRANSFER_TARGET);
+    return PL_OK;
+}
+
 pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,
                             const struct pl_env *env, const uint8_t vault_id[static 32],
                             struct pl_span text)
@@ -62,11 +72,8 @@ pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out
     struct pl_pub signer;
     struct pl_crypto *c;
     PL_TRY(pl_api_read_import_offer(&offer, &in));
-    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
-    PL_TRY(env->vault_claims(env->vault_claims_arg, out_claims, offer.certificate));
-    PL_REQUIRE(out_claims->has_pleiad && memcmp(out_claims->pleiad.vault_id, vault_id, 32) == 0 &&
-                   out_claims->pleiad.epoch > 0 && memcmp(vault_id, env->self->vault_id, 32) != 0,
-               TRANSFER_TARGET);
+    PL_TRY(pl_offer_claims(out_claims, env, vault_id, &offer));
+    PL_REQUIRE(memcmp(vault_id, env->self->vault_id, 32) != 0, TRANSFER_TARGET);
     PL_TRY(pl_crypto_remembering(env->crypto, &c));
     PL_TRY(pl_key_list_read(c, &target, vault_id, offer.key_list));
     PL_TRY(pl_signed_read(c, &in.body, &signer, "pleiad-import-key-1", offer.import_key));

@@ -161,6 +161,11 @@ PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
 /* One of this vault's import keys, in the arena, whether or not it has expired. */
 PL_CHECKED pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env *env,
                                     bool hybrid, struct pl_offered of);
+/* Verifies only the evidence in an import_offer, which must be that of this vault while it is open.
+ * TRANSFER_TARGET. */
+PL_CHECKED pl_err pl_offer_claims(struct pl_claims *out, const struct pl_env *env,
+                                  const uint8_t vault_id[static 32],
+                                  const struct pl_api_import_offer *offer);
 /* Verifies another vault's import_offer, but neither its build nor its date. *out lies in the
  * arena. TRANSFER_TARGET. */
 PL_CHECKED pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,

@@ -1,10 +1,11 @@
 /* The cards in a share's record, and the machines that they remember. */
 #include "policy/rights.h"
+#include "vault/customer.h"
 #include "vault/rebuild/run.h"
 
 #include <string.h>
 
-enum { CARDS_VERSION = 1, SHOWN_LINES_BYTES = 64 * PL_LINE_BYTES };
+enum { CARDS_PLAIN = 1, CARDS_WITH_DESCRIPTOR = 2, SHOWN_LINES_BYTES = 64 * PL_LINE_BYTES };
 
 pl_err pl_rebuild_refuse(struct pl_turn *t, pl_err e, const uint8_t *vault, const char *why)
 {
@@ -26,9 +27,12 @@ pl_err pl_rebuild_refuse(struct pl_turn *t, pl_err e, const uint8_t *vault, cons
 pl_err pl_cards_read(struct cards *out, struct pl_span text)
 {
     struct pl_rd in = pl_rd(text);
-    PL_REQUIRE(pl_rd_u8(&in) == CARDS_VERSION, SHARE_CARDS);
+    const uint8_t version = pl_rd_u8(&in);
+    PL_REQUIRE(version == CARDS_PLAIN || version == CARDS_WITH_DESCRIPTOR, SHARE_CARDS);
     pl_split_terms_read(&out->split, &in);
     pl_rd_copy(&in, (uint8_t *)out->card, out->split.n * sizeof(*out->card));
+    out->descriptor = version == CARDS_PLAIN ? PL_LIT("") : pl_rd_vec(&in, DESCRIPTOR_BYTES);
+    PL_REQUIRE(version == CARDS_PLAIN || out->descriptor.n, SHARE_CARDS);
     out->own = pl_rd_u8(&in);
     pl_rd_copy(&in, (uint8_t *)out->holder, out->split.n * sizeof(*out->holder));
     out->lines_n = pl_rd_be32(&in);
@@ -41,9 +45,11 @@ pl_err pl_cards_read(struct cards *out, struct pl_span text)
 
 static void write_common(struct pl_wr *out, const struct cards *c)
 {
-    pl_wr_u8(out, CARDS_VERSION);
+    pl_wr_u8(out, c->descriptor.n ? CARDS_WITH_DESCRIPTOR : CARDS_PLAIN);
     pl_split_terms_write(out, &c->split);
     pl_wr_bytes(out, pl_span(c->card, c->split.n * sizeof(*c->card)));
+    if (c->descriptor.n)
+        pl_wr_vec(out, c->descriptor);
 }
 
 static pl_err write_cards(struct pl_wr *out, const struct cards *c)
@@ -57,7 +63,7 @@ static pl_err write_cards(struct pl_wr *out, const struct cards *c)
 
 pl_err pl_cards_put(struct pl_wr *out, const struct cards *c)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_MAX);
     PL_TRY(write_cards(&text, c));
     pl_wr_vec(out, pl_wr_span(&text));
     return pl_wr_end(out);
@@ -65,7 +71,7 @@ pl_err pl_cards_put(struct pl_wr *out, const struct cards *c)
 
 pl_err pl_cards_sha256(struct pl_crypto *crypto, uint8_t out[static 32], const struct cards *c)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_MAX);
     write_common(&text, c);
     PL_TRY(pl_wr_end(&text));
     return pl_sha256_one(crypto, out, pl_wr_span(&text));
@@ -102,7 +108,7 @@ bool pl_is_share_of_first_split(const struct record *r)
 pl_err pl_cards_seal(struct pl_turn *t, const struct pl_env *env, const struct cards *c,
                      struct pl_span share)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CARDS_MAX);
     PL_TRY(write_cards(&text, c));
     if (t->record && pl_span_eq(pl_record_cards(t->record), pl_wr_span(&text)))
         return PL_OK;
@@ -115,6 +121,8 @@ bool pl_cards_apply(const struct pl_turn *t, const struct record *r)
 {
     const struct pl_policy *p = r->policy->policy;
     const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    if (pl_policy_customer(p))
+        return pl_customer_is_admitted(t, pl_policy_customer(p));
     return r->birth.type == PL_KEY_RAW_SHARE && pl_roster_has_annex(t->roster) &&
            pl_policy_team_owner(p, t->roster->team) == owners && (r->birth.consents & owners);
 }

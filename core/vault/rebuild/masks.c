@@ -134,7 +134,7 @@ static pl_err send_parcel(const struct pl_turn *t, const struct pl_env *env, con
 {
     const struct rebuild *b = t->rebuild;
     const size_t room = PARCEL_HEAD_BYTES + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + sum.n +
-                        CARDS_BYTES + note.n + b->m.notes.n;
+                        CARDS_BYTES + b->cards.descriptor.n + note.n + b->m.notes.n;
     struct parcel head = {.birth = t->transfer.birth, .created = p->record->created};
     struct parcel_version item = {.number = 1, .material = pl_span(sum.xy, sum.n)};
     struct cards there = b->cards;

@@ -7,7 +7,9 @@
  * A vault without the share signs instead:
  *
  *     NO_SHARE, 16 handle, be64 serial of the roster, be64 expiry */
+#include "policy/data_owner.h"
 #include "policy/transfer.h"
+#include "vault/customer.h"
 #include "vault/rebuild/run.h"
 
 #include <string.h>
@@ -15,14 +17,37 @@
 /* A contribution has at least 64 bytes. */
 #define NO_SHARE "pleiad statement of an absent share 1"
 
+pl_err pl_share_holder_claims(struct pl_claims *out, const struct pl_turn *t,
+                              const struct pl_env *env, unsigned position,
+                              const uint8_t vault[static HOLDER_BYTES])
+{
+    const struct pl_policy *p = t->policy->policy;
+    const struct pl_spans all = t->rebuild->m.evidence;
+    struct pl_api_import_offer offer;
+    PL_REQUIRE(position < all.n, TRANSFER_TARGET);
+    struct pl_api_in in = {.body = all.v[position], .scratch = env->secrets};
+    PL_REQUIRE(pl_api_read_import_offer(&offer, &in) == PL_OK, TRANSFER_TARGET);
+    PL_TRY(pl_offer_claims(out, env, vault, &offer));
+    if (!pl_policy_customer(p))
+        return pl_roster_accepts_vault(t->roster, out, env->now);
+    const pl_err e = pl_data_owner_accepts_vault(env->crypto, p, NULL, out, env->now);
+    return pl_err_code(e) == PL_E_GRANT_VAULT ? PL_FAIL(TRANSFER_PROFILE) : e;
+}
+
+/* Everybody has checked that the request's `split` is exactly one encoding of terms, so the number
+ * of bytes that follow it tells the three forms apart. */
 pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env)
 {
     struct rebuild *b = t->rebuild;
     uint8_t cards[32], policy[32], numbers[24];
     struct pl_wr w = pl_wr_fixed(numbers, sizeof(numbers));
     const struct pl_span parts[] = {b->m.split, PL_ARR(cards), PL_ARR(policy), PL_ARR(numbers)};
-    if (!b->m.has_lost)
+    if (!b->m.has_lost && !b->cards.descriptor.n)
         return pl_sha256_one(env->crypto, b->terms, b->m.split);
+    if (!b->m.has_lost) {
+        PL_TRY(pl_sha256_one(env->crypto, cards, b->cards.descriptor));
+        return pl_sha256(env->crypto, b->terms, parts, 2);
+    }
     pl_wr_be64(&w, t->roster->m.serial);
     pl_wr_be64(&w, b->m.lost);
     pl_wr_be64(&w, b->m.helpers);
@@ -138,10 +163,14 @@ pl_err pl_share_offer_write(struct pl_wr *out, const struct pl_turn *t, const st
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
+/* The quorum decides whose keys this vault follows, so a customer's share takes them from evidence.
+ */
 static pl_err verify(struct pl_span *out, const struct pl_turn *t, const struct pl_env *env,
-                     const uint8_t *vault, struct pl_span answer)
+                     unsigned position, const uint8_t *vault)
 {
-    struct pl_api_in in = {.body = answer, .scratch = env->secrets};
+    struct pl_api_in in = {.body = t->rebuild->m.offers.v[position], .scratch = env->secrets};
+    const bool attested = pl_policy_customer(t->policy->policy) != NULL;
+    struct pl_claims claims;
     struct pl_api_contribution m;
     struct pl_api_voucher voucher;
     PL_REQUIRE(vault && pl_api_read_contribution(&m, &in) == PL_OK && m.has_data && m.has_voucher,
@@ -151,7 +180,9 @@ static pl_err verify(struct pl_span *out, const struct pl_turn *t, const struct 
     PL_REQUIRE(!voucher.has_provenance && memcmp(voucher.vault_id, vault, HOLDER_BYTES) == 0,
                CEREMONY_SIGNATURE);
     *out = m.data;
-    const pl_err e = pl_voucher_verify(t, env, &voucher, m.data);
+    if (attested)
+        PL_TRY(pl_share_holder_claims(&claims, t, env, position, vault));
+    const pl_err e = pl_voucher_verify(t, env, &voucher, m.data, attested ? &claims : NULL);
     return pl_err_code(e) == PL_E_PARCEL ? PL_FAIL(CEREMONY_SIGNATURE) : e;
 }
 
@@ -218,7 +249,7 @@ static pl_err take_offer(struct pl_turn *t, const struct pl_env *env, unsigned p
 {
     struct rebuild *b = t->rebuild;
     struct pl_span offer;
-    PL_TRY(verify(&offer, t, env, vault, b->m.offers.v[position]));
+    PL_TRY(verify(&offer, t, env, position, vault));
     struct pl_rd in = pl_rd(offer), absence = in;
     if (pl_span_is(pl_rd_bytes(&absence, strlen(NO_SHARE)), NO_SHARE))
         return take_absence(t, env, position, &absence);

@@ -58,6 +58,8 @@ const struct record *pl_oldest_share(const struct pl_vault *v, const uint8_t com
 struct pl_span pl_record_cards(const struct record *r);
 /* Whether its cards show that it comes from no reshare. */
 bool pl_is_share_of_first_split(const struct record *r);
+/* Appends the descriptor of a customer's share. SHARE_CARDS for any other key. */
+PL_CHECKED pl_err pl_cards_write_descriptor(struct pl_wr *out, const struct record *r);
 /* Sets `cards`, `machines` and `rebuildable`. */
 void pl_cards_describe(struct pl_api_holding *out, const struct pl_turn *t,
                        const struct pl_env *env, const struct record *r);

@@ -9,7 +9,9 @@
 
 enum {
     CARD_LINES_BYTES = 256 * PL_LINE_BYTES,
-    CARDS_BYTES = 4096 + CARD_LINES_BYTES,
+    CARDS_BYTES = 4096 + CARD_LINES_BYTES, /* without a descriptor */
+    DESCRIPTOR_BYTES = 16384,
+    CARDS_MAX = CARDS_BYTES + DESCRIPTOR_BYTES,
     MASK_KEY_BYTES = PL_AES_KEY_BYTES,
 };
 
@@ -20,10 +22,13 @@ struct card {
 
 /* What a holder knows of its split. It is encoded as
  *
- *     u8 1, the split's terms, n cards, u8 own position, n * 32 holder, vec lines */
+ *     u8 1, the split's terms, n cards, u8 own position, n * 32 holder, vec lines
+ *
+ * A customer's cards begin with u8 2, and have a vec with the descriptor after the n cards. */
 struct cards {
     struct pl_split_terms split;
     struct card card[PL_CARDS_MAX];
+    struct pl_span descriptor; /* borrowed; empty unless the share is a customer's */
     uint8_t own;
     uint8_t holder[PL_CARDS_MAX][HOLDER_BYTES]; /* the vault that last showed each share */
     size_t lines_n;
@@ -70,7 +75,7 @@ PL_CHECKED pl_err pl_cards_sha256(struct pl_crypto *crypto, uint8_t out[static 3
 /* Makes t->sealed this share with these cards, unless t->record has them already. */
 PL_CHECKED pl_err pl_cards_seal(struct pl_turn *t, const struct pl_env *env, const struct cards *c,
                                 struct pl_span share);
-/* Whether a team with an annex alone owns this share. */
+/* Whether a team with an annex alone owns this share, or a customer of that team. */
 bool pl_cards_apply(const struct pl_turn *t, const struct record *r);
 /* The vault that clients ask for a position: its origin, or that one's successor. May be NULL. */
 const uint8_t *pl_cards_vault(const struct cards *c, const struct pl_roster *roster,
@@ -82,8 +87,18 @@ PL_CHECKED pl_err pl_cards_add_target(struct cards *c, struct pl_turn *t, unsign
 /* Gives the refusal a detail, after the id of `vault` unless that is NULL. Returns `e`. */
 pl_err pl_rebuild_refuse(struct pl_turn *t, pl_err e, const uint8_t *vault, const char *why);
 
+/* ---- descriptor.c ---------------------------------------------------------------------------- */
+
+/* For new cards: a customer's must have their descriptor, and others none. */
+PL_CHECKED pl_err pl_cards_check_descriptor(struct pl_turn *t, const struct cards *c);
+
 /* ---- offers.c -------------------------------------------------------------------------------- */
 
+/* Verifies the request's evidence for the vault at this position. A customer's policy decides which
+ * vaults are acceptable, and otherwise the roster does. */
+PL_CHECKED pl_err pl_share_holder_claims(struct pl_claims *out, const struct pl_turn *t,
+                                         const struct pl_env *env, unsigned position,
+                                         const uint8_t vault[static HOLDER_BYTES]);
 /* Sets t->rebuild->terms. */
 PL_CHECKED pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env);
 /* Appends this vault's offer, or its statement that it has no share. */

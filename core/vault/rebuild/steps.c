@@ -1,5 +1,6 @@
 /* What a holder checks and stores in each step. */
 #include "policy/transfer.h"
+#include "vault/customer.h"
 #include "vault/rebuild/run.h"
 
 #include <string.h>
@@ -69,6 +70,7 @@ static pl_err load_cards(struct pl_turn *t, const struct pl_env *env)
                                  "the share may only have copied its commitment");
     struct pl_span share;
     PL_TRY(pl_turn_unseal(&share, t, env, NULL));
+    c->descriptor = b->m.descriptor;
     c->card[c->own].x = share.p[0];
     memcpy(c->card[c->own].handle, r->handle, sizeof(r->handle));
     memcpy(c->card[c->own].tag, r->birth.tag, sizeof(r->birth.tag));
@@ -80,16 +82,9 @@ static pl_err load_cards(struct pl_turn *t, const struct pl_env *env)
 static pl_err note_machine(struct pl_turn *t, const struct pl_env *env, unsigned position,
                            const uint8_t *vault)
 {
-    struct pl_api_in in = {.body = t->rebuild->m.evidence.v[position], .scratch = env->secrets};
-    struct pl_api_import_offer offer;
     struct pl_claims claims;
     uint8_t machine[32];
-    PL_REQUIRE(env->vault_claims && pl_api_read_import_offer(&offer, &in) == PL_OK,
-               TRANSFER_TARGET);
-    PL_TRY(env->vault_claims(env->vault_claims_arg, &claims, offer.certificate));
-    PL_REQUIRE(claims.has_pleiad && memcmp(claims.pleiad.vault_id, vault, HOLDER_BYTES) == 0,
-               TRANSFER_TARGET);
-    PL_TRY(pl_roster_accepts_vault(t->roster, &claims, env->now));
+    PL_TRY(pl_share_holder_claims(&claims, t, env, position, vault));
     PL_TRY(pl_sha256_one(env->crypto, machine, pl_span(claims.platform_id, claims.platform_id_n)));
     return pl_cards_add_line(&t->rebuild->cards, position, machine);
 }
@@ -155,6 +150,8 @@ static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(b->m.evidence.n == b->cards.split.n, CEREMONY_TERMS);
     if (b->m.step != PL_API_STEP_OPEN)
         PL_TRY(pl_share_offers_take(t, env));
+    if (!b->had_cards)
+        PL_TRY(pl_cards_check_descriptor(t, &b->cards));
     PL_TRY(b->m.step == PL_API_STEP_DEAL ? prepare_deal(t) : note_machines(t, env));
     if (b->m.has_lost)
         PL_TRY(check_target(t, env));
@@ -170,7 +167,7 @@ pl_err pl_prepare_rebuild(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(r->birth.type == PL_KEY_RAW_SHARE, KEY_TYPE_OP);
     if (!pl_cards_apply(t, r))
         return pl_rebuild_refuse(t, PL_FAIL(SHARE_CARDS), NULL,
-                                 "its only owner must be an upgraded team");
+                                 "its only owner must be an upgraded team, or a listed customer");
     const bool is_first_exchange = t->creator && !t->rebuild->m.has_lost;
     PL_REQUIRE((pl_record_is_held(r) || is_first_exchange) && !r->birth.awaits_confirmation, STATE);
     t->rebuild->frozen = pl_record_state(r, t->since) == PL_STATE_FROZEN;

@@ -72,6 +72,15 @@ static pl_err take_offers(struct pl_turn *t, const struct pl_env *env, struct re
                    : e;
 }
 
+/* Otherwise a relay could move bytes between `split` and what follows it in the offers' terms. */
+static bool repeats_terms(const struct rebuild *b)
+{
+    uint8_t room[sizeof(struct pl_split_terms)];
+    struct pl_wr terms = pl_wr_fixed(room, sizeof(room));
+    pl_split_terms_write(&terms, &b->cards.split);
+    return !terms.bad && pl_span_eq(pl_wr_span(&terms), b->m.split);
+}
+
 static pl_err take_run(struct pl_turn *t, const struct pl_env *env, struct rebuild *b,
                        struct pl_span run)
 {
@@ -79,6 +88,7 @@ static pl_err take_run(struct pl_turn *t, const struct pl_env *env, struct rebui
     PL_TRY(pl_api_read_rebuild(&b->m, &in));
     PL_REQUIRE(pl_roster_has_annex(t->roster) && b->m.has_lost && b->m.lost == b->cards.own,
                PARCEL);
+    PL_REQUIRE(repeats_terms(b), PARCEL);
     PL_TRY(take_offers(t, env, b));
     PL_REQUIRE(b->holders >= b->cards.split.k, PARCEL);
     PL_TRY(check_salt(t, b));
@@ -124,7 +134,8 @@ pl_err pl_receive_with_cards(struct pl_turn *t, const struct pl_env *env, struct
     PL_REQUIRE(b, NO_MEMORY);
     *b = (struct rebuild){.had_cards = true};
     struct cards *c = &b->cards;
-    PL_REQUIRE(pl_cards_read(c, pl_rd_vec(rest, CARDS_BYTES)) == PL_OK, PARCEL);
+    PL_REQUIRE(pl_cards_read(c, pl_rd_vec(rest, CARDS_MAX)) == PL_OK, PARCEL);
+    PL_REQUIRE(pl_cards_check_descriptor(t, c) == PL_OK, PARCEL);
     if (run.n) {
         PL_TRY(take_run(t, env, b, run));
         PL_TRY(pl_rebuild_unmask(&share, c, t, env, rest));

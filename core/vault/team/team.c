@@ -1,5 +1,6 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. It
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
+#include "vault/customer.h"
 #include "vault/team/team.h"
 #include "base/enc.h"
 #include "policy/team/annex.h"
@@ -168,7 +169,7 @@ static pl_err check_generation(const struct pl_api_voucher *voucher, uint64_t ve
 }
 
 static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const struct pl_env *env,
-                          const struct pl_api_voucher *voucher)
+                          const struct pl_api_voucher *voucher, const struct pl_claims *evidence)
 {
     struct pl_vault_self source;
     struct pl_vault_line line;
@@ -180,12 +181,12 @@ static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const str
         return PL_OK;
     }
     out->type = PL_PUB_P256;
-    if (t->arrival.attested) {
-        memcpy(out->raw, t->arrival.source_key, sizeof(out->raw));
-        return PL_OK;
-    }
     if (t->rebuild && memcmp(voucher->vault_id, env->self->vault_id, HOLDER_BYTES) == 0) {
         memcpy(out->raw, vouching(t, env)->claim.key, sizeof(out->raw));
+        return PL_OK;
+    }
+    if (evidence) {
+        memcpy(out->raw, evidence->pleiad.generation.key, sizeof(out->raw));
         return PL_OK;
     }
     env->vault_line(env->vault_claims_arg, &line, voucher->vault_id);
@@ -201,7 +202,7 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     const struct record *r = t->record;
     uint8_t text[VOUCHED_BYTES];
     if (!t->roster ||
-        (r && !pl_record_grant(r) &&
+        (r && !pl_record_grant(r) && !pl_policy_customer(r->policy->policy) &&
          !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
         return PL_OK;
     const struct pl_own_generation *g = vouching(t, env); /* which no key list has */
@@ -224,11 +225,12 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
 }
 
 pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
-                         const struct pl_api_voucher *voucher, struct pl_span text)
+                         const struct pl_api_voucher *voucher, struct pl_span text,
+                         const struct pl_claims *evidence)
 {
     struct pl_pub key;
     uint8_t vouched[VOUCHED_BYTES];
-    PL_TRY(voucher_key(&key, t, env, voucher));
+    PL_TRY(voucher_key(&key, t, env, voucher, evidence));
     PL_TRY(vouched_text(vouched, t, env->crypto, text, voucher));
     PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(vouched), voucher->signature) == PL_OK,
                PARCEL);
@@ -248,7 +250,7 @@ static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                PARCEL);
     if (!voucher.has_provenance)
         memset(voucher.provenance, 0, sizeof(voucher.provenance));
-    PL_TRY(pl_voucher_verify(t, env, &voucher, t->ceremony ? pl_ceremony_terms(t) : m->parcel));
+    PL_TRY(pl_voucher_verify(t, env, &voucher, t->ceremony ? pl_ceremony_terms(t) : m->parcel, NULL));
     if (t->ceremony)
         memcpy(&t->change.birth.provenance, voucher.provenance, sizeof(voucher.provenance));
     return PL_OK;
