@@ -1,10 +1,12 @@
 /* The anchor: what measured input says about whose key it is, which key, and which vaults. */
+#include "client/customers/customer.h"
 #include "client/text.h"
 #include "client/vault_list/list.h"
 #include "client/internal.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
 #include "pleiad/import.h"
+#include "policy/customer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +29,7 @@ static pl_err load_profiles(struct pl_anchor *a, struct pl_app *app, const struc
         a->profile_text[a->profiles] = pl_text_copy(text);
         PL_REQUIRE(a->profile_text[a->profiles], NO_MEMORY);
         pl_app_say(app, "vault_profiles", "a profile without config_root");
-        PL_REQUIRE(a->any_config || p->config_roots > 0, ANCHOR_CONFIG);
+        PL_REQUIRE(a->any_config || a->customer || p->config_roots > 0, ANCHOR_CONFIG);
         pl_app_say(app, "", "");
     }
     return PL_OK;
@@ -38,6 +40,8 @@ pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app, struct pl_vault
     pl_vault_list_free(&a->list);
     a->list = list;
     a->follows = true;
+    if (a->customer)
+        return PL_OK;
     const struct pl_roster *roster = pl_chain_head(&list->chain);
     if (roster) {
         a->owner = (struct pl_pub){.type = PL_PUB_NONE};
@@ -100,30 +104,67 @@ static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_i
     a->k = (unsigned)m.k;
     memcpy(a->id, m.has_instance_id ? m.instance_id : m.key_id, sizeof(a->id));
     memcpy(a->owner_sha256, m.team, sizeof(m.team));
+    memcpy(a->team_id, m.team, sizeof(m.team));
     pl_hex(id, PL_ARR(m.team));
     snprintf(a->certificate, sizeof(a->certificate), "{\"team\":\"%s\"}", id);
     return pl_vault_list_obtain(
         a, app, &(struct pl_list_terms){m.sources, 0, m.has_roster ? m.roster : NULL, list});
 }
 
+static pl_err load_accepted(struct pl_anchor *a, struct pl_app *app,
+                            const struct pl_api_customer_anchor *m)
+{
+    struct pl_span profile[PL_ANCHOR_PROFILES + 1], name;
+    struct pl_json j;
+    size_t n = 0;
+    a->acceptance = pl_text_copy(m->acceptance);
+    a->vault_profiles = pl_text_copy(m->vault_profiles);
+    PL_REQUIRE(a->acceptance && a->vault_profiles, NO_MEMORY);
+    pl_json_init(&j, m->vault_profiles);
+    pl_json_object(&j);
+    while (n <= PL_ANCHOR_PROFILES && pl_json_key(&j, &name) && pl_json_raw(&j, &profile[n]))
+        n++;
+    return load_profiles(a, app, &(struct pl_spans){profile, n});
+}
+
+static pl_err read_customer(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in,
+                            struct pl_span list)
+{
+    struct pl_api_customer_anchor m;
+    const pl_err e = pl_api_read_customer_anchor(&m, in);
+    pl_app_say(app, e == PL_OK ? "" : in->pointer, "");
+    PL_TRY(e);
+    struct pl_api_anchor common = {.has_instance_id = true, .k = m.k, .owner = m.owner};
+    memcpy(common.instance_id, m.instance_id, sizeof(m.instance_id));
+    PL_TRY(set_owner(a, app, &common));
+    a->customer = true;
+    memcpy(a->team_id, m.team, sizeof(m.team));
+    snprintf(a->certificate, sizeof(a->certificate), "%s", pl_customer_mark(a->owner_sha256).text);
+    PL_TRY(load_accepted(a, app, &m));
+    pl_app_serve(app, a);
+    return pl_vault_list_obtain(a, app, &(struct pl_list_terms){m.sources, 0, NULL, list});
+}
+
 static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_span json,
                           struct pl_span list)
 {
-    const struct pl_span typ = pl_json_member(json, "typ");
-    const bool follows = pl_span_is(typ, "\"pleiad-anchor-2\"");
-    const bool team = pl_span_is(typ, "\"pleiad-anchor-3\"");
-    size_t n = pl_api_scratch(team      ? PL_API_team_anchor
-                              : follows ? PL_API_list_anchor
-                                        : PL_API_anchor);
-    void *mem = malloc(n);
+    static const struct kind {
+        const char *typ;
+        enum pl_api_msg message;
+        pl_err (*read)(struct pl_anchor *, struct pl_app *, struct pl_api_in *, struct pl_span);
+    } kinds[] = {{"\"pleiad-anchor-2\"", PL_API_list_anchor, read_following},
+                 {"\"pleiad-anchor-3\"", PL_API_team_anchor, read_team},
+                 {PL_CUSTOMER_ANCHOR_TYP, PL_API_customer_anchor, read_customer},
+                 {NULL, PL_API_anchor, NULL}};
+    const struct kind *kind = kinds;
+    while (kind->typ && !pl_span_is(pl_json_member(json, "typ"), kind->typ))
+        kind++;
+    const size_t n = pl_api_scratch(kind->message);
+    void *mem PL_CLEANUP(pl_heap_cleanup) = malloc(n);
     PL_REQUIRE(mem, NO_MEMORY);
     struct pl_arena scratch = pl_arena(mem, n);
     struct pl_api_in in = {.body = json, .scratch = &scratch};
-    pl_err e = team      ? read_team(a, app, &in, list)
-               : follows ? read_following(a, app, &in, list)
-                         : read_pinned(a, app, &in);
-    free(mem);
-    return e;
+    return kind->read ? kind->read(a, app, &in, list) : read_pinned(a, app, &in);
 }
 
 enum trust { STRICT, ANY_CONFIG, FOLDERS };
@@ -215,6 +256,8 @@ void pl_anchor_free(struct pl_anchor *a)
     if (a) {
         pl_vault_list_free(&a->list);
         pl_wr_free(&a->text);
+        free(a->acceptance);
+        free(a->vault_profiles);
     }
     free(a);
 }
@@ -293,6 +336,12 @@ pl_err pl_anchor_make_following(char **out_json, struct pl_app *app,
 
 /* ---- what it decides ---- */
 
+void pl_app_serve(struct pl_app *app, const struct pl_anchor *a)
+{
+    pl_app_learn_authorities(app, pl_anchor_roster(a));
+    app->is_customers = a->customer;
+}
+
 pl_err pl_anchor_key(struct pl_crypto *c, const struct pl_anchor *a, const char *name,
                      const uint8_t key_id[static 32])
 {
@@ -320,12 +369,14 @@ pl_err pl_anchor_cert(struct pl_crypto *c, const struct pl_anchor *a, struct pl_
                       struct pl_span carrier, const struct pl_commit *what, const char *name)
 {
     uint8_t root[32];
-    if (a->team && pl_span_is(carrier, a->certificate)) {
+    if (pl_anchor_follows_rosters(a) && pl_span_is(carrier, a->certificate)) {
         *out = (struct pl_owner_cert){.is_team = true};
         memcpy(out->owner_sha256, a->owner_sha256, sizeof(out->owner_sha256));
         return PL_OK;
     }
-    PL_REQUIRE(a->owner.type != PL_PUB_NONE && !pl_json_member(carrier, "team").n, ANCHOR_OWNER);
+    PL_REQUIRE(a->owner.type != PL_PUB_NONE && !a->customer, ANCHOR_OWNER);
+    PL_REQUIRE(!pl_json_member(carrier, "team").n && !pl_json_member(carrier, "customer").n,
+               ANCHOR_OWNER);
     PL_TRY(pl_owner_cert_verify(c, out, carrier));
     PL_TRY(pl_pub_sha256(c, root, &a->owner));
     PL_REQUIRE(memcmp(out->root_sha256, root, sizeof(root)) == 0, ANCHOR_OWNER);

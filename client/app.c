@@ -179,9 +179,11 @@ static pl_err choose_key(struct pl_priv *out, struct pl_app *app, const uint8_t 
     struct pl_priv *root = &app->key[2];
     if (!vault_id || (!app->owner && !app->tee))
         return make_key(app, out);
-    if (!app->owner && root->type == PL_PUB_NONE)
+    if (app->owner)
+        return pl_app_owner_at(out, app, vault_id);
+    if (root->type == PL_PUB_NONE)
         PL_TRY(make_key(app, root));
-    return pl_owner_derive(app->crypto, out, app->owner ? app->owner : root, vault_id);
+    return pl_owner_derive(app->crypto, out, root, vault_id);
 }
 
 pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,

@@ -26,6 +26,13 @@ static struct pl_commit commit_of(const struct pl_api_descriptor *m,
     return what;
 }
 
+/* A team looks after its customers' secrets from its members' folders. It never reads one, and
+ * none stands for a name of the team. */
+static bool is_upkeep(const struct pl_anchor *a, const struct pl_descriptor *d)
+{
+    return d->of_customer && a->team && a->is_folders;
+}
+
 static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
                           const struct pl_anchor *anchor, const uint8_t members[static 32],
                           size_t i)
@@ -34,8 +41,10 @@ static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
     const struct pl_api_descriptor_vault *v = &m->vaults.v[i];
     const struct pl_commit what = commit_of(m, members, v);
     const struct pl_commit made = commit_of(m, members, &k->d.origin[i]);
-    struct pl_owner_cert cert;
-    PL_TRY(pl_anchor_cert(c, anchor, &cert, v->certificate, &what, m->name));
+    struct pl_owner_cert cert = {.is_team = true};
+    memcpy(cert.owner_sha256, k->d.customer, sizeof(cert.owner_sha256));
+    if (!is_upkeep(anchor, &k->d))
+        PL_TRY(pl_anchor_cert(c, anchor, &cert, v->certificate, &what, m->name));
     PL_REQUIRE(cert.is_team || memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
     PL_REQUIRE(!cert.has_handle || memcmp(cert.handle, v->handle, 16) == 0, ANCHOR_OWNER);
     PL_TRY(k->d.type == PL_KEY_RAW_SHARE
@@ -61,11 +70,15 @@ static pl_err check_descriptor(uint8_t out_members[static 32], const struct pl_d
     static const uint8_t zeros[32];
     const struct pl_api_descriptor *m = &d->m;
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
-    PL_TRY(pl_anchor_key(c, o->anchor, m->name, m->key_id));
+    if (is_upkeep(o->anchor, d))
+        PL_REQUIRE(!o->name, ANCHOR_KEY);
+    else
+        PL_TRY(pl_anchor_key(c, o->anchor, m->name, m->key_id));
+    PL_REQUIRE(!o->anchor->customer || d->type == PL_KEY_RAW_SHARE, ANCHOR_OWNER);
     PL_REQUIRE(!o->name || pl_name_matches(o->name, m->name), ANCHOR_KEY);
     PL_REQUIRE((any_bound && !o->bound) || pl_ct_eq(m->bound, o->bound ? o->bound : zeros, 32),
                ANCHOR_BOUND);
-    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k, ANCHOR_FEW);
+    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k || is_upkeep(o->anchor, d), ANCHOR_FEW);
     for (size_t i = 0; i < m->vaults.n; i++)
         memcpy(id[i], d->origin[i].vault_id, PL_ID_BYTES);
     return pl_members(c, out_members, (unsigned)m->k, pl_span(id, m->vaults.n * PL_ID_BYTES));
@@ -79,7 +92,7 @@ static void locate(struct pl_replica *out, const struct pl_descriptor *d,
     for (size_t j = 0; j < o->places; j++)
         if (memcmp(o->place[j].vault_id, out->place.vault_id, PL_ID_BYTES) == 0)
             out->place = o->place[j];
-    pl_key_prefix(out->prefix, d->m.vaults.v[i].handle, successor);
+    pl_holder_prefix(out->prefix, o->anchor, d, d->m.vaults.v[i].handle, successor);
     out->successor = successor != NULL;
 }
 

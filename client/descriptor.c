@@ -60,6 +60,16 @@ static pl_err read_either_typ(struct pl_descriptor *d, struct pl_api_in *in)
     return e;
 }
 
+static pl_err read_customer(struct pl_descriptor *d)
+{
+    const struct pl_span key = pl_json_member(d->origin->certificate, "customer");
+    struct pl_json j;
+    pl_json_init(&j, key);
+    d->of_customer = key.n > 0;
+    PL_REQUIRE(!key.n || pl_json_hex_exact(&j, d->customer, sizeof(d->customer)), DESCRIPTOR_FORM);
+    return PL_OK;
+}
+
 static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
 {
     struct pl_api_descriptor_file f;
@@ -71,6 +81,7 @@ static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
     PL_TRY(read_either_typ(d, in));
     d->origin = d->m.vaults.v;
     PL_TRY(check_shape(&d->m, 2));
+    PL_TRY(read_customer(d));
     if (!f.has_vaults)
         return PL_OK;
     d->m.vaults.v = f.vaults.v;

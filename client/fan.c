@@ -13,8 +13,8 @@ enum { GIVE_UP_POLL_MS = 50 };
 pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, const struct pl_anchor *anchor, size_t n)
 {
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
-    if (anchor) /* another app may have read it */
-        pl_app_learn_authorities(app, pl_anchor_roster(anchor));
+    if (anchor)
+        pl_app_serve(app, anchor);
     f->app = app;
     f->anchor = anchor;
     f->by_client_key = app->own_key && !app->owner_connects;

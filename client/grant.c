@@ -70,16 +70,30 @@ static pl_err issue(struct pl_wr *out, struct pl_app *app, const struct pl_grant
     return e;
 }
 
+/* A customer has one key for all vaults, and its grant outlives their hosts. */
+static struct pl_grant_spec for_any_vault_if_customers(const struct pl_grant_spec *given)
+{
+    static const uint8_t any_vault[1][PL_ID_BYTES];
+    struct pl_grant_spec spec = *given;
+    if (!pl_json_member(pl_span(spec.policy, spec.policy_bytes), "customer").n)
+        return spec;
+    spec.vault_id = any_vault;
+    spec.vaults = 1;
+    spec.one_owner_key = true;
+    return spec;
+}
+
 pl_err pl_hsm_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_spec *spec,
                          const char *type)
 {
+    const struct pl_grant_spec adapted = for_any_vault_if_customers(spec);
     enum pl_key_type parsed;
     struct pl_locked locked;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_GRANT_BYTES);
     *out_json = NULL;
     PL_TRY(pl_key_type_parse(&parsed, pl_span_str(type)));
     PL_TRY(pl_locked_map(&locked, sizeof(struct fresh))); /* it holds the root key */
-    pl_err e = issue(&w, app, spec, parsed, (struct fresh *)(void *)locked.base);
+    pl_err e = issue(&w, app, &adapted, parsed, (struct fresh *)(void *)locked.base);
     pl_locked_unmap(&locked);
     PL_TRY(e);
     pl_wr_u8(&w, 0);
@@ -94,6 +108,15 @@ pl_err pl_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_
     return pl_hsm_grant_make(out_json, app, spec, pl_key_type_word(PL_KEY_RAW_SHARE));
 }
 
+pl_err pl_app_owner_at(struct pl_priv *out, const struct pl_app *app,
+                       const uint8_t vault_id[static 32])
+{
+    if (!app->is_customers)
+        return pl_owner_derive(app->crypto, out, app->owner, vault_id);
+    *out = *app->owner;
+    return PL_OK;
+}
+
 pl_err pl_owner_sha256_at(uint8_t out[static 32], struct pl_app *app,
                           const uint8_t vault_id[static 32])
 {
@@ -101,7 +124,7 @@ pl_err pl_owner_sha256_at(uint8_t out[static 32], struct pl_app *app,
     const size_t mark = pl_arena_mark(&app->secrets);
     struct pl_priv *key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*key));
     PL_REQUIRE(key, NO_MEMORY);
-    pl_err e = pl_owner_derive(app->crypto, key, app->owner, vault_id);
+    pl_err e = pl_app_owner_at(key, app, vault_id);
     if (e == PL_OK)
         e = pl_any_public(app->crypto, &pub, key);
     pl_arena_release(&app->secrets, mark);

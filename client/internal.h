@@ -62,6 +62,7 @@ struct pl_app {
     uint8_t spki_sha256[32]; /* of that one */
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
     char *owner_file;
+    bool is_customers; /* it serves a customer's anchor, so `owner` is the key at every vault */
     struct pl_signing_key *opened_client, *opened_owner; /* the sources of key[0] and `owner` */
     bool approvable;     /* a vault has denied a request of this call only for lack of approvals */
     bool owner_connects; /* for now, the owner's key at each vault takes the place of own_key */
@@ -158,9 +159,12 @@ struct pl_anchor {
     bool has_instance, any_config;
     /* A team's anchor has the team's id in owner_sha256, and in `owner` any adopted owner. */
     bool team;
-    bool is_folders;  /* a member's own folder: its roster is used if too few vaults confirm it */
+    /* A customer's takes only addresses and successors from the rosters of the operator's team. */
+    bool customer;
+    uint8_t team_id[32]; /* of either */
+    bool is_folders;  /* a member's or customer's own folder: its roster is used unconfirmed */
     bool unconfirmed; /* that has happened */
-    char certificate[80]; /* what stands for the owner's certificate in the team's descriptors */
+    char certificate[80]; /* what stands for the owner's certificate in the descriptors of either */
     uint8_t id[32];       /* instance id or key id */
     unsigned k;           /* of a key, at least */
     struct pl_wr text;    /* from which it can be read again; empty: it never changes */
@@ -170,7 +174,18 @@ struct pl_anchor {
     struct pl_profile profile[PL_ANCHOR_PROFILES];
     uint8_t profile_sha256[PL_ANCHOR_PROFILES][32];
     char *profile_text[PL_ANCHOR_PROFILES]; /* JSON, for the policy of a key with replicas */
+    char *acceptance, *vault_profiles;      /* of a customer, as its policies have them */
 };
+/* Whether a team's rosters say where its vaults are. */
+static inline bool pl_anchor_follows_rosters(const struct pl_anchor *a)
+{
+    return a->team || a->customer;
+}
+/* Gives the app what it needs to act under this anchor, which another app may have read. */
+void pl_app_serve(struct pl_app *app, const struct pl_anchor *a);
+/* The owner's key at one vault. The app must have an owner. */
+PL_CHECKED pl_err pl_app_owner_at(struct pl_priv *out, const struct pl_app *app,
+                                  const uint8_t vault_id[static 32]);
 /* The anchor of a member's own folder. */
 PL_CHECKED pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app,
                                       struct pl_span json);
@@ -348,6 +363,8 @@ struct pl_descriptor {
     unsigned vacancies;      /* of a threshold key: members that have no share and no entry yet */
     struct pl_span text;     /* canonical, what the MAC covers */
     uint8_t mac[32];
+    bool of_customer;     /* it claims to be a customer's; only a vault can confirm that */
+    uint8_t customer[32]; /* the SPKI hash of that customer's key; otherwise zeros */
     void *scratch; /* behind it all */
     size_t scratch_n;
     struct pl_wr copy; /* of the file */

@@ -1,5 +1,6 @@
 /* Grant files and owner certificates. */
 #include "client/owner_grant.h"
+#include "policy/customer.h"
 #include "client/identity/signing_key.h"
 #include "platform/input/input.h"
 
@@ -293,6 +294,10 @@ static pl_err policy_at(struct pl_policy **out, struct pl_crypto *c, const struc
     PL_TRY(pl_grant_policy(&text, o->policy, o->owner_name, v->salt, cert->owner_sha256));
     PL_TRY(pl_policy_load(out, c, pl_wr_span(&text), why));
     PL_TRY(pl_policy_check_new(*out, NULL, pl_type_operations(o->type, true), why));
+    if (pl_policy_customer(*out)) {
+        PL_TRY(pl_customer_check(c, *out, why));
+        PL_REQUIRE(o->type == PL_KEY_RAW_SHARE, CUSTOMER_KIND);
+    }
     PL_REQUIRE(o->auto_migrate || !pl_policy_lifecycle(*out)->release.by, POLICY_MIGRATES);
     memcpy(cert->policy_sha256, pl_policy_sha256(*out), 32);
     return PL_OK;
@@ -500,7 +505,8 @@ const struct pl_grant_candidate *pl_grant_for_vault(const struct pl_grant_file *
                                                     const uint8_t *vault_id)
 {
     for (size_t i = 0; i < g->candidates; i++)
-        if (memcmp(g->candidate[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+        if (memcmp(g->candidate[i].vault_id, vault_id, PL_ID_BYTES) == 0 ||
+            pl_span_zero(PL_ARR(g->candidate[i].vault_id))) /* as in a customer's grant */
             return &g->candidate[i];
     return NULL;
 }

@@ -56,7 +56,7 @@ PL_CHECKED pl_err pl_key_id(struct pl_crypto *c, uint8_t out[static 32],
  * With is_key the member is "key_id" instead of "instance_id". With has_handle it is for that one
  * record of the vault: see pl_owner_cert_bind(). */
 struct pl_owner_cert {
-    bool is_team; /* nobody signed it: the vault's statement must name the team as an owner */
+    bool is_team; /* nobody signed it: the statement must name the team or customer as an owner */
     bool is_key, has_handle;
     uint8_t handle[PL_HANDLE_BYTES];
     uint8_t id[32]; /* instance id, or key id */

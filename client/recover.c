@@ -34,6 +34,7 @@ static pl_err open_recover(struct recover *r, const struct pl_recover_order *o, 
     struct pl_fan *fan = &r->w.fan;
     PL_TRY(pl_key_vaults_read(&r->key, r->w.app, o));
     PL_REQUIRE(r->key.d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND);
+    PL_REQUIRE(r->key.d.of_customer == o->anchor->customer, ANCHOR_OWNER);
     fan->need = r->need = r->key.d.m.k;
     PL_TRY(pl_fan_open(fan, r->w.app, o->anchor, r->key.d.m.vaults.n));
     fan->user = r;
@@ -325,7 +326,7 @@ static pl_err reason_to_repeat(pl_err e, const struct pl_recover_order *o,
     if (e == PL_OK || o->approvals ||
         pl_descriptor_read(&d, NULL, pl_span(o->descriptor, o->descriptor_bytes)) != PL_OK)
         return PL_OK;
-    const pl_err cause = pl_report_cause(e, report, d.m.k, o->anchor && o->anchor->team);
+    const pl_err cause = pl_report_cause(e, report, d.m.k, o->anchor && pl_anchor_follows_rosters(o->anchor));
     const bool is_change = pl_code_outlook(pl_err_code(cause)) == PL_OUTLOOK_DOUBTFUL ||
                            pl_err_code(cause) == PL_E_WITNESSES_AWAITED;
     const bool is_unspent = !pl_answered(report) && pl_err_outlook(cause) == PL_OUTLOOK_TEMPORARY;

@@ -3,6 +3,7 @@
  * What is on the disk decides how an interruption ends (resume.c): a whole PATH.new leads on to
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
+#include "client/customers/customer.h"
 #include "client/shares/splitting.h"
 #include "client/records/kinds/application.h"
 #include "client/records/sync/sync.h"
@@ -284,8 +285,10 @@ static pl_err take_created(struct pl_vc *vc, struct pl_api_in *in)
     c->prepared = true;
     pl_wr_free(&c->certificate);
     c->certificate = pl_wr_heap(PL_STATEMENT_BYTES);
+    const struct pl_anchor *a = s->o.anchor;
     PL_TRY(pl_owner_cert_bind(&c->certificate, s->w.app->crypto, s->w.app->owner,
-                              c->grant->certificate, m.statement));
+                              a->customer ? pl_span_str(a->certificate) : c->grant->certificate,
+                              m.statement));
     return pl_jcs(&c->statement, m.statement); /* white space is unsigned, and fills descriptors */
 }
 
@@ -363,6 +366,8 @@ static pl_err after_find(struct split *s)
     if (!settled && (n < s->o.n || better_pending(s)))
         return PL_OK;
     unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
+    if (s->o.anchor->customer && least <= s->o.k)
+        least = s->o.k + 1;
     if (n < least && s->choice.kept_apart && s->choice.vendors >= s->o.vendors)
         pl_app_say(s->w.app, "the new shares would let one cloud provider read this secret",
                    "add a vault elsewhere, or accept that with `pleiad key reshare`");
@@ -397,12 +402,14 @@ static bool exchanges_cards(const struct split *s)
     return !s->resplit.unlinkable && pl_cards_are_possible(s->o.anchor, s->s.n);
 }
 
-/* A vault that refuses cards, as under a policy with a further owner, leaves them to a repair. */
+/* A vault that refuses cards, as under a policy with a further owner, leaves them to a repair. A
+ * customer's share needs them, so there the vault has failed. */
 static pl_err after_cards(struct split *s)
 {
     phase_deadline(s);
-    s->w.fan.tolerates_refusals = !chosen_failed(s) && !s->w.fan.refusals && pl_first_cards_ask(s);
-    if (s->w.fan.tolerates_refusals)
+    const bool goes_on = !chosen_failed(s) && !s->w.fan.refusals && pl_first_cards_ask(s);
+    s->w.fan.tolerates_refusals = goes_on && !s->o.anchor->customer;
+    if (goes_on)
         return PL_OK;
     return chosen_failed(s) ? begin_undo(s) : begin_activate(s);
 }
@@ -415,6 +422,7 @@ static pl_err after_create(struct split *s)
         return begin_activate(s);
     s->w.fan.refusals = 0;
     pl_first_cards_begin(s, CARDS);
+    PL_TRY(s->o.anchor->customer ? pl_split_describe(&s->cards.descriptor, s) : PL_OK);
     return after_cards(s);
 }
 
@@ -549,7 +557,13 @@ static pl_err own_grant(struct split *s)
 {
     const struct pl_app *app = s->w.app;
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
-    PL_REQUIRE(app->owner && s->o.policy && s->o.owner_name && s->o.anchor->has_instance,
+    struct pl_wr standard PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_span policy = pl_span(s->o.policy, s->o.policy_bytes);
+    if (s->o.anchor->customer && !s->o.policy) {
+        PL_TRY(pl_customer_default_policy(&standard, s->o.anchor));
+        policy = pl_wr_span(&standard);
+    }
+    PL_REQUIRE(app->owner && policy.p && s->o.owner_name && s->o.anchor->has_instance,
                SPLIT_GRANT);
     /* Whoever could fill the list would choose whom he signs for if it were cut. */
     PL_REQUIRE(s->o.places <= PL_VAULTS_MAX, SPLIT_GRANT);
@@ -557,8 +571,8 @@ static pl_err own_grant(struct split *s)
         memcpy(id[i], s->o.place[i].vault_id, sizeof(id[i]));
     const struct pl_grant_spec spec = {.name = "own",
                                        .owner_name = s->o.owner_name,
-                                       .policy = s->o.policy,
-                                       .policy_bytes = s->o.policy_bytes,
+                                       .policy = policy.p,
+                                       .policy_bytes = policy.n,
                                        .instance_id = s->o.anchor->id,
                                        .requester = s->o.anchor->owner_sha256,
                                        .count = 1,
@@ -645,6 +659,7 @@ static pl_err read_grant(struct split *s)
     PL_TRY(pl_grant_read(c, s->grant, pl_span(s->o.grant, s->o.grant_bytes)));
     PL_REQUIRE(memcmp(s->grant->owner_sha256, a->owner_sha256, 32) == 0, SPLIT_GRANT);
     PL_REQUIRE(!a->has_instance || memcmp(s->grant->instance_id, a->id, 32) == 0, SPLIT_GRANT);
+    PL_TRY(pl_customer_check_grant(s->w.app, a, s->grant));
     PL_TRY(pl_key_id(c, s->key_id, s->grant->instance_id, pl_span_str(s->o.name)));
     return pl_anchor_key(c, a, s->o.name, s->key_id);
 }
@@ -688,6 +703,7 @@ static pl_err find(struct split *s)
 static pl_err open_split(struct split *s)
 {
     PL_TRY(check_order(&s->o));
+    PL_TRY(pl_customer_check_split(s->w.app, &s->o, s->resplit.unlinkable));
     PL_TRY(s->resplit.record ? PL_OK : check_files(s));
     if (s->o.bound)
         memcpy(s->bound, s->o.bound, sizeof(s->bound));

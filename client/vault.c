@@ -40,7 +40,7 @@ static pl_err in_transition(const struct pl_anchor *anchor, pl_err why)
     const enum pl_code code = pl_err_code(why);
     const bool may_pass =
         code == PL_E_PROFILE_CONFIG_ROOT || code == PL_E_VAULT_OTHER || code == PL_E_TLS_LEAF_TIME;
-    return anchor && anchor->team && may_pass ? pl_for_now(why) : why;
+    return anchor && pl_anchor_follows_rosters(anchor) && may_pass ? pl_for_now(why) : why;
 }
 
 void pl_vc_fail(struct pl_vc *vc, pl_err why)
@@ -215,6 +215,8 @@ pl_err pl_vc_accept(struct pl_vc *vc, const struct pl_claims *claims)
                VAULT_UNLISTED);
     const struct pl_session_profiles any = {a->profile, a->profiles};
     PL_TRY(pl_session_match(claims, any, pl_app_now(), &vc->profile));
+    /* Any other anchor pins the configuration, which says who can open the vault. */
+    PL_REQUIRE(!a->customer || pl_span_zero(PL_ARR(claims->pleiad.unlock)), VAULT_UNSEALED);
     vc->want = (struct pl_session_profiles){&a->profile[vc->profile], 1};
     return PL_OK;
 }

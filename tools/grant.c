@@ -1,4 +1,5 @@
 /* pleiad grant: let an app make keys in the owner's name. */
+#include "private/customers.h"
 #include "platform/platform.h"
 #include "pleiad/policy.h"
 #include "policy/statement.h"
@@ -74,7 +75,13 @@ static int issue(struct tool *t)
         only_profile(first, pl_wr_span(&text));
     if (!profile && !*first)
         return tool_usage(t, "name the app's profile with --profile or --set");
-    pl_err e = tool_home(&h, t, false);
+    pl_err e = pl_customer_is_folder(tool_home_name(t))
+                   ? pl_customer_check_policy(tool_home_name(t), (struct pl_bytes){text.p, text.n},
+                                              owner ? owner : "me")
+                   : PL_OK;
+    if (e != PL_OK)
+        return tool_use_fail(t, tool_text(t, "policy"), e);
+    e = tool_home(&h, t, false);
     if (e == PL_OK)
         e = tool_app(&app, &h, false);
     if (e != PL_OK)
@@ -111,7 +118,8 @@ static pl_err tell_table(const struct tool *t, struct pl_span grant)
     printf("\nowner  %s\n\n", member(text, grant, "owner_spki_sha256"));
     pl_json_init(&j, pl_json_member(grant, "vaults"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &vault);) {
-        tool_cellf(&tab, "%.16s", member(text, vault, "vault_id"));
+        const char *id = member(text, vault, "vault_id");
+        tool_cellf(&tab, "%.16s", id[strspn(id, "0")] ? id : "any");
         tool_cellf(&tab, "%.16s", member(text, vault, "owner_spki_sha256"));
         tool_cell(&tab, member(text, vault, "expires"));
     }

@@ -1,3 +1,4 @@
+#include "private/customers.h"
 #include "tools/registry.h"
 #include "pleiad/vault_list.h"
 #include "platform/platform.h"
@@ -169,7 +170,7 @@ static pl_err add_shown(struct tool *t, struct pl_app *app, const struct tool_ho
 bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, struct pl_place *out,
                         size_t *out_n)
 {
-    const bool follows = (tool_text(t, "anchor") || pl_team_is_folder(tool_home_name(t))) &&
+    const bool follows = (tool_text(t, "anchor") || pl_team_is_folder(tool_home_name(t)) || pl_customer_is_folder(tool_home_name(t))) &&
                          pl_anchor_vault_list(anchor);
     if (!follows || (tool_takes(t, "registry") && tool_text(t, "registry")))
         return false;

@@ -1,5 +1,6 @@
 /* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
  * every other difference between the two documents is printed as it is. */
+#include "policy/customer.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
 #include "client/approvals/summary_policy.h"
@@ -501,14 +502,25 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
     pl_jw_close(&j, '}');
 }
 
+static void tell_customers(const struct page *p, const struct pl_roster *of,
+                           const struct pl_roster *other, const char *sentence)
+{
+    struct pl_customers each;
+    struct pl_span name;
+    for (pl_customers_begin(&each, of->customers); pl_customers_next(&each);)
+        if (!pl_roster_customer(&name, other, each.key) || !pl_span_eq(name, each.name))
+            pl_display_line(p->w, sentence, (int)each.name.n, (const char *)each.name.p,
+                            pl_hex32(each.key).text);
+}
+
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths() and
+    /* pl_display_holds(), tell_rules(), tell_customers(), pl_display_applications(), tell_paths() and
      * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
      * it is. */
     static const char *const told[] = {"/holds",           "/strict",           "/applications",
                                        "/logins",          "/logins_bytes",     "/logins_sha256",
-                                       "/policies_sha256", ("/" PL_ANNEX_P256), NULL};
+                                       "/policies_sha256", ("/" PL_ANNEX_P256), ("/" PL_ANNEX_CUSTOMERS), NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;
@@ -527,6 +539,12 @@ static void tell_annex(const struct page *p)
         p->w->n = before;
     if (!p->overseers)
         tell_rules(p);
+    tell_customers(p, p->was, p->is,
+                   "Remove the customer %.*s, with the key %s. It can create no more secrets, and "
+                   "no lost share of its secrets is rebuilt.");
+    tell_customers(p, p->is, p->was,
+                   "Admit the customer %.*s, with the key %s. It keeps its own secrets in the "
+                   "vaults, and is no member.");
     pl_display_applications(p->w, p->was, p->is);
     pl_display_logins(p->w, p->was, p->is);
 }

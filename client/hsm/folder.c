@@ -1,4 +1,5 @@
 /* The constellation's folder: the owner's own anchor, and the vaults. */
+#include "client/customers/customer.h"
 #include "client/hsm/hsm.h"
 #include "client/identity/signing_key.h"
 #include "client/place.h"
@@ -227,6 +228,20 @@ static pl_err make_team_anchor(char **out_json, struct pl_app *app, const char *
     return PL_OK;
 }
 
+static pl_err customers_anchor(char **out_json, struct pl_app *app, const char *folder,
+                               const struct pl_anchor_order *terms)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    pl_app_say(app, "", "a customer's anchor has the vault builds that it has accepted");
+    PL_REQUIRE(terms->vault_profiles == 0, CALL_ARGUMENT);
+    const pl_err e = pl_customer_anchor_text(&text, folder, terms->k);
+    pl_app_say(app, e == PL_OK ? "" : pl_hsm_detail(), "");
+    PL_TRY(e);
+    *out_json = pl_text_copy(pl_wr_span(&text));
+    PL_REQUIRE(*out_json, NO_MEMORY);
+    return PL_OK;
+}
+
 pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app, const char *folder,
                                  const struct pl_anchor_order *terms)
 {
@@ -234,6 +249,8 @@ pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app, const char
     *out_json = NULL;
     if (pl_team_is_folder(folder))
         return make_team_anchor(out_json, app, folder, terms);
+    if (pl_customer_is_folder(folder))
+        return customers_anchor(out_json, app, folder, terms);
     return make_anchor(out_json, &list, app, folder, terms);
 }
 
@@ -244,6 +261,10 @@ pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const ch
     *out = NULL;
     if (pl_team_is_folder(folder))
         return read_team_anchor(out, app, folder);
+    if (pl_customer_is_folder(folder)) {
+        PL_TRY(customers_anchor(&json, app, folder, &(struct pl_anchor_order){0}));
+        return pl_anchor_of_member(out, app, pl_span_str(json));
+    }
     PL_TRY(make_anchor(&json, &list, app, folder, &(struct pl_anchor_order){0}));
     PL_TRY(pl_anchor_read(out, app, json, strlen(json)));
     (*out)->list = list; /* for its successors */
@@ -276,8 +297,8 @@ pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, c
     *out_n = 0;
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));
-    if (pl_team_is_folder(folder)) {
-        PL_TRY(pl_team_folder_list(&list, c, folder));
+    if (pl_team_is_folder(folder) || pl_customer_is_folder(folder)) {
+        PL_TRY((pl_team_is_folder(folder) ? pl_team_folder_list : pl_customer_folder_list)(&list, c, folder));
         return merge_list(out, out_n, list);
     }
     PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));

@@ -90,7 +90,7 @@ bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struc
 {
     const struct pl_api_listed_vault *successor = pl_anchor_locate(&out->place, hsm->anchor, d, at);
     out->place = pl_newest_place(out->place, hsm->place, hsm->places);
-    pl_key_prefix(out->prefix, d->m.vaults.v[at].handle, successor);
+    pl_holder_prefix(out->prefix, hsm->anchor, d, d->m.vaults.v[at].handle, successor);
     out->successor = successor != NULL;
     return out->successor;
 }

@@ -30,7 +30,7 @@ static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct 
     PL_TRY(pl_statement_build(&text, c, &d, fill));
     PL_TRY(pl_locked_map(&locked, sizeof(struct pl_priv)));
     struct pl_priv *key = (struct pl_priv *)(void *)locked.base;
-    PL_TRY(pl_owner_derive(c, key, app->owner, act->vault_id));
+    PL_TRY(pl_app_owner_at(key, app, act->vault_id));
     return pl_any_signed_make(c, out, key, pl_typ_word(d.typ), pl_wr_span(&text));
 }
 

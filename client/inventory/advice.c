@@ -1,4 +1,5 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+#include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/compat/issuers.h"
 #include "client/inventory/aftermath.h"
@@ -95,7 +96,10 @@ static enum pl_health_status status_of_vaults(const struct pl_health *h)
 static void advise_on_vault(struct pl_health *h, const struct pl_health_vault *v)
 {
     struct pl_problem p = {.status = status_of_vaults(h)};
-    if (!pl_generation_problem(&p, v))
+    if (h->customers.caller)
+        say(&p, "", "the operator must restart or replace this vault, which does not serve you: %s",
+            pl_error_message(v->error, v->detail ? v->detail : ""));
+    else if (!pl_generation_problem(&p, v))
         pl_outage_problem(&p, h, v, pl_hsm_has_file(h->hsm->folder, "/machine-0"));
     pl_health_problem(h, v->place.endpoint, p);
 }
@@ -327,7 +331,7 @@ static void advise_on_items(struct pl_health *h)
             if (!pl_problem_of(&p, e))
                 continue;
             pl_problem_name_resharer(&p, h, e);
-            APPEND(&p, "%s", pl_lost_remedy(h->hsm, e));
+            APPEND(&p, "%s", e->customer ? "" : pl_lost_remedy(h->hsm, e));
             pl_health_problem(h, h->entry[i]->key.name, p);
         }
 }
@@ -428,6 +432,7 @@ static void advise_on_all(struct pl_health *h)
     for (size_t i = 1; i < h->entries; i++)
         advise_on_namesakes(h, h->entry[i - 1], h->entry[i]);
     advise_on_shares(h);
+    pl_health_customers(h);
     advise_on_leftovers(h);
     advise_on_roster(h);
     pl_health_foreign(h);

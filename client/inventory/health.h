@@ -77,6 +77,7 @@ struct pl_health_vault {
     const char *vendor;  /* NULL until it has answered */
     uint8_t machine[32]; /* SHA-256 of its platform id, once it has answered */
     int64_t certified_s; /* when its machine's certificate expires; 0: never, or unknown */
+    const struct pl_claims *claims; /* NULL until it has answered */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;
@@ -209,6 +210,8 @@ struct pl_health_entry {
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
+    struct pl_customer_health *customer; /* whose secret it is (customers.h); may be NULL */
+    unsigned senders; /* the holders that have sent its descriptor; 0 if a record or file has it */
     const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
 };
 
@@ -269,6 +272,11 @@ struct pl_health {
         const struct pl_roster *roster; /* under which the records were read; may be NULL */
         bool followed[PL_ROSTER_MEMBERS], has_report;
     } restore; /* aftermath.c */
+    struct {
+        struct pl_customer_health *first, *caller; /* the latter only in a customer's inventory */
+        struct pl_span list;                       /* the annex's */
+        bool is_read, is_known;
+    } customers; /* customers.c */
     struct pl_records_health records;
     struct pl_hold_set holds;
     bool holds_unknown; /* they could not be read, so `holds` may lack some */
@@ -441,6 +449,8 @@ void pl_health_note(const struct pl_health *h, const char *name, const char *for
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
 PL_CHECKED pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor);
+/* Writes the record of this name, or the file if there are no records. NULL removes it. */
+PL_CHECKED pl_err pl_tracked_store(struct pl_hsm *hsm, const char *name, struct pl_tracked *next);
 PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
 
 /* ---- hosts.c --------------------------------------------------------------------------------- */

@@ -37,6 +37,13 @@ static const char *keep_word(struct pl_health *h, bool present, const char *word
     return strcmp(word, "active") == 0 ? "active" : pl_health_text(h, "%s", word);
 }
 
+/* Anybody's policy can let a customer list a key, even one with the handle of its lost share. */
+static bool is_anothers(const struct pl_anchor *a, const struct pl_api_key_item *item)
+{
+    return a->customer && !(item && item->has_customer &&
+                            memcmp(item->customer, a->owner_sha256, sizeof(item->customer)) == 0);
+}
+
 static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held held,
                   const struct pl_api_key_item *item)
 {
@@ -44,7 +51,7 @@ static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held
     held.item = item;
     if (item && item->data_owner.n) /* only an inventory has members, and groups these */
         return h->summary.members ? pl_owners_add(h, v, &held, !v->shown.listed) : PL_OK;
-    if (v->shown.listed)
+    if (v->shown.listed || is_anothers(h->hsm->anchor, item))
         return PL_OK;
     if (item) {
         struct pl_api_key_item *kept = pl_health_alloc(h, sizeof(*kept));

@@ -1,4 +1,5 @@
 /* The problem of one item, and its remedy. */
+#include "client/inventory/customers.h"
 #include "client/inventory/problem.h"
 #include "client/inventory/holds.h"
 #include "client/inventory/lost.h"
@@ -388,6 +389,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
     const enum pl_item_verdict verdict = e->key.verdict;
     *out = (struct pl_problem){.status = status_of(verdict), .as = ""};
     if (e->cohort && pl_cohort_problem(out, e->cohort))
+        return true;
+    if (pl_customer_problem(out, e))
         return true;
     if (e->kv_key && say_if_key_stopped(out, e->kv_key))
         return true;

@@ -28,6 +28,7 @@ bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_he
 {
     const struct pl_descent *x = &a->lineage, *y = &b->lineage;
     if (a->damaged || b->damaged || x->split != y->split ||
+        memcmp(x->customer, y->customer, sizeof(x->customer)) != 0 ||
         memcmp(x->key_id, y->key_id, sizeof(x->key_id)) != 0 ||
         memcmp(x->bound, y->bound, sizeof(x->bound)) != 0)
         return false;

@@ -113,7 +113,7 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {
     *out = (struct pl_problem){.status = PL_HEALTH_OK};
-    if (e->unlinkable) /* its maker has chosen to do without rebuilding */
+    if (e->unlinkable || e->customer) /* the one does without rebuilding, and the other has cards */
         return false;
     if (!is_in_use(e) || e->fresh || !pl_roster_has_annex(pl_anchor_roster(h->hsm->anchor)))
         return false;

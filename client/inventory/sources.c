@@ -39,7 +39,7 @@ struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name)
     return node ? *node : NULL;
 }
 
-static pl_err find_or_add(struct pl_named **out, struct pl_sources *s, const char *name)
+pl_err pl_sources_find_or_add(struct pl_named **out, struct pl_sources *s, const char *name)
 {
     *out = pl_sources_find(s, name);
     if (*out)
@@ -216,7 +216,7 @@ static pl_err take_file(void *arg, const struct pl_store_entry *file)
     if (is_item ? pl_kv_name_kind(pl_span_str(file->name)) != PL_KV_OTHER
                 : !is_former_or_unfinished(file->kind))
         return PL_OK;
-    PL_TRY(find_or_add(&named, s, file->name));
+    PL_TRY(pl_sources_find_or_add(&named, s, file->name));
     if (file->kind == PL_STORE_KEY && named->has_same_file)
         return PL_OK;
     if (file->kind == PL_STORE_KEY)
@@ -388,7 +388,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
     struct pl_tracked tracked;
     struct pl_named *named;
-    PL_TRY(find_or_add(&named, s, v->name));
+    PL_TRY(pl_sources_find_or_add(&named, s, v->name));
     if (named->guarded && !*v->policy) /* a vault has missed the conversion */
         return PL_OK;
     if (named->has_same_file && s->rereading)

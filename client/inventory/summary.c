@@ -1,4 +1,6 @@
 /* The totals of an inventory. */
+#include "private/customers.h"
+#include "client/inventory/customers.h"
 #include "client/inventory/aftermath.h"
 #include "client/records/kinds/losses.h"
 #include "client/vault_list/team.h"
@@ -29,6 +31,10 @@ static void describe_team(struct pl_health *h)
     s->role = !caller             ? ""
               : caller->maintains ? PL_ROLE_MAINTAINER
                                   : pl_api_role_word(caller->role);
+    if (h->customers.caller && h->customers.caller->is_listed) {
+        s->member = h->customers.caller->name;
+        s->role = PL_REPLY_CUSTOMER;
+    }
     s->quorum = roster ? (unsigned)roster->m.quorum : 0;
     s->custodians = roster ? (unsigned)roster->m.custodians.n : 0;
     s->awaiting_restore = pl_roster_awaits_restore(roster);

@@ -6,6 +6,7 @@
  *     have just confirmed its copies to its writer, so they need not be in the answers of step 2.
  *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
  * both times had to have its record in between, so it is unaccounted. */
+#include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/owners.h"
 #include "client/hsm/attempts.h"
@@ -245,7 +246,11 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));
     PL_TRY(pl_owners_add_items(h));
+    PL_TRY(pl_customers_find(&s));
     PL_TRY(pl_sources_add_items(&s));
+    pl_customers_update_folder(h);
+    if (!only_keys)
+        pl_customers_read_builds(h);
     PL_TRY(pl_secrets_note_needs(&s));
     PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
     return only_keys ? PL_OK : pl_health_summarise(h);

@@ -32,8 +32,8 @@ static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_track
     return pl_tracked_write(&reg, &cell, next);
 }
 
-/* NULL removes it. A team that has adopted a sole owner may still have that owner's file. */
-static pl_err store(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
+/* A team that has adopted a sole owner may still have that owner's file. */
+pl_err pl_tracked_store(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
 {
     struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
@@ -50,7 +50,7 @@ static pl_err store(struct pl_hsm *hsm, const char *name, struct pl_tracked *nex
 
 pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e)
 {
-    return store(hsm, e->source, NULL);
+    return pl_tracked_store(hsm, e->source, NULL);
 }
 
 pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
@@ -97,7 +97,7 @@ pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor, const 
     pl_tracked_name(name, &d);
     (void)!pl_shares_exchange_cards(hsm, &d); /* otherwise the status says what is missing */
     pl_hsm_enter();
-    return store(
+    return pl_tracked_store(
         hsm, name,
         &(struct pl_tracked){.label = pl_span_str(label), .descriptor = pl_wr_span(&d.copy)});
 }

@@ -58,6 +58,8 @@ static bool answered(struct pl_round *r, size_t i)
     if (r->answer[i]->error == PL_OK) {
         memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
         v->vendor = pl_claims_vendor(&r->claims[i]);
+        if (!v->claims)
+            v->claims = pl_health_copy(a->report, &r->claims[i], sizeof(r->claims[i]));
         v->certified_s = r->claims[i].certified_s;
         const struct pl_span platform =
             pl_span(r->claims[i].platform_id, r->claims[i].platform_id_n);

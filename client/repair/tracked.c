@@ -1,3 +1,4 @@
+#include "client/inventory/customers.h"
 #include "client/repair/tracked.h"
 #include "client/custody/generations.h"
 #include "client/custody/recall.h"
@@ -195,11 +196,39 @@ static bool may_finish(const struct repair *r, const struct pl_health_entry *e)
     return r->is_admin || pl_entry_differs(e, PL_RESPECT_POLICY);
 }
 
+static void record_customers_item(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const pl_err result = r->order.dry_run ? PL_OK : pl_customer_item_record(r->run.hsm, e);
+    if (result == PL_OK)
+        pl_job_did(&j, "record", "track a customer's secret");
+    else
+        pl_job_report_failure(&j, "cannot track a customer's secret: ", result);
+    pl_job_finish(&j);
+}
+
+/* The team can only remember such a secret, and have its shares rebuilt. */
+static size_t keep_up_customers_item(struct repair *r, struct pl_health_entry *e)
+{
+    const bool records = pl_entry_awaits_record(e);
+    const bool rebuilds = pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e);
+    if (records)
+        record_customers_item(r, e);
+    if (rebuilds)
+        rebuild_shares(r, e);
+    e->superseded |= e->customer->is_unlisted; /* nothing is repaired or reported */
+    return records || rebuilds;
+}
+
 size_t pl_repair_tracked(struct repair *r)
 {
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
+        if (e->customer) {
+            n += keep_up_customers_item(r, e);
+            continue;
+        }
         if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
             freeze_tracked(r, e);
         else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&

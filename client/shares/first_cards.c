@@ -23,6 +23,7 @@ void pl_first_cards_begin(struct split *s, enum phase phase)
     memcpy(terms->bound, s->bound, sizeof(terms->bound));
     for (size_t i = 0; i < s->choice.n; i++)
         memcpy(terms->origin[i], s->w.fan.vc[s->choice.chosen[i]].place.vault_id, PL_ID_BYTES);
+    s->cards.of_customer = s->o.anchor->customer;
     s->stored = s->w.report;
     s->phase = phase;
     s->card_rounds = 0;

@@ -19,6 +19,7 @@ void pl_share_relay_free(struct pl_share_relay *r)
         pl_wr_free(&r->evidence[i]);
         pl_wr_free(&r->offer[i]);
     }
+    pl_wr_free(&r->descriptor);
     pl_wipe(&r->terms, sizeof(r->terms));
 }
 
@@ -37,13 +38,15 @@ pl_err pl_share_relay_request(struct pl_wr *out, const struct pl_share_relay *r,
     const bool opens = m.step == PL_API_STEP_OPEN;
     for (size_t i = 0; i < r->terms.n; i++) {
         const bool shown = r->evidence[i].n &&
-                           (!m.has_lost || opens || (m.step == PL_API_STEP_DEAL && i == m.lost));
+                           (!m.has_lost || opens || r->of_customer || (m.step == PL_API_STEP_DEAL && i == m.lost));
         evidence[i] = shown ? pl_wr_span(&r->evidence[i]) : PL_LIT("{}");
         offer[i] = r->offer[i].n ? pl_wr_span(&r->offer[i]) : PL_LIT("{}");
     }
     pl_split_terms_write(&terms, &r->terms);
     PL_TRY(pl_wr_end(&terms));
     m.split = pl_wr_span(&terms);
+    m.has_descriptor = r->descriptor.n > 0;
+    m.descriptor = pl_wr_span(&r->descriptor);
     m.evidence = (struct pl_spans){evidence, opens && !m.has_lost ? 0 : r->terms.n};
     m.offers = (struct pl_spans){offer, opens ? 0 : r->terms.n};
     return pl_api_write_rebuild(out, &m);
@@ -63,12 +66,12 @@ pl_err pl_share_offer_check(struct pl_span answer, unsigned position, uint8_t x)
 
 bool pl_cards_are_possible(const struct pl_anchor *a, size_t n)
 {
-    return n <= PL_CARDS_MAX && pl_roster_has_annex(pl_anchor_roster(a));
+    return n <= PL_CARDS_MAX && pl_roster_has_annex(pl_anchor_hosts(a));
 }
 
 bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descriptor *d)
 {
-    const struct pl_roster *roster = pl_anchor_roster(a);
+    const struct pl_roster *roster = pl_anchor_hosts(a);
     bool takes = d->type == PL_KEY_RAW_SHARE && !pl_descriptor_is_unlinkable(d) &&
                  pl_cards_are_possible(a, d->m.vaults.n);
     for (size_t i = 0; takes && i < d->m.vaults.n; i++) {
@@ -189,6 +192,7 @@ static pl_err begin(struct run *r, const struct pl_descriptor *d)
     PL_REQUIRE(r->claims, NO_MEMORY);
     *terms = (struct pl_split_terms){
         .generation = d->m.generation, .k = (uint8_t)d->m.k, .n = (uint8_t)d->m.n};
+    r->relay.of_customer = d->of_customer;
     memcpy(terms->link_secret, d->m.link_secret, sizeof(terms->link_secret));
     memcpy(terms->key_id, d->m.key_id, sizeof(terms->key_id));
     memcpy(terms->split_id, d->m.split_id, sizeof(terms->split_id));
@@ -197,7 +201,7 @@ static pl_err begin(struct run *r, const struct pl_descriptor *d)
         memcpy(terms->origin[i], d->origin[i].vault_id, PL_ID_BYTES);
         (void)pl_hsm_locate(&r->share[i], r->hsm, d, i);
         r->vault[i].place = r->share[i].place;
-        if (pl_roster_vault(pl_anchor_roster(r->hsm->anchor), r->vault[i].place.vault_id))
+        if (pl_roster_vault(pl_anchor_hosts(r->hsm->anchor), r->vault[i].place.vault_id))
             r->listed |= bit(i);
     }
     PL_TRY(ask(r, r->vault, r->listed, PL_EVIDENCE_PATH, (struct pl_span){0}));
@@ -252,6 +256,8 @@ static pl_err deliver(struct run *r, struct pl_api_rebuild terms, struct pl_span
                                     .has_parcel = true,
                                     .parcel = sent.parcel,
                                     .policy = sent.policy,
+                                    .has_source = r->relay.of_customer,
+                                    .source = pl_wr_span(&r->relay.evidence[first_of(terms.helpers)]),
                                     .type = sent.type,
                                     .has_voucher = sent.has_voucher,
                                     .voucher = sent.voucher};

@@ -12,6 +12,8 @@
 struct pl_share_relay {
     struct pl_split_terms terms;
     struct pl_wr evidence[PL_CARDS_MAX], offer[PL_CARDS_MAX];
+    bool of_customer;        /* its holders take each other's keys from evidence in every step */
+    struct pl_wr descriptor; /* only for a customer's first exchange */
 };
 void pl_share_relay_free(struct pl_share_relay *r);
 /* Replaces one of its answers. */

@@ -55,18 +55,25 @@ static pl_err store_descriptor(struct split *s, struct pl_span text)
     return s->resplit.generation ? announce(s, text) : PL_OK;
 }
 
-pl_err pl_split_write_descriptor(struct split *s)
+pl_err pl_split_describe(struct pl_wr *out, struct split *s)
 {
     struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_api_descriptor_file m = {0};
+    pl_wr_free(out);
+    *out = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_TRY(write_inner(s, &inner));
     if (s->resplit.unlinkable)
         pl_descriptor_make_unlinkable(&inner);
     m.descriptor = pl_wr_span(&inner);
     PL_TRY(pl_descriptor_mac(s->w.app->crypto, m.mac, pl_span(s->mac_key, PL_MAC_KEY_BYTES),
                              m.descriptor));
-    PL_TRY(pl_api_write_descriptor_file(&file, &m));
+    return pl_api_write_descriptor_file(out, &m);
+}
+
+pl_err pl_split_write_descriptor(struct split *s)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_split_describe(&file, s));
     if (s->resplit.record)
         return s->resplit.record(s->resplit.arg, pl_wr_span(&file));
     return store_descriptor(s, pl_wr_span(&file));

@@ -41,7 +41,9 @@ struct split {
     struct pl_report stored; /* the report before a late exchange of cards */
 };
 
-/* split_descriptor.c: stores it under its temporary name, or gives it to the caller's hook. */
+/* split_descriptor.c: replaces *out by the descriptor's file. */
+PL_CHECKED pl_err pl_split_describe(struct pl_wr *out, struct split *s);
+/* Stores it under its temporary name, or gives it to the caller's hook. */
 PL_CHECKED pl_err pl_split_write_descriptor(struct split *s);
 
 /* The holders of a team's secret exchange cards over the split's own connections. They do so before

@@ -231,7 +231,7 @@ static pl_err finish_split(struct pl_app *app, const struct splitting *s, struct
 /* A caller who has chosen some of the vaults keeps those. */
 static void follow_roster(struct splitting *s, const struct pl_split_order *given)
 {
-    if (s->order.anchor == given->anchor || !given->anchor->team)
+    if (s->order.anchor == given->anchor || !pl_anchor_follows_rosters(given->anchor))
         return;
     const size_t listed = pl_anchor_places(given->anchor, s->place);
     bool has_all = true;
@@ -265,7 +265,7 @@ pl_err pl_split_first(struct pl_app *app, const struct pl_split_order *order, bo
     while (can_repeat(order, e)) {
         const bool is_stuck = pl_err_code(e) == PL_E_SPLIT_STUCK;
         pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n),
-                                       order->anchor && order->anchor->team);
+                                       order->anchor && pl_anchor_follows_rosters(order->anchor));
         if (is_stuck && !s->stuck.n && read_unfinished(&s->stuck, order) != PL_OK)
             break;
         if ((s->stuck.n && !is_stuck) ||

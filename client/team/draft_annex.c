@@ -45,8 +45,7 @@ pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
     return pl_wr_end(&d->kept);
 }
 
-/* An empty value removes the member. */
-static pl_err set_member(struct pl_team *team, const char *name, struct pl_span value)
+pl_err pl_team_draft_annex_member(struct pl_team *team, const char *name, struct pl_span value)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)4 * PL_ANNEX_BYTES);
     PL_TRY(pl_json_with(&annex, pl_team_draft_annex(team), name, value));
@@ -67,7 +66,7 @@ static pl_err set_supplement(struct pl_team *team, enum pl_annex_part part, stru
         pl_jw_hex(&j, PL_ARR(digest));
     PL_TRY(pl_wr_end(&value));
     d->supplement[part] = text.n ? pl_draft_keep(d, text) : text;
-    return set_member(team, pl_supplement_member(part), pl_wr_span(&value));
+    return pl_team_draft_annex_member(team, pl_supplement_member(part), pl_wr_span(&value));
 }
 
 /* ---- Holds and the strict rules -------------------------------------------------------------- */
@@ -77,8 +76,8 @@ static pl_err add_protections(struct pl_team *team)
     if (!pl_team_draft_annex(team).n)
         PL_TRY(pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY)));
     if (!pl_json_member(pl_team_draft_annex(team), "holds").n)
-        PL_TRY(set_member(team, "holds", PL_LIT("{}")));
-    return set_member(team, "strict", PL_LIT("true"));
+        PL_TRY(pl_team_draft_annex_member(team, "holds", PL_LIT("{}")));
+    return pl_team_draft_annex_member(team, "strict", PL_LIT("true"));
 }
 
 pl_err pl_team_upgrade_fully(struct pl_team *team)
@@ -111,13 +110,13 @@ pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
     PL_TRY(pl_team_require_annex(team));
     PL_TRY(pl_draft_begin(team));
     if (!threshold)
-        return pl_team_draft_annex(team).n ? set_member(team, PL_ANNEX_P256, PL_LIT("")) : PL_OK;
+        return pl_team_draft_annex(team).n ? pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT("")) : PL_OK;
     if (!pl_team_draft_annex(team).n)
         return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
     if (!team->draft->m.has_threshold)
         return refuse("the team keeps all new keys whole; add --threshold 2");
     PL_TRY(pl_team_supports_feature(team, &team->draft->m, PL_FEATURE_THRESHOLD_P256, true));
-    return set_member(team, PL_ANNEX_P256, PL_LIT("true"));
+    return pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT("true"));
 }
 
 bool pl_team_shares_p256(const struct pl_team *team)
@@ -198,7 +197,7 @@ static bool fit_annex(struct pl_span logins)
     if (logins.n > PL_LIMIT_ANNEX_LOGINS_BYTES)
         return false;
     pl_wr_str(&nested, "{\"configs\":0,\"current\":0,\"next\":0,\"policies\":[{\"applications\":0,"
-                       "\"holds\":0,\"logins\":");
+                       "\"customers\":0,\"holds\":0,\"logins\":");
     pl_wr_bytes(&nested, logins.n ? logins : PL_LIT("0"));
     pl_wr_str(&nested, "}]}");
     pl_json_init(&j, pl_wr_span(&nested));
@@ -212,8 +211,8 @@ pl_err pl_team_draft_set_logins(struct pl_team *team, struct pl_span canonical)
     char length[24];
     PL_TRY(pl_draft_begin(team));
     (void)snprintf(length, sizeof(length), "%zu", canonical.n);
-    PL_TRY(set_member(team, PL_ANNEX_LOGINS, fits ? canonical : none));
-    PL_TRY(set_member(team, PL_ANNEX_LOGINS_BYTES, fits ? none : pl_span_str(length)));
+    PL_TRY(pl_team_draft_annex_member(team, PL_ANNEX_LOGINS, fits ? canonical : none));
+    PL_TRY(pl_team_draft_annex_member(team, PL_ANNEX_LOGINS_BYTES, fits ? none : pl_span_str(length)));
     return set_supplement(team, PL_PART_LOGINS, fits ? none : canonical);
 }
 
@@ -231,6 +230,8 @@ pl_err pl_draft_check_newcomers(const struct pl_team *team)
             vault[added.vaults.n++] = d->vault[i];
     if (!team->info.upgraded || !added.vaults.n)
         return PL_OK;
+    if (now->customers.n)
+        return pl_team_supports_feature(team, &added, PL_FEATURE_CUSTOMERS, false);
     if (now->threshold_p256)
         return pl_team_supports_feature(team, &added, PL_FEATURE_THRESHOLD_P256, false);
     if (pl_chain_has_supplements(&team->anchor->list->chain))

@@ -1,4 +1,5 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
+#include "private/customers.h"
 #include "attest/x509.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
@@ -10,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024, INVITATION_BYTES = 48 << 20 };
+enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024 };
 
-static pl_err write_line(const char *folder, const char *name, struct pl_span text)
+pl_err pl_folder_write_line(const char *folder, const char *name, struct pl_span text)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     char path[PL_HSM_PATH_SIZE];
@@ -28,7 +29,7 @@ pl_err pl_team_set_identity(const char *folder, const char *key_name)
     char path[PL_HSM_PATH_SIZE];
     pl_hsm_enter();
     if (key_name)
-        return write_line(folder, "/identity", pl_span_str(key_name));
+        return pl_folder_write_line(folder, "/identity", pl_span_str(key_name));
     PL_TRY(pl_hsm_join(path, folder, "/identity"));
     return pl_file_there(path) && unlink(path) != 0 ? PL_FAIL(FILE_KIND) : PL_OK;
 }
@@ -122,6 +123,8 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     if (pl_team_is_folder(folder))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
+    if (pl_customer_is_folder(folder))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a customer's folder", folder);
     PL_TRY(spec.replicas ? PL_OK : pl_hsm_folder_number(&spec.replicas, folder, "/replicas"));
     PL_TRY(spec.threshold ? PL_OK : pl_hsm_folder_number(&spec.threshold, folder, "/threshold"));
     PL_TRY(pl_crypto_new(&c));
@@ -133,7 +136,7 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     PL_TRY(pl_hsm_explain(pl_team_list_save(list, c, folder), "%s", folder));
     memcpy(anchor.team, r->team, sizeof(anchor.team));
     PL_TRY(pl_api_write_team_anchor(&text, &anchor));
-    return write_line(folder, PL_TEAM_FILE, pl_wr_span(&text));
+    return pl_folder_write_line(folder, PL_TEAM_FILE, pl_wr_span(&text));
 }
 
 pl_err pl_team_set_hosts(const char *folder, const char *const *endpoint, size_t n)
@@ -151,7 +154,7 @@ pl_err pl_team_set_hosts(const char *folder, const char *const *endpoint, size_t
         source[i] = pl_span_str(endpoint[i]);
     anchor.sources = (struct pl_spans){source, n};
     PL_TRY(pl_api_write_team_anchor(&after, &anchor));
-    return write_line(folder, PL_TEAM_FILE, pl_wr_span(&after));
+    return pl_folder_write_line(folder, PL_TEAM_FILE, pl_wr_span(&after));
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */
@@ -231,10 +234,10 @@ pl_err pl_team_anchor(const struct pl_team *team, unsigned k, struct pl_hsm_resu
     return pl_result_of(out, &w, 0);
 }
 
-static pl_err put_file(void *arg, const char *relative, struct pl_span content)
+pl_err pl_invitation_put_file(void *arg, const char *relative, struct pl_span content)
 {
     struct pl_wr *files = arg;
-    pl_wr_str(files, files->n ? "," : "");
+    pl_wr_str(files, files->n > 1 ? "," : "");
     return pl_api_write_invitation_file(
         files, &(struct pl_api_invitation_file){.content = content, .path = relative});
 }
@@ -251,11 +254,11 @@ static pl_err put_anchor(struct pl_wr *out, const struct pl_team *team)
 
 pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
-    struct pl_wr files PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INVITATION_BYTES);
+    struct pl_wr files PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INVITATION_BYTES);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_folder_each_trusted(team->folder, put_file, &files));
+    PL_TRY(pl_folder_each_trusted(team->folder, pl_invitation_put_file, &files));
     pl_wr_str(&w, "{\"anchor\":");
     PL_TRY(put_anchor(&w, team));
     pl_wr_str(&w, ",\"chain\":");
@@ -285,7 +288,7 @@ static void invitation_free(struct invitation *i)
 
 static pl_err read_invitation(struct invitation *i, struct pl_bytes text)
 {
-    i->text = pl_wr_heap(INVITATION_BYTES);
+    i->text = pl_wr_heap(PL_INVITATION_BYTES);
     pl_wr_bytes(&i->text, pl_span_of(text));
     pl_input_canonical(&i->text);
     if (pl_wr_end(&i->text) != PL_OK ||
@@ -319,33 +322,33 @@ static bool is_sibling(const char *file, const char *other)
 
 /* Marks the invitation's files of the collateral that the folder has renewed. The files of one
  * directory verify only together, so the date of the first that has one decides for all. */
-static void find_outdated(bool *out, const struct invitation *i, const char *folder)
+static void find_outdated(bool *out, const char *folder, const struct pl_api_invitation_file *files, size_t count)
 {
-    for (size_t n = i->m.files.n; n-- > 0;) {
-        struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
+    for (size_t n = count; n-- > 0;) {
+        struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INVITATION_BYTES);
         char path[PL_HSM_PATH_SIZE];
-        const char *file = i->m.files.v[n].path, *name = strrchr(file, '/');
+        const char *file = files[n].path, *name = strrchr(file, '/');
         if (!pl_is_collateral_path(file))
             continue;
-        const int64_t issued_s = issue_date(name, i->m.files.v[n].content);
+        const int64_t issued_s = issue_date(name, files[n].content);
         if (!issued_s || pl_hsm_join(path, folder, file) != PL_OK ||
             pl_file_read(&own, path, own.max) != PL_OK)
             continue;
         const bool is_renewed = issue_date(name, pl_wr_span(&own)) > issued_s;
-        for (size_t other = 0; other < i->m.files.n; other++)
-            if (is_sibling(file, i->m.files.v[other].path))
+        for (size_t other = 0; other < count; other++)
+            if (is_sibling(file, files[other].path))
                 out[other] = is_renewed;
     }
 }
 
-static pl_err write_files(const struct invitation *i, const char *folder)
+pl_err pl_invitation_write_files(const char *folder, const struct pl_api_invitation_file *files, size_t count)
 {
-    bool *outdated PL_CLEANUP(pl_heap_cleanup) = calloc(i->m.files.n + 1, sizeof(*outdated));
+    bool *outdated PL_CLEANUP(pl_heap_cleanup) = calloc(count + 1, sizeof(*outdated));
     PL_REQUIRE(outdated, NO_MEMORY);
-    find_outdated(outdated, i, folder);
-    for (size_t n = 0; n < i->m.files.n; n++)
+    find_outdated(outdated, folder, files, count);
+    for (size_t n = 0; n < count; n++)
         if (!outdated[n])
-            PL_TRY(pl_folder_write_trusted(folder, i->m.files.v[n].path, i->m.files.v[n].content));
+            PL_TRY(pl_folder_write_trusted(folder, files[n].path, files[n].content));
     return PL_OK;
 }
 
@@ -358,14 +361,14 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(read_invitation(&i, invitation));
     if (!pl_team_is_folder(folder) && pl_hsm_has_file(folder, "/owner.pem"))
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's folder", folder);
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's or a customer's folder", folder);
     if (pl_team_is_folder(folder) && pl_team_folder_list(&i.known, c, folder) == PL_OK &&
         memcmp(pl_chain_head(&i.known->chain)->team, i.anchor.team, 32) != 0)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to another team", folder);
     pl_hsm_enter();
     PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, NULL, i.m.chain));
     PL_TRY(i.known ? pl_chains_agree(&i.known->chain, &i.list->chain) : PL_OK);
-    PL_TRY(write_files(&i, folder));
+    PL_TRY(pl_invitation_write_files(folder, i.m.files.v, i.m.files.n));
     PL_TRY(pl_hsm_explain(pl_team_list_save(i.list, c, folder), "%s", folder));
-    return write_line(folder, PL_TEAM_FILE, i.m.anchor);
+    return pl_folder_write_line(folder, PL_TEAM_FILE, i.m.anchor);
 }

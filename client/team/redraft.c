@@ -1,5 +1,7 @@
 /* Drafting the changes of earlier requests again, on the present roster. Each entry that a request
  * changes must still be as that request found it, or already as it wants it. */
+#include "policy/customer.h"
+#include "private/customers.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
 #include "client/team/draft.h"
@@ -34,7 +36,7 @@ static pl_err conflict(const char *what, const char *name)
 static const char *const roster_fields[] = {
     "basis",    "date",   "groups",   "members", "new_basis", "nonce",     "passkeys", "policies",
     "previous", "quorum", "replicas", "serial",  "team",      "threshold", NULL};
-static const char *const annex_fields[] = {"applications", "holds",         "logins",
+static const char *const annex_fields[] = {"applications", "customers", "holds",         "logins",
                                            "logins_bytes", "logins_sha256", "policies_sha256",
                                            "strict",       "typ",           NULL};
 
@@ -249,6 +251,26 @@ static pl_err merge_builds(const struct merge *m)
     return PL_OK;
 }
 
+static pl_err merge_customers(const struct merge *m)
+{
+    struct pl_customers each;
+    char name[PL_POLICY_NAME + 1];
+    for (pl_customers_begin(&each, m->was->customers); pl_customers_next(&each);) {
+        struct pl_span listed;
+        if (pl_roster_customer(NULL, m->is, each.key) ||
+            !pl_roster_customer(&listed, m->ours, each.key))
+            continue;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)listed.n, (const char *)listed.p);
+        PL_TRY(pl_team_remove_customer(m->team, name));
+    }
+    for (pl_customers_begin(&each, m->is->customers); pl_customers_next(&each);) {
+        (void)snprintf(name, sizeof(name), "%.*s", (int)each.name.n, (const char *)each.name.p);
+        if (!pl_roster_customer(NULL, m->was, each.key))
+            PL_TRY(pl_team_admit_customer(m->team, name, each.key));
+    }
+    return PL_OK;
+}
+
 static pl_err merge_number(uint64_t *ours, uint64_t was, uint64_t is, const char *what)
 {
     if (was == is || *ours == is)
@@ -291,6 +313,7 @@ static pl_err merge(struct pl_team *team, const struct pl_approval *request)
     PL_TRY(merge_logins(&m, m.was));
     PL_TRY(merge_logins(&m, m.is));
     PL_TRY(merge_builds(&m));
+    PL_TRY(merge_customers(&m));
     PL_TRY(merge_numbers(&m));
     return pl_team_end_same_holds(team, request);
 }

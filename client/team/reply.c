@@ -5,6 +5,8 @@
  *
  * of which only a custodian's has the first two members. A maintainer's may also have
  * "auditor":B64U, which is its second key. */
+#include "policy/customer.h"
+#include "private/customers.h"
 #include "attest/carrier.h"
 #include "client/vault_list/agents.h"
 #include "client/approvals/roster_request.h"
@@ -25,7 +27,7 @@
 enum { CERTIFICATE_BYTES = 48000, ROLE_SIZE = 16, FILE_BYTES = 8 * PL_REPLY_BYTES };
 
 static const char *const roles[] = {"admin",        "creator",          "user", PL_ROLE_MAINTAINER,
-                                    PL_REPLY_AGENT, PL_REPLY_CUSTODIAN, NULL};
+                                    PL_REPLY_AGENT, PL_REPLY_CUSTODIAN, PL_REPLY_CUSTOMER, NULL};
 
 struct pl_reply {
     struct pl_reply_info info;
@@ -89,6 +91,8 @@ static bool read_statement(struct pl_reply *r, struct pl_span statement)
         return false;
     if (!r->entry_text.n)
         return !r->certificate_n && !is(r->role, PL_REPLY_CUSTODIAN);
+    if (is(r->role, PL_REPLY_CUSTOMER))
+        return false;
     if (pl_parse(&r->memory, PL_API_team_custodian, &r->entry, r->entry_text) != PL_OK)
         return false;
     r->info.custodian = (struct pl_custodian_name){r->entry.name, r->entry.fingerprint};
@@ -171,6 +175,8 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
     const struct pl_roster_member *self = pl_roster_by_key(r, key_sha256);
     const struct pl_roster_member *named = pl_roster_named(r, pl_span_str(name));
     const bool is_service = is(role, PL_REPLY_AGENT) || is(role, PL_ROLE_MAINTAINER);
+    if (is(role, PL_REPLY_CUSTOMER)) /* pl_team_admit_customer() decides */
+        return PL_OK;
     if (self && (self != named || !is(role, role_of(r, self))))
         return REFUSE("this key is that of the member %s, whose role is %s; give %s %s a key and a "
                       "folder of its own",
@@ -234,6 +240,8 @@ pl_err pl_reply_check(const struct pl_reply *reply, const struct pl_team *team,
 bool pl_reply_is_granted(const struct pl_reply *reply, const struct pl_team *team)
 {
     const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    if (is(reply->role, PL_REPLY_CUSTOMER))
+        return pl_roster_customer(NULL, r, reply->info.key_sha256);
     return (is(reply->role, PL_REPLY_CUSTODIAN) || pl_roster_by_key(r, reply->info.key_sha256)) &&
            (!reply->entry_text.n || pl_roster_has_custodian(r, &reply->entry));
 }

@@ -34,6 +34,8 @@ void pl_roster_draft_free(struct pl_roster_draft **d);
 PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, struct pl_team *team);
 /* The approved policies of the next roster, as far as it is drafted. */
 struct pl_approved_policies pl_team_draft_policies(const struct pl_team *team);
+/* Sets a member of the next roster's annex. An empty value removes it. */
+PL_CHECKED pl_err pl_team_draft_annex_member(struct pl_team *team, const char *name, struct pl_span value);
 /* Inserts an approved policy into its list, with the text that the signers see. TEAM_CHANGE. */
 PL_CHECKED pl_err pl_team_draft_policy(struct pl_team *team, size_t at,
                                        const struct pl_api_team_policy *entry, struct pl_span text);
@@ -82,6 +84,15 @@ PL_CHECKED pl_err pl_team_check_redraft(const struct pl_team *team,
 PL_CHECKED pl_err pl_team_end_same_holds(struct pl_team *team, const struct pl_approval *request);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
+
+/* ---- folder.c: what members' and customers' invitations share -------------------------------- */
+
+enum { PL_INVITATION_BYTES = 48 << 20 };
+/* A pl_trusted_file_fn that appends an item to the array in a struct pl_wr. */
+pl_err pl_invitation_put_file(void *arg, const char *relative, struct pl_span content);
+/* Stores an invitation's files, except for collateral that the folder has renewed. */
+PL_CHECKED pl_err pl_invitation_write_files(const char *folder, const struct pl_api_invitation_file *files, size_t count);
+PL_CHECKED pl_err pl_folder_write_line(const char *folder, const char *name, struct pl_span text);
 
 /* ---- agent_policies.c ------------------------------------------------------------------------ */
 

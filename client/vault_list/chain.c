@@ -8,9 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
+const struct pl_roster *pl_anchor_hosts(const struct pl_anchor *a)
 {
     return a->list ? pl_chain_head(&a->list->chain) : NULL;
+}
+
+const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
+{
+    return a->customer ? NULL : pl_anchor_hosts(a);
 }
 
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const struct pl_app *app)

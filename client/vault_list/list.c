@@ -87,7 +87,7 @@ pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_crypto *c,
 pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
                            const struct pl_anchor *a, struct pl_span text)
 {
-    return a->team ? pl_team_list_read(out, c, a->owner_sha256, a->list, text)
+    return pl_anchor_follows_rosters(a) ? pl_team_list_read(out, c, a->team_id, a->list, text)
                    : pl_vault_list_read(out, c, &a->owner, text);
 }
 
@@ -207,4 +207,23 @@ void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[sta
     if (successor)
         pl_b64u(owner, pl_span(successor->owner, 16));
     snprintf(out, PL_KEY_PREFIX_SIZE, "/v1/keys/%s%s%s", text, successor ? "." : "", owner);
+}
+
+static void customer_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],
+                        const uint8_t customer[static 32])
+{
+    char text[PL_B64U_LEN(16) + 1], owner[PL_B64U_LEN(16) + 1];
+    pl_b64u(text, pl_span(handle, 16));
+    pl_b64u(owner, pl_span(customer, 16));
+    snprintf(out, PL_KEY_PREFIX_SIZE, "/v1/keys/%s~%s", text, owner);
+}
+
+void pl_holder_prefix(char out[static PL_KEY_PREFIX_SIZE], const struct pl_anchor *a,
+                      const struct pl_descriptor *d, const uint8_t handle[static 16],
+                      const struct pl_api_listed_vault *successor)
+{
+    if (a->customer || (d && d->of_customer))
+        customer_prefix(out, handle, a->customer ? a->owner_sha256 : d->customer);
+    else
+        pl_key_prefix(out, handle, successor);
 }

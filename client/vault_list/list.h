@@ -71,5 +71,10 @@ const struct pl_api_listed_vault *pl_anchor_locate_info(struct pl_place *out,
 enum { PL_KEY_PREFIX_SIZE = 64 };
 void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],
                    const struct pl_api_listed_vault *successor);
+/* The same for a holder that a descriptor names. Anybody can write a customer's descriptor, so this
+ * path finds only a share of that customer. `d` may be NULL if the anchor's owner has the key. */
+void pl_holder_prefix(char out[static PL_KEY_PREFIX_SIZE], const struct pl_anchor *a,
+                      const struct pl_descriptor *d, const uint8_t handle[static 16],
+                      const struct pl_api_listed_vault *successor);
 
 #endif

@@ -56,7 +56,7 @@ static bool answered(struct pl_round *r, size_t i)
     if (b->owner && answer->error == PL_OK)
         pl_round_reject(r, i, take_list(b, pl_result_span(answer)));
     /* A vault that has no list, or whose build stores none, knows no newer one. */
-    if (b->owner && !b->owner->team &&
+    if (b->owner && !pl_anchor_follows_rosters(b->owner) &&
         (code == PL_E_VAULT_LIST_NONE || pl_older_lacks(answer->error, PL_NEW_ROUTE)))
         pl_round_accept(r, i);
     r->stop = b->newer || (b->enough && pl_answered(&b->report) >= b->enough);
@@ -119,6 +119,8 @@ pl_err pl_app_add_vault_list_source(struct pl_app *app, const char *source)
     return PL_OK;
 }
 
+static bool has_rosters(const struct search *s) { return pl_anchor_follows_rosters(s->anchor); }
+
 static uint64_t known_serial(const struct search *s)
 {
     return s->anchor->list ? s->anchor->list->m.serial : 0;
@@ -148,7 +150,7 @@ static pl_err consider(struct search *s, struct pl_vault_list **list)
 static pl_err load(struct pl_vault_list **out, const struct search *s, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
-    if (!s->anchor->team)
+    if (!has_rosters(s))
         return pl_vault_list_load(out, s->app->crypto, &s->anchor->owner, path);
     const pl_err e = pl_file_read(&text, path, PL_CHAIN_BYTES);
     pl_input_text(&text);
@@ -183,11 +185,11 @@ static pl_err read_saved(struct search *s)
         return PL_OK;
     snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%.16s.seen", s->app->list_folder,
              pl_hex32(s->anchor->owner_sha256).text);
-    if (s->anchor->team)
-        PL_TRY(pl_team_chain_path(s->saved, s->app->list_folder, s->anchor->owner_sha256));
+    if (has_rosters(s))
+        PL_TRY(pl_team_chain_path(s->saved, s->app->list_folder, s->anchor->team_id));
     /* An application's copy is only a cache. In a member's folder it may be the only one. */
     const pl_err e = load(&list, s, s->saved);
-    if (e != PL_OK && s->anchor->team && s->anchor->is_folders) {
+    if (e != PL_OK && has_rosters(s) && s->anchor->is_folders) {
         pl_app_say(s->app, s->saved, "`pleiad join` replaces this file");
         return e;
     }
@@ -221,7 +223,7 @@ static pl_err read_sources(struct search *s)
 
 static pl_err request_list(struct search *s, struct pl_broadcast *b)
 {
-    if (s->anchor->team)
+    if (has_rosters(s))
         snprintf(s->path, sizeof(s->path), "/v1/team/rosters/%llu",
                  (unsigned long long)known_serial(s));
     b->shunned = s->shuns ? s->shunned : NULL;
@@ -291,12 +293,12 @@ static pl_err confirm(struct search *s)
     for (size_t i = 0; i < b->report.vaults; i++)
         s->contested |=
             b->report.vault[i].why && pl_err_code(b->report.vault[i].why) == PL_E_ROSTER_FORK;
-    s->settled = !s->anchor->team || b->same >= m->quorum;
+    s->settled = !has_rosters(s) || b->same >= m->quorum;
     s->why = confirmed >= m->quorum && !b->newer ? PL_OK
-             : s->anchor->team                   ? PL_FAIL(ROSTER_UNCONFIRMED)
+             : has_rosters(s)                   ? PL_FAIL(ROSTER_UNCONFIRMED)
                                                  : PL_FAIL(VAULT_LIST_UNCONFIRMED);
     snprintf(lead, sizeof(lead), "%s %llu has %zu of %zu confirmations",
-             s->anchor->team ? "roster" : "list", (unsigned long long)m->serial, confirmed,
+             has_rosters(s) ? "roster" : "list", (unsigned long long)m->serial, confirmed,
              b->enough);
     explain_failure(s, &b->report, lead);
     return consider(s, &b->newer);
@@ -306,7 +308,7 @@ static pl_err confirm(struct search *s)
 static void explain_absence(struct search *s, const struct pl_report *report)
 {
     explain_failure(s, report, "");
-    for (size_t i = 0; s->anchor->team && i < report->vaults; i++) {
+    for (size_t i = 0; has_rosters(s) && i < report->vaults; i++) {
         if (report->vault[i].why && pl_err_may_pass(report->vault[i].why))
             s->why = pl_for_now(s->why);
         s->is_starting |= pl_err_code(report->vault[i].why) == PL_E_WITNESSES_AWAITED;
@@ -343,7 +345,7 @@ static bool is_hurried(const struct search *s)
 static pl_err search(struct search *s)
 {
     pl_vault_list_free(&s->anchor->list);
-    s->why = s->anchor->team ? PL_FAIL(ROSTER_NONE) : PL_FAIL(VAULT_LIST_NONE);
+    s->why = has_rosters(s) ? PL_FAIL(ROSTER_NONE) : PL_FAIL(VAULT_LIST_NONE);
     PL_TRY(read_sources(s));
     for (unsigned round = 0; round < ROUNDS; round++) {
         const uint64_t serial = known_serial(s);
@@ -378,7 +380,7 @@ static pl_err search_patiently(struct search *s)
 /* One vault may have offered a roster whose rival the others have. */
 static pl_err search_again(struct search *s)
 {
-    const struct pl_roster *head = pl_anchor_roster(s->anchor);
+    const struct pl_roster *head = pl_anchor_hosts(s->anchor);
     if (!head || head->m.serial <= s->stored || !s->contested)
         return PL_OK;
     s->shuns = true;
@@ -392,7 +394,7 @@ static pl_err search_with_policies(struct search *s)
     const struct pl_anchor *known = s->app->refreshing;
     PL_TRY(search_patiently(s));
     PL_TRY(s->why == PL_OK ? PL_OK : search_again(s));
-    if (!s->anchor->list)
+    if (!s->anchor->list || s->anchor->customer)
         return PL_OK;
     const pl_err e = pl_anchor_complete_policies(
         s->anchor, s->app, known ? &known->list->chain : NULL, s->why == PL_OK);

@@ -239,7 +239,7 @@ static pl_err check_pins(const struct pl_policy *p, bool of_applications, struct
     return PL_OK;
 }
 
-static pl_err check_builds(const struct pl_policy *p, struct pl_refusal *why)
+pl_err pl_customer_check_builds(const struct pl_policy *p, struct pl_refusal *why)
 {
     if (!p->vault_profiles)
         return refuse(why, "", "vault_profiles must say which vaults may hold a share");
@@ -256,7 +256,7 @@ pl_err pl_customer_check(struct pl_crypto *c, const struct pl_policy *p, struct 
     PL_TRY(check_independence(p, why));
     PL_TRY(check_team_rights(p, why));
     PL_TRY(check_upkeep(p, why));
-    PL_TRY(check_builds(p, why));
+    PL_TRY(pl_customer_check_builds(p, why));
     return pl_customer_check_acceptance(c, p, why);
 }
 

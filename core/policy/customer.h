@@ -41,7 +41,9 @@ PL_CHECKED pl_err pl_acceptance_of(struct pl_acceptance *out, struct pl_crypto *
 /* Whether the owner has signed its vault profiles for its team. */
 PL_CHECKED pl_err pl_customer_check_acceptance(struct pl_crypto *c, const struct pl_policy *p,
                                                struct pl_refusal *why);
-/* That, and whether it keeps the secret from the team while it lets the team rebuild shares. */
+/* Whether each of its profiles pins a build that hides its memory from the operator. */
+PL_CHECKED pl_err pl_customer_check_builds(const struct pl_policy *p, struct pl_refusal *why);
+/* Both, and whether it keeps the secret from the team while it lets the team rebuild shares. */
 PL_CHECKED pl_err pl_customer_check(struct pl_crypto *c, const struct pl_policy *p,
                                     struct pl_refusal *why);
 

@@ -64,5 +64,7 @@ bool pl_team_shares_p256(const struct pl_team *team);
 struct pl_roster;
 /* NULL unless the anchor is a team's. */
 const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a);
+/* The roster that lists the anchor's vaults. A customer's anchor believes nothing else in it. */
+const struct pl_roster *pl_anchor_hosts(const struct pl_anchor *a);
 
 #endif

@@ -1,3 +1,4 @@
+#include "private/customers.h"
 #include "tools/cli/tracked.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
@@ -14,7 +15,7 @@ enum { ID_DIGITS = 8 };
 
 bool tool_takes_tracked(const struct tool *t)
 {
-    return !tool_has_trait(t, TOOL_REWRITES) && pl_team_is_folder(tool_home_name(t));
+    return !tool_has_trait(t, TOOL_REWRITES) && (pl_team_is_folder(tool_home_name(t)) || pl_customer_is_folder(tool_home_name(t)));
 }
 
 bool tool_selects_tracked(const struct tool *t, const char *pattern)

@@ -1,4 +1,5 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
+#include "private/customers.h"
 #include "tools/constellation/constellation.h"
 #include "private/deletions.h"
 #include "private/holds.h"
@@ -155,6 +156,12 @@ static int refuse_recounting(const struct constellation *c)
     return TOOL_REFUSED;
 }
 
+/* In a folder that lacked the configuration, --force may have been meant only to replace that. */
+static bool accepts_losses(const struct constellation *c)
+{
+    return (c->order.force && !c->remade_config) || c->quorum_lost;
+}
+
 /* ---- Data owners ----------------------------------------------------------------------------- */
 
 static size_t name_stranded(const struct survey *s, struct pl_vaults_change change)
@@ -196,6 +203,28 @@ static unsigned count_accepted(const void *record, const char *profiles, bool se
     return n;
 }
 
+/* No command lets a customer accept a further build, so its shares would never reach such a vault. */
+static int check_customers(const struct survey *s, unsigned joining)
+{
+    const struct pl_key_health *item;
+    size_t stranded = 0;
+    for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
+        const char *builds = pl_inventory_customer_builds(item);
+        if (!builds || !judge(s, item).affected ||
+            (joining && count_accepted(&s->c->r, builds, true) == joining))
+            continue;
+        if (stranded++ < NAMED_MAX || s->c->order.force)
+            tool_note(s->c->t, "%s: this customer's secret will lack a share for good", item->name);
+    }
+    if (!stranded || accepts_losses(s->c))
+        return -1;
+    tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
+                 "the change is refused, because customers' shares are rebuilt only in a successor "
+                 "that is sealed and runs a build that they have accepted; add such a vault with "
+                 "--replace, or give --force");
+    return TOOL_REFUSED;
+}
+
 /* To keep a vault that is down helps no owner, so its replacement gets only the warning. */
 static int check_owners(const struct survey *s)
 {
@@ -207,16 +236,10 @@ static int check_owners(const struct survey *s)
         retires |= m->retires;
     }
     const size_t stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
-    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c) : -1;
+    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c) : check_customers(s, change.joining);
 }
 
 /* ---- Removal --------------------------------------------------------------------------------- */
-
-/* In a folder that lacked the configuration, --force may have been meant only to replace that. */
-static bool accepts_losses(const struct constellation *c)
-{
-    return (c->order.force && !c->remade_config) || c->quorum_lost;
-}
 
 /* Whether none of the vaults that leave lists its copies. */
 static bool only_silent_leave(const struct survey *s)
@@ -595,11 +618,11 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
 
 /* ---- A request that was signed later --------------------------------------------------------- */
 
-static bool has_data_owners(const struct pl_health *health)
+static bool has_other_owners(const struct pl_health *health)
 {
     const struct pl_key_health *item;
     for (size_t i = 0; health && (item = pl_health_key(health, i)); i++)
-        if (pl_inventory_owners(item).count)
+        if (pl_inventory_owners(item).count || pl_inventory_customer_builds(item))
             return true;
     return false;
 }
@@ -662,7 +685,7 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
     if (e != PL_OK)
         return without_inventory(c, e);
     int code = c->r.members ? check(&s, false) : -1;
-    if (code < 0 && has_data_owners(s.health))
+    if (code < 0 && has_other_owners(s.health))
         code = recheck_owners(c, &s, next);
     return code < 0 ? conclude(&s, false) : code;
 }

@@ -1,5 +1,6 @@
 /* The policy is laid out for people, who are expected to edit it. Names are checked before they are
  * written, and the result is loaded as a vault would load it. */
+#include "private/customers.h"
 #include "policy/rights.h"
 #include "tools/cli/data_grant.h"
 #include "tools/policy/data_owner.h"
@@ -48,6 +49,7 @@ struct draft {
     struct pl_wr text;
     struct tool_team team;     /* open if the folder is a team's */
     struct tool_client client; /* a principal in place of the options, if it has a name */
+    struct pl_hsm_result *customer; /* what its policies share, if the folder is a customer's */
     bool reads_options;
     bool drafts_auditors;    /* the next roster adds the group `auditors` */
     const char *application; /* whose list of builds is the only app; NULL: those of --app */
@@ -63,6 +65,7 @@ static void draft_free(struct draft *d)
 {
     pl_wr_free(&d->text);
     tool_team_close(&d->team);
+    pl_hsm_result_free(d->customer);
 }
 
 __attribute__((format(printf, 2, 3))) static void put(struct draft *d, const char *format, ...)
@@ -185,6 +188,37 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
     return PL_OK;
 }
 
+static struct pl_span customers_part(const struct draft *d, const char *name)
+{
+    return pl_json_member(pl_span_str(pl_hsm_result_bytes(d->customer, NULL)), name);
+}
+
+static void put_operator(struct draft *d, const char *after)
+{
+    const struct pl_span team = pl_json_member(customers_part(d, "customer"), "team");
+    put(d, "\n      \"operator\": { \"kind\": \"team\", \"group\": \"admins\", \"team\": %.*s }%s",
+        (int)team.n, (const char *)team.p, after);
+}
+
+/* A customer's own auditors read its log, and the operator does not. */
+static void put_customers_auditors(struct draft *d)
+{
+    struct member m;
+    for (unsigned i = 0; i < count(d, &auditors) && parse_member(d, &m, &auditors, i) < 0; i++)
+        put(d, ", \"auditors/%s\"", m.name);
+    put(d, "] },\n    { \"id\": \"upkeep\", \"allow\": [\"describe\", \"list\", \"read_policy\"], "
+           "\"to\": [\"auditors/operator\"] }\n  ],\n");
+}
+
+static void put_acceptance(struct draft *d)
+{
+    put(d, "  \"vault_profiles\": ");
+    pl_wr_bytes(&d->text, customers_part(d, "vault_profiles"));
+    put(d, ",\n  \"customer\": ");
+    pl_wr_bytes(&d->text, customers_part(d, "customer"));
+    put(d, ",\n");
+}
+
 static bool option_names_auditors(const struct draft *d, const struct group *g)
 {
     const char *value;
@@ -244,8 +278,11 @@ static int put_group(struct draft *d, const struct group *g)
 {
     const unsigned n = count(d, g);
     const bool has_admins = g == &auditors && d->team.team;
-    if (n || has_admins)
+    const bool has_operator = g == &auditors && d->customer;
+    if (n || has_admins || has_operator)
         put(d, ",\n    \"%s\": {", g->word);
+    if (has_operator)
+        put_operator(d, n ? "," : "\n    }");
     if (has_admins && adds_auditors(d))
         put_team_group(d, "auditors", ",");
     if (has_admins)
@@ -340,6 +377,9 @@ static void put_operations(struct draft *d)
         "\"audit\"], \"to\": [\"owner/*\"",
         list);
     put_wildcard(d, &approvers, false);
+    if (d->customer)
+        put_customers_auditors(d);
+    else
     put(d, "%s] }\n  ],\n",
         count(d, &auditors) || adds_auditors(d) ? ", \"auditors/*\"" : admins(d));
 }
@@ -348,7 +388,7 @@ static void put_operations(struct draft *d)
  * remove the approvers. Restricting the key needs no approval. */
 static void put_mutability(struct draft *d)
 {
-    put(d, "  \"staging\": { \"by\": [\"owner/*\"%s", admins(d));
+    put(d, "  \"staging\": { \"by\": [\"owner/*\"%s", d->customer ? ", \"auditors/operator\"" : admins(d));
     put_wildcard(d, &apps, false);
     put(d, "] },\n  \"mutability\": {\n");
     for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
@@ -361,6 +401,8 @@ static void put_mutability(struct draft *d)
     if (d->team.team)
         put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"%s] },\n",
             is_for_agents(d) && !is_kv(d) ? ", \"clients/*\"" : ""); /* for the first replicas */
+    if (d->customer)
+        put(d, "    \"transfer\": { \"by\": [\"auditors/operator\"] },\n");
     put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &approvers, false);
     put(d, "] }\n  }\n");
@@ -399,6 +441,8 @@ static int write_policy(struct draft *d)
         return code;
     if (d->team.team)
         put_placement(d);
+    if (d->customer)
+        put_acceptance(d);
     put_operations(d);
     put_mutability(d);
     put(d, "}");
@@ -568,6 +612,22 @@ static int read_options(struct draft *d)
     return -1;
 }
 
+static int begin_for_customer(struct draft *d)
+{
+    const char *kind = d->purpose->word;
+    if ((strcmp(kind, "disk") != 0 && strcmp(kind, "secret") != 0) || tool_flag(d->t, "data-owner"))
+        return tool_usage(d->t, "a customer has only split secrets, so KIND is disk or secret");
+    const pl_err e = pl_customer_policy_parts(tool_home_name(d->t), &d->customer);
+    return e == PL_OK ? -1 : tool_use_fail(d->t, NULL, e);
+}
+
+static int check_for_customer(struct draft *d)
+{
+    const pl_err e = pl_customer_check_policy(tool_home_name(d->t),
+                                              (struct pl_bytes){d->text.p, d->text.n}, "me");
+    return e == PL_OK ? -1 : tool_use_fail(d->t, "the new policy", e);
+}
+
 int tool_policy_new_run(struct tool *t)
 {
     struct draft d PL_CLEANUP(draft_free) = {
@@ -577,10 +637,14 @@ int tool_policy_new_run(struct tool *t)
         code = read_options(&d);
     if (code < 0 && pl_team_is_folder(tool_home_name(t)))
         code = tool_team_begin(t, &d.team);
+    if (code < 0 && pl_customer_is_folder(tool_home_name(t)))
+        code = begin_for_customer(&d);
     if (code < 0)
         code = tool_flag(t, "data-owner") ? write_data_owners_template(&d) : write_policy(&d);
     if (code < 0)
         code = check_policy(&d);
+    if (code < 0 && d.customer)
+        code = check_for_customer(&d);
     if (code >= 0)
         return code;
     if (d.team.team && d.approvals[0])

@@ -1,4 +1,5 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
+#include "tools/team/customers.h"
 #include "platform/platform.h"
 #include "pleiad/data_owner.h"
 #include "policy/team/roster.h"
@@ -135,6 +136,8 @@ static int remove_one(struct tool *t, struct tool_team *team, const char *name)
 {
     struct pl_team_change c = PL_TEAM_CHANGE(.remove = true, .group = tool_text(t, "group"));
     const char *kind = tool_team_kind(team, name);
+    if (!kind && !c.group && !tool_flag(t, "policy") && tool_is_customer(team, name))
+        return tool_customer_remove(t, team, name);
     if (tool_flag(t, "policy"))
         c.policy_name = name;
     else if (!c.group && kind && strcmp(kind, "group") == 0)
@@ -514,7 +517,11 @@ static const struct tool_opt secret_id_opts[] = {
      .help = "it expires after so many days (default: never)"},
     {0},
 };
-static const struct tool_opt invite_opts[] = {HOSTS_OPT, OUT_OPT, TOOL_HOME_OPT, {0}};
+static const struct tool_opt invite_opts[] = {
+    {.name = "customer",
+     .arg = TOOL_FLAG,
+     .help = "invite an owner of secrets who is no member; --hosts then names lasting addresses"},
+    HOSTS_OPT, OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt anchor_opts[] = {
     {.name = "k",
      .letter = 'k',

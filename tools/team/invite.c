@@ -1,4 +1,5 @@
 /* pleiad team invite and anchor, and the hosts that an invitation names before there are vaults. */
+#include "tools/team/customers.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "private/cleanup.h"
@@ -148,6 +149,8 @@ int tool_team_invite(struct tool *t)
     int code = tool_hosts_given(&hosts, t);
     if (code < 0)
         code = tool_team_begin(t, &team);
+    if (code < 0 && tool_flag(t, "customer"))
+        return tool_customer_invite(t, &team, &hosts);
     if (code < 0 && has_vaults(&team) && hosts.n)
         return tool_usage(t, "the team has vaults, which the invitation names; leave out --hosts");
     if (code < 0 && !has_vaults(&team))

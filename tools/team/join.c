@@ -1,4 +1,5 @@
 /* pleiad join: a folder from an invitation, and the reply to it. */
+#include "tools/team/customers.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
 #include "tools/restore/restore.h"
@@ -159,20 +160,41 @@ static int follow(struct tool *t, struct pl_span text)
     return e == PL_OK ? restore_follow(t, t->args[0], state) : tool_use_fail(t, t->args[0], e);
 }
 
-static int fill_folder(struct tool_home *h, struct tool *t)
+static int join_as_customer(struct tool *t, struct pl_span invitation)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    pl_err e = tool_read(&text, t->args[0], INVITATION_MAX);
-    if (e != PL_OK)
-        return tool_fail(t, t->args[0], e);
-    e = tool_home(h, t, true);
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_reply *reply PL_CLEANUP(reply_cleanup) = NULL;
+    const char *path = tool_text(t, "out");
+    char name[NAME_SIZE];
+    struct tool_home h;
+    struct pl_bytes text;
+    if (!path || tool_flag(t, "custodian") || tool_text(t, "role") || tool_text(t, "identity"))
+        return tool_usage(t, "a customer's invitation needs --out for the reply, and takes none of "
+                             "--custodian, --role and --identity");
+    choose_name(name, t);
+    pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    if (pl_is_restore_file(pl_wr_span(&text)))
-        return follow(t, pl_wr_span(&text));
+    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, name, &result);
+    if (e != PL_OK)
+        return tool_use_fail(t, t->args[0], e);
+    text.p = pl_hsm_result_bytes(result, &text.n);
+    e = pl_reply_open(&reply, text);
+    const int code = e == PL_OK ? tool_team_write(t, path, text.p, is_earlier_reply(path, reply))
+                                : tool_use_fail(t, path, e);
+    return code >= 0 ? code : tool_customer_tell_joined(t, &h, reply);
+}
+
+static int fill_folder(struct tool_home *h, struct tool *t, struct pl_span text)
+{
+    pl_err e = tool_home(h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    if (pl_is_restore_file(text))
+        return follow(t, text);
     e = pl_team_join(h->dir, (struct pl_bytes){text.p, text.n});
     if (pl_err_code(e) == PL_E_ROSTER_FORK) {
-        const int code = follow(t, pl_wr_span(&text));
+        const int code = follow(t, text);
         if (code >= 0)
             return code;
         e = pl_team_join(h->dir, (struct pl_bytes){text.p, text.n});
@@ -188,13 +210,19 @@ int tool_team_join(struct tool *t)
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
     struct tool_home h;
     size_t n = 0;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     int code = check_options(t);
+    const pl_err e = code < 0 ? tool_read(&text, t->args[0], INVITATION_MAX) : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, t->args[0], e);
+    if (code < 0 && pl_is_customer_invitation((struct pl_bytes){text.p, text.n}))
+        return join_as_customer(t, pl_wr_span(&text));
     if (code < 0 && tool_flag(t, "custodian"))
         code = tool_pgp_open(&pgp, t);
     if (code < 0 && pgp)
         code = pgp->choose_own(pgp, tool_text(t, "openpgp"));
     if (code < 0)
-        code = fill_folder(&h, t);
+        code = fill_folder(&h, t, pl_wr_span(&text));
     if (code < 0)
         code = tool_member_key(t, &h, spki, &n);
     if (code < 0)

@@ -1,4 +1,5 @@
 /* The replies that an administrator has collected, and what they add to the next roster. */
+#include "private/customers.h"
 #include "private/archive.h"
 #include "platform/input/input.h"
 #include "platform/name.h"
@@ -161,6 +162,8 @@ int tool_replies_check(struct tool *t, const struct tool_replies *all, const str
 static pl_err draft_one(struct pl_team *team, const struct pl_reply *reply)
 {
     const struct pl_reply_info *r = pl_reply_about(reply);
+    if (has_role(r, PL_REPLY_CUSTOMER))
+        return pl_team_admit_customer(team, r->name, r->key_sha256);
     PL_TRY(r->custodian.name ? pl_reply_draft_custodian(reply, team) : PL_OK);
     if (r->auditor)
         PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = r->auditor, .key = r->auditor_key,

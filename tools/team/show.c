@@ -1,4 +1,5 @@
 /* pleiad team show: the roster, for people. */
+#include "tools/team/customers.h"
 #include "api/api.h"
 #include "policy/team/annex.h"
 #include "private/builds.h"
@@ -170,6 +171,7 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);
     print_builds(p);
     print_applications(p->team);
+    tool_customers_print(p->team);
     tell_suspensions(p);
     return PL_OK;
 }
@@ -195,6 +197,7 @@ static pl_err print_json(const struct tool *t, const struct pl_team *team)
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
     pl_jw_put_bool(&j, "confirmed", info->confirmed);
+    tool_customers_put(&j, team);
     put_policies(&j, team);
     pl_jw_put_raw(&j, "roster", pl_span(info->roster.p, info->roster.n));
     pl_jw_put_hex(&j, "roster_sha256", PL_ARR(info->roster_sha256));

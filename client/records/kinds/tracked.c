@@ -50,7 +50,10 @@ void pl_tracked_name(char out[static PL_HSM_NAME_MAX + 1], const struct pl_descr
 {
     char id[2 * PL_TRACKED_ID + 1];
     pl_hex(id, pl_span(pl_wanted_id(d), PL_TRACKED_ID));
-    (void)snprintf(out, PL_HSM_NAME_MAX + 1, KIND "-%s", id);
+    if (d->of_customer) /* who could choose the id of another's split */
+        (void)snprintf(out, PL_HSM_NAME_MAX + 1, KIND "-%s-%.32s", id, pl_hex32(d->customer).text);
+    else
+        (void)snprintf(out, PL_HSM_NAME_MAX + 1, KIND "-%s", id);
 }
 
 bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text)

@@ -9,12 +9,14 @@ struct pl_descent pl_descent_of(const struct pl_descriptor *d)
     memcpy(l.id, pl_wanted_id(d), sizeof(l.id));
     memcpy(l.key_id, d->m.key_id, sizeof(l.key_id));
     memcpy(l.bound, d->m.bound, sizeof(l.bound));
+    memcpy(l.customer, d->customer, sizeof(l.customer));
     return l;
 }
 
 enum pl_kinship pl_kinship(const struct pl_descent *known, const struct pl_descent *other)
 {
-    if (known->split != other->split)
+    if (known->split != other->split ||
+        memcmp(known->customer, other->customer, sizeof(known->customer)) != 0)
         return PL_KIN_NONE;
     if (known->generation == other->generation)
         return memcmp(known->id, other->id, sizeof(known->id)) == 0 ? PL_KIN_SAME : PL_KIN_NONE;

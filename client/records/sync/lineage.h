@@ -6,6 +6,7 @@
 
 struct pl_descent {
     uint8_t id[16], key_id[32], bound[32];
+    uint8_t customer[32]; /* as in struct pl_descriptor; a customer can claim any of the others */
     uint64_t generation;
     bool split;
 };

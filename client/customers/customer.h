@@ -1,0 +1,43 @@
+/* Customers inside the library. private/customers.h describes them. */
+#ifndef PL_CLIENT_CUSTOMERS_CUSTOMER_H
+#define PL_CLIENT_CUSTOMERS_CUSTOMER_H
+
+#include "client/internal.h"
+#include "private/customers.h"
+
+#define PL_CUSTOMER_ANCHOR_TYP "\"pleiad-anchor-4\""
+#define PL_CUSTOMER_INVITATION_TYP "pleiad-customer-invitation-1"
+#define PL_CUSTOMER_FILE       "/customer.json" /* the anchor, which makes a folder a customer's */
+
+/* ---- folder.c -------------------------------------------------------------------------------- */
+
+/* Whether a customer's invitation may have this file of the operator's folder. */
+bool pl_customer_takes_file(const char *relative);
+/* Appends the folder's anchor, which refuses a threshold below `k` unless that is 0. */
+PL_CHECKED pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k);
+/* The operator's rosters, as the folder has saved them. */
+struct pl_vault_list;
+PL_CHECKED pl_err pl_customer_folder_list(struct pl_vault_list **out, struct pl_crypto *c,
+                                          const char *folder);
+
+/* ---- policy.c -------------------------------------------------------------------------------- */
+
+/* Appends the object of named profiles by which a customer accepts the builds of this roster. */
+PL_CHECKED pl_err pl_customer_builds(struct pl_wr *out, const struct pl_roster *roster);
+/* TEAM_CHANGE, with the cause, if such builds would let the operator read a secret. */
+PL_CHECKED pl_err pl_customer_check_vault_builds(struct pl_crypto *c, struct pl_span builds);
+/* Appends the policy under which only the customer can read a secret. */
+PL_CHECKED pl_err pl_customer_default_policy(struct pl_wr *out, const struct pl_anchor *a);
+
+/* As pl_customer_check_policy(). */
+PL_CHECKED pl_err pl_customer_check_template(struct pl_crypto *c, const struct pl_api_customer_anchor *anchor, struct pl_span template, const char *owner_name);
+
+/* These come before any share is sent, and pass what concerns no customer. The app has the cause.
+ * The first refuses what a customer cannot have. The second refuses a verified grant unless its
+ * policy is a customer's exactly if the anchor is, and is then a sound one for the same team. */
+PL_CHECKED pl_err pl_customer_check_split(struct pl_app *app, const struct pl_split_order *o,
+                                          bool unlinkable);
+PL_CHECKED pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_anchor *a,
+                                          const struct pl_grant_file *grant);
+
+#endif
