@@ -142,7 +142,7 @@ static pl_err read_customer(struct pl_anchor *a, struct pl_app *app, struct pl_a
     snprintf(a->certificate, sizeof(a->certificate), "%s", pl_customer_mark(a->owner_sha256).text);
     PL_TRY(load_accepted(a, app, &m));
     pl_app_serve(app, a);
-    return pl_vault_list_obtain(a, app, &(struct pl_list_terms){m.sources, 0, NULL, list});
+    return pl_customer_obtain(a, app, &(struct pl_list_terms){m.sources, 0, NULL, list});
 }
 
 static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_span json,
@@ -256,11 +256,14 @@ void pl_anchor_free(struct pl_anchor *a)
     if (a) {
         pl_vault_list_free(&a->list);
         pl_wr_free(&a->text);
+        pl_wr_free(&a->served);
         free(a->acceptance);
         free(a->vault_profiles);
     }
     free(a);
 }
+
+bool pl_anchor_is_customers(const struct pl_anchor *anchor) { return anchor && anchor->customer; }
 
 const uint8_t *pl_anchor_owner_sha256(const struct pl_anchor *a) { return a->owner_sha256; }
 
@@ -340,6 +343,7 @@ void pl_app_serve(struct pl_app *app, const struct pl_anchor *a)
 {
     pl_app_learn_authorities(app, pl_anchor_roster(a));
     app->is_customers = a->customer;
+    pl_customer_share_collateral(app, a);
 }
 
 pl_err pl_anchor_key(struct pl_crypto *c, const struct pl_anchor *a, const char *name,

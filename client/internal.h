@@ -51,6 +51,8 @@ struct pl_app {
     struct pl_trust_set *_Atomic trust;
     char *collateral; /* the folder it comes from; NULL: none */
     uint64_t collateral_mark;
+    uint8_t served_sha256[32];  /* of the vaults' collateral that `trust` was last given */
+    uint64_t served_generation; /* of `trust` after that */
     struct pl_chain_cache chains;
     struct pl_locked locked; /* key of the channel, then `secrets` */
     struct pl_arena secrets;
@@ -175,6 +177,8 @@ struct pl_anchor {
     uint8_t profile_sha256[PL_ANCHOR_PROFILES][32];
     char *profile_text[PL_ANCHOR_PROFILES]; /* JSON, for the policy of a key with replicas */
     char *acceptance, *vault_profiles;      /* of a customer, as its policies have them */
+    struct pl_wr served; /* a customer's: the evidence and collateral of each vault, as two vecs */
+    uint8_t served_sha256[32];
 };
 /* Whether a team's rosters say where its vaults are. */
 static inline bool pl_anchor_follows_rosters(const struct pl_anchor *a)

@@ -9,6 +9,15 @@
 #define PL_CUSTOMER_INVITATION_TYP "pleiad-customer-invitation-1"
 #define PL_CUSTOMER_FILE       "/customer.json" /* the anchor, which makes a folder a customer's */
 
+/* ---- collateral.c ---------------------------------------------------------------------------- */
+
+/* As pl_vault_list_obtain(), with the collateral that the sources and the roster's vaults serve. */
+struct pl_list_terms;
+PL_CHECKED pl_err pl_customer_obtain(struct pl_anchor *a, struct pl_app *app,
+                                     const struct pl_list_terms *terms);
+/* Verifies that collateral under the app's roots, and adds it to the app's own. */
+void pl_customer_share_collateral(struct pl_app *app, const struct pl_anchor *a);
+
 /* ---- folder.c -------------------------------------------------------------------------------- */
 
 /* Whether a customer's invitation may have this file of the operator's folder. */
@@ -30,7 +39,9 @@ PL_CHECKED pl_err pl_customer_check_vault_builds(struct pl_crypto *c, struct pl_
 PL_CHECKED pl_err pl_customer_default_policy(struct pl_wr *out, const struct pl_anchor *a);
 
 /* As pl_customer_check_policy(). */
-PL_CHECKED pl_err pl_customer_check_template(struct pl_crypto *c, const struct pl_api_customer_anchor *anchor, struct pl_span template, const char *owner_name);
+PL_CHECKED pl_err pl_customer_check_template(struct pl_crypto *c,
+                                             const struct pl_api_customer_anchor *anchor,
+                                             struct pl_span template, const char *owner_name);
 
 /* These come before any share is sent, and pass what concerns no customer. The app has the cause.
  * The first refuses what a customer cannot have. The second refuses a verified grant unless its

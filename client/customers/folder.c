@@ -62,7 +62,8 @@ static pl_err read_stored(struct stored *out, const char *folder)
     struct pl_span line;
     PL_TRY(pl_folder_read_line(&line, &out->text, folder, PL_CUSTOMER_FILE));
     pl_input_canonical(&out->text);
-    const pl_err e = pl_parse(&out->memory, PL_API_customer_anchor, &out->m, pl_wr_span(&out->text));
+    const pl_err e =
+        pl_parse(&out->memory, PL_API_customer_anchor, &out->m, pl_wr_span(&out->text));
     return pl_hsm_explain(e, "%s%s is damaged; restore it from a copy of the anchor", folder,
                           PL_CUSTOMER_FILE);
 }
@@ -140,9 +141,8 @@ static pl_err read_invitation(struct joining *j, struct pl_bytes file)
     j->text = pl_wr_heap(PL_INVITATION_BYTES);
     pl_wr_bytes(&j->text, pl_span_of(file));
     pl_input_canonical(&j->text);
-    PL_REQUIRE(pl_wr_end(&j->text) == PL_OK &&
-                   pl_parse(&j->memory, PL_API_customer_invitation, &j->m, pl_wr_span(&j->text)) ==
-                       PL_OK,
+    PL_REQUIRE(pl_wr_end(&j->text) == PL_OK && pl_parse(&j->memory, PL_API_customer_invitation,
+                                                        &j->m, pl_wr_span(&j->text)) == PL_OK,
                TEAM_INVITATION);
     for (size_t i = 0; i < j->m.files.n; i++)
         PL_REQUIRE(pl_customer_takes_file(j->m.files.v[i].path), TEAM_INVITATION);
@@ -221,7 +221,8 @@ static pl_err complete_folder(struct joining *j, const char *new_key)
     struct stored s PL_CLEANUP(stored_free) = {0};
     char key[PL_HSM_PATH_SIZE];
     PL_TRY(read_stored(&s, j->folder));
-    PL_TRY(pl_folder_write_line(j->folder, "/instance", pl_span_str(pl_hex32(s.m.instance_id).text)));
+    PL_TRY(
+        pl_folder_write_line(j->folder, "/instance", pl_span_str(pl_hex32(s.m.instance_id).text)));
     PL_TRY(pl_hsm_join(key, j->folder, KEY_FILE));
     if (!pl_file_there(key))
         PL_TRY(pl_hsm_explain(pl_file_move(new_key, key), "%s", key));
@@ -234,7 +235,8 @@ static pl_err write_reply(struct pl_hsm_result **out, const struct joining *j, c
                            .anchor = &(struct pl_anchor){.list = j->list}};
     memcpy(team.info.id, j->m.team, sizeof(team.info.id));
     return pl_reply_make(
-        &team, &(struct pl_reply_spec){.name = name, .role = PL_REPLY_CUSTOMER, .key = j->key}, out);
+        &team, &(struct pl_reply_spec){.name = name, .role = PL_REPLY_CUSTOMER, .key = j->key},
+        out);
 }
 
 pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,

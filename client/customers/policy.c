@@ -2,7 +2,7 @@
 #include "client/change.h"
 #include "client/customers/customer.h"
 #include "client/hsm/hsm.h"
-#include "policy/change.h"
+#include "policy/rights.h"
 #include "policy/customer.h"
 #include "policy/say.h"
 #include "policy/team/roster.h"
@@ -71,8 +71,8 @@ pl_err pl_customer_check_vault_builds(struct pl_crypto *c, struct pl_span builds
         e = pl_customer_check_builds(p, &why);
     if (e == PL_OK || pl_err_code(e) == PL_E_NO_MEMORY)
         return e;
-    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "the team's vault builds cannot serve customers: %s",
-                          why.text);
+    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                          "the team's vault builds cannot serve customers: %s", why.text);
 }
 
 static pl_err refuse(struct pl_app *app, pl_err e, const char *cause)
@@ -133,7 +133,8 @@ pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_anchor *a,
     struct pl_refusal why = {.pointer = ""};
     struct pl_customer customer;
     if (!a->customer && pl_json_member(grant->policy, "customer").n)
-        return refuse(app, PL_FAIL(SPLIT_GRANT), "a customer's policy needs that customer's anchor");
+        return refuse(app, PL_FAIL(SPLIT_GRANT),
+                      "a customer's policy needs that customer's anchor");
     if (!a->customer)
         return PL_OK;
     memcpy(customer.key, a->owner_sha256, sizeof(customer.key));

@@ -40,7 +40,7 @@ static pl_err open_with_roots(struct pl_app **out, struct pl_app_config cfg, con
     if (pl_file_there(development))
         file[cfg.roots++] = (struct pl_root_file){development, "dev", "sgx", true};
     PL_TRY(pl_hsm_join(collateral, folder, cfg.roots ? "/authority/collateral" : "/collateral"));
-    if (!cfg.collateral && (cfg.roots || !is_missing_or_empty(collateral)))
+    if (!cfg.collateral && !is_missing_or_empty(collateral))
         cfg.collateral = collateral;
     PL_TRY(pl_root_paths_of_folder(custom, folder));
     for (const struct pl_root_path *r = custom->root; r < custom->root + custom->n; r++)

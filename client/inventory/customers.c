@@ -36,7 +36,8 @@ static void read_annex(struct pl_health *h)
                                              .deadline_ms = h->deadline_ms};
     h->customers.is_known = pl_hsm_unlock(h->hsm, pl_annex_obtain(&annex, from, roster)) == PL_OK;
     if (h->customers.is_known)
-        h->customers.list = pl_health_keep(h, pl_json_member(pl_wr_span(&annex), PL_ANNEX_CUSTOMERS));
+        h->customers.list =
+            pl_health_keep(h, pl_json_member(pl_wr_span(&annex), PL_ANNEX_CUSTOMERS));
 }
 
 /* NULL without memory. */
@@ -75,8 +76,8 @@ struct found {
 struct search {
     struct pl_health *h;
     struct found *first;
-    void *tree;                        /* of the same, by their texts */
-    size_t at[PL_HEALTH_VAULTS_MAX];   /* of each vault's next copy */
+    void *tree;                      /* of the same, by their texts */
+    size_t at[PL_HEALTH_VAULTS_MAX]; /* of each vault's next copy */
 };
 
 static void keep_node(void *node) { (void)node; }
@@ -167,7 +168,8 @@ static pl_err add_found(struct pl_sources *s, const struct found *f)
     e->senders = count_holders(f, e);
     e->customer = customer_of(h, d.customer);
     PL_REQUIRE(e->customer, NO_MEMORY);
-    if (named->recorded || (named->local && (!named->local->senders || named->local->senders >= e->senders)))
+    if (named->recorded ||
+        (named->local && (!named->local->senders || named->local->senders >= e->senders)))
         return PL_OK;
     pl_hex(id, pl_span(d.m.split_id, 4));
     e->key.name = e->label =
@@ -306,20 +308,23 @@ static bool add_obstacle(struct pl_problem *p, const struct pl_health_entry *e,
 {
     const char *address = c->vault->place.endpoint;
     if (!c->vault->member)
-        APPEND(p, "the vault at %s has left without a successor, so the operator must add one, or "
-                  "the customer must reshare it",
+        APPEND(p,
+               "the vault at %s has left without a successor, so the operator must add one, or "
+               "the customer must reshare it",
                address);
     else if (pl_holder_is_silent(c))
         APPEND(p, "the operator must restart or replace the vault at %s", address);
     else if (!c->is->successor)
         APPEND(p, "its split has missed the vault at %s, so the customer must reshare it", address);
     else if (refuses(e->customer, c->vault))
-        APPEND(p, "the customer does not accept the vault at %s, so the operator must replace that "
-                  "with a sealed vault of an accepted build",
+        APPEND(p,
+               "the customer does not accept the vault at %s, so the operator must replace that "
+               "with a sealed vault of an accepted build",
                address);
     else if (pl_entry_bars_successor(e, c))
-        APPEND(p, "the machine or provider of %s must not get a further share, so the operator must "
-                  "replace that vault",
+        APPEND(p,
+               "the machine or provider of %s must not get a further share, so the operator must "
+               "replace that vault",
                address);
     else
         return false;
@@ -336,7 +341,8 @@ static void add_remedy(struct pl_problem *p, const struct pl_health_entry *e, un
         if (!pl_holder_shows_copy(c) && add_obstacle(p, e, c))
             return;
     if (pl_entry_differs(e, PL_RESPECT_POLICY)) {
-        APPEND(p, "its vaults have different policies, so the customer must first repeat its change");
+        APPEND(p,
+               "its vaults have different policies, so the customer must first repeat its change");
         return;
     }
     APPEND(p, "the %smaintainer rebuilds %s", e->customer->is_caller ? "operator's " : "",
@@ -388,7 +394,8 @@ void pl_health_customers(struct pl_health *h)
     struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
     if (h->customers.caller && h->customers.caller->is_unlisted) {
         say(&p, "",
-            "the operator does not list you as a customer, so you can create no secret, and no lost "
+            "the operator does not list you as a customer, so you can create no secret, and no "
+            "lost "
             "share is rebuilt; ask the operator for `pleiad team add` with your reply");
         pl_health_problem(h, NULL, p);
     }

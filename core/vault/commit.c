@@ -79,6 +79,10 @@ static pl_err check_creator(const struct pl_vault *v, struct pl_turn *t)
     }
     const bool listed = t->change.birth.has_sponsor;
     t->change.birth.by_anyone = !listed;
+    if (!listed && !t->config->anyone && pl_customer_asks(t))
+        return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED),
+                              "a customer has only split secrets, under a policy with `customer`; "
+                              "write one with `pleiad policy new` in the customer's folder");
     PL_REQUIRE(listed || t->config->anyone, CREATE_DENIED);
     PL_REQUIRE(listed || t->answered || v->by_anyone < t->config->anyone_keys, VAULT_FULL);
     return PL_OK;

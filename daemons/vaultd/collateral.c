@@ -1,6 +1,6 @@
 /* Keeps the trust set's memory in the log, so that a restart refuses what a reload would. Only the
- * main thread changes either. */
-#include "vaultd.h"
+ * main thread changes either. Any worker serves the collateral in force. */
+#include "routes.h"
 
 #include "vault/collateral.h"
 
@@ -62,4 +62,13 @@ pl_err collateral_recall(struct vaultd *vd)
         return e;
     pl_event_error("collateral", bad, e);
     return PL_OK;
+}
+
+pl_err serve_collateral(const struct routed *q, struct parked *p)
+{
+    struct pl_trust_set *trust = pl_trust_hold(&q->w->vd->trust);
+    const pl_err e = pl_trust_serve(&p->body, trust);
+    pl_trust_free(trust);
+    p->type = "application/octet-stream";
+    return e;
 }

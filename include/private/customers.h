@@ -34,6 +34,10 @@ const char *pl_inventory_customer_builds(const struct pl_key_health *item);
 bool pl_is_customer_invitation(struct pl_bytes text);
 bool pl_customer_is_folder(const char *folder); /* NULL is allowed */
 bool pl_is_customer_anchor(struct pl_bytes text);
+bool pl_anchor_is_customers(const struct pl_anchor *anchor); /* NULL is allowed */
+/* CUSTOMER_KIND under a customer's anchor, whose disks have no passphrases. pl_luks_detail() has
+ * the cause. */
+pl_err pl_luks_check_passphrases(const struct pl_anchor *anchor);
 
 /* Makes the folder a customer's, with a new key that accepts the invitation's vault builds. It
  * first verifies those builds and the vaults. A folder that has joined this team already keeps its

@@ -230,6 +230,7 @@ pl_err pl_luks_bind(struct pl_luks *luks, const struct pl_split_order *order,
     const int n = b.keep_file ? snprintf(b.file, sizeof(b.file), "%s", chosen)
                               : snprintf(b.file, sizeof(b.file), "%s.pleiad-bind", luks->header);
     *out_resumed = PL_RESUMED_NOTHING;
+    PL_TRY(pl_luks_check_passphrases(order->anchor));
     PL_REQUIRE(n > 0 && n < PATH_MAX - 16, FILE_KIND);
     PL_REQUIRE(order->name && order->n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
     PL_TRY(pl_sha256_one(luks->crypto, b.file_sha256, pl_span_str(chosen)));

@@ -2,6 +2,7 @@
 #include "integrations/luks/volume.h"
 #include "platform/platform.h"
 #include "pleiad/luks.h"
+#include "private/customers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -44,6 +45,7 @@ struct format {
     bool made;   /* it did not exist */
     enum left left;
     uint8_t bound[32]; /* what the key of that HEADER is bound to */
+    bool wrote_header; /* this call has made a header, and `bound` is now that one's */
 };
 
 /* ---- the container's place ---- */
@@ -183,6 +185,8 @@ static pl_err format_with(struct format *f)
     PL_TRY(pl_secret_new(&key, PL_VOLUME_KEY_BYTES));
     PL_TRY(pl_random(key.p, key.n));
     PL_TRY(pl_volume_make(&v, f->c, f->at, key.p));
+    memcpy(f->bound, pl_volume_bound(v), sizeof(f->bound));
+    f->wrote_header = true;
     const struct pl_split_order order = {.name = o->name,
                                          .k = o->k,
                                          .n = o->n,
@@ -207,17 +211,30 @@ static pl_err read_descriptor(const struct format *f, struct pl_wr *text,
     return pl_descriptor_info(info, f->app, text->p, text->n);
 }
 
+static bool is_own_header(const struct format *f, const struct pl_volume *v)
+{
+    return f->wrote_header && memcmp(f->bound, pl_volume_bound(v), sizeof(f->bound)) == 0;
+}
+
 /* Is this the owner's key, for this very container? Whoever could write here may have left another.
+ * Anybody can write a customer's descriptor, so only the vaults can confirm a header that was
+ * found.
  */
 static pl_err check_key(const struct format *f, const struct pl_volume *v, struct pl_span text)
 {
+    struct pl_secret key PL_CLEANUP(pl_secret_free) = {0};
     struct pl_descriptor_info info;
     const struct pl_recover_order order = {.descriptor = text.p,
                                            .descriptor_bytes = text.n,
                                            .anchor = f->o->anchor,
-                                           .bound = pl_volume_bound(v)};
+                                           .bound = pl_volume_bound(v),
+                                           .place = f->o->place,
+                                           .places = f->o->places,
+                                           .deadline_ms = f->o->deadline_ms};
     PL_TRY(pl_descriptor_verify(&info, f->app, &order));
     PL_REQUIRE(strcmp(info.name, f->o->name) == 0, SPLIT_OTHER);
+    if (pl_anchor_is_customers(f->o->anchor) && !is_own_header(f, v))
+        return pl_recover(f->app, &order, &key, f->report);
     return PL_OK;
 }
 

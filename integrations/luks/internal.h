@@ -5,6 +5,7 @@
 #include "integrations/luks/libraries.h"
 #include "integrations/luks/volume.h"
 #include "pleiad/luks.h"
+#include "private/customers.h"
 
 #include <limits.h>
 

@@ -28,6 +28,10 @@ pl_err pl_luks_recover(struct pl_luks *luks, unsigned token, const struct pl_rec
     pl_volume_forget();
     if (report)
         report->vaults = 0;
+    if (luks->volume && luks->volume->borrowed && pl_anchor_is_customers(order->anchor))
+        return pl_volume_explain(PL_FAIL(CUSTOMER_KIND),
+                                 "cryptsetup would go on to a passphrase, which the operator can "
+                                 "type; open the disk with `pleiad luks unlock`");
     PL_REQUIRE(state != PL_LUKS_ABSENT && state != PL_LUKS_UNFINISHED, LUKS_TOKEN);
     const struct pl_volume_token *t = &luks->token[token];
     if (pl_err_code(t->error) == PL_E_LIBRARY_MISSING)
@@ -131,6 +135,14 @@ pl_err pl_luks_open_with(struct pl_luks *luks, uint32_t keyslots,
 
 /* ---- A passphrase ---- */
 
+pl_err pl_luks_check_passphrases(const struct pl_anchor *anchor)
+{
+    if (!pl_anchor_is_customers(anchor))
+        return PL_OK;
+    return pl_volume_explain(PL_FAIL(CUSTOMER_KIND), "a customer's disk has no passphrase or key "
+                                                     "file, because the operator could know it");
+}
+
 void pl_luks_set_pbkdf(struct pl_luks *luks, const char *type, uint32_t iterations,
                        uint32_t memory_kib)
 {
@@ -169,6 +181,7 @@ pl_err pl_luks_add_passphrase(struct pl_luks *luks, const struct pl_recover_orde
     int keyslot = -1;
     unsigned opened = 0;
     *out_keyslot = 0;
+    PL_TRY(pl_luks_check_passphrases(order->anchor));
     PL_REQUIRE(passphrase->n > 0, SECRET_EMPTY);
     PL_TRY(pl_luks_lock(luks, &lock));
     PL_TRY(choose_pbkdf(luks, &pbkdf));

@@ -28,6 +28,16 @@ PL_CHECKED pl_err pl_trust_bundle_part(struct pl_wr *out, struct pl_span bundle,
 /* Fills e->collateral from e->file. */
 PL_CHECKED pl_err pl_trust_verify_files(struct pl_trust_entry *e, struct pl_crypto *c,
                                         const struct pl_roots *roots);
+/* An entry whose files are the next vecs of `in`, not verified yet. It has one reference, also
+ * after an error, unless it is NULL. ENTRY_BODY. */
+PL_CHECKED pl_err pl_trust_entry_read(struct pl_trust_entry **out, struct pl_rd *in,
+                                      const char *origin);
+void pl_trust_entry_cleanup(struct pl_trust_entry **e); /* NULL is allowed */
+/* Replaces *set by a copy in which `e`, unless it is NULL, is in force for its family, and which
+ * has these endorsements. They are copied. TRUST_FULL. */
+PL_CHECKED pl_err pl_trust_extend(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
+                                  struct pl_trust_entry *e, const struct pl_endorsement *all,
+                                  size_t n, struct pl_interval now);
 bool pl_trust_matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
                       struct pl_interval now);
 /* Keeps a copy of a CRL if a trusted root of SEV-SNP signed it, and it revokes something new. */

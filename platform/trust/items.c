@@ -47,13 +47,14 @@ pl_err pl_trust_items(struct pl_wr *out, const struct pl_trust_set *t, struct pl
     return pl_wr_end(out);
 }
 
-static pl_err read_entry(struct pl_trust_entry *e, struct pl_rd *in)
+pl_err pl_trust_entry_read(struct pl_trust_entry **out, struct pl_rd *in, const char *origin)
 {
+    struct pl_trust_entry *e = *out = calloc(1, sizeof(*e));
+    PL_REQUIRE(e, NO_MEMORY);
     e->references = 1;
     e->collateral = malloc(pl_collateral_size());
-    e->folder = strdup("the log");
+    e->folder = strdup(origin);
     PL_REQUIRE(e->collateral && e->folder, NO_MEMORY);
-    e->crl_verified = pl_rd_u8(in);
     for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++) {
         e->file[i] = pl_wr_heap(pl_collateral_file[i].max);
         pl_wr_bytes(&e->file[i], pl_rd_vec(in, pl_collateral_file[i].max));
@@ -80,7 +81,7 @@ static pl_err hold(struct pl_trust_set *t, struct pl_trust_entry *e)
     return PL_OK;
 }
 
-static void entry_free(struct pl_trust_entry **e)
+void pl_trust_entry_cleanup(struct pl_trust_entry **e)
 {
     if (*e)
         pl_trust_entry_free(*e);
@@ -93,10 +94,12 @@ pl_err pl_trust_recall(struct pl_trust_set *t, struct pl_crypto *c, struct pl_sp
     if (kind == ITEM_AMD_CRL)
         return pl_trust_keep_revocation(t, c, pl_rd_bytes(&in, pl_rd_left(&in)));
     PL_REQUIRE(kind == ITEM_INTEL, ENTRY_BODY);
-    struct pl_trust_entry *e PL_CLEANUP(entry_free) = calloc(1, sizeof(*e));
-    PL_REQUIRE(e, NO_MEMORY);
-    e->in_force_at = pl_rd_u8(&in) ? ++t->generation : 0;
-    PL_TRY(read_entry(e, &in));
+    struct pl_trust_entry *e PL_CLEANUP(pl_trust_entry_cleanup) = NULL;
+    const bool in_force = pl_rd_u8(&in);
+    const bool crl_verified = pl_rd_u8(&in);
+    PL_TRY(pl_trust_entry_read(&e, &in, "the log"));
+    e->in_force_at = in_force ? ++t->generation : 0;
+    e->crl_verified = crl_verified;
     const pl_err why = pl_trust_verify_files(e, c, &t->roots);
     if (why == PL_OK)
         return hold(t, e);

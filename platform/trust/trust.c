@@ -61,13 +61,9 @@ static pl_err blame(pl_err e, const char *path, const char **out_bad)
     return pl_failure_set(e, path, (struct pl_diagnosis){0});
 }
 
-/* With room for `earlier` more entries. */
-static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir, size_t earlier,
-                   const char **out_bad)
+/* Puts what was read into force, with room for `earlier` more entries. */
+static pl_err enforce_read(struct pl_trust_set *t, size_t earlier)
 {
-    char at[PL_TRUST_PATH_SIZE] = "";
-    if (dir)
-        PL_TRY(blame(pl_trust_read_folder(t, at, c, dir), at, out_bad));
     t->held = (struct pl_trust_entry **)calloc(t->n + earlier + 1, sizeof(struct pl_trust_entry *));
     t->lists = calloc(t->n + earlier + 1, sizeof(*t->lists));
     t->collateral = t->n > 0 ? calloc(t->n, pl_collateral_size()) : NULL;
@@ -77,6 +73,15 @@ static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir,
     link_lists(t);
     copy_in_force(t);
     return PL_OK;
+}
+
+static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir, size_t earlier,
+                   const char **out_bad)
+{
+    char at[PL_TRUST_PATH_SIZE] = "";
+    if (dir)
+        PL_TRY(blame(pl_trust_read_folder(t, at, c, dir), at, out_bad));
+    return enforce_read(t, earlier);
 }
 
 static pl_err load(struct pl_trust_set **out, struct pl_crypto *c, const struct pl_roots *roots,
@@ -218,20 +223,12 @@ static void forget(struct pl_trust_set *t, struct pl_interval now)
     link_lists(t);
 }
 
-pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
-                      struct pl_interval now, const char **out_bad)
+/* Gives a new set the revocations and the entries of its predecessor. */
+static pl_err inherit(struct pl_trust_set *fresh, struct pl_crypto *c,
+                      const struct pl_trust_set *old)
 {
-    struct pl_trust_set *old = *set, *fresh = NULL;
-    if (out_bad)
-        *out_bad = "";
-    PL_TRY(load(&fresh, c, &old->roots, dir, old->helds, out_bad));
-    pl_err kept = pl_trust_keep_revocations(fresh, c, old);
-    if (kept == PL_OK)
-        kept = pl_trust_keep_revocations(fresh, c, fresh);
-    if (kept != PL_OK) {
-        pl_trust_free(fresh);
-        return kept;
-    }
+    PL_TRY(pl_trust_keep_revocations(fresh, c, old));
+    PL_TRY(pl_trust_keep_revocations(fresh, c, fresh));
     fresh->generation = old->generation + 1;
     for (size_t i = 0; i < old->helds; i++) {
         old->held[i]->references++;
@@ -239,11 +236,13 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     }
     link_lists(fresh);
     mark_in_force(old);
-    const pl_err e = follow(fresh, now, out_bad);
-    if (same(fresh, old)) {
-        pl_trust_free(fresh);
-        return e;
-    }
+    return PL_OK;
+}
+
+static void replace(struct pl_trust_set *_Atomic *set, struct pl_trust_set *fresh,
+                    struct pl_interval now)
+{
+    struct pl_trust_set *old = *set;
     mark_in_force(fresh);
     copy_in_force(fresh);
     forget(fresh, now);
@@ -251,7 +250,81 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     *set = fresh;
     pthread_mutex_unlock(&current);
     pl_trust_free(old);
+}
+
+pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
+                      struct pl_interval now, const char **out_bad)
+{
+    struct pl_trust_set *old = *set, *fresh = NULL;
+    if (out_bad)
+        *out_bad = "";
+    PL_TRY(load(&fresh, c, &old->roots, dir, old->helds, out_bad));
+    const pl_err kept = inherit(fresh, c, old);
+    if (kept != PL_OK) {
+        pl_trust_free(fresh);
+        return kept;
+    }
+    const pl_err e = follow(fresh, now, out_bad);
+    if (same(fresh, old)) {
+        pl_trust_free(fresh);
+        return e;
+    }
+    replace(set, fresh, now);
     return e;
+}
+
+static pl_err copy_entries(struct pl_trust_set *t, const struct pl_trust_set *old,
+                           struct pl_trust_entry *e)
+{
+    for (size_t i = 0; i < old->n; i++) {
+        if (e && pl_collateral_same_platform(old->in_force[i]->collateral, e->collateral))
+            continue;
+        old->in_force[i]->references++;
+        t->read[t->n++] = old->in_force[i];
+    }
+    if (e) {
+        PL_REQUIRE(t->n < PL_TRUST_FOLDERS, TRUST_FULL);
+        e->references++;
+        t->read[t->n++] = e;
+    }
+    return enforce_read(t, old->helds);
+}
+
+static pl_err copy_endorsements(struct pl_trust_set *t, const struct pl_endorsement *all, size_t n)
+{
+    size_t size = 1;
+    for (size_t i = 0; i < n; i++)
+        size += all[i].bytes.n;
+    t->endorsement_bytes = pl_wr_heap(size);
+    t->endorsement = calloc(n + 1, sizeof(*t->endorsement));
+    PL_REQUIRE(t->endorsement, NO_MEMORY);
+    for (size_t i = 0; i < n; i++)
+        pl_wr_bytes(&t->endorsement_bytes, all[i].bytes);
+    PL_TRY(pl_wr_end(&t->endorsement_bytes));
+    struct pl_rd bytes = pl_rd(pl_wr_span(&t->endorsement_bytes));
+    for (size_t i = 0; i < n; i++)
+        t->endorsement[t->endorsements++] =
+            (struct pl_endorsement){all[i].name, pl_rd_bytes(&bytes, all[i].bytes.n)};
+    return PL_OK;
+}
+
+static void set_cleanup(struct pl_trust_set **t) { pl_trust_free(*t); }
+
+pl_err pl_trust_extend(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
+                       struct pl_trust_entry *e, const struct pl_endorsement *all, size_t n,
+                       struct pl_interval now)
+{
+    const struct pl_trust_set *old = *set;
+    struct pl_trust_set *fresh PL_CLEANUP(set_cleanup) = calloc(1, sizeof(*fresh));
+    PL_REQUIRE(fresh, NO_MEMORY);
+    fresh->references = 1;
+    fresh->roots = old->roots;
+    PL_TRY(copy_entries(fresh, old, e));
+    PL_TRY(copy_endorsements(fresh, all, n));
+    PL_TRY(inherit(fresh, c, old));
+    replace(set, fresh, now);
+    fresh = NULL;
+    return PL_OK;
 }
 
 pl_err pl_trust_resume(struct pl_trust_set *t, struct pl_crypto *c, const char **out_bad)

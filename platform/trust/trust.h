@@ -85,6 +85,23 @@ PL_CHECKED pl_err pl_trust_recall(struct pl_trust_set *t, struct pl_crypto *c, s
 PL_CHECKED pl_err pl_trust_resume(struct pl_trust_set *t, struct pl_crypto *c,
                                   const char **out_bad);
 
+/* ---- Collateral that a vault serves ---- */
+
+/* Appends the collateral in force, in the format that served.c describes. Whatever would exceed
+ * the writer's maximum is left out. */
+PL_CHECKED pl_err pl_trust_serve(struct pl_wr *out, const struct pl_trust_set *t);
+
+/* What an unverified peer has sent: its evidence, and the output of its pl_trust_serve(). */
+struct pl_served {
+    struct pl_span evidence, collateral;
+};
+/* Adds those parts of the collateral under which the peer's evidence verifies, if they are newer
+ * than the set's own. Only evidence can prove a PCK CRL or a VCEK to be genuine, so the parts for
+ * other platforms are ignored. `grace_s` is that of a verifier. If anything is added, *set is
+ * replaced as by pl_trust_renew(). On an error of verification the old set stays. */
+PL_CHECKED pl_err pl_trust_merge(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
+                                 struct pl_served served, struct pl_interval now, uint32_t grace_s);
+
 /* ---- Files ---- */
 
 /* An entry's collateral, and the path of the folder that it was read from. */

@@ -2,6 +2,7 @@
  * brings approvals and proofs of his own. */
 #include "fuzz.h"
 #include "policy/change.h"
+#include "policy/customer.h"
 #include "policy/data_owner.h"
 #include "policy/extraction.h"
 #include "policy/policy.h"
@@ -56,6 +57,9 @@ static void check_loaded(struct pl_crypto *c, struct pl_policy *p)
     }
     if (pl_policy_data_owner(p))
         check_data_owners(c, p);
+    struct pl_refusal why = {.pointer = ""};
+    if (pl_policy_customer(p))
+        FUZZ_CHECK(pl_customer_check(c, p, &why) == PL_OK || why.text[0] != '\0');
     pl_policy_free(again);
 }
 

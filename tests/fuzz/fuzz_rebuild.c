@@ -3,6 +3,7 @@
  * valid, and sealing changes nothing. */
 #include "fuzz.h"
 
+#include "policy/internal.h"
 #include "vault/rebuild/run.h"
 
 #include <string.h>
@@ -31,12 +32,20 @@ FUZZ_DOUBLE(struct pl_span, pl_policy_text, (const struct pl_policy *p))
     return PL_LIT("{}");
 }
 
+static struct policy_ref *blank_policy(bool of_customer)
+{
+    static struct pl_customer customer;
+    static struct pl_policy policy = {.customer = &customer};
+    static struct policy_ref ref = {.policy = &policy};
+    policy.has_customer = of_customer;
+    return &ref;
+}
+
 static void receive(const struct pl_env *env, struct pl_span text, struct cards cards)
 {
     static struct pl_turn t;
-    static struct policy_ref policy;
     struct pl_rd in = pl_rd(text);
-    t = (struct pl_turn){.policy = &policy};
+    t = (struct pl_turn){.policy = blank_policy(cards.descriptor.n > 0)};
     struct pl_span share = PL_LIT("a share");
     /* The fuzzer cannot compute a tag. */
     FUZZ_CHECK(pl_receive_with_cards(&t, env, share, &in, PL_LIT("")) != PL_OK);
@@ -72,7 +81,7 @@ static void take_offer(const struct pl_env *env, const struct cards *cards, stru
                                .offers = {offers, cards->split.n}},
                          .cards = *cards,
                          .had_cards = true};
-    t = (struct pl_turn){.roster = &roster, .rebuild = &b};
+    t = (struct pl_turn){.policy = blank_policy(false), .roster = &roster, .rebuild = &b};
     FUZZ_CHECK(pl_share_offers_take(&t, env) != PL_OK); /* the second helper has made no offer */
     FUZZ_CHECK(!cards->card->x || memcmp(b.cards.card, cards->card, sizeof(cards->card)) == 0);
 }
@@ -86,7 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pl_wr written PL_CLEANUP(pl_wr_free) = pl_wr_heap(PARCEL_BYTES);
     struct pl_rd in = pl_rd(pl_span(data, size));
     struct cards cards = {.own = 0};
-    if (pl_cards_read(&cards, pl_rd_vec(&in, CARDS_BYTES)) != PL_OK)
+    if (pl_cards_read(&cards, pl_rd_vec(&in, CARDS_MAX)) != PL_OK)
         return 0;
     const struct pl_span rest = pl_rd_bytes(&in, pl_rd_left(&in));
     FUZZ_CHECK(pl_cards_put(&written, &cards) == PL_OK);

@@ -40,6 +40,7 @@ struct boot_machine {
     struct boot_table table;
     struct pl_app *app;
     struct pl_anchor *anchor;
+    bool is_customers; /* its anchor is a customer's, so it takes no passphrase */
     struct pl_place place[PL_VAULTS_MAX];
     size_t places;
 };

@@ -1,4 +1,6 @@
 /* The machine's folder: its settings, measured input and disks. */
+#include "platform/input/input.h"
+#include "private/customers.h"
 #include "tools/boot/boot.h"
 
 #include <stdlib.h>
@@ -11,6 +13,48 @@ static bool is_set(const char *variable)
     return value && *value;
 }
 
+static bool may_be_customer_anchor(const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const pl_err e = pl_input_read(&text, path, TOOL_FILE_MAX);
+    if (e != PL_OK)
+        return pl_err_code(e) != PL_E_FILE_MISSING;
+    return pl_is_customer_anchor(tool_bytes(&text));
+}
+
+static bool lists_customer_anchor(const char *paths, const char *name)
+{
+    char path[PATH_MAX];
+    for (struct pl_span item; pl_text_item(&item, &paths, ":");) {
+        (void)snprintf(path, sizeof(path), "%.*s", (int)item.n, (const char *)item.p);
+        const char *slash = strrchr(path, '/');
+        if (strcmp(slash ? slash + 1 : path, name) == 0 && may_be_customer_anchor(path))
+            return true;
+    }
+    return false;
+}
+
+/* A simulated TEE supplies its measured files itself. */
+static bool measures_customer_anchor(const struct boot_machine *m)
+{
+    const void *text = NULL;
+    size_t n = 0;
+    return m->app && pl_app_measured(m->app, m->settings.anchor, &text, &n) &&
+           pl_is_customer_anchor((struct pl_bytes){text, n});
+}
+
+/* The operator has the console and the disks of a customer's machine, and can make any later step
+ * fail. This therefore reads only files, and one that cannot be read counts as a customer's. */
+static bool has_customer_anchor(const struct boot_machine *m)
+{
+    char path[PATH_MAX];
+    tool_path(path, &m->home, "%s", m->settings.anchor);
+    if (m->settings.insecure_anchor && may_be_customer_anchor(m->settings.insecure_anchor))
+        return true;
+    return may_be_customer_anchor(path) ||
+           lists_customer_anchor(getenv("PLEIAD_MEASURED"), m->settings.anchor);
+}
+
 int boot_machine_new(const struct tool *t, struct boot_machine **out)
 {
     struct boot_machine *m = *out = calloc(1, sizeof(*m));
@@ -21,6 +65,7 @@ int boot_machine_new(const struct tool *t, struct boot_machine **out)
         return tool_usage(t, "%s", m->settings.error);
     if (!realpath(m->settings.folder, m->home.dir))
         return tool_fail(t, m->settings.folder, PL_FAIL(FILE_MISSING));
+    m->is_customers = has_customer_anchor(m);
     return -1;
 }
 
@@ -63,6 +108,7 @@ int boot_machine_open_app(const struct tool *t, struct boot_machine *m, const ch
         tool_caller(&m->app, &m->home, false, (struct pl_app_config){.client_key = identity});
     if (e != PL_OK)
         return tool_app_fail(t, NULL, "this machine", e);
+    m->is_customers |= measures_customer_anchor(m);
     tool_path(path, &m->home, "vaults");
     if (pl_places_file(m->place, PL_VAULTS_MAX, &m->places, path) != PL_OK)
         m->places = 0; /* descriptors have addresses of their own */

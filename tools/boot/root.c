@@ -43,6 +43,10 @@ static bool end_attestation(const struct tool *t)
     struct boot_machine *m PL_CLEANUP(boot_machine_free) = NULL;
     if (boot_machine_new(t, &m) >= 0)
         return false;
+    if (m->is_customers) {
+        tool_note(t, "a customer's machine cannot give up the measurements of its TEE");
+        return false;
+    }
     if (boot_machine_has_tpm())
         return boot_invalidate(t);
     tool_note(t, "without a TPM, this machine cannot give up its measurements");

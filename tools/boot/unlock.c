@@ -118,6 +118,10 @@ static enum outcome after_too_few(struct tool *t, struct attempt *a,
     if (!a->request.approval && denials &&
         boot_request_make(t, &a->request, a->machine->app, order))
         return AGAIN;
+    if (!final && a->machine->is_customers) { /* a vault that starts later brings its collateral */
+        pl_anchor_free(a->machine->anchor);
+        a->machine->anchor = NULL;
+    }
     if (!final)
         return waiting(t, a, "the vaults", "");
     (void)failed(t, a, e);
@@ -198,17 +202,17 @@ static bool pause_between(const struct tool *t, struct attempt *a, struct boot_k
         boot_request_print(&a->request);
     if (asked && input == BOOT_PASTED)
         boot_request_add(t, &a->request, pl_wr_span(&keyboard->pasted));
-    return input != BOOT_PASSPHRASE;
+    return input != BOOT_PASSPHRASE || a->machine->is_customers;
 }
 
 static bool recover_key(struct tool *t, struct attempt *a)
 {
     struct boot_keyboard keyboard PL_CLEANUP(boot_keyboard_close);
+    const bool may_prompt = !a->disk->no_passphrase && !a->machine->is_customers;
     boot_keyboard_open(&keyboard);
     a->started_ms = pl_clock_mono_ms();
     tool_note(t, "%s: asking the vaults for the key %s%s", a->disk->name, a->disk->key,
-              keyboard.active && !a->disk->no_passphrase ? "; press p for the passphrase prompt"
-                                                         : "");
+              keyboard.active && may_prompt ? "; press p for the passphrase prompt" : "");
     enum outcome outcome = step(t, a);
     while (outcome == AGAIN && pause_between(t, a, &keyboard))
         outcome = step(t, a);
@@ -385,6 +389,11 @@ static int unlock(struct tool *t, struct boot_machine *m, bool booting)
     int code = TOOL_DONE;
     skip_absent(t, &m->table, started_ms);
     const bool with_vaults = m->table.n == 0 || unlock_with_vaults(t, m, &code);
+    if (!with_vaults && m->is_customers) {
+        tool_note(t, "the disks stay locked: a customer's machine takes no passphrase, because the "
+                     "operator could know it");
+        return TOOL_REFUSED;
+    }
     if (!with_vaults && booting && boot_machine_has_tpm() && !end_attestation(t))
         return TOOL_REFUSED;
     if (!with_vaults)

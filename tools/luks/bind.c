@@ -1,4 +1,5 @@
 /* pleiad luks bind and unbind. */
+#include "private/customers.h"
 #include "tools/cli/tracking.h"
 #include "tools/luks.h"
 #include "tools/registry.h"
@@ -74,7 +75,9 @@ int tool_luks_bind(struct tool *t)
     int code = tool_luks_begin(t, &d, TOOL_APP_STRICT);
     if (code >= 0)
         return code;
-    const pl_err e = pl_luks_load(d.luks); /* nobody types a passphrase for the wrong file */
+    pl_err e = pl_luks_check_passphrases(d.j.anchor);
+    if (e == PL_OK)
+        e = pl_luks_load(d.luks); /* nobody types a passphrase for the wrong file */
     if (e != PL_OK)
         return tool_luks_done(t, &d, e);
     code = tool_luks_read_passphrase(t, &passphrase);

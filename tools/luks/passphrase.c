@@ -1,5 +1,6 @@
 /* Reading passphrases, and pleiad luks add-passphrase. */
 #include "platform/platform.h"
+#include "private/customers.h"
 #include "tools/luks.h"
 #include "tools/registry.h"
 
@@ -133,7 +134,9 @@ int tool_luks_add_passphrase(struct tool *t)
         code = tool_approvals_read(t, &approvals);
     if (code >= 0)
         return code;
-    const pl_err e = pl_luks_load(d.luks);
+    pl_err e = pl_luks_check_passphrases(d.j.anchor);
+    if (e == PL_OK)
+        e = pl_luks_load(d.luks);
     if (e != PL_OK)
         return tool_luks_done(t, &d, e);
     code = read_new(t, &passphrase);

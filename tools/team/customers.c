@@ -16,7 +16,8 @@ static bool names_numeric_source(struct pl_span invitation)
     char endpoint[256];
     struct pl_json j;
     pl_json_init(&j, pl_json_member(invitation, "sources"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, endpoint, sizeof(endpoint), 1, NULL);)
+    for (pl_json_array(&j);
+         pl_json_item(&j) && pl_json_str(&j, endpoint, sizeof(endpoint), 1, NULL);)
         if (is_numeric(endpoint))
             return true;
     return false;

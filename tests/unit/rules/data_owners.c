@@ -136,6 +136,20 @@ TEST(a_copy_comes_only_from_a_vault_that_the_grant_accepts)
     ROW(TRANSFER_PROFILE, evidence.name[0] ^= 1);
 }
 
+static pl_err accepts_vault(void)
+{
+    return pl_data_owner_accepts_vault(w.c, t.policy->policy, roster, &evidence, env.now);
+}
+
+/* A locked vault has the epoch 0, and its evidence lacks the claim `unlock`. */
+TEST(a_locked_vault_does_not_pass_for_a_sealed_one)
+{
+    rows_of(create, accepts_vault);
+    ROW(OK, UNCHANGED);
+    ROW(GRANT_VAULT, evidence.pleiad.epoch = 0);
+    ROW(GRANT_VAULT, SET(evidence.pleiad.unlock, config.unlock_id));
+}
+
 static void amend(void)
 {
     create();

@@ -99,6 +99,7 @@ TEST(a_holder_rebuilds_only_a_lost_share_for_its_successor)
     ROW(CEREMONY_TERMS, run.m.helpers = 1 | 1 << SHARES);
     ROW(CEREMONY_TERMS, run.m.evidence.n--);
     ROW(TRANSFER_TARGET, offered_keys[THIRD] = offered_keys[PEER]);
+    ROW(TRANSFER_TARGET, claims_of[THIRD].pleiad.epoch = 0); /* it is locked */
     ROW(TRANSFER_PROFILE, ALTER(claims_of[PEER].pleiad.config_root));
     ROW(GENERATION_STALE, claims_of[FOURTH].pleiad.generation.number = 0);
     ROW(PLATFORM_TWICE, claims_of[FOURTH].platform_id[0] = THIRD);
@@ -268,6 +269,45 @@ TEST(a_target_compares_the_parcel_with_the_holders_offers)
     ROW(PARCEL, t.change.birth.provenance.by = BY_QUORUM);
     ROW(CEREMONY_SIGNATURE, offers[THIRD] = PL_LIT("{}"));
     ROW(CEREMONY_CLOSED, env.now.earliest_s = env.now.latest_s = LATEST + 601);
+}
+
+/* The holders sign an exchange of cards for a split of eight, whose list of origins ends with the
+ * values that follow `split` in the terms of a rebuild. The target gets that split without them. */
+static void deliver_offers_of_an_exchange(void)
+{
+    uint8_t cards[32], policy[32];
+    open_rebuild();
+    struct pl_api_rebuild forged = run.m;
+    struct pl_wr split = row_buffer();
+    pl_split_terms_write(&split, &(struct pl_split_terms){.k = 2, .n = 8});
+    split.n -= sizeof(cards) + sizeof(policy) + 3 * sizeof(uint64_t);
+    forged.split = pl_wr_span(&split);
+    forged.has_helpers = true;
+    CHECK_OK(pl_cards_sha256(w.c, cards, &stored));
+    CHECK_OK(pl_policy_shared_sha256(w.c, policy, t.policy->policy, NULL));
+    pl_wr_bytes(&split, PL_ARR(cards));
+    pl_wr_bytes(&split, PL_ARR(policy));
+    pl_wr_be64(&split, roster->m.serial);
+    pl_wr_be64(&split, forged.lost);
+    pl_wr_be64(&split, forged.helpers);
+    run.m = (struct pl_api_rebuild){.split = pl_wr_span(&split)};
+    for (enum vault_name holder = SELF; holder <= THIRD; holder++)
+        offers_share(holder, false);
+    run = (struct rebuild){.m = forged, .cards = stored, .had_cards = true};
+    run.cards.own = LOST;
+    CHECK_OK(take_offers(&t, &env, &run)); /* the digests are equal */
+    t.document = pl_wr_heap(PL_POLICY_BYTES);
+    CHECK_OK(pl_policy_relocate(&t.document, t.policy->policy, run.session, NULL,
+                                t.act.params.to_owner));
+    go_to_target();
+}
+
+TEST(offers_for_an_exchange_of_cards_do_not_serve_a_rebuild)
+{
+    rows_of(deliver_run, check_run);
+    ROW(OK, UNCHANGED);
+    rows_of(deliver_offers_of_an_exchange, check_run);
+    ROW(PARCEL, UNCHANGED);
 }
 
 static void add_note(bool frozen, int64_t at_s)

@@ -33,7 +33,8 @@ static struct pl_api_succession successions[VAULTS];
 static struct {
     void *block[4096];
     struct policy_ref *policy[32];
-    size_t blocks, policies;
+    struct pl_vault *vault[VAULTS + 1];
+    size_t blocks, policies, vaults;
 } owned;
 
 void *row_memory(size_t bytes)
@@ -198,6 +199,18 @@ void without_annex(void)
 {
     without_holds();
     roster->annex_sha256 = NULL;
+}
+
+struct pl_vault *start_vault(enum vault_name vault, const struct pl_log *log)
+{
+    struct pl_vault *started = NULL;
+    PL_ASSERT(owned.vaults <= VAULTS);
+    PL_ASSERT(CHECK_OK(pl_vault_new(&started, &self_of[vault], (const uint8_t[16]){1})) && started);
+    started->config = &config;
+    CHECK_OK(pl_vault_boot(started, log, &(struct pl_boot){.now = env.now}));
+    CHECK_OK(pl_chain_reserve(&started->rosters));
+    pl_chain_append(&started->rosters, roster);
+    return owned.vault[owned.vaults++] = started;
 }
 
 const struct pl_own_generation *begin_generations(enum vault_name vault, uint64_t n)
@@ -460,7 +473,10 @@ static void reset_request(void)
 
 static void end_row(void)
 {
-    pl_vault_free(w.vault);
+    if (!owned.vaults) /* world_make() has made it */
+        pl_vault_free(w.vault);
+    while (owned.vaults)
+        pl_vault_free(owned.vault[--owned.vaults]);
     w.vault = NULL;
     pl_wr_free(&t.document);
     pl_wr_free(&t.sealed);
@@ -520,12 +536,7 @@ void begin_row(void)
                           .stamp_key = stamp_key};
     reset_roster();
     reset_vaults();
-    CHECK_OK(pl_vault_new(&w.vault, env.self, (const uint8_t[16]){1}));
-    v = w.vault;
-    v->config = &config;
-    CHECK_OK(pl_vault_boot(v, &w.log, &(struct pl_boot){.now = env.now}));
-    CHECK_OK(pl_chain_reserve(&v->rosters));
-    pl_chain_append(&v->rosters, roster);
+    v = w.vault = start_vault(SELF, &w.log);
     reset_request();
     if (row_base)
         row_base();

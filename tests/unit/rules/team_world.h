@@ -56,8 +56,18 @@ bool row_answer(void);
 
 /* The time is known to lie between EARLIEST and LATEST. */
 enum { EARLIEST = 1800000000, LATEST = EARLIEST + 10, HOUR = 3600, SERIAL = 5 };
-/* The last two are no members. APP runs the build that the policy names. */
-enum person { ADMIN, OTHER_ADMIN, CREATOR, USER, MAINTAINER, OUTSIDER, APP, PEOPLE };
+/* The last three are no members. APP runs the build that the policy names. */
+enum person {
+    ADMIN,
+    OTHER_ADMIN,
+    CREATOR,
+    USER,
+    MAINTAINER,
+    OUTSIDER,
+    APP,
+    OTHER_OUTSIDER,
+    PEOPLE
+};
 /* The roster lists all but the last. */
 enum vault_name { SELF, PEER, THIRD, FOURTH, UNLISTED, VAULTS };
 
@@ -125,6 +135,8 @@ void succeeds(enum vault_name from, enum vault_name to);
 void without_annex(void);
 void without_holds(void);
 
+/* Starts a further vault with the same configuration and roster, for tests of whole requests. */
+struct pl_vault *start_vault(enum vault_name vault, const struct pl_log *log);
 /* Gives the vault so many generations in all. */
 const struct pl_own_generation *begin_generations(enum vault_name vault, uint64_t n);
 struct pl_env env_of(enum vault_name vault);

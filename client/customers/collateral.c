@@ -1,0 +1,216 @@
+/* A customer's machine may boot long after its own collateral has expired, and the vaults may have
+ * moved to other platforms. It therefore asks each vault for collateral, over a connection that it
+ * cannot verify yet. It sends nothing secret, and trusts only the vendors' signatures. */
+#include "client/customers/customer.h"
+#include "client/vault_list/list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    SOURCES = 2 * PL_VAULTS_MAX, /* the anchor's and the roster's */
+    SERVED_BYTES = 16 * (PL_NET_RESPONSE_MAX + PL_RATLS_MAX),
+    SEARCHES = 4,
+    STEP_MS = 50,
+};
+
+struct source {
+    struct fetch *fetch;
+    struct pl_place place;
+    enum { UNASKED = 0, ASKED, FAILED, ANSWERED } state;
+    struct pl_wr certificate;
+};
+
+struct fetch {
+    struct pl_anchor *anchor;
+    struct pl_app *app;
+    size_t n;
+    struct source source[SOURCES];
+};
+
+/* ---- Merging --------------------------------------------------------------------------------- */
+
+/* Expired collateral is of use if one of the profiles may accept it. */
+static pl_err merge(struct pl_app *app, const struct pl_anchor *a, struct pl_served served)
+{
+    const uint64_t before = app->trust->generation;
+    uint32_t grace_s = 0;
+    for (size_t i = 0; i < a->profiles; i++)
+        if (a->profile[i].collateral_max_age_s > grace_s)
+            grace_s = a->profile[i].collateral_max_age_s;
+    PL_TRY(pl_trust_merge(&app->trust, app->crypto, served, pl_app_now(), grace_s));
+    if (app->trust->generation != before)
+        pl_kept_drop(app); /* the new collateral may revoke their vaults */
+    return PL_OK;
+}
+
+static void note_merged(struct pl_app *app, const struct pl_anchor *a)
+{
+    memcpy(app->served_sha256, a->served_sha256, sizeof(app->served_sha256));
+    app->served_generation = app->trust->generation;
+}
+
+void pl_customer_share_collateral(struct pl_app *app, const struct pl_anchor *a)
+{
+    if (!a->served.n || (app->served_generation == app->trust->generation &&
+                         memcmp(app->served_sha256, a->served_sha256, 32) == 0))
+        return;
+    for (struct pl_rd in = pl_rd(pl_wr_span(&a->served)); pl_rd_left(&in) > 0;) {
+        struct pl_served served;
+        served.evidence = pl_rd_vec(&in, PL_RATLS_MAX);
+        served.collateral = pl_rd_vec(&in, PL_NET_RESPONSE_MAX);
+        (void)!merge(app, a, served); /* the verification of that vault will report the cause */
+    }
+    note_merged(app, a);
+}
+
+/* The anchor keeps only answers that have verified, so that a faulty source takes no room. */
+static pl_err take(const struct source *s, struct pl_span collateral)
+{
+    struct pl_anchor *a = s->fetch->anchor;
+    struct pl_app *app = s->fetch->app;
+    struct pl_ratls cert;
+    PL_TRY(pl_ratls_parse(app->crypto, &cert, pl_wr_span(&s->certificate), PL_RATLS_KNOWN));
+    PL_REQUIRE(cert.evidences > 0, RATLS_NO_EVIDENCE);
+    const struct pl_served served = {cert.evidence[0].evidence, collateral};
+    PL_TRY(merge(app, a, served));
+    PL_REQUIRE(8 + served.evidence.n + collateral.n <= SERVED_BYTES - a->served.n, NO_SPACE);
+    pl_wr_vec(&a->served, served.evidence);
+    pl_wr_vec(&a->served, collateral);
+    PL_TRY(pl_wr_end(&a->served));
+    PL_TRY(pl_sha256_one(app->crypto, a->served_sha256, pl_wr_span(&a->served)));
+    note_merged(app, a);
+    return PL_OK;
+}
+
+/* ---- Asking ---------------------------------------------------------------------------------- */
+
+static pl_err on_established(struct pl_link *link)
+{
+    struct source *s = pl_link_user(link);
+    const struct pl_request r = {.method = PL_LIT("GET"), .path = PL_LIT("/v1/collateral")};
+    uint32_t stream;
+    pl_wr_bytes(&s->certificate, pl_link_peer(link)->leaf);
+    PL_TRY(pl_wr_end(&s->certificate));
+    return pl_link_request(link, &stream, &r, PL_RECOVER_MS);
+}
+
+static void on_response(struct pl_link *link, uint32_t stream, const struct pl_response *r,
+                        pl_err why)
+{
+    struct source *s = pl_link_user(link);
+    (void)stream, (void)why;
+    s->state = r && r->status == 200 && take(s, r->body) == PL_OK ? ANSWERED : FAILED;
+}
+
+static void on_closed(struct pl_link *link, pl_err why)
+{
+    struct source *s = pl_link_user(link);
+    (void)why;
+    if (s->state == ASKED)
+        s->state = FAILED;
+    pl_wr_free(&s->certificate);
+}
+
+static void ask(struct source *s, struct pl_client *loop, struct pl_tls_ctx *tls)
+{
+    static const struct pl_link_events events = {on_established, on_response, on_closed};
+    const struct pl_link_config config = {
+        .address = s->place.endpoint, .tls = tls, .events = &events, .user = s};
+    struct pl_link *link;
+    s->certificate = pl_wr_heap(PL_RATLS_MAX);
+    s->state = pl_link_open(loop, &link, &config) == PL_OK ? ASKED : FAILED;
+}
+
+static size_t count(const struct fetch *f, unsigned state)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < f->n; i++)
+        n += f->source[i].state == state;
+    return n;
+}
+
+static bool is_settled(void *f) { return count(f, ASKED) == 0; }
+
+/* A silent source gets only a short time once most of the others have answered. */
+static void await(struct fetch *f, struct pl_client *loop)
+{
+    const int64_t start_ms = pl_now_ms();
+    while (!is_settled(f)) {
+        const unsigned waited_ms = (unsigned)(pl_now_ms() - start_ms);
+        const bool enough = count(f, ANSWERED) > count(f, ASKED);
+        if (waited_ms >= (enough ? PL_HEDGE_MS : PL_RECOVER_MS) ||
+            (f->app->refreshing && f->app->closing))
+            return;
+        pl_client_run(loop, is_settled, f, STEP_MS);
+    }
+}
+
+/* Asks the new sources, and with `again` also those that have failed. The app's own loop may have
+ * connections of other calls. */
+static pl_err ask_sources(struct fetch *f, bool again)
+{
+    struct pl_tls_ctx *tls = NULL;
+    struct pl_client *loop = NULL;
+    if (count(f, UNASKED) == 0 && !(again && count(f, FAILED) > 0))
+        return PL_OK;
+    PL_TRY(pl_leaf_new(f->app, false, NULL, &tls));
+    const pl_err e = pl_client_new(&loop, f->app->crypto);
+    for (size_t i = 0; e == PL_OK && i < f->n; i++)
+        if (f->source[i].state == UNASKED || (again && f->source[i].state == FAILED))
+            ask(&f->source[i], loop, tls);
+    await(f, loop);
+    pl_client_free(loop);
+    pl_tls_ctx_free(tls);
+    return e;
+}
+
+static void add_source(struct fetch *f, struct pl_span address)
+{
+    for (size_t i = 0; i < f->n; i++)
+        if (pl_span_is(address, f->source[i].place.endpoint))
+            return;
+    if (f->n == SOURCES)
+        return;
+    struct source *s = &f->source[f->n++];
+    s->fetch = f;
+    snprintf(s->place.endpoint, sizeof(s->place.endpoint), "%.*s", (int)address.n,
+             (const char *)address.p);
+}
+
+/* A search may find vaults whose collateral it needed, or a vault may have started meanwhile. */
+static pl_err search(struct fetch *f, const struct pl_list_terms *terms, bool *out_again)
+{
+    struct pl_anchor *a = f->anchor;
+    const pl_err e = pl_vault_list_obtain(a, f->app, terms);
+    const bool confirmed = e == PL_OK && !a->unconfirmed;
+    const uint64_t before = f->app->trust->generation;
+    for (size_t i = 0; a->list && i < a->list->m.vaults.n; i++)
+        add_source(f, pl_span_str(a->list->m.vaults.v[i].endpoint));
+    PL_TRY(ask_sources(f, !confirmed));
+    *out_again = !confirmed && f->app->trust->generation != before;
+    return e;
+}
+
+pl_err pl_customer_obtain(struct pl_anchor *a, struct pl_app *app,
+                          const struct pl_list_terms *terms)
+{
+    if (terms->given.n || !app->loop)
+        return pl_vault_list_obtain(a, app, terms);
+    struct fetch *f PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*f));
+    PL_REQUIRE(f, NO_MEMORY);
+    f->anchor = a;
+    f->app = app;
+    a->served = pl_wr_heap(SERVED_BYTES);
+    for (size_t i = 0; i < terms->sources.n; i++)
+        add_source(f, terms->sources.v[i]);
+    pl_app_renew(app); /* otherwise the search would replace what the vaults have served */
+    PL_TRY(ask_sources(f, false));
+    for (unsigned i = 1;; i++) {
+        bool again = false;
+        const pl_err e = search(f, terms, &again);
+        if (!again || i == SEARCHES)
+            return e;
+    }
+}

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# customer: a bank keeps its disk's key on the vaults of an operator whom it does not trust
+. "$(dirname "$0")/lib.sh"
+
+# The operator has the default folder. The folders bank and vm share no private key with it, or with each other.
+measure() { pleiad sim measure --as "db-$1" --measured anchor.json -- pleiad; }
+# vm VERSION ARGUMENT...: runs that build of the bank's VM on a simulated machine.
+vm() { pleiad sim run --as "db-$1" --measured anchor.json -- pleiad "${@:2}" --anchor anchor.json --dir vm; }
+opens() { run vm "$1" luks open --key data disk.img; }
+
+step "The operator runs four sealed vaults, and admits the customer bank"
+quietly pleiad dev up --team --sealed --no-maintainer
+run pleiad team invite --customer --out invitation.json
+run pleiad join invitation.json --out bank.json --dir bank
+asks pleiad team add bank.json
+approves .pleiad/ben
+
+step "The bank lets version 1 of its VM create a disk"
+pleiad identity anchor --dir bank > anchor.json
+mkdir vm && cp -r bank/authority vm/
+measure v1 > v1.profile
+run pleiad policy new disk --app db=v1.profile --out disk.json --dir bank
+run pleiad grant issue --policy disk.json --out grant.json --dir bank
+run vm v1 luks format --grant grant.json --name data disk.img
+opens v1
+expect 0 'all is well' pleiad status --dir bank
+
+step "The operator can propose version 2, but only the bank can let it in"
+measure v2 > v2.profile
+run pleiad repair --all
+run pleiad profile stage --key 'bank/*' --app db --name v2 v2.profile
+expect 1 'denied|refused' vm v2 luks open --key data disk.img
+run pleiad profile review --all --out review.json v2 --dir bank
+expect 1 'denied|DENIED' pleiad profile promote --key 'bank/*' --reviewed review.json v2
+run pleiad profile promote --all --reviewed review.json v2 --dir bank
+opens v2
+
+step "A host dies, and the operator has its share rebuilt without the bank"
+run pleiad dev up --replace 2 --no-maintainer
+expect 1 '3 of 4 shares' pleiad status --dir bank
+run pleiad repair --all
+expect 0 'all is well' pleiad status --dir bank
+opens v2
+printf '\nThe operator ran every vault, and could never read the key of the disk.\n'

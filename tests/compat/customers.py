@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+"""A customer's invitation, folder, anchor, grant and secret, and its operator's vaults. TAP.
+
+    customers.py            opens 0.6.0/customers.tar.gz
+    customers.py --write    wrote it; never write it again
+"""
+import json
+import os
+import subprocess
+import sys
+import time
+
+from released import Commands, Folder, secret
+from harness.e2e_scene import ok, play, work
+
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "customers.tar.gz")
+BANK = "--dir", "bank"
+
+
+def write(c):
+    c.must("team", "init", "--no-passphrase", "ann")
+    c.must("dev", "up", "--vaults", "3", "--sealed")
+    c.must("team", "invite", "--customer", "--out", "invitation.json")
+    c.must("join", "invitation.json", "--out", "bank.json", *BANK)
+    c.must("team", "add", "bank.json")
+    c.must("key", "split", "--name", "db", "-n", "3", *BANK, stdin=secret("db"))
+    c.write("anchor.json", c.must("identity", "anchor", *BANK).stdout)
+    c.write("app.profile", c.app_profile())
+    c.must("policy", "new", "disk", "--app", "app.profile", "--out", "disk.json", *BANK)
+    c.must("grant", "issue", "--policy", "disk.json", "--out", "grant.json", *BANK)
+    c.must("dev", "down")
+    c.write("manifest.json", json.dumps({"written": int(time.time()),
+                                         "grant": c.json("grant", "show", "grant.json")}).encode())
+    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
+                    "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+
+
+def follow_present_build():
+    """The stored anchor pins the measurement of the vaults' program, which changes with every build."""
+    anchor = json.loads(f.read("bank/customer.json"))
+    present = f.json("team", "show")["roster"]["vault_profiles"]
+    anchor["vault_profiles"] = {f"vault-{i}": {name: value for name, value in profile.items() if name != "config_root"}
+                                for i, profile in enumerate(present, 1)}
+    f.write("bank/customer.json", json.dumps(anchor).encode())
+
+
+def test():
+    shown = f.json("grant", "show", "grant.json")
+    ok("the grant verifies", all(shown[name] == value for name, value in f.manifest["grant"].items()), shown)
+    ok("the folder has the same anchor", f.must("identity", "anchor", *BANK).stdout == f.read("anchor.json"))
+    f.must("grant", "issue", "--policy", "disk.json", *BANK)
+    f.must("join", "invitation.json", "--out", "bank.json", *BANK)
+    ok("its acceptance verifies, and the invitation leaves it as it is",
+       f.must("identity", "anchor", *BANK).stdout == f.read("anchor.json"))
+    f.must("dev", "up")
+    ok("the annex lists the customer", [each["name"] for each in f.json("team", "show")["customers"]] == ["bank"])
+    status = f.run("status", "--json").stdout
+    ok("the operator finds the descriptor in the shares' cards", b"bank/db-" in status, status)
+    follow_present_build()
+    ok("the secret opens", f.must("key", "recover", "--key", "db", *BANK).stdout == secret("db"))
+
+
+if sys.argv[1:] == ["--write"]:
+    with Commands(work, os.environ["PLEIAD"]) as commands:
+        write(commands)
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))

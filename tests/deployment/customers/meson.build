@@ -1,0 +1,5 @@
+# Owners of split secrets who do not trust the team that runs the vaults.
+foreach name : ['story', 'admission', 'refusals', 'statuses', 'planted']
+  test('customers_' + name, simulated, args: [files('customers.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
+endforeach
