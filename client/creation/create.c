@@ -6,6 +6,7 @@
 #include "client/creation/first_replicas.h"
 #include "client/creation/new_key.h"
 #include "client/creation/create.h"
+#include "private/customers.h"
 #include "client/keys/keys.h"
 #include "client/records/register/pins.h"
 #include "client/shares/tracking.h"
@@ -543,6 +544,7 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
 pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
 {
     pl_hsm_refresh(hsm);
+    PL_REQUIRE(!pl_anchor_is_customers(hsm->anchor), CUSTOMER_KIND);
     PL_TRY(pl_threshold_defaults(spec, hsm, imports));
     spec->replicas =
         pl_acting_now() ? pl_application_replicas(hsm, spec) : pl_hsm_replicas_for(hsm, spec);

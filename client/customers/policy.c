@@ -17,7 +17,7 @@ pl_err pl_customer_builds(struct pl_wr *out, const struct pl_roster *roster)
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     pl_wr_u8(&all, '{');
     for (size_t i = 0; i < roster->m.vault_profiles.n; i++) {
-        pl_say(&all, "%s\"vault-%zu\":", i ? "," : "", i + 1);
+        pl_say(&all, "%s\"vault-%u\":", i ? "," : "", (unsigned)i + 1);
         PL_TRY(pl_json_with(&all, roster->m.vault_profiles.v[i], "config_root", PL_LIT("")));
     }
     pl_wr_u8(&all, '}');
@@ -44,7 +44,8 @@ static pl_err write_default(struct pl_wr *out, const uint8_t team[static 32],
            "\"principals\":{\"auditors\":{\"operator\":{\"group\":\"admins\",\"kind\":\"team\","
            "\"team\":\"%s\"}},",
            pl_hex32(team).text);
-    pl_say(out, "\"owner\":{\"me\":{\"kind\":\"key\",\"spki_sha256\":\"%064d\"}}},", 0);
+    pl_say(out, "\"owner\":{\"me\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}},",
+           pl_hex32((const uint8_t[32]){0}).text);
     pl_wr_str(out, "\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"vault_profiles\":");
     pl_wr_bytes(out, builds);
     pl_wr_u8(out, '}');

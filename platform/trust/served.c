@@ -4,6 +4,7 @@
  *     u8 1, and a vec for each of Intel's files, in the order of pl_collateral_file
  *     u8 2 to 5, and one of AMD's files: crl.der, chain.pem, vlek.pem or vcek.pem
  */
+#include "attest/x509.h"
 #include "platform/trust/internal.h"
 
 #include <stdlib.h>

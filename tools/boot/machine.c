@@ -2,6 +2,7 @@
 #include "platform/input/input.h"
 #include "private/customers.h"
 #include "tools/boot/boot.h"
+#include "tools/job.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,7 @@ static bool may_be_customer_anchor(const char *path)
     const pl_err e = pl_input_read(&text, path, TOOL_FILE_MAX);
     if (e != PL_OK)
         return pl_err_code(e) != PL_E_FILE_MISSING;
-    return pl_is_customer_anchor(tool_bytes(&text));
+    return pl_is_customer_anchor((struct pl_bytes){text.p, text.n});
 }
 
 static bool lists_customer_anchor(const char *paths, const char *name)
