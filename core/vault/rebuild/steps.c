@@ -49,7 +49,20 @@ static bool is_genuine(const struct pl_turn *t, const struct pl_env *env, const 
            (at_origin || r->birth.received_share || pl_span_zero(PL_ARR(r->creator)));
 }
 
-static pl_err load_cards(struct pl_turn *t, const struct pl_env *env)
+/* The commit of new cards frees the old record, but a helper needs the descriptor for its answer.
+ */
+static pl_err keep_cards(struct pl_span *out, const struct record *r, const struct pl_env *env)
+{
+    *out = pl_record_cards(r);
+    if (!out->n || !pl_policy_customer(r->policy->policy))
+        return PL_OK;
+    uint8_t *kept = pl_arena_take(env->secrets, out->n);
+    PL_REQUIRE(kept, NO_MEMORY);
+    out->p = memcpy(kept, out->p, out->n);
+    return PL_OK;
+}
+
+static pl_err load_cards(struct pl_turn *t, const struct pl_env *env, struct pl_span stored)
 {
     struct rebuild *b = t->rebuild;
     struct cards *c = &b->cards;
@@ -59,9 +72,9 @@ static pl_err load_cards(struct pl_turn *t, const struct pl_env *env)
     if (!vault || memcmp(vault, env->self->vault_id, HOLDER_BYTES) != 0)
         return pl_rebuild_refuse(t, PL_FAIL(SHARE_CARDS), NULL,
                                  "the share was moved to a vault that is not its successor");
-    b->had_cards = pl_record_cards(r).n > 0;
+    b->had_cards = stored.n > 0;
     if (b->had_cards)
-        return pl_cards_read(c, pl_record_cards(r));
+        return pl_cards_read(c, stored);
     if (b->m.has_lost)
         return pl_rebuild_refuse(t, PL_FAIL(SHARE_CARDS), NULL,
                                  "a share was lost before its holders had exchanged cards");
@@ -139,11 +152,11 @@ static pl_err prepare_deal(struct pl_turn *t)
                               t->act.params.to_owner);
 }
 
-static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env)
+static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env, struct pl_span stored)
 {
     const struct rebuild *b = t->rebuild;
     struct pl_span share;
-    PL_TRY(load_cards(t, env));
+    PL_TRY(load_cards(t, env, stored));
     PL_TRY(pl_share_terms_digest(t, env));
     if (b->m.step == PL_API_STEP_OPEN && !b->m.has_lost)
         return PL_OK;
@@ -171,8 +184,10 @@ pl_err pl_prepare_rebuild(struct pl_turn *t, const struct pl_env *env)
     const bool is_first_exchange = t->creator && !t->rebuild->m.has_lost;
     PL_REQUIRE((pl_record_is_held(r) || is_first_exchange) && !r->birth.awaits_confirmation, STATE);
     t->rebuild->frozen = pl_record_state(r, t->since) == PL_STATE_FROZEN;
+    struct pl_span stored;
+    PL_TRY(keep_cards(&stored, r, env));
     const size_t mark = pl_arena_mark(env->secrets);
-    const pl_err e = prepare_step(t, env);
+    const pl_err e = prepare_step(t, env, stored);
     pl_arena_release(env->secrets, mark);
     return e;
 }
