@@ -76,31 +76,6 @@ pl_err pl_customer_check_vault_builds(struct pl_crypto *c, struct pl_span builds
                           "the team's vault builds cannot serve customers: %s", why.text);
 }
 
-static pl_err refuse(struct pl_app *app, pl_err e, const char *cause)
-{
-    pl_app_say(app, cause, "");
-    return e;
-}
-
-pl_err pl_customer_check_split(struct pl_app *app, const struct pl_split_order *o, bool unlinkable)
-{
-    if (!o->anchor->customer)
-        return PL_OK;
-    if (unlinkable)
-        return refuse(app, PL_FAIL(CALL_ARGUMENT),
-                      "the vaults rebuild a customer's lost shares, so its secret cannot be "
-                      "unlinkable");
-    if (o->n <= o->k || o->n > PL_LIMIT_CUSTOMER_SPLIT)
-        return refuse(app, PL_FAIL(SHARE_PARAMS),
-                      "a customer's secret has at most 8 shares, and needs one to spare; give an "
-                      "-n that exceeds -k");
-    if (o->secret->n > PL_LIMIT_CUSTOMER_SECRET_BYTES)
-        return refuse(app, PL_FAIL(CALL_ARGUMENT),
-                      "a customer's secret has at most 1 KiB; split a key, and encrypt the data "
-                      "with it");
-    return PL_OK;
-}
-
 static pl_err check_filled(struct pl_crypto *c, struct pl_span template, const char *owner_name,
                            const struct pl_customer *customer, struct pl_refusal *why)
 {
@@ -128,22 +103,55 @@ pl_err pl_customer_check_template(struct pl_crypto *c, const struct pl_api_custo
     return pl_hsm_explain(e, "%s", why.text);
 }
 
-pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_anchor *a,
-                               const struct pl_grant_file *grant)
+static pl_err check_for_anchor(struct pl_app *app, const struct pl_anchor *a,
+                               struct pl_span template, const char *owner_name)
 {
     struct pl_refusal why = {.pointer = ""};
     struct pl_customer customer;
+    memcpy(customer.key, a->owner_sha256, sizeof(customer.key));
+    memcpy(customer.team, a->team_id, sizeof(customer.team));
+    const pl_err e = check_filled(app->crypto, template, owner_name, &customer, &why);
+    pl_app_say(app, why.pointer, why.text);
+    return e;
+}
+
+static pl_err refuse(struct pl_app *app, pl_err e, const char *cause)
+{
+    pl_app_say(app, cause, "");
+    return e;
+}
+
+pl_err pl_customer_check_split(struct pl_app *app, const struct pl_split_order *o, bool unlinkable)
+{
+    if (!o->anchor->customer)
+        return PL_OK;
+    if (unlinkable)
+        return refuse(app, PL_FAIL(CALL_ARGUMENT),
+                      "the vaults rebuild a customer's lost shares, so its secret cannot be "
+                      "unlinkable");
+    if (o->n <= o->k || o->n > PL_LIMIT_CUSTOMER_SPLIT)
+        return refuse(app, PL_FAIL(SHARE_PARAMS),
+                      "a customer's secret has at most 8 shares, and needs one to spare; give an "
+                      "-n that exceeds -k");
+    if (o->secret->n > PL_LIMIT_CUSTOMER_SECRET_BYTES)
+        return refuse(app, PL_FAIL(CALL_ARGUMENT),
+                      "a customer's secret has at most 1 KiB; split a key, and encrypt the data "
+                      "with it");
+    if (!o->policy || !o->owner_name)
+        return PL_OK;
+    return check_for_anchor(app, o->anchor, pl_span(o->policy, o->policy_bytes), o->owner_name);
+}
+
+pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_anchor *a,
+                               const struct pl_grant_file *grant)
+{
     if (!a->customer && pl_json_member(grant->policy, "customer").n)
         return refuse(app, PL_FAIL(SPLIT_GRANT),
                       "a customer's policy needs that customer's anchor");
     if (!a->customer)
         return PL_OK;
-    memcpy(customer.key, a->owner_sha256, sizeof(customer.key));
-    memcpy(customer.team, a->team_id, sizeof(customer.team));
-    const pl_err e = check_filled(app->crypto, grant->policy, grant->owner_name, &customer, &why);
-    pl_app_say(app, why.pointer, why.text);
-    PL_TRY(e);
+    PL_TRY(check_for_anchor(app, a, grant->policy, grant->owner_name));
     for (size_t i = 0; i < grant->candidates; i++)
-        PL_REQUIRE(memcmp(grant->candidate[i].owner_sha256, customer.key, 32) == 0, SPLIT_GRANT);
+        PL_REQUIRE(memcmp(grant->candidate[i].owner_sha256, a->owner_sha256, 32) == 0, SPLIT_GRANT);
     return PL_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "client/customers/customer.h"
 #include "client/inventory/builds.h"
+#include "client/inventory/owners.h"
 #include "client/inventory/problem.h"
 #include "client/records/sync/lineage.h"
 #include "client/vault_list/documents.h"
@@ -264,8 +265,8 @@ static void read_builds(struct pl_health *h, const struct pl_health_entry *e)
     if (!policy)
         return;
     const struct pl_span builds = pl_json_member(pl_policy_text(policy), "vault_profiles");
-    char *text = pl_health_alloc(h, builds.n + 1);
-    customer->builds = text ? memcpy(text, builds.p, builds.n) : NULL;
+    if (pl_health_keep_profiles(&customer->builds, h, builds) != PL_OK)
+        return;
     for (size_t i = 0; i < h->vaults && i < PL_VAULTS_MAX; i++) {
         const struct pl_claims *claims = h->vault[i]->claims;
         customer->refuses[i] =
@@ -395,8 +396,7 @@ void pl_health_customers(struct pl_health *h)
     if (h->customers.caller && h->customers.caller->is_unlisted) {
         say(&p, "",
             "the operator does not list you as a customer, so you can create no secret, and no "
-            "lost "
-            "share is rebuilt; ask the operator for `pleiad team add` with your reply");
+            "lost share is rebuilt; ask the operator for `pleiad team add` with your reply");
         pl_health_problem(h, NULL, p);
     }
     p.status = PL_HEALTH_OK;

@@ -182,7 +182,7 @@ pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
     return pl_result_deliver(out, pl_result_new(grant, 0));
 }
 
-static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct pl_span named)
+pl_err pl_health_keep_profiles(const char **out, struct pl_health *h, struct pl_span named)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILES_BYTES);
     struct pl_jw array = pl_jw(&w);
@@ -192,7 +192,7 @@ static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct 
     pl_jw_close(&array, ']');
     pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));
-    a->profiles = pl_health_copy(h, w.p, w.n);
+    *out = pl_health_copy(h, w.p, w.n);
     return PL_OK;
 }
 
@@ -226,7 +226,7 @@ static pl_err read_agreement(struct pl_agreement *a, struct pl_health *h, const 
     PL_TRY(pl_sha256_one(h->crypto, builds, profiles));
     PL_REQUIRE(memcmp(builds, k->is.terms.builds, sizeof(builds)) == 0, GRANT_OUTDATED);
     PL_TRY(find_accepted(a, h, g.policy));
-    return keep_profiles(a, h, profiles);
+    return pl_health_keep_profiles(&a->profiles, h, profiles);
 }
 
 /* ---- Items ----------------------------------------------------------------------------------- */

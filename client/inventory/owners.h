@@ -89,4 +89,8 @@ static inline unsigned pl_count_vaults(uint64_t set) { return (unsigned)__builti
         if ((set) >> (i)&1)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
+/* Keeps an object of named profiles as a JSON array, which lives as long as `h`. */
+PL_CHECKED pl_err pl_health_keep_profiles(const char **out, struct pl_health *h,
+                                          struct pl_span named);
+
 #endif

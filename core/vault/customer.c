@@ -24,6 +24,13 @@ bool pl_customer_asks(const struct pl_turn *t)
     return asks;
 }
 
+pl_err pl_customer_refuse_unlisted(struct pl_turn *t)
+{
+    return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED),
+                          "the vault's team does not list the policy's owner as a customer; "
+                          "ask its administrators for `pleiad team add`");
+}
+
 static pl_err check_policy(struct pl_turn *t, const struct pl_env *env, const struct pl_policy *p)
 {
     const pl_err e = pl_customer_check(env->crypto, p, &t->why);
@@ -52,9 +59,7 @@ pl_err pl_customer_consent(struct pl_turn *t, const struct pl_env *env,
     const struct pl_customer *customer = pl_policy_customer(t->policy->policy);
     struct birth *b = &t->change.birth;
     if (!pl_customer_is_admitted(t, customer))
-        return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED),
-                              "the vault's team does not list the policy's owner as a customer; "
-                              "ask its administrators for `pleiad team add`");
+        return pl_customer_refuse_unlisted(t);
     if (b->type != PL_KEY_RAW_SHARE)
         return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED), "a customer has only split secrets");
     b->has_sponsor = true;

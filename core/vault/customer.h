@@ -10,6 +10,7 @@
 bool pl_customer_is_admitted(const struct pl_turn *t, const struct pl_customer *customer);
 /* Whether a customer of the team is the caller, or has signed the grant of a creation. */
 bool pl_customer_asks(const struct pl_turn *t);
+PL_CHECKED pl_err pl_customer_refuse_unlisted(struct pl_turn *t);
 
 /* For a creation under a customer's policy. The owner's consent is that of their request or grant,
  * or of their acceptance if the share is rebuilt. */

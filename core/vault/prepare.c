@@ -241,7 +241,7 @@ static pl_err could_cover(const struct pl_turn *t, const struct pl_statement *s)
 }
 
 /* A first look, so that nobody from outside makes the vault compile policies: commit decides. */
-static pl_err could_create(struct pl_turn *t)
+static pl_err could_create(struct pl_turn *t, struct pl_span policy)
 {
     if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256) ||
         pl_team_could_create(t) || pl_customer_asks(t))
@@ -252,6 +252,8 @@ static pl_err could_create(struct pl_turn *t)
             return could_cover(t, s);
     }
     PL_REQUIRE(t->roster, CREATE_DENIED);
+    if (pl_json_member(policy, "customer").n)
+        return pl_customer_refuse_unlisted(t);
     return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED),
                           t->peer.claims ? PL_UNAPPROVED
                                          : "the caller is no creator of the team, and presents no "
@@ -284,7 +286,7 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
     struct change *ch = &t->change;
     PL_REQUIRE(t->peer.has_key, CREATE_STRANGER);
     PL_REQUIRE(t->config, UNBORN);
-    PL_TRY(could_create(t));
+    PL_TRY(could_create(t, m->policy));
     PL_TRY(pl_key_type_parse(&ch->birth.type, pl_span_str(m->type)));
     pl_err e = load_new_policy(t, env->crypto, m->policy);
     if (e != PL_OK) {

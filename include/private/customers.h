@@ -25,7 +25,7 @@ struct pl_listed_customer {
 /* False after the last customer of the roster in force. */
 bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_customer *out);
 
-/* The vault profiles that a customer's item accepts, as JSON. NULL for any other item, and if no
+/* The vault profiles that a customer's item accepts, as a JSON array. NULL for any other item, and if no
  * holder has shown its policy. */
 const char *pl_inventory_customer_builds(const struct pl_key_health *item);
 

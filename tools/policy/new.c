@@ -351,7 +351,7 @@ static void put_operations(struct draft *d)
     put(d, "  \"operations\": [\n    { \"id\": \"use\", \"allow\": [%s], \"to\": [%s",
         d->purpose->uses, has_users ? "" : "\"owner/*\"");
     put_users(d);
-    if (d->approvals[0])
+    if (d->approvals[0] && !d->customer) /* a customer's machines boot unattended */
         put(d, "],\n      \"when\": { %s } },\n", d->approvals);
     else
         put(d, "] },\n");

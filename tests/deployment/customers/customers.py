@@ -51,7 +51,7 @@ def upgrade(team, bank):
     promote = 'profile', 'promote', '--all', '--reviewed', 'review.json', 'v2'
     bank.at(*promote, '--out', 'requests')
     ok('it is still refused without the manager', bank.open('db-v2', 'data').returncode != 0)
-    bank.does('approval', 'sign', 'requests', '--identity', 'manager/identity.pem', '--yes', '--out', 'signed')
+    bank.does('approval', 'sign', 'requests', '--identity', 'manager.pem', '--yes', '--out', 'signed')
     works('the customer and its manager promote it', bank.at(*promote, '--approval', 'signed'))
     works('and version 2 opens the disk', bank.open('db-v2', 'data'))
     log = works('the customer reads its log', bank.at('audit', 'log', '--key', 'data'))
@@ -59,11 +59,8 @@ def upgrade(team, bank):
 
 
 def with_manager(bank):
-    """A disk's policy under which the manager approves changes, but not each boot."""
-    bank.operator.does('manager', 'identity', 'new', '--client')
-    document = json.loads(read(bank.policy('disk', 'db-v1', '--approver', 'manager')))
-    del document['operations'][0]['when']
-    return write('disk.json', json.dumps(document))
+    bank.does('identity', 'new', '--out', 'manager.pem')
+    return bank.policy('disk', 'db-v1', '--approver', 'manager=manager.pem.pub')
 
 
 def story():
@@ -103,8 +100,8 @@ def admission():
     ok("the invitation lacks the team's instance id", instance not in read('invitation.json'))
     fails_with('a customer creates nothing before its admission', bank.split('db'), 'customer')
     fails_with('and its status says so', bank.at('status'), 'does not list you as a customer')
-    ok('one administrator cannot admit it', team.at('ann', 'team', 'add', bank.reply, '--out', 'asked').returncode != 0
-       and 'bank' not in team.does('ann', 'team', 'show'))
+    team.does('ann', 'team', 'add', bank.reply, '--out', 'asked')
+    ok('one administrator cannot admit it', 'bank' not in team.does('ann', 'team', 'show'))
     shown = works('the quorum can', team.at('ann', 'team', 'add', bank.reply, *team.quorum()))
     ok('and is told what it signs', 'Admit the customer bank' in shown, shown)
     works('the customer then splits a secret', bank.split('db'))
@@ -142,7 +139,8 @@ def edited(file, change):
 
 WEAK_POLICIES = (
     ('lets the operator read', 'may only list', lambda p: p['operations'][0]['to'].append('auditors/operator')),
-    ('lets the operator promote', 'only in `transfer`', lambda p: p['mutability']['profiles']['by'].append('auditors/*')),
+    ('lets the operator change it', 'only in `transfer`',
+     lambda p: [guard['by'].append('auditors/*') for name, guard in p['mutability'].items() if name != 'transfer']),
     ('is recoverable', 'recoverable', lambda p: p.update(lifecycle={'recoverable': True})),
     ('cannot be rebuilt', 'no lost share', lambda p: p['mutability'].pop('transfer')),
     ('accepts a debug build', 'debug', lambda p: p['profiles']['db-v1'].update(debug=True)),
@@ -201,7 +199,7 @@ def statuses():
     bank.does('key', 'delete', '--key', 'old', '--yes')
     team.does('maintainer', 'repair', '--all')
     bank.does('key', 'destroy', '--key', 'old', '--yes')
-    shown = works('a deleted secret is forgotten', team.at('ann', 'status', '--verbose'))
+    shown = works('a deleted secret is forgotten', team.at('ann', 'status', '--json'))
     ok('and the other is not', 'bank/db' in shown and 'bank/old' not in shown, shown)
     for verb in ('recover', '--key', 'bank/db'), ('delete', '--key', 'bank/db', '--yes'), ('freeze', '--key', 'bank/db'):
         ok(f'the operator cannot {verb[0]} it', team.at('ann', 'key', *verb).returncode != 0 and bank.reads('db'))
@@ -251,7 +249,8 @@ def planted():
     clinic.split('db', '--policy', 'others.json', text='planted')
     teams = json.loads(team.does('ann', 'policy', 'new', 'secret', '--app', 'db=' + bank.profile('db-v1')))
     ok('both policies let the machine read', teams['profiles'] == readable['profiles'])
-    team.does('ann', 'key', 'split', '--name', 'db', '--policy', write('teams.json', json.dumps(teams)), input='planted')
+    team.does('ann', 'team', 'add', '--policy', write('teams.json', json.dumps(teams)), 'planted', *team.quorum())
+    team.does('ann', 'key', 'split', '--name', 'db', '--policy', 'teams.json', input='planted')
     for whose, file in ('the team', HOME + '/keys/db.key'), ('another customer', 'clinic/keys/db.key'):
         disguised = json.loads(read(file))
         disguised['descriptor']['key_id'] = own['descriptor']['key_id']
