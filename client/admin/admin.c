@@ -172,7 +172,8 @@ static pl_err read_descriptor(struct pl_admin *a, const char *path)
         return pl_admin_find_owned(a);
     PL_TRY(pl_descriptor_verify(&a->info, a->app, &a->key));
     pl_descriptor_follow(&a->info, a->key.anchor);
-    a->key.name = a->info.name;
+    if (a->key.name) /* the caller's text need not outlive this call */
+        a->key.name = a->info.name;
     return PL_OK;
 }
 

@@ -221,7 +221,7 @@ def statuses():
     works('and gets the share', team.at('maintainer', 'repair', '--all'))
     works('so the status is well', bank.at('status'))
 
-    for place in 1, 2, 3:
+    for place in 0, 1, 2:
         team.new_host(place)
         works('a host is replaced without a repair', team.add_host(place, '--force'))
     for who in 'ann', bank.folder:
@@ -250,8 +250,10 @@ def planted():
     teams = json.loads(team.does('ann', 'policy', 'new', 'secret', '--app', 'db=' + bank.profile('db-v1')))
     ok('both policies let the machine read', teams['profiles'] == readable['profiles'])
     team.does('ann', 'team', 'add', '--policy', write('teams.json', json.dumps(teams)), 'planted', *team.quorum())
-    team.does('ann', 'key', 'split', '--name', 'db', '--policy', 'teams.json', input='planted')
-    for whose, file in ('the team', HOME + '/keys/db.key'), ('another customer', 'clinic/keys/db.key'):
+    team.does(APP, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', 'db-v1', '--measured', bank.anchor,
+              '--', team.program, 'key', 'split', '--name', 'db', '--descriptor', 'teams.key', '--grant', 'teams.json',
+              '--anchor', write('teams-anchor.json', team.does('ann', 'team', 'anchor')), input='planted')
+    for whose, file in ('the team', 'teams.key'), ('another customer', 'clinic/keys/db.key'):
         disguised = json.loads(read(file))
         disguised['descriptor']['key_id'] = own['descriptor']['key_id']
         for vault in disguised['descriptor']['vaults']:
