@@ -8,7 +8,9 @@
 #define APPROVALS "'approvals':{'of':" OPERATOR ",'at_least':1,'fresh_for':'5m'}"
 #define USE_TO    "'to':['owner/*','apps/*']"
 #define LIFE      "'lifecycle':{},"
-#define SGX       "'tee':'sgx','platforms':'any','measurements':{'mrenclave':['" DIGEST("ab") "']}"
+#define AUTOMATIC "'auto_migrate_to_next_attestation_profile':{'after':'3d','by':['owner/me']}"
+#define SGX_UNDER(root) "'tee':'" root "','platforms':'any','measurements':{'mrenclave':['" DIGEST("ab") "']}"
+#define SGX SGX_UNDER("sgx")
 #define SNP(more) "'tee':'snp','platforms':'any','measurements':{'measurement':" LONG("aa") more "}"
 #define HOST_DATA ",'host_data':['" DIGEST("dd") "']"
 #define MIN_TCB   ",'min_tcb':{'tcb_snp':8}"
@@ -36,23 +38,19 @@ TEST(a_customers_policy_leaves_the_operator_only_the_upkeep)
         {LIFE, "'lifecycle':{'recoverable':true},", "`recoverable`"},
         {LIFE, "'lifecycle':{'unlock':{" OF_TEAM "}},", "`unlock`"},
         {LIFE, "'lifecycle':{'time':'witnessed'},", "witnessed time"},
-        {LIFE,
-         "'lifecycle':{'auto_migrate_to_next_attestation_profile':{'after':'3d','by':['owner/"
-         "me']}},",
-         "automatic promotion"},
         {"'auditors':{", "'auditors':{'a':{'kind':'oidc','issuer':'https://id','sub':'a'},",
          "token issuers"},
         {USE_TO, USE_TO ",'when':{'vault':{'label':'site=a'}}", "conditions on the vault"},
         {"'read_policy']", "'read_policy','export']", "may only list"},
         {"'read_policy']", "'read_policy','audit']", "may only list"},
         {USE_TO, "'to':['*']", "may only list"},
-        {"'profiles':{'by':['owner/*']", "'profiles':{'by':" OPERATOR, "only in `transfer`"},
+        {OWNERS_FIELDS, "'profiles':{'by':" OPERATOR "}", "only in `transfer`"},
         {"'transfer':", "'narrow':{'by':" OPERATOR "},'transfer':", "only in `transfer`"},
-        {"'profiles':{'by':['owner/*']", "'profiles':{'by':['owner/*']," APPROVALS,
-         "only in `transfer`"},
+        {OWNERS_FIELDS, "'profiles':{'by':['owner/*']," APPROVALS "}", "only in `transfer`"},
         {USE_TO, USE_TO ",'when':{" APPROVALS "}", "no condition may depend"},
-        {USE_TO, USE_TO ",'when':{'role':{'of':" OPERATOR "}}", "no condition may depend"},
-        {",'read_policy']", "]", "must be able to list"},
+        {USE_TO, USE_TO ",'when':{'role':{'of':['auditors']}}", "no condition may depend"},
+        {"['describe','list',", "['describe',", "must be able to list"},
+        {"['describe','list',", "['list',", "must be able to list"},
         {"'transfer':{'by':" OPERATOR, "'transfer':{'by':['owner/*']", "must be able to list"},
         {"'group':'admins'", "'member':'admin'", "must be able to list"},
         {"'v':{" PROGRAM("ab") "}", "", "vault_profiles must say"},
@@ -64,6 +62,10 @@ TEST(a_customers_policy_leaves_the_operator_only_the_upkeep)
     rows_of(NULL, NULL);
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         GIVEN(CHECK(is_refused_with(banks_policy(rows[i].was, rows[i].is), rows[i].words)));
+    begin_row();
+    const char *text = edited(customer_policy, "'staging':{'by':[", "'staging':{'by':['owner/me',");
+    text = edited(text, LIFE, "'lifecycle':{" AUTOMATIC "},");
+    CHECK(is_refused_with(policy_signed_by(BANK, BANK, text), "automatic promotion"));
 }
 
 TEST(a_customers_profiles_leave_the_host_no_choice)
@@ -73,6 +75,8 @@ TEST(a_customers_profiles_leave_the_host_no_choice)
     } rows[] = {
         {SGX, SGX, NULL},
         {SGX, PROGRAM("aa"), "could read"},
+        {SGX_UNDER("custom-ours"), SGX, "root"},
+        {SGX, SGX_UNDER("custom-ours"), "root"},
         {SNP("") MIN_TCB, SNP(HOST_DATA) MIN_TCB, NULL},
         {SNP(""), SGX, "`min_tcb`"},
         {SGX, SNP(HOST_DATA), "`min_tcb`"},
@@ -87,6 +91,31 @@ TEST(a_customers_profiles_leave_the_host_no_choice)
         text = edited(text, PROGRAM("ab"), rows[i].vault);
         CHECK(is_refused_with(policy_signed_by(BANK, BANK, text), rows[i].words));
     }
+}
+
+TEST(an_administrator_may_only_look_after_a_customers_share)
+{
+    rows_of(NULL, NULL);
+    begin_row();
+    set_policy(policy_from(banks_policy("", "")));
+    as(ADMIN);
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
+        asks(op);
+        const bool allowed =
+            pl_policy_evaluate(t.policy->policy, &t.facts, NULL).verdict == PL_ALLOW;
+        if (!CHECK(allowed == is_among(op, "list describe read_policy stage hand_over replicate")))
+            (void)printf("# the operation is %s\n", pl_op_row(op)->word);
+    }
+}
+
+TEST(no_change_of_the_configuration_freezes_a_customers_share)
+{
+    rows_of(NULL, NULL);
+    begin_row();
+    const struct pl_policy *customers = policy_from(banks_policy("", ""))->policy;
+    for (enum pl_belief belief = PL_BELIEF_MACHINES; belief < PL_BELIEFS; belief++)
+        CHECK(!pl_policy_hangs_on(customers, belief));
+    CHECK(pl_policy_hangs_on(t.policy->policy, PL_BELIEF_MACHINES));
 }
 
 TEST(the_owner_has_accepted_these_vault_builds_for_this_team)

@@ -13,9 +13,7 @@ const char customer_policy[] =
     "'operations':[{'id':'use','allow':['export','list','describe'],'to':['owner/*','apps/*']},"
     "{'id':'upkeep','allow':['describe','list','read_policy'],'to':['auditors/operator']}],"
     "'staging':{'by':['auditors/operator']},"
-    "'mutability':{'owner':{'by':['owner/*']},'profiles':{'by':['owner/*']},"
-    "'operations':{'by':['owner/*']},'lifecycle':{'by':['owner/*']},"
-    "'mutability':{'by':['owner/*']},'transfer':{'by':['auditors/operator']}},"
+    "'mutability':{" OWNERS_FIELDS ",'transfer':{'by':['auditors/operator']}},"
     "'lifecycle':{},'vault_profiles':{'v':{" PROGRAM("ab") "}}}";
 /* clang-format on */
 

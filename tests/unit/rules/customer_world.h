@@ -9,6 +9,11 @@
 #define BANK   OUTSIDER
 #define CLINIC OTHER_OUTSIDER
 
+#define BY_OWNER "{'by':['owner/*']}"
+#define OWNERS_FIELDS \
+    "'principals.owner':" BY_OWNER ",'principals.auditors':" BY_OWNER ",'profiles':" BY_OWNER \
+    ",'vault_profiles':" BY_OWNER ",'operations':" BY_OWNER ",'lifecycle':" BY_OWNER ",'mutability':" BY_OWNER
+
 /* `$` stands for the owner's key, and `%` for the acceptance. */
 extern const char customer_policy[];
 const char *policy_signed_by(enum person signer, enum person owner, const char *text);

@@ -1,5 +1,6 @@
 /* What the vaults refuse to an operator and to other customers, in whole requests; see
  * docs/review/protocols/customers.md. */
+#include "vault/ops/parcel.h"
 #include "vault/rebuild/run.h"
 
 #include "customer_world.h"
@@ -93,7 +94,7 @@ static pl_err create(void) { return create_at(SELF); }
 static void granted_by(enum person signer)
 {
     const struct pl_policy *p = policy_from(policy)->policy;
-    uint8_t target[1][32], fill[PL_STATEMENT_FILL] = {0};
+    uint8_t target[1][32], fill[PL_STATEMENT_FILL];
     struct pl_act act = {.op = PL_OP_CREATE, .params.type = PL_KEY_RAW_SHARE};
     struct pl_statement_draft d = {.typ = PL_TYP_GRANT,
                                    .op = PL_OP_CREATE,
@@ -105,6 +106,7 @@ static void granted_by(enum person signer)
                                    .exp_s = LATEST + HOUR,
                                    .count = 1};
     struct pl_wr statement = row_buffer();
+    test_fill(fill, sizeof(fill), 3);
     SET(d.owner, spki_of[signer]);
     SET(act.params.policy_sha256, pl_policy_sha256(p));
     CHECK_OK(pl_target(w.c, target[0], d.typ, d.nonce, &act));
@@ -196,7 +198,6 @@ static struct pl_span mark_of(enum person customer)
 static void create_shares(void)
 {
     static const struct pl_span endpoint = {(const uint8_t *)"vault.invalid:1", 15};
-    split_secret();
     struct pl_wr split = row_buffer();
     for (enum vault_name i = SELF; i <= FOURTH; i++) {
         entry_at[i] = (struct pl_api_descriptor_vault){
@@ -206,7 +207,7 @@ static void create_shares(void)
         offered_keys[i] = import_offer_at[i];
         offers[i] = PL_LIT("{}");
     }
-    descriptor = (struct pl_api_descriptor){.k = 2,
+    descriptor = (struct pl_api_descriptor){.k = terms.k,
                                             .n = SHARES,
                                             .generation = 1,
                                             .key_id = {1},
@@ -239,6 +240,7 @@ static void collect_offers(void)
 
 static void open_exchange(void)
 {
+    split_secret();
     create_shares();
     collect_offers();
 }
@@ -266,15 +268,28 @@ static void runs_another_build(struct pl_claims *vault)
     *vault = other;
 }
 
+static void has_operators_root(struct pl_claims *vault)
+{
+    vault->trust = PL_TRUST_CUSTOM;
+    memcpy(vault->name, "custom-ours", sizeof("custom-ours"));
+}
+
 /* The first row would fail if the roster decided, since its profile names the configuration. */
-static void check_refuses_unaccepted(enum vault_name vault)
+static void check_refuses_other_evidence(enum vault_name vault)
 {
     struct pl_claims *claims = &claims_at[vault];
     ROW(OK, ALTER(claims->pleiad.config_root));
     ROW(TRANSFER_PROFILE, runs_another_build(claims));
     ROW(TRANSFER_PROFILE, claims->debug = true);
-    ROW(TRANSFER_PROFILE, SET(claims->pleiad.unlock, config.unlock_id));
+    ROW(TRANSFER_PROFILE, claims->root_of_roster = true);
+    ROW(TRANSFER_PROFILE, has_operators_root(claims));
     ROW(TRANSFER_TARGET, claims->pleiad.epoch = 0);
+}
+
+static void check_refuses_unaccepted(enum vault_name vault)
+{
+    check_refuses_other_evidence(vault);
+    ROW(TRANSFER_PROFILE, SET(claims_at[vault].pleiad.unlock, config.unlock_id));
 }
 
 TEST(a_new_share_is_activated_only_with_its_descriptor_and_accepted_holders)
@@ -297,6 +312,9 @@ TEST(a_new_share_is_activated_only_with_its_descriptor_and_accepted_holders)
     ROW(SHARE_CARDS, ALTER(entry_at[FOURTH].handle), describe_shares(),
         ALTER(entry_at[FOURTH].handle), collect_offers());
     ROW(SHARE_CARDS, entry_at[FOURTH].certificate = mark_of(CLINIC), change_descriptor());
+    rows_of(split_secret, certify);
+    ROW(OK, terms.k = SHARES - 1, create_shares(), collect_offers());
+    ROW(SHARE_CARDS, terms.k = SHARES, create_shares(), collect_offers());
 }
 
 /* ---- An active share ------------------------------------------------------------------------- */
@@ -315,19 +333,32 @@ static pl_err get(enum person who, const char *path)
     return request_at(SELF, who, "GET", path, PL_LIT(""));
 }
 
+TEST(a_later_exchange_keeps_the_descriptor)
+{
+    rows_of(activate_shares, certify);
+    begin_row();
+    const struct pl_span first = run.descriptor;
+    caller = ADMIN;
+    descriptor.name = "other";
+    change_descriptor();
+    CHECK_OK(certify());
+    CHECK_OK(get(BANK, path_for(BANK, SELF, "?descriptor")));
+    CHECK_BYTES(answer, first);
+}
+
 static bool is_listed_for(enum person who)
 {
     return CHECK_OK(get(who, "")) &&
            pl_span_contains(answer, base64(PL_ARR(entry_at[SELF].handle)));
 }
 
-static pl_err hand_over(void)
+static pl_err hand_over(enum person who)
 {
     struct pl_api_transfer m = {.offer = import_offer_at[TARGET]};
     struct pl_wr body = row_buffer();
     SET(m.vault_id, ID_OF(TARGET));
     CHECK_OK(pl_api_write_transfer(&body, &m));
-    return request_at(SELF, ADMIN, "POST", path_for(BANK, SELF, "/hand_over"), pl_wr_span(&body));
+    return request_at(SELF, who, "POST", path_for(BANK, SELF, "/hand_over"), pl_wr_span(&body));
 }
 
 TEST(only_the_customer_and_its_build_get_a_share)
@@ -345,19 +376,39 @@ TEST(only_the_customer_and_its_build_get_a_share)
     CHECK_ERR(request_at(SELF, ADMIN, "DELETE", path_for(BANK, SELF, ""), PL_LIT("")), DENIED);
     CHECK_ERR(post(SELF, ADMIN, "/freeze", ""), DENIED);
     SET(listed_vaults[FOURTH].vault_id, ID_OF(TARGET));
-    CHECK_ERR(hand_over(), TRANSFER_PROFILE);
+    CHECK_ERR(hand_over(ADMIN), DENIED);
+    CHECK_ERR(hand_over(BANK), TRANSFER_PROFILE);
+    succeeds(SELF, TARGET);
+    CHECK_ERR(hand_over(ADMIN), TRANSFER_PROFILE);
     CHECK(refusal_says("never handed over"));
     remove_bank();
     CHECK_OK(post(SELF, APP, "/export", ""));
 }
 
+/* It skips the exchange of cards. */
+static void create_active_share(void)
+{
+    NEED(CHECK_OK(create()));
+    pl_vault_find(vault_at[SELF], entry_at[SELF].handle)->state = PL_STATE_ACTIVE;
+}
+
 /* ADMIN may describe each of these shares. */
 static pl_err find_as_banks(void)
 {
-    CHECK_OK(create());
-    pl_vault_find(vault_at[SELF], entry_at[SELF].handle)->state = PL_STATE_ACTIVE;
+    create_active_share();
     CHECK_OK(get(ADMIN, edited("/$", "$", base64(PL_ARR(entry_at[SELF].handle)))));
     return get(ADMIN, path_for(BANK, SELF, ""));
+}
+
+static const char *teams_own_policy(void)
+{
+    const char *text = edited(team_policy, ",'apps/*'", "");
+    text = edited(text, "'recoverable':true,'replicas':3", "");
+    return edited(
+        text,
+        ",'apps':{'billing':{'kind':'tee','profiles':['v1']}}},'profiles':{'v1':{" PROGRAM(
+            "aa") "}}",
+        "}");
 }
 
 static void anybody_creates(void)
@@ -373,7 +424,7 @@ TEST(a_qualified_handle_finds_only_that_customers_share)
     ROW(OK, granted_by(BANK));
     ROW(DENIED, caller = CLINIC, policy = policy_signed_by(CLINIC, CLINIC, customer_policy));
     CHECK_OK(get(ADMIN, path_for(CLINIC, SELF, "")));
-    ROW(DENIED, caller = ADMIN, policy = team_policy);
+    ROW(DENIED, caller = ADMIN, policy = teams_own_policy());
     ROW(DENIED, anybody_creates(), policy = without_customer());
 }
 
@@ -383,7 +434,8 @@ static pl_err stage(const char *app, const char *profile)
     struct pl_wr canonical = row_buffer();
     CHECK_OK(pl_jcs(&canonical, with_quotes(edited(edited(body, "$", app), "$", profile))));
     CHECK_OK(pl_sha256_one(w.c, t.call.staged, pl_json_member(pl_wr_span(&canonical), "document")));
-    return post(SELF, ADMIN, "/profiles", (const char *)canonical.p);
+    return request_at(SELF, ADMIN, "POST", path_for(BANK, SELF, "/profiles"),
+                      pl_wr_span(&canonical));
 }
 
 static pl_err promote(enum person who)
@@ -421,8 +473,7 @@ static void create_private_share(void)
     split_secret();
     anybody_creates();
     policy = without_customer();
-    CHECK_OK(create());
-    pl_vault_find(vault_at[SELF], entry_at[SELF].handle)->state = PL_STATE_ACTIVE;
+    create_active_share();
 }
 
 static pl_err update_private_share(void)
@@ -437,6 +488,11 @@ TEST(no_update_changes_whose_share_it_is)
     rows_of(activate_shares, update);
     ROW(OK, policy = banks_policy("'use'", "'other'"));
     ROW(DENIED, policy = banks_policy("'use'", "'other'"), caller = ADMIN);
+    ROW(DENIED, policy = policy_signed_by(CLINIC, BANK, customer_policy), caller = CLINIC);
+    ROW(POLICY_WEAK, policy = policy_signed_by(CLINIC, BANK, customer_policy));
+    ROW(POLICY_WEAK, policy = banks_policy("'transfer':{'by':['auditors/operator']",
+                                           "'transfer':{'by':['owner/*']"));
+    CHECK(refusal_says("no lost share could be rebuilt"));
     ROW(OWNER_CONSENT, policy = policy_signed_by(CLINIC, CLINIC, customer_policy));
     ROW(POLICY_WEAK, policy = without_customer());
     CHECK(refusal_says("adds or removes `customer`"));
@@ -496,7 +552,8 @@ TEST(a_holder_rebuilds_only_among_vaults_that_the_customer_accepts)
     ROW(DENIED, caller = CLINIC);
     ROW(SHARE_CARDS, remove_bank());
     rows_of(offer_shares, deal);
-    check_refuses_unaccepted(TARGET);
+    check_refuses_other_evidence(TARGET);
+    ROW(UNLOCK_POLICY, SET(claims_at[TARGET].pleiad.unlock, config.unlock_id));
     check_refuses_unaccepted(SELF);
     check_refuses_unaccepted(THIRD);
 }
@@ -552,17 +609,6 @@ static pl_err deliver(void)
     return request_at(TARGET, caller, "POST", "", pl_wr_span(&body));
 }
 
-/* A parcel that holds a share without cards passes everything that precedes this check. */
-static pl_err consent_to_parcel(void)
-{
-    const struct pl_env there = env_of(TARGET);
-    set_policy(policy_from(policy));
-    as(ADMIN);
-    t.received = true;
-    t.change.birth.type = PL_KEY_RAW_SHARE;
-    return pl_customer_consent(&t, &there, &creation);
-}
-
 TEST(a_target_takes_only_what_accepted_holders_have_rebuilt)
 {
     rows_of(seal_parcel, deliver);
@@ -588,7 +634,113 @@ TEST(a_target_takes_only_what_accepted_holders_have_rebuilt)
     ROW(POLICY_WEAK, all_hold_under(edited(edited(customer_policy, "%", "{}"), "$", hex_of(BANK))));
     ROW(PARCEL, hold_under(THIRD, banks_policy("'use'", "'other'")),
         CHECK_OK(step_at(THIRD, PL_API_STEP_OPEN)));
-    rows_of(seal_parcel, consent_to_parcel);
+}
+
+/* ---- Forged parcels -------------------------------------------------------------------------- */
+
+static struct pl_wr contents; /* of the last helper's parcel */
+
+static void open_parcel(void)
+{
+    seal_parcel();
+    const struct pl_env there = env_of(TARGET);
+    struct pl_rd in = pl_rd(creation.parcel);
+    struct parcel_binding bound;
+    struct pl_span plain;
+    uint8_t digest[PL_SHA256_BYTES];
+    CHECK_OK(pl_sha256_one(w.c, digest, creation.policy));
+    pl_parcel_bind(&bound, ID_OF(TARGET), digest);
+    struct sealed_import import = {.kem = PL_HPKE_X25519, .binding = bound.hpke};
+    import.not_after_s = (int64_t)pl_rd_be64(&in);
+    import.sealed = pl_rd_bytes(&in, pl_rd_left(&in));
+    contents = row_buffer();
+    NEED(CHECK_OK(pl_import_unseal(&plain, &t, &there, &import)));
+    pl_wr_bytes(&contents, plain);
+    pl_arena_release(&w.secrets, 0);
+    policy = memcpy(row_memory(creation.policy.n + 1), creation.policy.p, creation.policy.n);
+}
+
+static void replace_all(const char *was, const char *is)
+{
+    PL_ASSERT(strlen(was) == strlen(is) && pl_span_contains(pl_wr_span(&contents), was));
+    for (uint8_t *at; (at = memmem(contents.p, contents.n, was, strlen(was)));)
+        memcpy(at, is, strlen(was));
+}
+
+/* What remains is the parcel of an ordinary hand-over. */
+static void omit_cards(void)
+{
+    struct coder k = {.r = pl_rd(pl_wr_span(&contents))};
+    pl_code_parcel(&k, &(struct parcel){.frozen = false});
+    pl_code_parcel_version(&k, &(struct parcel_version){.number = 0});
+    contents.n -= pl_rd_left(&k.r);
+    creation.has_ceremony = false;
+}
+
+/* SELF seals the contents again under `policy`, and vouches for them as a broken vault would. */
+static pl_err deliver_forgery(void)
+{
+    struct pl_api_transferred forged;
+    t.record = pl_vault_find(vault_at[SELF], entry_at[SELF].handle);
+    t.policy = t.record->policy;
+    t.transfer.offer = import_offer_at[TARGET];
+    t.document = row_buffer();
+    pl_wr_bytes(&t.document, pl_policy_text(policy_from(policy)->policy));
+    SET(t.act.params.to_vault, ID_OF(TARGET));
+    PL_TRY(pl_transfer_verify_target(&t, &env));
+    PL_TRY(pl_parcel_send(&t, &env, &(struct permit){.record = t.record}, pl_wr_span(&contents),
+                          &output));
+    answer = pl_wr_span(&output);
+    struct pl_api_in in = last_answer();
+    PL_TRY(pl_api_read_transferred(&forged, &in));
+    creation.parcel = forged.parcel;
+    creation.policy = forged.policy;
+    creation.voucher = forged.voucher;
+    return deliver();
+}
+
+static void claimed_by_clinic(void)
+{
+    policy = policy_signed_by(CLINIC, CLINIC, customer_policy);
+    caller = CLINIC;
+}
+
+TEST(a_target_refuses_a_parcel_that_differs_from_the_offers)
+{
+    rows_of(open_parcel, deliver_forgery);
     ROW(OK, UNCHANGED);
-    ROW(PARCEL, creation.has_ceremony = false);
+    ROW(PARCEL, replace_all("\"data\"", "\"logs\""));
+    CHECK(refusal_says("does not match the holders' offers"));
+    ROW(PARCEL, policy = edited(policy, DIGEST("aa"), DIGEST("ab")));
+    CHECK(refusal_says("does not match the holders' offers"));
+    ROW(PARCEL, omit_cards());
+    CHECK(refusal_says("only by a rebuild"));
+    ROW(PARCEL, omit_cards(), creation.has_ceremony = true);
+}
+
+TEST(another_customer_cannot_take_a_shares_handle_with_a_parcel)
+{
+    rows_of(open_parcel, deliver_forgery);
+    ROW(PARCEL, claimed_by_clinic());
+    ROW(PARCEL, claimed_by_clinic(), replace_all(hex_of(BANK), hex_of(CLINIC)));
+    CHECK(refusal_says("does not match the holders' offers"));
+    ROW(PARCEL, claimed_by_clinic(), omit_cards());
+    CHECK(refusal_says("only by a rebuild"));
+    ROW(CREATE_DENIED, caller = CLINIC, omit_cards(),
+        policy = edited(without_customer(), hex_of(BANK), hex_of(CLINIC)));
+}
+
+static void replace_vaults_builds(void)
+{
+    replace_vault();
+    for (enum vault_name i = SELF; i < VAULTS; i++)
+        runs_another_build(&claims_at[i]);
+}
+
+TEST(an_acceptance_serves_only_the_builds_that_it_names)
+{
+    const char *other = PROGRAM("aa");
+    rows_of(replace_vaults_builds, deliver);
+    ROW(OK, all_hold_under(banks_policy(PROGRAM("ab"), other)));
+    ROW(POLICY_WEAK, all_hold_under(edited(banks_policy("", ""), PROGRAM("ab"), other)));
 }
