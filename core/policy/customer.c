@@ -27,8 +27,9 @@ struct pl_customer_mark pl_customer_mark(const uint8_t key[static 32])
     return mark;
 }
 
-void pl_say_customer(struct pl_wr *w, const struct pl_policy *p)
+void pl_say_outside_owner(struct pl_wr *w, const struct pl_policy *p)
 {
+    pl_say_data_owner(w, p);
     if (p->has_customer)
         pl_wr_str(w, ". This is a customer's policy: its owner never changes, and a share reaches "
                      "another vault only by a rebuild among sealed vaults that the owner accepts");

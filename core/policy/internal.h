@@ -282,7 +282,8 @@ PL_CHECKED pl_err pl_check_data_owner(struct load *l); /* once all fields are lo
 void pl_say_data_owner(struct pl_wr *w, const struct pl_policy *p);
 
 void pl_load_customer(struct load *l, struct pl_json *j);
-void pl_say_customer(struct pl_wr *w, const struct pl_policy *p); /* likewise */
+/* The sentences about `data_owner` or `customer`, in the same form. */
+void pl_say_outside_owner(struct pl_wr *w, const struct pl_policy *p);
 /* facts.c: whether a principal or a condition depends on a token's issuer. */
 bool pl_policy_names_issuers(const struct pl_policy *p);
 

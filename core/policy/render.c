@@ -695,8 +695,7 @@ pl_err pl_policy_render(struct pl_wr *out, const struct pl_policy *p)
         render_quota(&g, &p->quota[i]);
     begin(&g);
     say(&g, "Anything that this policy does not allow is denied");
-    pl_say_data_owner(out, p);
-    pl_say_customer(out, p);
+    pl_say_outside_owner(out, p);
     end(&g);
     render_changes(&g);
     return pl_wr_end(out);

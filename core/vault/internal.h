@@ -13,6 +13,7 @@
 #include "vault/team/policy_voucher.h"
 #include "vault/quota.h"
 #include "vault/team/team.h"
+#include "vault/team/voucher.h"
 #include "vault/versions.h"
 
 enum {
@@ -531,16 +532,6 @@ bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created)
 /* For a create, once the facts are known: adds the team's consent if the roster gives it. */
 PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
                                   const struct pl_api_create *m);
-/* Appends a voucher for the parcel if the team or a data owner owns the key. */
-PL_CHECKED pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t,
-                                   const struct pl_env *env, struct pl_span parcel);
-
-/* PARCEL unless the voucher's vault has signed this text. It need not be listed. With `evidence`,
- * which is that vault's, the key comes from there and not from the generations that this vault
- * follows. */
-PL_CHECKED pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
-                                    const struct pl_api_voucher *voucher, struct pl_span text,
-                                    const struct pl_claims *evidence);
 
 /* Is each request and approval dated after this time? Who signed before did not know of it. */
 bool pl_signed_after(const struct pl_turn *t, int64_t s);

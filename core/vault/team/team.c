@@ -250,7 +250,8 @@ static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                PARCEL);
     if (!voucher.has_provenance)
         memset(voucher.provenance, 0, sizeof(voucher.provenance));
-    PL_TRY(pl_voucher_verify(t, env, &voucher, t->ceremony ? pl_ceremony_terms(t) : m->parcel, NULL));
+    PL_TRY(
+        pl_voucher_verify(t, env, &voucher, t->ceremony ? pl_ceremony_terms(t) : m->parcel, NULL));
     if (t->ceremony)
         memcpy(&t->change.birth.provenance, voucher.provenance, sizeof(voucher.provenance));
     return PL_OK;
