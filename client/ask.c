@@ -78,7 +78,8 @@ static pl_err check_descriptor(uint8_t out_members[static 32], const struct pl_d
     PL_REQUIRE(!o->name || pl_name_matches(o->name, m->name), ANCHOR_KEY);
     PL_REQUIRE((any_bound && !o->bound) || pl_ct_eq(m->bound, o->bound ? o->bound : zeros, 32),
                ANCHOR_BOUND);
-    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k || is_upkeep(o->anchor, d), ANCHOR_FEW);
+    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k || is_upkeep(o->anchor, d),
+               ANCHOR_FEW);
     for (size_t i = 0; i < m->vaults.n; i++)
         memcpy(id[i], d->origin[i].vault_id, PL_ID_BYTES);
     return pl_members(c, out_members, (unsigned)m->k, pl_span(id, m->vaults.n * PL_ID_BYTES));

@@ -164,7 +164,7 @@ struct pl_anchor {
     /* A customer's takes only addresses and successors from the rosters of the operator's team. */
     bool customer;
     uint8_t team_id[32]; /* of either */
-    bool is_folders;  /* a member's or customer's own folder: its roster is used unconfirmed */
+    bool is_folders;     /* a member's or customer's own folder: its roster is used unconfirmed */
     bool unconfirmed; /* that has happened */
     char certificate[80]; /* what stands for the owner's certificate in the descriptors of either */
     uint8_t id[32];       /* instance id or key id */

@@ -192,7 +192,8 @@ static pl_err open_list(struct list *l, struct pl_app *app, const struct pl_list
         const struct pl_api_listed_vault *successor =
             pl_anchor_locate_info(&l->vault[i].place, o->anchor, o->only, i);
         if (successor || o->anchor->customer)
-            pl_holder_prefix(l->v[i].at_successor, o->anchor, NULL, o->only->vault[i].handle, successor);
+            pl_holder_prefix(l->v[i].at_successor, o->anchor, NULL, o->only->vault[i].handle,
+                             successor);
         l->request[i].only_connect = l->v[i].listed = true;
         PL_TRY(add(l, &l->v[i], &k));
         memcpy(k->vault_id, l->vault[i].place.vault_id, sizeof(k->vault_id));

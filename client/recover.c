@@ -326,7 +326,8 @@ static pl_err reason_to_repeat(pl_err e, const struct pl_recover_order *o,
     if (e == PL_OK || o->approvals ||
         pl_descriptor_read(&d, NULL, pl_span(o->descriptor, o->descriptor_bytes)) != PL_OK)
         return PL_OK;
-    const pl_err cause = pl_report_cause(e, report, d.m.k, o->anchor && pl_anchor_follows_rosters(o->anchor));
+    const pl_err cause =
+        pl_report_cause(e, report, d.m.k, o->anchor && pl_anchor_follows_rosters(o->anchor));
     const bool is_change = pl_code_outlook(pl_err_code(cause)) == PL_OUTLOOK_DOUBTFUL ||
                            pl_err_code(cause) == PL_E_WITNESSES_AWAITED;
     const bool is_unspent = !pl_answered(report) && pl_err_outlook(cause) == PL_OUTLOOK_TEMPORARY;

@@ -563,8 +563,7 @@ static pl_err own_grant(struct split *s)
         PL_TRY(pl_customer_default_policy(&standard, s->o.anchor));
         policy = pl_wr_span(&standard);
     }
-    PL_REQUIRE(app->owner && policy.p && s->o.owner_name && s->o.anchor->has_instance,
-               SPLIT_GRANT);
+    PL_REQUIRE(app->owner && policy.p && s->o.owner_name && s->o.anchor->has_instance, SPLIT_GRANT);
     /* Whoever could fill the list would choose whom he signs for if it were cut. */
     PL_REQUIRE(s->o.places <= PL_VAULTS_MAX, SPLIT_GRANT);
     for (size_t i = 0; i < s->o.places; i++)

@@ -31,7 +31,8 @@ run pleiad repair --all
 run pleiad profile stage --key 'bank/*' --app db --name v2 v2.profile
 expect 1 'denied|refused' vm v2 luks open --key data disk.img
 run pleiad profile review --all --out review.json v2 --dir bank
-expect 1 'denied|DENIED' pleiad profile promote --key 'bank/*' --reviewed review.json v2
+quietly pleiad profile review --key 'bank/*' --out own-review.json v2
+expect 1 'denied|DENIED' pleiad profile promote --key 'bank/*' --reviewed own-review.json v2
 run pleiad profile promote --all --reviewed review.json v2 --dir bank
 opens v2
 

@@ -1,7 +1,7 @@
 /* pleiad key: the table of its verbs, and splitting and recovering a secret. */
-#include "private/customers.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "private/customers.h"
 #include "private/splits.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
@@ -41,7 +41,8 @@ static pl_err split_order(struct tool *t, struct tool_seats *j, struct pl_split_
     const char *file = tool_text(t, own ? "policy" : "grant");
     const char *me = file ? tool_text(t, "owner") : NULL;
     *grant = pl_wr_heap(TOOL_FILE_MAX);
-    if (file || !pl_customer_is_folder(tool_home_name(t))) /* the library has a customer's default */
+    if (file ||
+        !pl_customer_is_folder(tool_home_name(t))) /* the library has a customer's default */
         PL_TRY(file ? tool_read(grant, file, TOOL_FILE_MAX) : default_policy(grant));
     *o = (struct pl_split_order){
         .name = tool_text(t, "name"),

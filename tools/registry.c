@@ -1,5 +1,5 @@
-#include "private/customers.h"
 #include "tools/registry.h"
+#include "tools/cli/tracked.h"
 #include "pleiad/vault_list.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
@@ -170,8 +170,8 @@ static pl_err add_shown(struct tool *t, struct pl_app *app, const struct tool_ho
 bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, struct pl_place *out,
                         size_t *out_n)
 {
-    const bool follows = (tool_text(t, "anchor") || pl_team_is_folder(tool_home_name(t)) || pl_customer_is_folder(tool_home_name(t))) &&
-                         pl_anchor_vault_list(anchor);
+    const bool follows =
+        (tool_text(t, "anchor") || tool_follows_rosters(t)) && pl_anchor_vault_list(anchor);
     if (!follows || (tool_takes(t, "registry") && tool_text(t, "registry")))
         return false;
     *out_n = pl_anchor_places(anchor, out);

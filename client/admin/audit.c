@@ -44,7 +44,8 @@ static pl_err locate(struct pl_audit_reader *r)
         struct pl_place *place = &r->vault[i].place;
         const struct pl_api_listed_vault *successor =
             pl_anchor_locate_info(place, a->key.anchor, &a->info, i);
-        pl_holder_prefix(r->vault[i].prefix, a->key.anchor, NULL, a->info.vault[i].handle, successor);
+        pl_holder_prefix(r->vault[i].prefix, a->key.anchor, NULL, a->info.vault[i].handle,
+                         successor);
         r->vault[i].successor = successor != NULL;
         *place = pl_newest_place(*place, a->key.place, a->key.places);
     }

@@ -1,11 +1,11 @@
 /* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
  * every other difference between the two documents is printed as it is. */
-#include "policy/customer.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
 #include "client/approvals/summary_policy.h"
 #include "client/records/kinds/followers.h"
 #include "client/vault_list/team.h"
+#include "policy/customer.h"
 #include "policy/team/annex.h"
 #include "policy/backup/backup.h"
 #include "policy/team/builds.h"
@@ -515,12 +515,19 @@ static void tell_customers(const struct page *p, const struct pl_roster *of,
 
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules(), tell_customers(), pl_display_applications(), tell_paths() and
-     * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
-     * it is. */
-    static const char *const told[] = {"/holds",           "/strict",           "/applications",
-                                       "/logins",          "/logins_bytes",     "/logins_sha256",
-                                       "/policies_sha256", ("/" PL_ANNEX_P256), ("/" PL_ANNEX_CUSTOMERS), NULL};
+    /* pl_display_holds(), tell_rules(), tell_customers(), pl_display_applications(), tell_paths()
+     * and tell_policies() show these. A first manifest should be empty, so anything in it is shown
+     * as it is. */
+    static const char *const told[] = {"/holds",
+                                       "/strict",
+                                       "/applications",
+                                       "/logins",
+                                       "/logins_bytes",
+                                       "/logins_sha256",
+                                       "/policies_sha256",
+                                       ("/" PL_ANNEX_P256),
+                                       ("/" PL_ANNEX_CUSTOMERS),
+                                       NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;

@@ -6,10 +6,10 @@
 #include "client/creation/first_replicas.h"
 #include "client/creation/new_key.h"
 #include "client/creation/create.h"
-#include "private/customers.h"
 #include "client/keys/keys.h"
 #include "client/records/register/pins.h"
 #include "client/shares/tracking.h"
+#include "private/customers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -110,7 +110,8 @@ static pl_err add_holder(struct pl_custody *c, size_t i)
     pl_wr_bytes(&c->commitments, pl_stated_commitment(v->statement));
     PL_TRY(pl_custody_add(&copy, c, next ? &place : &now, v->handle));
     copy->role = PL_ROLE_HOLDER;
-    pl_holder_prefix(pl_location_of(c, copy)->replica.prefix, c->run->anchor, &c->stored.d, v->handle, NULL);
+    pl_holder_prefix(pl_location_of(c, copy)->replica.prefix, c->run->anchor, &c->stored.d,
+                     v->handle, NULL);
     memcpy(pl_location_of(c, copy)->entry, v->vault_id, PL_ID_BYTES);
     PL_TRY(pl_signed_read(c->crypto, &statement, &pl_location_of(c, copy)->replica.signer,
                           "pleiad-key-1", v->statement));
@@ -119,7 +120,8 @@ static pl_err add_holder(struct pl_custody *c, size_t i)
     PL_TRY(pl_custody_add(&copy, c, &now, v->handle));
     copy->successor = true;
     memcpy(pl_location_of(c, copy)->entry, v->vault_id, PL_ID_BYTES);
-    pl_holder_prefix(pl_location_of(c, copy)->replica.prefix, c->run->anchor, &c->stored.d, v->handle, next);
+    pl_holder_prefix(pl_location_of(c, copy)->replica.prefix, c->run->anchor, &c->stored.d,
+                     v->handle, next);
     return PL_OK;
 }
 

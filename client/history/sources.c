@@ -3,6 +3,7 @@
 #include "client/store/store.h"
 #include "pleiad/mounts.h"
 #include "private/cleanup.h"
+#include "private/customers.h"
 #include "private/secrets.h"
 
 #include <fnmatch.h>
@@ -168,7 +169,7 @@ static pl_err add_tracked(struct pl_history_sources *s, struct pl_hsm *hsm)
     for (size_t i = 0; (item = pl_health_key(s->inventory, i)); i++) {
         if (!item->is_path && !item->outside && pl_kv_is_key_name(item->name))
             PL_TRY(add_named(s, hsm, item->name));
-        if (item->descriptor.n)
+        if (item->descriptor.n && !pl_inventory_is_customers(item))
             PL_TRY(add(s, item->name, pl_span_of(item->descriptor), OUTSIDE, PL_OK));
     }
     return PL_OK;

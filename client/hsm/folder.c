@@ -298,7 +298,8 @@ pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, c
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));
     if (pl_team_is_folder(folder) || pl_customer_is_folder(folder)) {
-        PL_TRY((pl_team_is_folder(folder) ? pl_team_folder_list : pl_customer_folder_list)(&list, c, folder));
+        PL_TRY((pl_team_is_folder(folder) ? pl_team_folder_list : pl_customer_folder_list)(&list, c,
+                                                                                           folder));
         return merge_list(out, out_n, list);
     }
     PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));

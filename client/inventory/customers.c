@@ -287,6 +287,12 @@ void pl_customers_read_builds(struct pl_health *h)
     }
 }
 
+bool pl_inventory_is_customers(const struct pl_key_health *item)
+{
+    const struct pl_health_entry *e = (const void *)item;
+    return e->customer && !e->customer->is_caller;
+}
+
 const char *pl_inventory_customer_builds(const struct pl_key_health *item)
 {
     const struct pl_health_entry *e = (const void *)item;
@@ -388,6 +394,12 @@ bool pl_customer_problem(struct pl_problem *p, const struct pl_health_entry *e)
     else if (p->status == PL_HEALTH_OK)
         p->status = PL_HEALTH_DEGRADED;
     return true;
+}
+
+void pl_customer_must_act(struct pl_problem *p)
+{
+    APPEND(p, "; only the customer can act on this");
+    *p->command = '\0';
 }
 
 void pl_health_customers(struct pl_health *h)

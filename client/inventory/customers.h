@@ -27,6 +27,8 @@ PL_CHECKED pl_err pl_customer_item_record(struct pl_hsm *hsm, const struct pl_he
 /* Returns whether a customer's item lacks a share, or has shares that differ. Then *p, which has
  * the status of its verdict, says who must act. */
 bool pl_customer_problem(struct pl_problem *p, const struct pl_health_entry *e);
+/* Turns any other advice on such an item into advice for the operator. */
+void pl_customer_must_act(struct pl_problem *p);
 /* Advises on what concerns no single share. */
 void pl_health_customers(struct pl_health *h);
 

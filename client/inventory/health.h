@@ -210,7 +210,7 @@ struct pl_health_entry {
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
-    struct pl_customer_health *customer; /* whose secret it is (customers.h); may be NULL */
+    struct pl_customer_health *customer;   /* whose secret it is (customers.h); may be NULL */
     unsigned senders; /* the holders that have sent its descriptor; 0 if a record or file has it */
     const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
 };

@@ -1,10 +1,11 @@
 /* The problem of one item, and its remedy. */
-#include "client/inventory/customers.h"
 #include "client/inventory/problem.h"
+#include "client/inventory/customers.h"
 #include "client/inventory/holds.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "platform/name.h"
+#include "private/customers.h"
 #include "private/holds.h"
 
 #include <string.h>
@@ -374,6 +375,8 @@ static void say_of_healthy(struct pl_problem *p, const struct pl_health_entry *e
 bool pl_chore_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     *out = (struct pl_problem){.status = PL_HEALTH_OK};
+    if (pl_inventory_is_customers(&e->key))
+        return false;
     if (e->forecast.first_step && !e->key.repairable && !e->changing && !e->fresh &&
         !e->key.outside && !e->kv_key)
         say(out, REPAIR, "a repair has yet to %s", e->forecast.first_step);
@@ -408,5 +411,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say_degraded(out, e);
     if (!e->key.former && pl_entry_is_unfinished_split(e))
         add_unfinished_split(out, e);
+    if (*out->text && pl_inventory_is_customers(&e->key))
+        pl_customer_must_act(out);
     return *out->text != '\0';
 }

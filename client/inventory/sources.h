@@ -78,7 +78,8 @@ PL_CHECKED pl_err pl_sources_add_items(struct pl_sources *s);
 /* Notes the faults of its pins in the name's recorded entry, once that has its holdings. */
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named);
 struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name);
-PL_CHECKED pl_err pl_sources_find_or_add(struct pl_named **out, struct pl_sources *s, const char *name);
+PL_CHECKED pl_err pl_sources_find_or_add(struct pl_named **out, struct pl_sources *s,
+                                         const char *name);
 /* The entry of one descriptor of the folder, which may be damaged. *out is NULL if the file no
  * longer exists. `s` may be NULL. */
 PL_CHECKED pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h,

@@ -1,10 +1,10 @@
 /* The totals of an inventory. */
-#include "private/customers.h"
-#include "client/inventory/customers.h"
 #include "client/inventory/aftermath.h"
+#include "client/inventory/customers.h"
 #include "client/records/kinds/losses.h"
 #include "client/vault_list/team.h"
 #include "policy/backup/unlock.h"
+#include "private/customers.h"
 #include "private/holds.h"
 #include "private/inventory.h"
 

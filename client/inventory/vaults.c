@@ -135,6 +135,11 @@ static void take_host(struct pl_host_health *host, const struct pl_api_status *m
         host->silent[i] = health->silent.v[i];
 }
 
+static bool has_bad_disk(const struct pl_host_health *host)
+{
+    return host->cause == PL_API_LOCK_DISK_FULL || host->cause == PL_API_LOCK_DISK_ERROR;
+}
+
 pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
@@ -152,8 +157,7 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
         return PL_OK;
     PL_REQUIRE(m.state != PL_API_VAULT_UNBORN, UNBORN);
     PL_REQUIRE(m.state != PL_API_VAULT_ROLLED_BACK, LOG_ROLLED_BACK);
-    PL_REQUIRE(v->host.cause != PL_API_LOCK_DISK_FULL && v->host.cause != PL_API_LOCK_DISK_ERROR,
-               LOG_LOCKED);
+    PL_REQUIRE(!has_bad_disk(&v->host), LOG_LOCKED);
     return m.has_witnesses ? PL_FAIL(WITNESSES_AWAY) : PL_FAIL(LOG_LOCKED);
 }
 
@@ -215,7 +219,8 @@ static bool read_host(struct pl_health_vault *v, struct pl_span status)
     return true;
 }
 
-static pl_err take_inspection(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+/* A vault that waits for its witnesses can still say why, and which of them are silent. */
+static pl_err take_starting(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
     (void)arg;
     v->inspected = false;
@@ -224,18 +229,30 @@ static pl_err take_inspection(void *arg, struct pl_health_vault *v, const struct
     return PL_FAIL(WITNESSES_AWAITED);
 }
 
-/* A vault that waits for its witnesses can still say why, and which of them are silent. */
-static pl_err inspect_starting(struct pl_health *h)
+/* A vault that cannot write its log takes no configuration, however often that is sent. */
+static pl_err take_unconfigured(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    const struct pl_host_health before = v->host;
+    (void)arg;
+    v->inspected = false;
+    if (r->error == PL_OK && read_host(v, pl_result_span(r)) && has_bad_disk(&v->host))
+        return PL_FAIL(LOG_LOCKED);
+    v->host = before;
+    return PL_FAIL(PROFILE_CONFIG_ROOT);
+}
+
+/* Asks the members that have failed with this code for their status. */
+static pl_err inspect(struct pl_health *h, enum pl_code code, pl_health_take *take)
 {
     for (size_t i = 0; i < h->summary.members; i++) {
         struct pl_health_vault *v = h->vault[i];
-        if (pl_err_code(v->error) != PL_E_WITNESSES_AWAITED)
+        if (pl_err_code(v->error) != code)
             continue;
         v->inspected = true;
         v->error = PL_OK;
         (void)snprintf(v->path, sizeof(v->path), "/v1/status");
     }
-    return pl_health_ask(h, take_inspection, NULL);
+    return pl_health_ask(h, take, NULL);
 }
 
 /* A certificate is made by one side's clock and judged by the other's. A vault that refuses one
@@ -283,7 +300,8 @@ static pl_err read_refusers_clocks(struct pl_health *h)
 
 pl_err pl_health_check_hosts(struct pl_health *h)
 {
-    PL_TRY(inspect_starting(h));
+    PL_TRY(inspect(h, PL_E_WITNESSES_AWAITED, take_starting));
+    PL_TRY(inspect(h, PL_E_PROFILE_CONFIG_ROOT, take_unconfigured));
     return read_refusers_clocks(h);
 }
 

@@ -1,7 +1,7 @@
-#include "client/inventory/customers.h"
 #include "client/repair/tracked.h"
 #include "client/custody/generations.h"
 #include "client/custody/recall.h"
+#include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"

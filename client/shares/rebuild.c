@@ -37,8 +37,8 @@ pl_err pl_share_relay_request(struct pl_wr *out, const struct pl_share_relay *r,
     struct pl_span evidence[PL_CARDS_MAX], offer[PL_CARDS_MAX];
     const bool opens = m.step == PL_API_STEP_OPEN;
     for (size_t i = 0; i < r->terms.n; i++) {
-        const bool shown = r->evidence[i].n &&
-                           (!m.has_lost || opens || r->of_customer || (m.step == PL_API_STEP_DEAL && i == m.lost));
+        const bool shown = r->evidence[i].n && (!m.has_lost || opens || r->of_customer ||
+                                                (m.step == PL_API_STEP_DEAL && i == m.lost));
         evidence[i] = shown ? pl_wr_span(&r->evidence[i]) : PL_LIT("{}");
         offer[i] = r->offer[i].n ? pl_wr_span(&r->offer[i]) : PL_LIT("{}");
     }
@@ -257,7 +257,8 @@ static pl_err deliver(struct run *r, struct pl_api_rebuild terms, struct pl_span
                                     .parcel = sent.parcel,
                                     .policy = sent.policy,
                                     .has_source = r->relay.of_customer,
-                                    .source = pl_wr_span(&r->relay.evidence[first_of(terms.helpers)]),
+                                    .source =
+                                        pl_wr_span(&r->relay.evidence[first_of(terms.helpers)]),
                                     .type = sent.type,
                                     .has_voucher = sent.has_voucher,
                                     .voucher = sent.voucher};

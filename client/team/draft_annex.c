@@ -110,7 +110,9 @@ pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
     PL_TRY(pl_team_require_annex(team));
     PL_TRY(pl_draft_begin(team));
     if (!threshold)
-        return pl_team_draft_annex(team).n ? pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT("")) : PL_OK;
+        return pl_team_draft_annex(team).n
+                   ? pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT(""))
+                   : PL_OK;
     if (!pl_team_draft_annex(team).n)
         return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
     if (!team->draft->m.has_threshold)
@@ -212,7 +214,8 @@ pl_err pl_team_draft_set_logins(struct pl_team *team, struct pl_span canonical)
     PL_TRY(pl_draft_begin(team));
     (void)snprintf(length, sizeof(length), "%zu", canonical.n);
     PL_TRY(pl_team_draft_annex_member(team, PL_ANNEX_LOGINS, fits ? canonical : none));
-    PL_TRY(pl_team_draft_annex_member(team, PL_ANNEX_LOGINS_BYTES, fits ? none : pl_span_str(length)));
+    PL_TRY(
+        pl_team_draft_annex_member(team, PL_ANNEX_LOGINS_BYTES, fits ? none : pl_span_str(length)));
     return set_supplement(team, PL_PART_LOGINS, fits ? none : canonical);
 }
 

@@ -1,9 +1,9 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
-#include "private/customers.h"
 #include "attest/x509.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
 #include "platform/input/input.h"
+#include "private/customers.h"
 #include "private/founding.h"
 #include "private/new_name.h"
 
@@ -322,7 +322,8 @@ static bool is_sibling(const char *file, const char *other)
 
 /* Marks the invitation's files of the collateral that the folder has renewed. The files of one
  * directory verify only together, so the date of the first that has one decides for all. */
-static void find_outdated(bool *out, const char *folder, const struct pl_api_invitation_file *files, size_t count)
+static void find_outdated(bool *out, const char *folder, const struct pl_api_invitation_file *files,
+                          size_t count)
 {
     for (size_t n = count; n-- > 0;) {
         struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INVITATION_BYTES);
@@ -341,7 +342,8 @@ static void find_outdated(bool *out, const char *folder, const struct pl_api_inv
     }
 }
 
-pl_err pl_invitation_write_files(const char *folder, const struct pl_api_invitation_file *files, size_t count)
+pl_err pl_invitation_write_files(const char *folder, const struct pl_api_invitation_file *files,
+                                 size_t count)
 {
     bool *outdated PL_CLEANUP(pl_heap_cleanup) = calloc(count + 1, sizeof(*outdated));
     PL_REQUIRE(outdated, NO_MEMORY);
@@ -361,7 +363,8 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(read_invitation(&i, invitation));
     if (!pl_team_is_folder(folder) && pl_hsm_has_file(folder, "/owner.pem"))
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's or a customer's folder", folder);
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's or a customer's folder",
+                              folder);
     if (pl_team_is_folder(folder) && pl_team_folder_list(&i.known, c, folder) == PL_OK &&
         memcmp(pl_chain_head(&i.known->chain)->team, i.anchor.team, 32) != 0)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to another team", folder);

@@ -26,8 +26,9 @@
 
 enum { CERTIFICATE_BYTES = 48000, ROLE_SIZE = 16, FILE_BYTES = 8 * PL_REPLY_BYTES };
 
-static const char *const roles[] = {"admin",        "creator",          "user", PL_ROLE_MAINTAINER,
-                                    PL_REPLY_AGENT, PL_REPLY_CUSTODIAN, PL_REPLY_CUSTOMER, NULL};
+static const char *const roles[] = {
+    "admin",           "creator", "user", PL_ROLE_MAINTAINER, PL_REPLY_AGENT, PL_REPLY_CUSTODIAN,
+    PL_REPLY_CUSTOMER, NULL};
 
 struct pl_reply {
     struct pl_reply_info info;

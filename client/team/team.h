@@ -35,7 +35,8 @@ PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, struct pl_team *tea
 /* The approved policies of the next roster, as far as it is drafted. */
 struct pl_approved_policies pl_team_draft_policies(const struct pl_team *team);
 /* Sets a member of the next roster's annex. An empty value removes it. */
-PL_CHECKED pl_err pl_team_draft_annex_member(struct pl_team *team, const char *name, struct pl_span value);
+PL_CHECKED pl_err pl_team_draft_annex_member(struct pl_team *team, const char *name,
+                                             struct pl_span value);
 /* Inserts an approved policy into its list, with the text that the signers see. TEAM_CHANGE. */
 PL_CHECKED pl_err pl_team_draft_policy(struct pl_team *team, size_t at,
                                        const struct pl_api_team_policy *entry, struct pl_span text);
@@ -91,7 +92,9 @@ enum { PL_INVITATION_BYTES = 48 << 20 };
 /* A pl_trusted_file_fn that appends an item to the array in a struct pl_wr. */
 pl_err pl_invitation_put_file(void *arg, const char *relative, struct pl_span content);
 /* Stores an invitation's files, except for collateral that the folder has renewed. */
-PL_CHECKED pl_err pl_invitation_write_files(const char *folder, const struct pl_api_invitation_file *files, size_t count);
+PL_CHECKED pl_err pl_invitation_write_files(const char *folder,
+                                            const struct pl_api_invitation_file *files,
+                                            size_t count);
 PL_CHECKED pl_err pl_folder_write_line(const char *folder, const char *name, struct pl_span text);
 
 /* ---- agent_policies.c ------------------------------------------------------------------------ */

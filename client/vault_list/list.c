@@ -88,7 +88,7 @@ pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
                            const struct pl_anchor *a, struct pl_span text)
 {
     return pl_anchor_follows_rosters(a) ? pl_team_list_read(out, c, a->team_id, a->list, text)
-                   : pl_vault_list_read(out, c, &a->owner, text);
+                                        : pl_vault_list_read(out, c, &a->owner, text);
 }
 
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32])
@@ -210,7 +210,7 @@ void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[sta
 }
 
 static void customer_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],
-                        const uint8_t customer[static 32])
+                            const uint8_t customer[static 32])
 {
     char text[PL_B64U_LEN(16) + 1], owner[PL_B64U_LEN(16) + 1];
     pl_b64u(text, pl_span(handle, 16));

@@ -295,7 +295,7 @@ static pl_err confirm(struct search *s)
             b->report.vault[i].why && pl_err_code(b->report.vault[i].why) == PL_E_ROSTER_FORK;
     s->settled = !has_rosters(s) || b->same >= m->quorum;
     s->why = confirmed >= m->quorum && !b->newer ? PL_OK
-             : has_rosters(s)                   ? PL_FAIL(ROSTER_UNCONFIRMED)
+             : has_rosters(s)                    ? PL_FAIL(ROSTER_UNCONFIRMED)
                                                  : PL_FAIL(VAULT_LIST_UNCONFIRMED);
     snprintf(lead, sizeof(lead), "%s %llu has %zu of %zu confirmations",
              has_rosters(s) ? "roster" : "list", (unsigned long long)m->serial, confirmed,

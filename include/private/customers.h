@@ -25,8 +25,10 @@ struct pl_listed_customer {
 /* False after the last customer of the roster in force. */
 bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_customer *out);
 
-/* The vault profiles that a customer's item accepts, as a JSON array. NULL for any other item, and if no
- * holder has shown its policy. */
+/* Whether the item belongs to a customer of the caller's team. */
+bool pl_inventory_is_customers(const struct pl_key_health *item);
+/* The vault profiles that a customer's item accepts, as a JSON array. NULL for any other item, and
+ * if no holder has shown its policy. */
 const char *pl_inventory_customer_builds(const struct pl_key_health *item);
 
 /* ---- The customer ---------------------------------------------------------------------------- */

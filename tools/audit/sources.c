@@ -1,5 +1,6 @@
 #include "tools/audit/sources.h"
 #include "private/cleanup.h"
+#include "private/customers.h"
 #include "tools/audit_key.h"
 #include "tools/cli/tracked.h"
 
@@ -29,7 +30,8 @@ static pl_err add_tracked_matches(bool *matches, struct pl_history_sources *s,
         return PL_OK;
     }
     for (size_t i = 0; (item = pl_health_key(f->tracked, i)); i++)
-        if (item->descriptor.n && fnmatch(pattern, item->name, 0) == 0) {
+        if (item->descriptor.n && !pl_inventory_is_customers(item) &&
+            fnmatch(pattern, item->name, 0) == 0) {
             *matches = true;
             PL_TRY(
                 pl_history_sources_add(s, item->name, false, tool_span(item->descriptor), PL_OK));

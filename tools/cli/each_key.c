@@ -1,5 +1,6 @@
 #include "tools/cli/each_key.h"
 #include "private/aftermath.h"
+#include "private/customers.h"
 #include "private/inventory.h"
 #include "private/verdict.h"
 #include "tools/cli/failures.h"
@@ -175,6 +176,8 @@ static bool selects(const struct tool *t, const struct pl_key_health *item, cons
     if (!item->outside)
         return pl_kv_is_key_name(item->name) && selects_kv_keys(t) &&
                fnmatch(glob, item->name, 0) == 0;
+    if (pl_inventory_is_customers(item) && !strchr(glob, '/')) /* --all means the team's own */
+        return false;
     return matches_tracked(item, glob) && tool_selects_tracked(t, pattern) &&
            !(tool_has_trait(t, TOOL_SKIPS_OUTLASTING) && tool_tracked_needs_own_name(t, item));
 }

@@ -58,7 +58,7 @@ static pl_err fetch_record(struct tool_found *key, const struct tool_finder *f)
 
 static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
 {
-    PL_REQUIRE(!f->no_inventory && pl_team_is_folder(tool_home_name(f->t)), NAME_UNKNOWN);
+    PL_REQUIRE(!f->no_inventory && tool_follows_rosters(f->t), NAME_UNKNOWN);
     PL_TRY(tool_finder_read_tracked(f));
     const struct pl_bytes deleted = pl_inventory_deleted(f->tracked, key->given);
     if (deleted.n && tool_takes_tracked(f->t)) {
@@ -68,7 +68,7 @@ static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
     const struct pl_key_health *item = tool_tracked_find(f->t, f->tracked, key->given);
     if (item && !tool_takes_tracked(f->t))
         tool_note(f->t,
-                  "the team has only a copy of the descriptor of %s, and this command would "
+                  "this folder has only a copy of the descriptor of %s, and this command would "
                   "rewrite it; give the original file, or use `pleiad luks` for a disk",
                   item->name);
     if (!item && tool_has_trait(f->t, TOOL_NEEDS_DELETED))
@@ -158,9 +158,8 @@ bool tool_is_in_tee(void)
 /* An application's folder need not have joined the team, since its anchor names that. */
 static bool may_have_records(const struct tool *t)
 {
-    return pl_team_is_folder(tool_home_name(t)) ||
-           (tool_nth_if_taken(t, "anchor", 0) && tool_exists(tool_home_name(t)) &&
-            tool_is_in_tee());
+    return tool_follows_rosters(t) || (tool_nth_if_taken(t, "anchor", 0) &&
+                                       tool_exists(tool_home_name(t)) && tool_is_in_tee());
 }
 
 /* Commands that write a new descriptor have no --key. */

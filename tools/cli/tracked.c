@@ -1,8 +1,8 @@
-#include "private/customers.h"
 #include "tools/cli/tracked.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/customers.h"
 #include "private/inventory.h"
 #include "tools/cli/keys.h"
 #include "tools/home.h"
@@ -13,9 +13,14 @@
 
 enum { ID_DIGITS = 8 };
 
+bool tool_follows_rosters(const struct tool *t)
+{
+    return pl_team_is_folder(tool_home_name(t)) || pl_customer_is_folder(tool_home_name(t));
+}
+
 bool tool_takes_tracked(const struct tool *t)
 {
-    return !tool_has_trait(t, TOOL_REWRITES) && (pl_team_is_folder(tool_home_name(t)) || pl_customer_is_folder(tool_home_name(t)));
+    return !tool_has_trait(t, TOOL_REWRITES) && tool_follows_rosters(t);
 }
 
 bool tool_selects_tracked(const struct tool *t, const char *pattern)

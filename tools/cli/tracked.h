@@ -5,6 +5,8 @@
 #include "pleiad/luks.h"
 #include "tools/cli/name.h"
 
+/* Whether the folder is a member's or a customer's. */
+bool tool_follows_rosters(const struct tool *t);
 /* Whether the command may work on a copy of such a descriptor. */
 bool tool_takes_tracked(const struct tool *t);
 /* Whether this pattern includes tracked items; NULL stands for --all. A restriction or a new build

@@ -1,6 +1,7 @@
 #include "tools/cli/tracking.h"
 #include "pleiad/inventory.h"
 #include "pleiad/key.h"
+#include "private/customers.h"
 #include "tools/home.h"
 #include "tools/job.h"
 
@@ -37,6 +38,6 @@ void tool_advise_tracking(const struct tool *t, const char *path)
 
 void tool_advise_tracking_split(const struct tool *t, const struct tool_job *j, const char *path)
 {
-    if (!pl_app_tracks_splits(j->app, j->anchor))
+    if (!pl_app_tracks_splits(j->app, j->anchor) && !pl_anchor_is_customers(j->anchor))
         tool_advise_tracking(t, path);
 }

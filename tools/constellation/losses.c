@@ -1,6 +1,6 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
-#include "private/customers.h"
 #include "tools/constellation/constellation.h"
+#include "private/customers.h"
 #include "private/deletions.h"
 #include "private/holds.h"
 #include "private/inventory.h"
@@ -203,7 +203,8 @@ static unsigned count_accepted(const void *record, const char *profiles, bool se
     return n;
 }
 
-/* No command lets a customer accept a further build, so its shares would never reach such a vault. */
+/* No command lets a customer accept a further build, so its shares would never reach such a vault.
+ */
 static int check_customers(const struct survey *s, unsigned joining)
 {
     const struct pl_key_health *item;
@@ -236,7 +237,8 @@ static int check_owners(const struct survey *s)
         retires |= m->retires;
     }
     const size_t stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
-    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c) : check_customers(s, change.joining);
+    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c)
+                                                     : check_customers(s, change.joining);
 }
 
 /* ---- Removal --------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "private/cleanup.h"
+#include "private/customers.h"
 #include "tools/job.h"
 #include "tools/team/team.h"
 
@@ -190,6 +191,9 @@ static int show(struct tool *t)
     struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = NULL;
     const char *path = tool_text(t, "anchor"), *what = path ? path : tool_home_name(t);
     struct tool_home h;
+    if (!path && pl_customer_is_folder(what))
+        return tool_usage(t, "a customer has no vault list; `pleiad identity anchor` shows its "
+                             "vault builds, and `pleiad status` checks its vaults");
     if (!path && pl_team_is_folder(what))
         return tool_not_for_team(t, "a team has a roster instead; use `pleiad team show`");
     pl_err e = tool_home(&h, t, false);

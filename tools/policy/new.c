@@ -1,7 +1,7 @@
 /* The policy is laid out for people, who are expected to edit it. Names are checked before they are
  * written, and the result is loaded as a vault would load it. */
-#include "private/customers.h"
 #include "policy/rights.h"
+#include "private/customers.h"
 #include "tools/cli/data_grant.h"
 #include "tools/policy/data_owner.h"
 #include "tools/policy_new.h"
@@ -380,15 +380,16 @@ static void put_operations(struct draft *d)
     if (d->customer)
         put_customers_auditors(d);
     else
-    put(d, "%s] }\n  ],\n",
-        count(d, &auditors) || adds_auditors(d) ? ", \"auditors/*\"" : admins(d));
+        put(d, "%s] }\n  ],\n",
+            count(d, &auditors) || adds_auditors(d) ? ", \"auditors/*\"" : admins(d));
 }
 
 /* The owner may change everything, with the approvals that a use needs: otherwise the owner could
  * remove the approvers. Restricting the key needs no approval. */
 static void put_mutability(struct draft *d)
 {
-    put(d, "  \"staging\": { \"by\": [\"owner/*\"%s", d->customer ? ", \"auditors/operator\"" : admins(d));
+    put(d, "  \"staging\": { \"by\": [\"owner/*\"%s",
+        d->customer ? ", \"auditors/operator\"" : admins(d));
     put_wildcard(d, &apps, false);
     put(d, "] },\n  \"mutability\": {\n");
     for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)

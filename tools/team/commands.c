@@ -1,5 +1,4 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
-#include "tools/team/customers.h"
 #include "platform/platform.h"
 #include "pleiad/data_owner.h"
 #include "policy/team/roster.h"
@@ -7,6 +6,7 @@
 #include "private/cleanup.h"
 #include "private/team_state.h"
 #include "private/templates.h"
+#include "tools/team/customers.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
@@ -521,7 +521,10 @@ static const struct tool_opt invite_opts[] = {
     {.name = "customer",
      .arg = TOOL_FLAG,
      .help = "invite an owner of secrets who is no member; --hosts then names lasting addresses"},
-    HOSTS_OPT, OUT_OPT, TOOL_HOME_OPT, {0}};
+    HOSTS_OPT,
+    OUT_OPT,
+    TOOL_HOME_OPT,
+    {0}};
 static const struct tool_opt anchor_opts[] = {
     {.name = "k",
      .letter = 'k',

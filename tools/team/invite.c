@@ -1,11 +1,11 @@
 /* pleiad team invite and anchor, and the hosts that an invitation names before there are vaults. */
-#include "tools/team/customers.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "private/cleanup.h"
 #include "private/team_state.h"
 #include "tools/constellation/ssh.h"
 #include "tools/team/commands.h"
+#include "tools/team/customers.h"
 #include "tools/team/founding.h"
 #include "tools/tee/tpm_ca.h"
 

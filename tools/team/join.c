@@ -1,9 +1,9 @@
 /* pleiad join: a folder from an invitation, and the reply to it. */
-#include "tools/team/customers.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
 #include "tools/restore/restore.h"
 #include "tools/team/commands.h"
+#include "tools/team/customers.h"
 #include "tools/team/founding.h"
 
 #include <string.h>

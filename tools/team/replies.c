@@ -1,8 +1,8 @@
 /* The replies that an administrator has collected, and what they add to the next roster. */
-#include "private/customers.h"
 #include "private/archive.h"
 #include "platform/input/input.h"
 #include "platform/name.h"
+#include "private/customers.h"
 #include "tools/cli/input.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"

@@ -1,5 +1,4 @@
 /* pleiad team show: the roster, for people. */
-#include "tools/team/customers.h"
 #include "api/api.h"
 #include "policy/team/annex.h"
 #include "private/builds.h"
@@ -9,6 +8,7 @@
 #include "private/templates.h"
 #include "tools/cli/screen.h"
 #include "tools/custodian/custodian.h"
+#include "tools/team/customers.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. It
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
-#include "vault/customer.h"
 #include "vault/team/team.h"
 #include "base/enc.h"
 #include "policy/team/annex.h"
 #include "policy/backup/unlock.h"
+#include "vault/customer.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
 #include "vault/records/kv_key.h"

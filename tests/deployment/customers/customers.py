@@ -45,8 +45,9 @@ def upgrade(team, bank):
     stage = 'profile', 'stage', '--key', 'bank/*', '--app', 'db', '--name', 'v2', bank.profile('db-v2')
     works('the operator stages version 2', team.at('ann', *stage))
     ok('which cannot open the disk', bank.open('db-v2', 'data').returncode != 0)
-    ok('the operator cannot promote it',
-       team.at('ann', 'profile', 'promote', '--key', 'bank/*', 'v2', '--yes').returncode != 0)
+    team.does('ann', 'profile', 'review', '--key', 'bank/*', '--out', 'own-review.json', 'v2')
+    fails_with('the operator cannot promote it',
+               team.at('ann', 'profile', 'promote', '--key', 'bank/*', '--reviewed', 'own-review.json', 'v2'), 'DENIED')
     works('the customer reviews it', bank.at('profile', 'review', '--all', '--out', 'review.json', 'v2'))
     promote = 'profile', 'promote', '--all', '--reviewed', 'review.json', 'v2'
     bank.at(*promote, '--out', 'requests')
@@ -54,7 +55,7 @@ def upgrade(team, bank):
     bank.does('approval', 'sign', 'requests', '--identity', 'manager.pem', '--yes', '--out', 'signed')
     works('the customer and its manager promote it', bank.at(*promote, '--approval', 'signed'))
     works('and version 2 opens the disk', bank.open('db-v2', 'data'))
-    log = works('the customer reads its log', bank.at('audit', 'log', '--key', 'data'))
+    log = works('the customer reads its log', bank.at('audit', 'read', '--key', 'data'))
     ok('which shows the promotion', 'promote' in log, log)
 
 
