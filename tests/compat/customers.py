@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""A customer's invitation, folder, anchor, grant and secret, and its operator's vaults. TAP.
+"""A customer's invitation, folder, anchor, grant and secrets, and its operator's vaults. TAP.
 
     customers.py            opens 0.6.0/customers.tar.gz
-    customers.py --write    wrote it; never write it again
+    customers.py --write    wrote it, with the programs of commit 04c430b9; never write it again
 """
 import json
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -28,6 +29,10 @@ def write(c):
     c.write("app.profile", c.app_profile())
     c.must("policy", "new", "disk", "--app", "app.profile", "--out", "disk.json", *BANK)
     c.must("grant", "issue", "--policy", "disk.json", "--out", "grant.json", *BANK)
+    c.must(*c.app("key", "split", "--anchor", "anchor.json", "--grant", "grant.json", "--name", "data", "-n", "3",
+                  "--descriptor", "data.key"), stdin=secret("data"))
+    c.must("status", *BANK)
+    c.must("repair", "--all")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time()),
                                          "grant": c.json("grant", "show", "grant.json")}).encode())
@@ -53,12 +58,19 @@ def test():
     f.must("join", "invitation.json", "--out", "bank.json", *BANK)
     ok("its acceptance verifies, and the invitation leaves it as it is",
        f.must("identity", "anchor", *BANK).stdout == f.read("anchor.json"))
+    status = f.run("status", "--json", *BANK).stdout
+    ok("without vaults, the folder remembers its application's secret", b'"name":"data' in status, status)
     f.must("dev", "up")
     ok("the annex lists the customer", [each["name"] for each in f.json("team", "show")["customers"]] == ["bank"])
     status = f.run("status", "--json").stdout
-    ok("the operator finds the descriptor in the shares' cards", b"bank/db-" in status, status)
+    ok("the operator finds both secrets", b"bank/db-" in status and b"bank/data-" in status, status)
+    repair = f.must("repair", "--all", "--dry-run").stdout
+    ok("and has them in its records", b"track" not in repair, repair)
     follow_present_build()
     ok("the secret opens", f.must("key", "recover", "--key", "db", *BANK).stdout == secret("db"))
+    shutil.rmtree(f.path("bank", "keys"))
+    names = sorted(item["name"].split("-")[0] for item in f.json("status", *BANK)["items"])
+    ok("the shares' cards have both descriptors", names == ["data", "db"], names)
 
 
 if sys.argv[1:] == ["--write"]:

@@ -67,6 +67,7 @@ compat_tests = {
   'compat_applications': {'script': 'applications.py', 'args': ['9f9f70f5']},
   'compat_retirement': {'script': 'applications.py', 'args': ['15b55c0f']},
   'compat_build_lists': {'script': 'build_lists.py'},
+  'compat_customers': {'script': 'customers.py'},
   'compat_data_owners': {'script': 'data_owners.py', 'args': get_option('console') ? ['--console'] : [],
                          'also': get_option('console') ? [pleiad_console] : []},
 

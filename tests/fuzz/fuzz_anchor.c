@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(any->has_instance || other == PL_OK);
     }
     for (unsigned i = 0; a && i < a->profiles; i++)
-        FUZZ_CHECK(a->profile[i].config_roots > 0);
+        FUZZ_CHECK(a->customer || a->profile[i].config_roots > 0);
     pl_anchor_free(any);
     pl_anchor_free(a);
     return 0;
