@@ -293,14 +293,6 @@ bool pl_inventory_is_customers(const struct pl_key_health *item)
     return e->customer && !e->customer->is_caller;
 }
 
-const char *pl_inventory_customer_builds(const struct pl_key_health *item)
-{
-    const struct pl_health_entry *e = (const void *)item;
-    return e->customer && !e->customer->is_unlisted ? e->customer->builds : NULL;
-}
-
-/* ---- Problems -------------------------------------------------------------------------------- */
-
 static bool refuses(const struct pl_customer_health *customer, const struct pl_health_vault *v)
 {
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
@@ -308,6 +300,30 @@ static bool refuses(const struct pl_customer_health *customer, const struct pl_h
             return true;
     return false;
 }
+
+struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
+                                               const struct pl_vaults_change *change)
+{
+    const struct pl_health_entry *e = (const void *)item;
+    struct pl_shares_left left = {.needed = e->need.to_survive};
+    if (!e->customer || e->customer->is_unlisted || item->verdict == PL_VERDICT_LOST)
+        return (struct pl_shares_left){0};
+    const char *builds = e->customer->builds;
+    const bool is_succeeded = builds && change->joining &&
+                              change->accepted(change->arg, builds, true) == change->joining;
+    PL_EACH_HOLDER(c, e) {
+        const bool has_place = c->vault->member && !refuses(e->customer, c->vault);
+        if (!pl_place_find(change->leaves, change->leaving, c->vault->place.vault_id))
+            left.shares += pl_holder_shows_copy(c) || (has_place && !pl_holder_is_silent(c));
+        else if (is_succeeded)
+            left.shares++;
+        else
+            left.loses_share |= has_place;
+    }
+    return left.loses_share ? left : (struct pl_shares_left){0};
+}
+
+/* ---- Problems -------------------------------------------------------------------------------- */
 
 /* Returns whether this missing share needs more than a rebuild, and then says what. */
 static bool add_obstacle(struct pl_problem *p, const struct pl_health_entry *e,

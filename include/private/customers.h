@@ -27,9 +27,15 @@ bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_cus
 
 /* Whether the item belongs to a customer of the caller's team. */
 bool pl_inventory_is_customers(const struct pl_key_health *item);
-/* The vault profiles that a customer's item accepts, as a JSON array. NULL for any other item, and
- * if no holder has shown its policy. */
-const char *pl_inventory_customer_builds(const struct pl_key_health *item);
+
+struct pl_shares_left {
+    bool loses_share; /* the change takes one that no successor can get; otherwise all is zero */
+    unsigned shares;  /* that the secret keeps, or that can be rebuilt */
+    unsigned needed;
+};
+/* What a change of the vaults does to a customer's secret that can still be read. */
+struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
+                                               const struct pl_vaults_change *change);
 
 /* ---- The customer ---------------------------------------------------------------------------- */
 

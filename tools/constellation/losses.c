@@ -203,26 +203,29 @@ static unsigned count_accepted(const void *record, const char *profiles, bool se
     return n;
 }
 
-/* No command lets a customer accept a further build, so its shares would never reach such a vault.
- */
-static int check_customers(const struct survey *s, unsigned joining)
+static int check_customers(const struct survey *s, struct pl_vaults_change change)
 {
     const struct pl_key_health *item;
-    size_t stranded = 0;
+    size_t named = 0, endangered = 0;
+    change.leaves = s->without;
+    change.leaving = s->n;
     for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
-        const char *builds = pl_inventory_customer_builds(item);
-        if (!builds || !judge(s, item).affected ||
-            (joining && count_accepted(&s->c->r, builds, true) == joining))
+        const struct pl_shares_left left = pl_inventory_shares_left(item, &change);
+        if (!left.loses_share)
             continue;
-        if (stranded++ < NAMED_MAX || s->c->order.force)
-            tool_note(s->c->t, "%s: this customer's secret will lack a share for good", item->name);
+        endangered += left.shares <= left.needed;
+        if (named++ < NAMED_MAX || s->c->order.force)
+            tool_note(s->c->t,
+                      "%s: this customer's secret will have %u shares, of which %u are needed, "
+                      "until a sealed successor runs a build that the customer has accepted",
+                      item->name, left.shares, left.needed);
     }
-    if (!stranded || accepts_losses(s->c))
+    if (!endangered || accepts_losses(s->c))
         return -1;
     tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                 "the change is refused, because customers' shares are rebuilt only in a successor "
-                 "that is sealed and runs a build that they have accepted; add such a vault with "
-                 "--replace, or give --force");
+                 "the change is refused, because it would leave a customer's secret without a "
+                 "spare share; wait until these customers have run `pleiad vault-list accept`, "
+                 "replace the vault with a sealed one of an accepted build, or give --force");
     return TOOL_REFUSED;
 }
 
@@ -238,7 +241,7 @@ static int check_owners(const struct survey *s)
     }
     const size_t stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
     return stranded && retires && !s->c->order.force ? refuse_stranding(s->c)
-                                                     : check_customers(s, change.joining);
+                                                     : check_customers(s, change);
 }
 
 /* ---- Removal --------------------------------------------------------------------------------- */
@@ -624,7 +627,7 @@ static bool has_other_owners(const struct pl_health *health)
 {
     const struct pl_key_health *item;
     for (size_t i = 0; health && (item = pl_health_key(health, i)); i++)
-        if (pl_inventory_owners(item).count || pl_inventory_customer_builds(item))
+        if (pl_inventory_owners(item).count || pl_inventory_is_customers(item))
             return true;
     return false;
 }
