@@ -166,7 +166,8 @@ static enum outcome step(struct tool *t, struct attempt *a)
             return failed(t, a, e);
     }
     const pl_err e = open_anchor(m);
-    if (has_class(e, "AGAIN") || pl_err_code(e) == PL_E_VAULT_LIST_NONE)
+    if (has_class(e, "AGAIN") || pl_err_code(e) == PL_E_VAULT_LIST_NONE ||
+        pl_err_code(e) == PL_E_ROSTER_NONE)
         return waiting(t, a, "the network and the vaults", pl_app_detail(m->app));
     if (e != PL_OK) {
         (void)tool_app_fail(t, m->app, m->settings.anchor, e);
