@@ -106,8 +106,8 @@ def private_key(member):
     return serialization.load_pem_private_key(read(key_of(member)).encode(), None)
 
 
-def proof(roster, key):
-    protected = b64u(b'{"alg":"ES256","typ":"pleiad-roster-1"}')
+def proof(roster, key, typ='pleiad-roster-1'):
+    protected = b64u(canonical({'alg': 'ES256', 'typ': typ}).encode())
     signed = f'{protected}.{b64u(canonical(roster).encode())}'.encode()
     r, s = utils.decode_dss_signature(key.sign(signed, ec.ECDSA(hashes.SHA256())))
     spki = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
