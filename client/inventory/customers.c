@@ -6,6 +6,7 @@
 #include "client/inventory/builds.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/problem.h"
+#include "client/place.h"
 #include "client/records/sync/lineage.h"
 #include "client/vault_list/documents.h"
 #include "client/vault_list/team.h"
