@@ -6,13 +6,13 @@
 #include "client/inventory/builds.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/problem.h"
-#include "client/place.h"
 #include "client/records/sync/lineage.h"
 #include "client/vault_list/documents.h"
 #include "client/vault_list/team.h"
 #include "policy/customer.h"
 #include "policy/data_owner.h"
 #include "policy/team/annex.h"
+#include "private/places.h"
 
 #include <search.h>
 #include <stdlib.h>
