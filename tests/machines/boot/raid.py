@@ -8,7 +8,7 @@ import struct
 import sys
 
 from harness.production import desk, stop, stop_all
-from uefi_guest import PASSPHRASE, ROOT, Line, encrypted_disk, in_root, put, sh
+from uefi_guest import PASSPHRASE, ROOT, Line, encrypted_disk, in_root, put, small_system
 from harness.e2e_scene import ok, path, play
 
 DISK, ARRAY, ABSENT = "11111111-1111-4111-8111-111111111111", "22222222" * 4, "33333333-3333-4333-8333-333333333333"
@@ -36,14 +36,7 @@ def mirror_half(name, contents):
 
 
 def system():
-    """A root file system whose init only prints the state of the arrays."""
-    sh("sh", "-ec", r"""mkdir -p small/bin small/sbin small/etc small/dev small/proc small/run small/sys
-        cp "$0/bin/busybox" small/bin/sh; ln -s sh small/bin/cat; ln -s sh small/bin/sleep; touch small/etc/os-release
-        for library in $(chroot "$0" ldd /bin/busybox | grep -o '/[^ ]*'); do
-            install -D "$0$library" "small$library"
-        done
-        printf '#!/bin/sh\n/bin/cat /proc/mdstat; echo the system is up; /bin/sleep 600\n' > small/sbin/init
-        chmod +x small/sbin/init""", ROOT)
+    small_system("small", "/bin/cat /proc/mdstat")
     encrypted_disk("root.img", DISK, 16, "-d", "small")
     mirror_half("member.img", "root.img")
 

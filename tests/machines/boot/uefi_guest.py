@@ -45,6 +45,17 @@ def file_system(name, mib, *options):
        name, f"{mib}M")
 
 
+def small_system(folder, command):
+    """Writes the files of a system whose init runs one command, and then prints "the system is up"."""
+    sh("sh", "-ec", r"""mkdir "$1"; cd "$1"; mkdir bin sbin etc dev proc run sys
+        cp "$0/bin/busybox" bin/sh; ln -s sh bin/cat; ln -s sh bin/sleep; touch etc/os-release
+        for library in $(chroot "$0" ldd /bin/busybox | grep -o '/[^ ]*'); do
+            install -D "$0$library" ".$library"
+        done
+        printf '#!/bin/sh\n%s; echo the system is up; /bin/sleep 600\n' "$2" > sbin/init
+        chmod +x sbin/init""", ROOT, folder, command)
+
+
 def encrypted_disk(name, uuid, mib, *contents):
     """An ext4 file system in a LUKS2 container."""
     file_system(name, mib, *contents)
