@@ -288,8 +288,10 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
                        "the vault does not describe it to this caller");
 }
 
-/* A copy that a successor has not received may still be in the vault that is leaving. */
-static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *c)
+/* A copy that a successor has not received may still be in the vault that is leaving. Once
+ * the successor has a tracked secret's share, no record mentions the one that is left there. */
+static pl_err find_at_leavers(const struct pl_health *h, const struct pl_health_entry *e,
+                              struct pl_copy_health *c)
 {
     for (size_t i = 0; c->is->successor && i < h->vaults; i++) {
         struct pl_held *before = NULL, *after = NULL;
@@ -301,6 +303,8 @@ static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *
             c->vault = h->vault[i];
             c->holder.place = &c->vault->place;
             c->is->successor = false;
+        } else if (before && after && after->live && e->key.outside && e->kind == PL_KIND_SPLIT) {
+            before->explained = true;
         }
     }
     return PL_OK;
@@ -309,7 +313,7 @@ static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *
 pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        PL_TRY(find_at_leavers(h, c));
+        PL_TRY(find_at_leavers(h, e, c));
     PL_EACH_HOLDER(c, e) {
         struct pl_held *held = NULL;
         PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));
