@@ -329,12 +329,43 @@ def warnings_agree(life, status, provider):
             raise Failed(1, f'{provider} {"can" if exposed else "cannot"} use {thing.label} alone: "{warnings}"')
 
 
+def customers_secrets(life):
+    return [thing for thing in life.model.having(ACTIVE) if thing.is_customers]
+
+
+def lack_is_shown(status, thing):
+    """Nobody else would notice it while the customer is away."""
+    verdict = verdicts(status).get(thing.label)
+    is_named = any(piece['status'] != 'ok' for piece in status['advice'] if thing.is_named_in(piece['text']))
+    if status['status'] == 'ok' or verdict not in ('degraded', 'unavailable') or not is_named:
+        raise Violation('status', thing, f'it lacks a share, but is shown as {verdict} in a status that is '
+                                         f'{status["status"]}, and {"a" if is_named else "no"} problem names it')
+
+
+def lost_shares_are_shown(life, admin):
+    """Call this while a host is dead, and has no successor yet."""
+    if things := customers_secrets(life):
+        status = life.team.status(admin)
+        for thing in things:
+            lack_is_shown(status, thing)
+
+
+def every_vault_has_its_share(life, thing):
+    hosts = life.dice.sample(life.team.hosts, len(life.team.hosts))
+    must_work('status', thing, thing.verify_halves, hosts[:2], hosts[2:])
+
+
 def agreeing_status(life):
     status = life.team.status(life.admin())
     for thing in life.model.having(ACTIVE):
         verdict = verdicts(status).get(thing.label)
         if verdict not in expected_verdicts(life.model, thing):
             raise Violation('status', thing, f'it is shown as {verdict}')
+    for thing in customers_secrets(life):
+        if thing.missing:
+            lack_is_shown(status, thing)
+        elif life.is_over or thing in life.touched:
+            every_vault_has_its_share(life, thing)
     is_behind = any(thing.behind for thing in life.model.having(ACTIVE))
     if not (life.model.missing() or is_behind or life.model.has_spoiled()) and status['may_fail'] < 1:
         raise Violation('status', None, 'nothing is missing, yet no vault may fail')

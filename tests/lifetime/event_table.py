@@ -15,7 +15,7 @@ import on_things
 import on_upkeep
 import renting
 import smuggling
-from listed_things import ALL_THINGS
+from customer_things import KNOWN_THINGS
 from user_model import ACTIVE, FROZEN, TOLERATED
 
 
@@ -100,7 +100,7 @@ class Event(NamedTuple):
     is_toured: bool = True
 
     def concerns(self, kind):
-        return not self.needs or (kind in ALL_THINGS and bool(getattr(ALL_THINGS[kind][0], self.needs, None)))
+        return not self.needs or (kind in KNOWN_THINGS and bool(getattr(KNOWN_THINGS[kind][0], self.needs, None)))
 
 
 def change(happen, needs, when=active, **more):

@@ -21,6 +21,7 @@ class Checking(NamedTuple):
 CHECKING = {
     'all': Checking(('lost', 'ended', 'quorum', 'status', 'judged', 'order', 'log', 'healed'), heals=True),
     'upkeep': Checking(('lost', 'ended', 'judged')),
+    'status': Checking(('lost', 'status', 'healed'), heals=True),
     'restrictions': Checking(('lost', 'ended'), heals=True),
     'ended': Checking(('lost', 'ended'), finishes=False),
     'quorum': Checking(('ended', 'quorum')),
@@ -95,7 +96,7 @@ class History:
     maintainer: str = 'never'  # it starts first, after the faults (`late`), before the set-up (`archiving`), or never
     clients: str = 'present'  # or `released`, or `mixed`
     checks: str = 'all'  # or another row of CHECKING
-    deployment: str = 'reference'  # or `by-hand`
+    deployment: str = 'reference'  # or `sealed`, or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     quorum: str = 'requests'  # or `files`
     agents: str = 'running'  # or `none`
@@ -103,7 +104,7 @@ class History:
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late', 'archiving'),
                 'clients': ('present', 'released', 'mixed'), 'checks': tuple(CHECKING),
-                'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
+                'deployment': ('reference', 'sealed', 'by-hand'), 'failures': ('judged', 'none'),
                 'quorum': ('requests', 'files'), 'agents': ('running', 'none')}
 
     def __str__(self):

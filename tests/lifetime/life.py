@@ -11,9 +11,9 @@ import judge
 import logs
 import waiting
 from checks import CHECKS, main_holder
+from customer_things import KNOWN_THINGS
 from event_table import EVENTS
 from history_text import CHECKED, HOLDER, SETUP, Step
-from listed_things import ALL_THINGS
 from user_model import ACTIVE, FROZEN, LOST, SAFETY, SPOILED, Model, Violation
 from operators import Broken
 from harness.reference import Failed
@@ -167,7 +167,7 @@ class Life:
             self.team.note(f'{step.word} is not possible now')
             return
         if EVENTS[step.event].needs == 'create':
-            kind, options = ALL_THINGS[step.thing]
+            kind, options = KNOWN_THINGS[step.thing]
             self.thing = kind(self.team, step.thing, self.admin(), options)
             self.model.begun.append(self.thing)
         if self.carry_out() and step.lane == CHECKED:

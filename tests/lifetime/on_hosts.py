@@ -11,7 +11,7 @@ import status_advice as advice
 from harness import simulator_control as control
 import on_things
 from harness import vault_host
-from checks import agents_wait, main_holder, must_work, report_is_true
+from checks import agents_wait, lost_shares_are_shown, main_holder, must_work, report_is_true
 from history_text import HOLDER
 from judge import Lapse, is_excused, is_final
 from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
@@ -140,7 +140,7 @@ def update(life, _, admin):
 
 
 def restart_agents(life, _, admin):
-    for who in AGENTS:
+    for who in life.team.agent_services:
         life.team.restart_agent(who)
 
 
@@ -189,7 +189,7 @@ def exchange(life, admin, old, new=None, options=(), approving=()):
     ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
     life.troubles.changed += [(host.place, life.step) for host in old]
     new = new or [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint, host.build,
-                       team.folder(admin)) for host in old]
+                       team.folder(admin), team.is_sealed) for host in old]
     for host, successor in zip(old, new):
         successor.place = host.place
         team.predecessors[successor] = {ids[host.endpoint], *team.predecessors.get(host, ())}
@@ -272,6 +272,8 @@ def destroy(life, admin, hosts):
         host.switch_off()
     for thing in life.model.begun:
         thing.uses = 0
+    if not life.is_crowded:
+        lost_shares_are_shown(life, admin)
     exchange(life, admin, hosts)
 
 
@@ -341,7 +343,7 @@ def maintain(life, _, admin):
 def maintainers_pass(life, *options):
     """Like a repair, it must leave lost keys to people."""
     try:
-        life.team.does('maintainer', 'maintain', '--once', '--json', '--backup', 'backups', *options)
+        life.team.does('maintainer', 'maintain', '--once', '--json', *life.team.backup('backups'), *options)
     except Failed as failure:
         lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
         left = [(*line['text'].partition(':')[::2], line['code'], failure.status) for line in lines

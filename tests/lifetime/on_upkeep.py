@@ -38,7 +38,7 @@ def delete_and_restore(life, thing, admin):
 
 def repair_lines(life):
     """The steps that a pass has taken or tried. A maintainer may not freeze, and only reports a missed freeze."""
-    done = life.team.at('maintainer', 'maintain', '--once', '--json', '--verbose', '--backup', 'backups')
+    done = life.team.at('maintainer', 'maintain', '--once', '--json', '--verbose', *life.team.backup('backups'))
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.startswith('{')]
     return [line['text'] for line in lines if line['event'] in ('repaired', 'left') and
             not is_excused(Lapse.REPEATED_BY_MAINTAINER, life, detail=line['text'])]

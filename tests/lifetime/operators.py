@@ -33,6 +33,7 @@ def node_of(who):
 
 
 class Operators(Reference):
+    is_sealed = False  # whether its vaults are, including every successor
     rebuilds = True  # Its vaults can rebuild a lost share.
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
@@ -187,9 +188,13 @@ class Operators(Reference):
         self.agent_services[who].stop()
         self.agent_services[who] = Service(who, self.start_agent)
 
+    def backup(self, folder):
+        """The maintainer's options for backups."""
+        return () if self.is_sealed else ('--backup', folder)
+
     def start_maintainer(self, *options):
         def start(who):
-            command = 'maintain', '--json', '--interval=4', '--dir', self.folder(who), '--backup', HOME + '/backups'
+            command = 'maintain', '--json', '--interval=4', '--dir', self.folder(who), *self.backup(HOME + '/backups')
             with open('maintainer.log', 'a') as log:
                 return subprocess.Popen([self.program_of(who), *command, *options], env=control.on_node(who),
                                         stdout=log, stderr=log)
@@ -224,3 +229,13 @@ class Operators(Reference):
     @staticmethod
     def rest():
         time.sleep(REST_S * control.IS_SIMULATED)
+
+
+class SealedOperators(Operators):
+    """A team that can have customers, but neither backups nor updates of its vaults."""
+    is_sealed = True
+
+    def set_up(self):
+        Reference.set_up(self, '--sealed')
+        self.take_over_hosts()
+        self.await_vaults()

@@ -48,7 +48,7 @@ def live(life, history):
         life.finish()
     elif life.excused:
         life.check_safety()
-    if history.deployment == 'reference':
+    if history.deployment != 'by-hand':
         healing.every_vault_serves(life)
     if control.crashes():
         life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
@@ -62,8 +62,9 @@ def main(text):
     else:
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
         is_mixed = history.clients == 'mixed'
-        team = operators.Operators(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
-                                   AGENTS if history.agents == 'running' else ())
+        kind = operators.SealedOperators if history.deployment == 'sealed' else operators.Operators
+        team = kind(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
+                    AGENTS if history.agents == 'running' else ())
         team.uses_files = history.quorum == 'files' or history.clients != 'present'
         life = Life(team, history.checking.invariants, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)

@@ -11,6 +11,7 @@ from harness.reference import Failed, ok, play  # noqa: E402
 import approved_things  # noqa: E402
 import build_plans  # noqa: E402
 import campaign  # noqa: E402
+import customer_plans  # noqa: E402
 import excuse_cases  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
@@ -94,7 +95,7 @@ def test_standing():
 
 
 def test_text():
-    histories = [plan.drawn(seed) for plan in (short_plans, plans, build_plans) for seed in range(200)]
+    histories = [plan.drawn(seed) for plan in (short_plans, plans, build_plans, customer_plans) for seed in range(200)]
     histories += plans.tours()
     ok('every planned history is read back from its text',
        all(str(History.parse(str(history), '', vocabulary.check_step)) == str(history) for history in histories))

@@ -1,9 +1,10 @@
 """The words that a history in a file may use. A mistyped one would leave a fault or a person out unnoticed."""
 import re
 
+from customer_things import KNOWN_THINGS
 from event_table import EVENTS
 from history_text import HOLDER, NODE_FIELDS
-from listed_things import ALL_THINGS, BUILDS, LISTED_THINGS
+from listed_things import BUILDS, LISTED_THINGS
 from plans import ADMINS
 from harness.reference import AGENTS, CUSTODIANS
 from troubles import KINDS
@@ -28,8 +29,9 @@ def check_fault(fault):
 def check_step(step):
     require(step.event, 'event', EVENTS)
     if not EVENTS[step.event].concerns(step.thing):
-        require(step.thing, 'thing', ALL_THINGS)
-        require(step.thing, f'{step.event} of a', [kind for kind in ALL_THINGS if EVENTS[step.event].concerns(kind)])
+        require(step.thing, 'thing', KNOWN_THINGS)
+        require(step.thing, f'{step.event} of a',
+                [kind for kind in KNOWN_THINGS if EVENTS[step.event].concerns(kind)])
     if step.event in LIST_CHANGES:
         require(step.thing, 'build', BUILDS)
     if step.event.startswith('lead-'):
