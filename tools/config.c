@@ -129,7 +129,7 @@ struct making {
     const struct tool *t;
     const struct pl_config *old; /* that it replaces; NULL: it is a first one */
     struct pl_span changes, defaults, unfinished;
-    bool *out_freezes;
+    bool *out_freezes, *out_freezes_all;
     bool quiet;
     const struct tool_home *h;
     struct tool_witnesses *ws;
@@ -445,6 +445,8 @@ static void tell_next(const struct making *m, const struct pl_config *next)
                       old->authority.is_team ? ", except those that the team alone owns" : "");
             if (m->out_freezes)
                 *m->out_freezes = true;
+            if (m->out_freezes_all && i == PL_BELIEF_MACHINES)
+                *m->out_freezes_all = true;
         }
     if (next->issuer_keys_rotate && !old->issuer_keys_rotate)
         tool_note(t,
@@ -616,6 +618,7 @@ static pl_err read_given(struct making *m, struct given *g, const struct tool_co
         PL_TRY(load_old(&g->config, m->c, old, files->replaces));
     m->defaults = files->defaults;
     m->out_freezes = files->out_freezes;
+    m->out_freezes_all = files->out_freezes_all;
     m->quiet = files->quiet;
     m->old = g->config;
     return PL_OK;

@@ -38,6 +38,7 @@ struct tool_config_files {
     struct pl_span previous; /* instead of `replaces`: that document itself */
     struct pl_span defaults; /* a JSON object of members that `with` does not name */
     bool *out_freezes; /* NULL, or set if the change freezes keys; the root is then not shown */
+    bool *out_freezes_all; /* NULL, or set if that does not depend on the keys' policies */
     bool quiet;        /* neither the root nor the effects of the change are shown */
 };
 /* The signed document; labels are those of --label. ws: where a vault is retired and none were

@@ -76,7 +76,7 @@ pl_err pl_admin_find_owned(struct pl_admin *a)
                               "no vault that the grant accepts shows this key to this caller");
     key->replicas = a->info.vaults = n;
     a->info.k = 1;
-    a->info.n = (unsigned)n;
+    a->info.n = pl_policy_lifecycle(key->grant)->replicas;
     (void)snprintf(a->info.name, sizeof(a->info.name), "%s", key->name);
     memcpy(a->info.key_id, key->commitment, sizeof(a->info.key_id));
     a->report = (struct pl_report){0};

@@ -130,6 +130,19 @@ static void say_request(struct pl_wr *w, const struct pl_policy *was, const stru
     SAY(w, are_several(dropped) ? " lose their access." : " loses its access.");
 }
 
+static void say_vaults(struct pl_wr *w, const struct pl_policy *was, const struct other_changes *c)
+{
+    if (c->adds_vaults)
+        SAY(w,
+            " The provider asks to keep your key in a new build of its vaults, which could read "
+            "it. If you decline, your key stays only in the present vaults, and you LOSE it ",
+            pl_policy_data_owner(was)->sealed ? "and your data when the provider replaces them."
+                                              : "when the provider replaces or updates them.");
+    else if (c->drops_vaults)
+        SAY(w, " The provider asks to stop using a build of its vaults for your key. If you "
+               "decline, that build can still get your key.");
+}
+
 pl_err pl_consent_say_change(struct pl_wr *out, const struct pl_policy *was,
                              const struct pl_policy *is)
 {
@@ -138,17 +151,23 @@ pl_err pl_consent_say_change(struct pl_wr *out, const struct pl_policy *was,
     if (!pl_policy_change(was, is, sort_change, &c).changes)
         return PL_OK;
     say_request(out, was, is);
-    if (c.adds_vaults)
-        SAY(out, " The provider asks to keep your key in a new build of its vaults, which could "
-                 "read it.");
-    else if (c.drops_vaults)
-        SAY(out, " The provider asks to stop using a build of its vaults for your key.");
-    if (c.rules || out->n == start)
+    if (c.rules || (out->n == start && !c.adds_vaults && !c.drops_vaults))
         SAY(out, " The provider asks to change the rules of your key; read the details first.");
-    SAY(out, " If you decline, ");
-    say_builds(out, was, all_builds(was), is);
-    SAY(out, are_several(all_builds(was)) ? " keep their access." : " keeps its access.");
+    if (out->n > start) {
+        SAY(out, " If you decline, ");
+        say_builds(out, was, all_builds(was), is);
+        SAY(out, are_several(all_builds(was)) ? " keep their access." : " keeps its access.");
+    }
+    say_vaults(out, was, &c);
     return pl_wr_end(out);
+}
+
+bool pl_consent_has_two_questions(const struct pl_policy *was, const struct pl_policy *is)
+{
+    struct other_changes c = {0};
+    (void)pl_policy_change(was, is, sort_change, &c);
+    return (c.adds_vaults || c.drops_vaults) &&
+           (c.rules || builds_not_in(is, was) || builds_not_in(was, is));
 }
 
 /* ---- Who else -------------------------------------------------------------------------------- */

@@ -10,6 +10,8 @@
 PL_CHECKED pl_err pl_consent_say_access(struct pl_wr *out, const struct pl_policy *p);
 PL_CHECKED pl_err pl_consent_say_change(struct pl_wr *out, const struct pl_policy *was,
                                         const struct pl_policy *is);
+/* Whether `is` changes the builds of the vaults, and also something else. */
+bool pl_consent_has_two_questions(const struct pl_policy *was, const struct pl_policy *is);
 /* Appends the sentence that says who else could read the data, or that nobody could. */
 PL_CHECKED pl_err pl_consent_say_readers(struct pl_wr *out, const struct pl_policy *p);
 

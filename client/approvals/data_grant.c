@@ -71,7 +71,7 @@ static pl_err draft_first(struct pl_data_grant *out, const struct pl_data_grant_
 {
     struct pl_data_grant template PL_CLEANUP(pl_data_grant_free) = {0};
     struct pl_wr owner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    if (s->state || !s->name || s->life_s < 0 || s->life_s > PL_GRANT_LIFE_MAX_S)
+    if (s->state || s->only || !s->name || s->life_s < 0 || s->life_s > PL_GRANT_LIFE_MAX_S)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a first grant has a name, no state, and a life of at most a year");
     PL_TRY(read_template(&template, s->policy));
@@ -98,6 +98,29 @@ static pl_err set_state(struct pl_data_owner *terms, const char *word)
     return PL_OK;
 }
 
+/* Replaces the template by the one that answers only one of its two questions. */
+static pl_err keep_only(struct pl_data_grant *template, const struct pl_policy *previous,
+                        const char *only)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    const bool vaults = strcmp(only, "vaults") == 0;
+    if (!template->policy || (!vaults && strcmp(only, "application") != 0))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "`only` needs a template, and is application or vaults");
+    const struct pl_span rest = pl_policy_text(vaults ? previous : template->policy);
+    const struct pl_span replaced = pl_json_member(rest, "vault_profiles");
+    PL_REQUIRE(replaced.n, JSON_MISSING);
+    const size_t start = (size_t)(replaced.p - rest.p), end = start + replaced.n;
+    pl_wr_bytes(&text, pl_span_sub(rest, 0, start));
+    pl_wr_bytes(&text, pl_json_member(pl_policy_text(vaults ? template->policy : previous),
+                                      "vault_profiles"));
+    pl_wr_bytes(&text, pl_span_sub(rest, end, rest.n - end));
+    PL_TRY(pl_wr_end(&text));
+    pl_data_grant_free(template);
+    *template = (struct pl_data_grant){0};
+    return pl_data_grant_parse(template, pl_wr_span(&text), "the template");
+}
+
 static pl_err draft_next(struct pl_data_grant *out, const struct pl_data_grant_spec *s)
 {
     struct pl_data_grant previous PL_CLEANUP(pl_data_grant_free) = {0};
@@ -110,6 +133,8 @@ static pl_err draft_next(struct pl_data_grant *out, const struct pl_data_grant_s
         PL_TRY(read_template(&template, s->policy));
         PL_TRY(check_same_key(previous.terms, template.terms));
     }
+    if (s->only)
+        PL_TRY(keep_only(&template, previous.policy, s->only));
     struct pl_data_owner terms = *previous.terms;
     terms.serial++;
     PL_TRY(s->state ? set_state(&terms, s->state) : PL_OK);
@@ -222,6 +247,7 @@ static pl_err describe_policy(struct pl_jw *j, const struct pl_data_grant *g)
     pl_jw_put_hex(j, "team", pl_span(g->terms->team, 32));
     pl_jw_put_hex(j, "template_sha256", pl_span(template, 32));
     pl_jw_put_bool(j, "sealed", g->terms->sealed);
+    pl_jw_put_u64(j, "replicas", pl_policy_lifecycle(g->policy)->replicas);
     put_field(j, g->policy, "profiles");
     put_field(j, g->policy, "vault_profiles");
     pl_jw_put_open(j, "readers", '[');
@@ -304,6 +330,7 @@ static pl_err describe_changes(struct pl_jw *j, const struct pl_data_grant *g, s
     PL_TRY(pl_policy_say_change(&words, was.policy, same_terms.policy));
     put_sentences(j, "decision", &decision);
     put_sentences(j, "changes", &words);
+    pl_jw_put_bool(j, "separable", pl_consent_has_two_questions(was.policy, same_terms.policy));
     return PL_OK;
 }
 

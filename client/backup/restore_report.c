@@ -186,7 +186,7 @@ static pl_err add_owners(struct pl_loss_list *list, const struct pl_health *h)
         const struct pl_owners_keys keys = pl_inventory_owners(&h->entry[i]->key);
         uint64_t found = 0;
         for (size_t verdict = 0; keys.count && verdict < PL_VERDICTS; verdict++)
-            found += keys.count[verdict];
+            found += verdict == PL_VERDICT_LOST ? 0 : keys.count[verdict];
         PL_TRY(found ? add(list, h->entry[i], PL_LOSS_OWNERS, 0, found) : PL_OK);
     }
     return PL_OK;

@@ -2,6 +2,7 @@
 #include "client/inventory/owners.h"
 #include "client/hsm/round.h"
 #include "private/inventory.h"
+#include "private/owners.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -74,7 +75,8 @@ pl_err pl_cohort_assess(struct pl_health_entry **out, struct pl_health *h, struc
     PL_TRY(pl_entry_new(out, h, pl_health_text(h, "%s (data owners)", is->terms.app)));
     struct pl_health_entry *e = *out;
     pl_entry_set_kind(e, PL_KIND_REPLICAS, 1, least(is->terms.replicas, h->summary.members));
-    plan(c, h, e->total);
+    if (!c->is_missing)
+        plan(c, h, e->total);
     const uint64_t holders = is->current | is->lagging | c->unseen;
     c->totals = totals;
     e->cohort = c;
@@ -120,8 +122,27 @@ bool pl_cohort_awaits_owners(struct pl_problem *p, const struct pl_cohort *c)
                "");
 }
 
+static bool say_missing(struct pl_problem *p, const struct pl_cohort *c)
+{
+    const size_t lost = c->totals->count[PL_VERDICT_LOST];
+    if (c->unseen)
+        (void)snprintf(p->text, sizeof(p->text),
+                       "some keys are only in vaults that do not serve; restart those vaults, "
+                       "because replacing them loses the keys");
+    else
+        (void)snprintf(p->text, sizeof(p->text),
+                       "%zu %s lost, because every vault that had a copy has left; unless a backup "
+                       "has %s, tell the owners and run `pleiad repair --give-up --key '%s (data "
+                       "owners)'`",
+                       lost, lost == 1 ? "key is" : "keys are", lost == 1 ? "it" : "them",
+                       c->first->is.terms.app);
+    return true;
+}
+
 bool pl_cohort_problem(struct pl_problem *p, const struct pl_cohort *c)
 {
+    if (c->is_missing)
+        return say_missing(p, c);
     if (c->first->is.unconfirmed)
         return false;
     if (c->first->is.lagging)
@@ -146,6 +167,14 @@ size_t pl_inventory_owners_deleted(const struct pl_key_health *item)
     return c ? c->totals->deleted : 0;
 }
 
+size_t pl_inventory_count_owned(const struct pl_health *h, bool sealed)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < h->owned.keys; i++)
+        n += (h->owned.key[i]->is.terms.sealed != 0) == sealed;
+    return n;
+}
+
 size_t pl_inventory_stranded(const struct pl_health *h, const struct pl_key_health *item,
                              const struct pl_vaults_change *change)
 {
@@ -160,6 +189,8 @@ size_t pl_inventory_stranded(const struct pl_health *h, const struct pl_key_heal
             if (pl_health_vault_of(h, change->leaves[k].vault_id) == h->vault[i])
                 staying &= ~(UINT64_C(1) << i);
     PL_EACH_PART(e, application) {
+        if (e->cohort->is_missing)
+            continue;
         const struct pl_agreement *a = e->cohort->agreed;
         const struct pl_owned_state *is = &e->cohort->first->is;
         const uint64_t usable = a->accepted & (is->distrusted ? is->current : members);

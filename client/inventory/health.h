@@ -211,6 +211,8 @@ struct pl_health_entry {
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
     struct pl_customer_health *customer;   /* whose secret it is (customers.h); may be NULL */
+    const struct pl_accepted_builds *accepted; /* by that customer; NULL: unknown */
+    bool has_recovery_copy;
     unsigned senders; /* the holders that have sent its descriptor; 0 if a record or file has it */
     const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
 };
@@ -276,7 +278,8 @@ struct pl_health {
         struct pl_customer_health *first, *caller; /* the latter only in a customer's inventory */
         struct pl_span list;                       /* the annex's */
         bool is_read, is_known;
-    } customers; /* customers.c */
+        bool must_answer; /* the caller has not accepted a build of the roster */
+    } customers;          /* customers.c */
     struct pl_records_health records;
     struct pl_hold_set holds;
     bool holds_unknown; /* they could not be read, so `holds` may lack some */
@@ -285,6 +288,7 @@ struct pl_health {
         struct pl_owned **key; /* by application and cohort, without those that have ended */
         size_t keys;
         uint64_t amendments; /* the sum of the changes that owners have made to their copies */
+        struct pl_span record; /* the contents of PL_OWNERS_RECORD; empty without one */
     } owned;
     struct pl_inventory_summary summary;
     struct pl_advice_groups *groups; /* only in pl_health_advise() */

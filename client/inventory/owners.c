@@ -266,15 +266,38 @@ static pl_err add_cohorts(struct pl_health_entry **parts, size_t *at, struct pl_
     return PL_OK;
 }
 
-static pl_err add_application(size_t *at, struct pl_health *h)
+/* Moves the application's cohorts from the list to its parts. */
+static pl_err add_missing(struct pl_health_entry **parts, struct pl_cohort **missing,
+                          struct pl_health *h, const char *app, struct pl_owned_totals *totals)
+{
+    while (*missing) {
+        struct pl_cohort *c = *missing;
+        struct pl_health_entry *e;
+        if (strcmp(c->first->is.terms.app, app) != 0) {
+            missing = &c->next;
+            continue;
+        }
+        *missing = c->next;
+        PL_TRY(pl_cohort_assess(&e, h, c, totals));
+        e->next = *parts;
+        *parts = e;
+    }
+    return PL_OK;
+}
+
+/* Adds the application of key *at, or after the last key that of the first missing cohort. */
+static pl_err add_application(size_t *at, struct pl_cohort **missing, struct pl_health *h)
 {
     struct pl_owned_totals *totals = pl_health_alloc(h, sizeof(*totals));
     struct pl_health_entry *parts = NULL;
     PL_REQUIRE(totals, NO_MEMORY);
-    const size_t end = end_of_run(h, *at, sizeof(h->owned.key[*at]->is.terms.app));
-    do
+    const bool is_shown = *at < h->owned.keys;
+    const struct pl_owned_terms *terms =
+        &(is_shown ? h->owned.key[*at] : (*missing)->first)->is.terms;
+    const size_t end = is_shown ? end_of_run(h, *at, sizeof(terms->app)) : *at;
+    while (*at < end)
         PL_TRY(add_cohorts(&parts, at, h, totals));
-    while (*at < end);
+    PL_TRY(add_missing(&parts, missing, h, terms->app, totals));
     struct pl_health_entry *item = pl_health_alloc(h, sizeof(*item));
     PL_REQUIRE(item, NO_MEMORY);
     pl_entry_unite(item, parts);
@@ -287,11 +310,13 @@ static pl_err add_application(size_t *at, struct pl_health *h)
 
 pl_err pl_owners_add_items(struct pl_health *h)
 {
-    if (!h->owned.table)
-        return PL_OK;
-    PL_TRY(pl_holdings_read_newest(h));
-    PL_TRY(sort_keys(h));
-    for (size_t at = 0; at < h->owned.keys;)
-        PL_TRY(add_application(&at, h));
+    struct pl_cohort *missing;
+    if (h->owned.table) {
+        PL_TRY(pl_holdings_read_newest(h));
+        PL_TRY(sort_keys(h));
+    }
+    PL_TRY(pl_owners_find_missing(&missing, h));
+    for (size_t at = 0; at < h->owned.keys || missing;)
+        PL_TRY(add_application(&at, &missing, h));
     return PL_OK;
 }

@@ -1,4 +1,5 @@
-/* Data owners' keys in an inventory. They have no records, so their copies are grouped by handle.
+/* Data owners' keys in an inventory. They have no recorded descriptors, so their copies are
+ * grouped by handle.
  *
  * An application is one item, however many owners it has. Each part of that item is a cohort: the
  * keys that have the same terms, and the same copies in the same vaults. A cohort is judged like
@@ -57,6 +58,10 @@ struct pl_cohort {
     uint64_t sources, targets; /* of a new copy, once all copies have the newest grant */
     unsigned lacking;          /* copies that a repair can make */
     bool unagreed;             /* it lacks a copy that only its owners can allow */
+    /* No vault shows its keys, so `first` has only their application and their recorded holders.
+     * Those are silent, and the keys are lost if there are none. */
+    bool is_missing;
+    struct pl_cohort *next; /* in a list of missing cohorts */
 };
 
 /* ---- owners.c -------------------------------------------------------------------------------- */
@@ -70,6 +75,17 @@ void pl_owners_free(struct pl_health *h);
 /* Reads the grant that one copy has. */
 PL_CHECKED pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                       const struct pl_owned_key *key, const struct pl_place *place);
+
+/* ---- remembered.c ---------------------------------------------------------------------------- */
+
+/* Keeps the value if it is the team's record of these keys. */
+void pl_owners_take_record(struct pl_health *h, const struct pl_value *v);
+/* Once the holdings are read: lists the recorded cohorts that no vault shows. */
+PL_CHECKED pl_err pl_owners_find_missing(struct pl_cohort **out, struct pl_health *h);
+/* Removes the lost keys of an application's item from the record. Blocks. RECORD_*, and STATE if
+ * none is lost or a vault may have one. */
+PL_CHECKED pl_err pl_owners_give_up(const struct pl_health *h, struct pl_hsm *hsm,
+                                    const struct pl_health_entry *item);
 
 /* ---- cohorts.c ------------------------------------------------------------------------------- */
 

@@ -4,6 +4,7 @@
 #include "client/inventory/aftermath.h"
 #include "client/inventory/builds.h"
 #include "client/inventory/deletions.h"
+#include "client/inventory/owners.h"
 #include "client/inventory/requests.h"
 #include "client/place.h"
 #include "client/records/register/abridged.h"
@@ -131,6 +132,8 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         (*out)->key.name = (*out)->label =
             pl_health_text(s->report, "%.*s", (int)t.label.n, (const char *)t.label.p);
         (*out)->history = t.history;
+        if (d.m.has_origin)
+            memcpy((*out)->history.origin, d.m.origin, sizeof(d.m.origin));
         (*out)->has_lost_name = pl_tracked_has_lost_name(t.label, &d);
         (*out)->is_abandoned_key = pl_tracked_is_abandoned_key(&t);
         (*out)->key.descriptor = pl_bytes_of(pl_health_keep(s->report, t.descriptor));
@@ -401,6 +404,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->removed = v->removed;
     if (v->removed)
         pl_deletions_take(s->report, v->name, NULL);
+    pl_owners_take_record(s->report, v);
     if (pl_requests_take(s->report, v) || pl_builds_take(s->report, v) || v->removed)
         return PL_OK;
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)

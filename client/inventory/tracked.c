@@ -1,5 +1,6 @@
 /* Tracking a descriptor by hand. records/kinds/tracked.h has the format. */
 #include "client/inventory/lost.h"
+#include "client/inventory/owners.h"
 #include "client/inventory/sources.h"
 #include "client/shares/rebuild.h"
 #include "client/records/sync/sync.h"
@@ -91,6 +92,10 @@ pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor, const 
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "tracking needs a folder, and a name of 1 to %d bytes of UTF-8",
                               PL_TRACKED_LABEL_MAX);
+    if (hsm->anchor->customer) /* its folder must have only descriptors that the vaults confirm */
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a customer need not track anything; `pleiad status` finds each of "
+                              "its secrets in the vaults");
     PL_TRY(pl_tracked_verify(hsm, descriptor));
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span_of(descriptor)));
     PL_TRY(check_new(hsm, &d, label));
@@ -159,20 +164,29 @@ static pl_err abandon(struct pl_hsm *hsm, const struct pl_health_entry *e)
     return pl_tracked_write(&reg, &cell, &tracked);
 }
 
+static const struct pl_health_entry *find_to_give_up(const struct pl_health *h, const char *name)
+{
+    const struct pl_health_entry *item = NULL;
+    for (size_t i = 0; i < h->entries; i++)
+        if ((h->entry[i]->key.outside || h->entry[i]->cohort) &&
+            strcmp(h->entry[i]->key.name, name) == 0)
+            item = h->entry[i];
+    return item;
+}
+
 pl_err pl_inventory_give_up(struct pl_hsm *hsm, const char *name)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    const struct pl_health_entry *item = NULL;
     PL_REQUIRE(name, CALL_ARGUMENT);
     PL_TRY(pl_inventory_take(&h, hsm, NULL));
     if (strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) != 0)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator gives up a tracked item");
     PL_REQUIRE(!h->summary.awaiting_restore, RESTORE_AWAITED);
     PL_REQUIRE(!h->records.too_few, RECORD_FEW);
-    for (size_t i = 0; i < h->entries; i++)
-        if (h->entry[i]->key.outside && strcmp(h->entry[i]->key.name, name) == 0)
-            item = h->entry[i];
+    const struct pl_health_entry *item = find_to_give_up(h, name);
     PL_REQUIRE(item, NAME_UNKNOWN);
+    if (item->cohort)
+        return pl_owners_give_up(h, hsm, item);
     if (item->earlier && pl_tally(item).possible && pl_entry_is_proven_lost(hsm, item, false))
         return abandon(hsm, item);
     PL_TRY(check_gone(hsm, item));

@@ -2,7 +2,7 @@
 client_sources += files('compat/literal_builds.c', 'guarded/edit.c', 'guarded/guarded.c', 'guarded/poll.c',
   'guarded/upkeep.c', 'guarded/value.c', 'kinds/application.c', 'kinds/application_trust.c', 'kinds/deleted.c',
   'kinds/departures.c', 'kinds/derived.c', 'kinds/followers.c', 'kinds/kv_entry.c', 'kinds/kv_label.c',
-  'kinds/kv_needs.c', 'kinds/losses.c', 'kinds/proposals.c', 'kinds/request_head.c', 'kinds/retirement.c',
+  'kinds/kv_needs.c', 'kinds/losses.c', 'kinds/owners.c', 'kinds/proposals.c', 'kinds/request_head.c', 'kinds/retirement.c',
   'kinds/template.c', 'kinds/tracked.c', 'kinds/transit.c', 'kinds/wanted.c', 'register/abridged.c',
   'register/inherit.c', 'register/kept.c', 'register/kept_slots.c', 'register/list.c', 'register/net.c',
   'register/parallel.c', 'register/pins.c', 'register/refuted.c', 'register/register.c', 'register/value.c',

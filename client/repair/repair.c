@@ -15,6 +15,7 @@
 #include "pleiad/custody.h"
 #include "pleiad/team.h"
 #include "private/inventory.h"
+#include "private/owners.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -448,7 +449,7 @@ static bool repair_records(struct repair *r)
 
 static bool needs_repair(const struct pl_health_entry *e)
 {
-    return !e->ended && !e->superseded && !e->is_abandoned_key &&
+    return !e->ended && !e->superseded && !e->is_abandoned_key && !e->cohort &&
            (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
 }
 
@@ -481,7 +482,7 @@ static void report_keys(struct job *j, const char *action, const char *doing, si
 }
 
 /* Returns whether the item stands for data owners' keys, which are reported together. */
-static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
+static bool repair_owners(bool *copied, struct repair *r, const struct pl_health_entry *item)
 {
     struct job j = {.repair = r, .event.key = item->key.name};
     struct pl_owners_repair order = {.dry_run = r->order.dry_run,
@@ -489,14 +490,17 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
                                      .progress = r->order.progress,
                                      .arg = r->order.arg};
     struct pl_problem p;
+    const struct pl_health_entry *lost = NULL;
     bool silent = false, awaits_owners = false;
     if (!item->cohort)
         return false;
     pl_job_report_failure(&j, "", pl_owners_repair(&order, r->inventory, item));
+    *copied |= order.copied > 0;
     report_keys(&j, "grant", "relay the owner's newest grant for", order.relayed);
     report_keys(&j, pl_action_word(PL_DO_TRANSFER), "make the missing replicas of", order.copied);
     PL_EACH_PART(part, item) {
         silent |= part->cohort->unseen != 0;
+        lost = part->key.verdict == PL_VERDICT_LOST ? part : lost;
         awaits_owners |= pl_cohort_awaits_owners(&p, part->cohort);
     }
     if (silent)
@@ -506,6 +510,8 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
             "does, and run `pleiad status` for the cause if that lasts");
     if (awaits_owners)
         pl_job_leave(&j, PL_FAIL(GRANT_VAULT), "%s", p.text);
+    if (lost && pl_problem_of(&p, lost))
+        pl_job_leave(&j, PL_FAIL(RECOVER_FEW), "%s", p.text);
     pl_job_finish(&j);
     return true;
 }
@@ -520,6 +526,26 @@ static pl_err take_inventory(struct repair *r)
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
               by_source);
+    return PL_OK;
+}
+
+/* Repairs the data owners' keys, and records their holders as they are afterwards. */
+static pl_err keep_owners(struct repair *r, struct pl_each_key *each)
+{
+    struct job j = {.repair = r, .event.key = "(data owners)"};
+    bool copied = false;
+    for (size_t i = 0; i < r->inventory->entries; i++)
+        each->total += repair_owners(&copied, r, r->inventory->entry[i]);
+    if (r->order.dry_run)
+        return PL_OK;
+    if (copied)
+        PL_TRY(take_inventory(r));
+    const pl_err e = pl_inventory_remember_owners(r->inventory, r->run.hsm);
+    if (e == PL_OK)
+        return PL_OK;
+    pl_job_report_failure(&j, "cannot record which vaults have their keys: ", e);
+    pl_job_finish(&j);
+    each->total++;
     return PL_OK;
 }
 
@@ -546,9 +572,7 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     pl_repair_untrack_deleted(r);
     if (!r->order.dry_run)
         pl_deletions_expire(r->run.hsm, r->inventory);
-    for (size_t i = 0; i < r->inventory->entries; i++)
-        each->total += repair_owners(r, r->inventory->entry[i]);
-    return PL_OK;
+    return keep_owners(r, each);
 }
 
 static pl_err refuse_copies(struct repair *r)

@@ -32,6 +32,10 @@ struct pl_data_grant_spec {
     struct pl_bytes owner;
     const char *name, *type; /* of the key; the default type is aes256_gcm */
     int64_t life_s;          /* for how long the key can be created; the default is a day */
+
+    /* With `previous` and `policy`: "vaults" takes only the template's builds of the vaults, and
+     * "application" takes everything else. NULL takes the whole template. */
+    const char *only;
 };
 #define PL_DATA_GRANT_SPEC(...)                                                                    \
     ((struct pl_data_grant_spec){.size = sizeof(struct pl_data_grant_spec), __VA_ARGS__})

@@ -105,11 +105,69 @@ static json_t *read_description(const struct call *call)
     return e == PL_OK && words.n ? json_stringn((const char *)words.p, words.n) : NULL;
 }
 
-static bool has_declined(const struct call *call, const json_t *offer)
+/* The parts of an offer that can be answered separately, and the files that record a refusal. A
+ * refusal of a whole offer goes into the first file. */
+static const struct part {
+    const char *name, *declined;
+} parts[] = {{"application", DECLINED_SUFFIX}, {"vaults", VAULTS_DECLINED_SUFFIX}};
+enum { PARTS = sizeof(parts) / sizeof(*parts) };
+
+/* NULL unless `name` is that of a part. */
+static const struct part *find_part(const char *name)
+{
+    for (size_t i = 0; name && i < PARTS; i++)
+        if (strcmp(parts[i].name, name) == 0)
+            return &parts[i];
+    return NULL;
+}
+
+static const char *part_named(const struct call *call)
+{
+    return json_string_value(json_object_get(call->json, "only"));
+}
+
+static bool is_separable(const json_t *offer)
+{
+    return json_is_true(json_object_get(offer, "separable"));
+}
+
+static bool has_declined_part(const struct call *call, const json_t *offer, const struct part *p)
 {
     struct pl_wr digest PL_CLEANUP(pl_wr_free) = {0};
-    return offer && read_own(&digest, call, DECLINED_SUFFIX) == PL_OK &&
+    return offer && read_own(&digest, call, p->declined) == PL_OK &&
            pl_span_is(pl_trimmed(pl_wr_span(&digest)), text_of(offer, "template_sha256"));
+}
+
+/* After one part was accepted, the other is the whole offer. */
+static bool has_declined(const struct call *call, const json_t *offer)
+{
+    return has_declined_part(call, offer, &parts[0]) ||
+           (!is_separable(offer) && has_declined_part(call, offer, &parts[1]));
+}
+
+static pl_err draft_next(struct pl_hsm_result **out, const struct terms *t, const char *state,
+                         const char *only)
+{
+    return pl_data_grant_draft(
+        out,
+        &PL_DATA_GRANT_SPEC(.previous = bytes_of(&t->grant_text), .state = state, .only = only,
+                            .policy = state ? (struct pl_bytes){0} : bytes_of(&t->offer_text)));
+}
+
+/* Describes each part of a separable offer. Any other offer gives an empty array. */
+static pl_err list_questions(json_t **out, const struct call *call, const struct terms *t)
+{
+    *out = json_array();
+    for (size_t i = 0; is_separable(t->offer) && i < PARTS; i++) {
+        struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+        json_t *terms = NULL;
+        PL_TRY(draft_next(&text, t, NULL, parts[i].name));
+        PL_TRY(describe(&terms, result_bytes(text), bytes_of(&t->grant_text)));
+        json_array_append_new(*out,
+                              json_pack("{ss,so,sb}", "only", parts[i].name, "terms", terms,
+                                        "declined", has_declined_part(call, t->offer, &parts[i])));
+    }
+    return PL_OK;
 }
 
 /* An unusable template does not keep an owner from freezing or deleting their key. */
@@ -133,8 +191,11 @@ struct reply grant_deliver(const struct call *call)
 {
     struct terms t PL_CLEANUP(terms_free) = {0};
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = {0};
+    json_auto_t *questions = NULL;
     size_t copies = 0;
     pl_err e = read_terms(&t, call);
+    if (e == PL_OK && list_questions(&questions, call, &t) != PL_OK)
+        json_array_clear(questions); /* the whole offer can still be answered */
     if (e == PL_OK)
         e = read_own(&descriptor, call, KEY_SUFFIX);
     if (e == PL_OK && descriptor.n && !t.grant) /* a new grant would be for another key */
@@ -151,8 +212,9 @@ struct reply grant_deliver(const struct call *call)
     if (e != PL_OK)
         pl_event(PL_LOG_WARN, "grant-undelivered", "data_owner", call->person, "key", call->subject,
                  "error", pl_error_name(e), "detail", pl_hsm_detail(), NULL);
-    return reply_ok(json_pack("{sO?,sO?,so?,sb,sb,ss}", "grant", t.grant, "offer", t.offer,
-                              "description", t.offer ? read_description(call) : NULL, "declined",
+    return reply_ok(json_pack("{sO?,sO?,sO?,sI,so?,sb,sb,ss}", "grant", t.grant, "offer", t.offer,
+                              "questions", questions, "copies", (json_int_t)copies, "description",
+                              t.offer ? read_description(call) : NULL, "declined",
                               has_declined(call, t.offer), "created", created, "error",
                               e == PL_OK ? "" : pl_error_name(e)));
 }
@@ -171,18 +233,6 @@ static pl_err draft_first(struct pl_hsm_result **out, const struct call *call,
                                  .name = call->subject, .life_s = CREATION_S));
 }
 
-/* Without a state, the draft consents to the offer. */
-static pl_err draft(struct pl_hsm_result **out, const struct call *call, const struct terms *t,
-                    const char *state)
-{
-    if (!t->grant)
-        return draft_first(out, call, t);
-    return pl_data_grant_draft(
-        out,
-        &PL_DATA_GRANT_SPEC(.previous = bytes_of(&t->grant_text), .state = state,
-                            .policy = state ? (struct pl_bytes){0} : bytes_of(&t->offer_text)));
-}
-
 static struct reply refuse_changed(void)
 {
     return reply_refuse(409, "DECISION",
@@ -191,12 +241,15 @@ static struct reply refuse_changed(void)
 
 static bool names_offer(const struct call *call, const struct terms *t)
 {
+    if (json_object_get(call->json, "only") &&
+        !(find_part(part_named(call)) && is_separable(t->offer)))
+        return false;
     return json_equal(json_object_get(call->json, "template"),
                       json_object_get(t->offer, "template_sha256"));
 }
 
-/* The body has the digest of the `template` that the page has shown. Nothing is signed, and the
- * offer can still be accepted. */
+/* The body has the digest of the `template` that the page has shown, and may name `only` one part.
+ * Nothing is signed, and the offer can still be accepted. */
 struct reply grant_decline(const struct call *call)
 {
     struct terms t PL_CLEANUP(terms_free) = {0};
@@ -206,7 +259,8 @@ struct reply grant_decline(const struct call *call)
         return own_error(call, e);
     if (!names_offer(call, &t))
         return refuse_changed();
-    person_path(path, call, call->subject, DECLINED_SUFFIX);
+    const struct part *part = find_part(part_named(call));
+    person_path(path, call, call->subject, part ? part->declined : DECLINED_SUFFIX);
     e = pl_file_write(path, pl_span_str(text_of(t.offer, "template_sha256")), 0644,
                       PL_FILE_REPLACE);
     if (e != PL_OK)
@@ -216,7 +270,7 @@ struct reply grant_decline(const struct call *call)
     return grant_deliver(call);
 }
 
-/* The body has a `state`, or the digest of the `template` that the page has shown. */
+/* The body has a `state`, or else it is as for a refusal. */
 struct reply grant_begin(const struct call *call)
 {
     struct terms t PL_CLEANUP(terms_free) = {0};
@@ -229,15 +283,15 @@ struct reply grant_begin(const struct call *call)
         return own_error(call, e);
     if (state ? !t.grant : !names_offer(call, &t))
         return refuse_changed();
-    e = draft(&text, call, &t, state);
+    e = t.grant ? draft_next(&text, &t, state, part_named(call)) : draft_first(&text, call, &t);
     if (e == PL_OK)
         e = describe(&description, result_bytes(text), (struct pl_bytes){0});
     if (e != PL_OK)
         return own_error(call, e);
     console_digest(previous, pl_wr_span(&t.grant_text));
-    keep_pending(call, json_pack("{ss,ss,ss,ss,sI}", "grant", call->subject, "draft",
-                                 result_bytes(text).p, "previous", previous, "answer",
-                                 state ? state : "consent", "expires",
+    keep_pending(call, json_pack("{ss,ss?,ss,ss,ss,sI}", "grant", call->subject, "only",
+                                 part_named(call), "draft", result_bytes(text).p, "previous",
+                                 previous, "answer", state ? state : "consent", "expires",
                                  (json_int_t)console_now() + DECISION_S));
     return reply_ok(description);
 }
@@ -254,11 +308,15 @@ static pl_err store(const struct call *call, struct pl_bytes grant, const char *
     return pl_file_write(path, pl_span(grant.p, grant.n), 0644, PL_FILE_REPLACE);
 }
 
-static void forget_refusal(const struct call *call)
+/* `only` is NULL if the whole offer was accepted. */
+static void forget_refusal(const struct call *call, const struct part *only)
 {
     char path[PATH_MAX];
-    person_path(path, call, call->subject, DECLINED_SUFFIX);
-    (void)unlink(path); /* there usually is none */
+    for (size_t i = 0; i < PARTS; i++) {
+        person_path(path, call, call->subject, parts[i].declined);
+        if (!only || only == &parts[i])
+            (void)unlink(path); /* there usually is none */
+    }
 }
 
 /* The grant is stored first, so that no vault has a serial that the next draft would repeat. */
@@ -282,7 +340,7 @@ struct reply grant_finish(const struct call *call)
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_GRANT_OUTDATED ? refuse_changed() : own_error(call, e);
     if (strcmp(text_of(decision, "answer"), "consent") == 0)
-        forget_refusal(call);
+        forget_refusal(call, find_part(text_of(decision, "only")));
     pl_event(PL_LOG_INFO, "decision", "data_owner", call->person, "key", call->subject, "answer",
              text_of(decision, "answer"), NULL);
     return grant_deliver(call);

@@ -15,6 +15,7 @@ PL_CHECKED pl_err owners_start(const struct console *c);
 #define TEMPLATE_SUFFIX ".template"
 #define DESCRIPTION_SUFFIX ".description"
 #define DECLINED_SUFFIX ".declined"
+#define VAULTS_DECLINED_SUFFIX ".vaults-declined"
 void person_path(char out[static PATH_MAX], const struct call *call, const char *file,
                  const char *suffix);
 /* The details of a local error name the operator's files, so they go only to the log. */

@@ -153,5 +153,8 @@ test('compat_signed_text', signed_text, suite: 'policy', protocol: 'tap',
 test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_vendor_tests, lib_test] + core_libs, dependencies: [fixture_dep] + crypto_deps), suite: 'kat',
   protocol: 'tap')
+test('compat_owners_record', executable('compat_owners_record', 'owners_record.c', c_args: test_args,
+  include_directories: test_inc, link_with: [lib_test] + core_libs, dependencies: client_sim_dep), suite: 'kat',
+  protocol: 'tap')
 test('compat_position', executable('compat_position', 'position.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs, dependencies: client_sim_dep), suite: 'kat', protocol: 'tap')

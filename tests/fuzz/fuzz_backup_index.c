@@ -1,12 +1,13 @@
 /* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items and
  * as a ledger and as saved secrets. They are also read as the other things that a maintainer
- * stores: a file of the audit archive, and the record of vaults that leave. Last, they are read
- * as the position of a disk's wanted state. */
+ * stores: a file of the audit archive, and the records of vaults that leave and of data owners'
+ * keys. Last, they are read as the position of a disk's wanted state. */
 #include "fuzz.h"
 
 #include "client/admin/archive.h"
 #include "client/backup/backup.h"
 #include "client/backup/position.h"
+#include "client/records/kinds/owners.h"
 #include "client/records/register/register.h"
 
 #include <stdlib.h>
@@ -73,6 +74,13 @@ static void read_archive(struct pl_span input)
     FUZZ_CHECK(pl_departures_parse(&d, (struct pl_bytes){input.p, input.n}) || d.n == 0);
 }
 
+static void read_owners(struct pl_span input)
+{
+    struct pl_rd rows = pl_owners_rows(input);
+    for (struct pl_owners_row row; pl_owners_row_parse(&row, &rows);)
+        FUZZ_CHECK(row.keys && row.samples.n && row.application.n <= PL_POLICY_NAME);
+}
+
 static void read_position(struct pl_span input)
 {
     static struct pl_position p;
@@ -86,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_ledger(pl_span(data, size));
     read_secrets(pl_span(data, size));
     read_archive(pl_span(data, size));
+    read_owners(pl_span(data, size));
     read_position(pl_span(data, size));
     return 0;
 }

@@ -72,6 +72,10 @@ pl_err tool_data_grant_print(FILE *to, struct pl_bytes document, struct pl_bytes
     fputc('\n', to);
     if (pl_span_is(pl_json_member(json, "sealed"), "true"))
         fputs("The vaults are sealed, so the key has no backup.\n", to);
+    if (pl_span_is(pl_json_member(json, "separable"), "true"))
+        fputs("These are two questions. To agree to one of them, give --only application or --only "
+              "vaults.\n",
+              to);
     if (with_details)
         put_details(to, json);
     pl_hsm_result_free(description);

@@ -343,8 +343,9 @@ int plan_unwitnessed(struct constellation *c);
 int losses_check_removal(struct constellation *c);
 /* The same just before vaults are retired, since keys may have been created meanwhile. */
 int losses_check_retirement(const struct constellation *c);
-/* Refuses to give this set of members builds that data owners have not accepted. */
-int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds);
+/* Refuses to give this set of members builds that data owners have not accepted. It also
+ * tells the signers which other owners the update exposes or stops. */
+int losses_check_update(struct constellation *c, uint64_t due, const struct builds *builds);
 /* Names what is unavailable while this vault restarts. */
 void losses_tell_restart(const struct constellation *c, const struct member *m);
 

@@ -4,8 +4,10 @@
 #include "private/deletions.h"
 #include "private/holds.h"
 #include "private/inventory.h"
+#include "private/owners.h"
 #include "private/places.h"
 #include "tools/cli/pins.h"
+#include "tools/constellation/others.h"
 #include "tools/team/leaving.h"
 
 #include <stdlib.h>
@@ -22,6 +24,7 @@ struct survey {
     struct pl_health *health;
     size_t lost, doubts;
     size_t deleted; /* those of the lost keys that are deleted, and can still be restored */
+    size_t stranded; /* data owners' keys that will lack replicas */
     const char *first_lost;
 };
 
@@ -39,6 +42,17 @@ static void show_progress(void *tool, const char *doing, uint64_t done)
     tool_progress(tool, doing, done, 0);
 }
 
+/* The vaults that leave may be the last to show the data owners' keys. */
+static void remember_owners(const struct survey *s, struct pl_hsm *hsm)
+{
+    const pl_err e = pl_inventory_remember_owners(s->health, hsm);
+    if (e != PL_OK)
+        tool_note(s->c->t,
+                  "the holders of the data owners' keys were not recorded, so `pleiad status` may "
+                  "not report a loss of these keys [%s]",
+                  pl_error_name(e));
+}
+
 /* Vaults that are about to be retired are `unlisted` already, and are asked too. */
 static pl_err take_inventory(struct survey *s, bool unlisted)
 {
@@ -54,8 +68,10 @@ static pl_err take_inventory(struct survey *s, bool unlisted)
                                !c->team.team && tool_exists(operator_key) ? operator_key : NULL);
     PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)));
     const pl_err e = pl_inventory_take(&s->health, hsm, &order);
-    pl_hsm_close(hsm);
     tool_progress_end(c->t);
+    if (e == PL_OK && !unlisted && !c->quorum_lost)
+        remember_owners(s, hsm);
+    pl_hsm_close(hsm);
     return e;
 }
 
@@ -230,7 +246,7 @@ static int check_customers(const struct survey *s, struct pl_vaults_change chang
 }
 
 /* To keep a vault that is down helps no owner, so its replacement gets only the warning. */
-static int check_owners(const struct survey *s)
+static int check_owners(struct survey *s)
 {
     const struct record *r = &s->c->r;
     struct pl_vaults_change change = {.accepted = count_accepted, .arg = r};
@@ -239,9 +255,9 @@ static int check_owners(const struct survey *s)
         change.joining += m->joins;
         retires |= m->retires;
     }
-    const size_t stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
-    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c)
-                                                     : check_customers(s, change);
+    s->stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
+    return s->stranded && retires && !s->c->order.force ? refuse_stranding(s->c)
+                                                        : check_customers(s, change);
 }
 
 /* ---- Removal --------------------------------------------------------------------------------- */
@@ -533,6 +549,8 @@ int losses_check_removal(struct constellation *c)
         code = conclude(&s, false);
     if (code < 0 && s.lost && !c->team.caveat)
         warn_signers(c, &s);
+    if (code < 0)
+        others_tell_stranded(c, s.stranded);
     c->losses_named = accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;
@@ -601,7 +619,7 @@ static int check_complete(const struct survey *s)
     return gap == PL_OK ? -1 : stop_unchecked(s->c, gap, forced, UPDATE_EFFECT);
 }
 
-int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
+int losses_check_update(struct constellation *c, uint64_t due, const struct builds *builds)
 {
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     pl_err e = PL_OK;
@@ -609,14 +627,17 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
         e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
     if (e == PL_OK)
         e = take_inventory(&s, false);
+    others_tell_update(c, s.health);
     if (e != PL_OK)
         return stop_unchecked(c, e, c->order.force, UPDATE_EFFECT);
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};
     const size_t recounted = name_recounted(&s);
-    if (name_stranded(&s, change) && !c->order.force)
+    const size_t stranded = name_stranded(&s, change);
+    if (stranded && !c->order.force)
         return refuse_stranding(c);
+    others_tell_stranded(c, stranded);
     const int code = check_complete(&s);
     return code < 0 && recounted && !c->order.force ? refuse_recounting(c) : code;
 }
@@ -653,7 +674,7 @@ static void add_joining(struct constellation *c, struct pl_span vaults)
 }
 
 /* Owners may have enrolled, or withdrawn their consent, since the request was made. */
-static int recheck_owners(struct constellation *c, const struct survey *s, struct pl_span next)
+static int recheck_owners(struct constellation *c, struct survey *s, struct pl_span next)
 {
     for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         const struct pl_inventory_vault *v = find_vault(s, m);

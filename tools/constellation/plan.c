@@ -1,7 +1,9 @@
 /* Planning a change: every check that can refuse it comes before anything is written or sent. */
 #include "platform/platform.h"
 #include "policy/config.h"
+#include "private/customers.h"
 #include "tools/constellation/constellation.h"
+#include "tools/constellation/others.h"
 #include "tools/constellation/providers.h"
 #include "tools/constellation/ssh.h"
 #include "tools/image/image.h"
@@ -150,6 +152,9 @@ static bool runs_trusted_program(const struct constellation *c, const struct bui
         return true;
     if (c->quorum_lost) /* no member may be left to compare it with */
         return profiles_accept_newcomer(tool_roster_field(&c->team, "vault_profiles"), m);
+    if (c->team.team && pl_team_has_customers(c->team.team) && /* the quorum has announced it */
+        profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m))
+        return true;
     for (const struct member *other = c->r.member; other <= m; other++)
         if ((!other->joins || other == c->r.member) && same_fact(other, m, "main_measurement"))
             return true;
@@ -181,6 +186,16 @@ static int refuse_build(const struct constellation *c, const struct member *m)
     return tool_exit_of(PL_E_CONFIG_PROGRAM);
 }
 
+static int check_sealed(const struct constellation *c, const struct member *m)
+{
+    if (!c->team.team || !pl_team_has_customers(c->team.team) || member_is_sealed(m) || c->order.force)
+        return -1;
+    tool_fail_as(c->t, m->endpoint, PL_FAIL(CONSTELLATION_MEMBER),
+                 "the team can open this vault, so its customers would never use it; start it as a "
+                 "sealed vault with an empty disk, or give --force");
+    return TOOL_REFUSED;
+}
+
 int plan_additions(struct constellation *c, const char *const *address, size_t n)
 {
     char operator_id[HEX_SIZE], failed[PATH_MAX] = "";
@@ -201,6 +216,8 @@ int plan_additions(struct constellation *c, const char *const *address, size_t n
         if (!runs_trusted_program(c, &given, m))
             code = refuse_build(c, m);
     }
+    for (size_t i = before; code < 0 && i < c->r.members; i++)
+        code = check_sealed(c, &c->r.member[i]);
     return code;
 }
 
@@ -431,8 +448,12 @@ static bool settings_are_in(struct pl_span document, struct pl_span other)
     return true;
 }
 
+struct freezes {
+    bool some, all; /* of the keys that the team does not own alone */
+};
+
 static pl_err sign(struct constellation *c, const char *with, char failed[static PATH_MAX],
-                   bool *out_freezes)
+                   struct freezes *out)
 {
     static struct draft d;
     struct pl_wr changes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
@@ -445,7 +466,8 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
     const struct tool_config_files files = {.with = with,
                                             .previous = pl_wr_span(&c->r.config),
                                             .defaults = pl_wr_span(&changes),
-                                            .out_freezes = out_freezes};
+                                            .out_freezes = &out->some,
+                                            .out_freezes_all = &out->all};
     PL_TRY(tool_config_make(c->t, &c->h, &d.staying, &files, &config, failed));
     /* A team repeats a command once its request is signed, which must not need another. */
     c->pending = !c->team.team || c->lacks_config ||
@@ -551,7 +573,8 @@ int plan_configuration(struct constellation *c, const char *with)
     char failed[PATH_MAX] = "configuration";
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     const bool first = c->r.config.n == 0;
-    bool freezes = false;
+    const struct others others = others_allowed(c);
+    struct freezes freezes = {0};
     int code = check_with(c, with);
     if (code < 0)
         code = check_members(c);
@@ -569,14 +592,16 @@ int plan_configuration(struct constellation *c, const char *with)
     if (!c->pending)
         return -1;
     code = first || c->quorum_lost ? -1 : check_growth(c);
-    const char *ask = question(c, first, freezes);
+    if (code < 0 && !c->same_config)
+        others_tell_configuration(c, &others, freezes.all);
+    const char *ask = question(c, first, freezes.some);
     return code < 0 && ask && !c->order.unattended ? constellation_confirm(c->t, ask) : code;
 }
 
 int plan_unwitnessed(struct constellation *c)
 {
     char failed[PATH_MAX] = "configuration";
-    bool freezes = false;
+    struct freezes freezes = {0};
     const pl_err e = sign(c, NULL, failed, &freezes);
     return e == PL_OK ? -1 : tool_fail(c->t, failed, e);
 }

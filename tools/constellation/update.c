@@ -5,8 +5,10 @@
  *  2. Each host is updated in turn, and only while all the other vaults serve.
  *  3. Builds that no vault runs are withdrawn, now or with the next update. */
 #include "platform/platform.h"
+#include "private/customers.h"
 #include "tools/constellation/constellation.h"
 #include "tools/cli/input.h"
+#include "tools/constellation/others.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -179,9 +181,11 @@ static int accept_builds(struct update *u)
     struct constellation *c = u->c;
     if (roster_accepts_wanted(u))
         return -1;
-    if (!u->owners_checked)
+    if (!u->owners_checked) {
         tool_note(c->t, "warning: the effect on the keys' owners is checked only once all vaults "
                         "serve; update no further host until this command tells you to");
+        others_tell_update(c, NULL);
+    }
     const pl_err e = draft(u, &u->wanted);
     if (e != PL_OK)
         return tool_use_fail(c->t, "roster", e);
@@ -380,6 +384,34 @@ static int begin(struct update *u, struct tool *t)
     return read_wanted(u);
 }
 
+/* Customers' vaults are sealed, so their hosts are replaced instead of being updated. */
+static bool only_announces(const struct update *u)
+{
+    bool is_any_due = false;
+    for (size_t i = 0; i < u->c->r.members; i++) {
+        if (u->sight[i].unlock.unlockable || u->sight[i].unlock.locked)
+            return false;
+        is_any_due |= serves(&u->sight[i]) && !runs_wanted(u, &u->sight[i]);
+    }
+    return is_any_due && pl_team_has_customers(u->c->team.team);
+}
+
+static int announce(struct update *u)
+{
+    struct tool *t = u->c->t;
+    if (tool_text(t, "run") || tool_flag(t, "reboot"))
+        return refuse(u, 0, "only its seal opens this vault, so an update would destroy it; "
+                            "announce the build without --run and --reboot");
+    u->owners_checked = true; /* no key moves before a host is replaced */
+    const int code = accept_builds(u);
+    if (code >= 0)
+        return code;
+    tool_note(t, "the build is announced; reboot no host into it, but wait until `pleiad status` "
+                 "shows that the customers have accepted it, and then replace each host with "
+                 "`pleiad constellation add --replace`");
+    return TOOL_DONE;
+}
+
 /* *out_again: colleagues have accepted the builds, so the roster must be read again. */
 static int update(bool *out_again, struct tool *t)
 {
@@ -387,6 +419,8 @@ static int update(bool *out_again, struct tool *t)
     if (!u)
         return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
     int code = begin(u, t);
+    if (code < 0 && only_announces(u))
+        code = announce(u);
     for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
         code = is_due(u, i) && u->sight[i].health.error == PL_OK ? check_vault(u, i) : -1;
     if (code < 0)

@@ -83,6 +83,8 @@ int tool_grant_amend(struct tool *t)
     char first[TOOL_PROFILE_NAME];
     if (!policy && !state)
         return tool_usage(t, "give --policy with a new template, or --state");
+    if (!policy && tool_text(t, "only"))
+        return tool_usage(t, "--only needs --policy");
     int code = read_document(t, &previous, t->args[0]);
     if (code < 0 && policy)
         code = tool_policy_set(t, policy, &template, first);
@@ -93,7 +95,7 @@ int tool_grant_amend(struct tool *t)
                               "this is no template from `pleiad policy new --data-owner`");
     return sign(t,
                 &PL_DATA_GRANT_SPEC(.policy = bytes_of(&template), .previous = bytes_of(&previous),
-                                    .state = state),
+                                    .state = state, .only = tool_text(t, "only")),
                 t->args[0]);
 }
 
@@ -188,6 +190,11 @@ const struct tool_opt tool_grant_amend_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "agree to this template, and so to its builds and to no others"},
+    {.name = "only",
+     .arg = TOOL_CHOICE,
+     .meta = "PART",
+     .choices = "application,vaults",
+     .help = "agree only to this part of the template, and keep the other as it is"},
     TOOL_SET_OPT,
     {.name = "state",
      .arg = TOOL_CHOICE,

@@ -16,7 +16,8 @@
 
 /* ---- One key's state at each vault ----------------------------------------------------------- */
 
-static pl_err states_json(struct tool *t, const struct pl_report *r)
+/* `replicas` is the number that a data owner's grant asks for, and 0 for any other key. */
+static pl_err states_json(struct tool *t, const struct pl_report *r, unsigned replicas)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(65536);
     struct pl_jw j = pl_jw(&w);
@@ -28,6 +29,8 @@ static pl_err states_json(struct tool *t, const struct pl_report *r)
         pl_jw_put_text(&j, "error", v->why && !pl_ok(v->why) ? pl_error_name(v->why) : "");
         pl_jw_put_bool(&j, "pending", v->pending);
         pl_jw_put_u64(&j, "policy_version", v->policy_version);
+        if (replicas)
+            pl_jw_put_u64(&j, "replicas", replicas);
         pl_jw_put_text(&j, "state", v->state);
         pl_jw_put_hex(&j, "vault_id", PL_ARR(v->vault_id));
         pl_jw_close(&j, '}');
@@ -46,10 +49,11 @@ static const char *state_text(const struct pl_report_vault *v, bool is_lost)
     return lacks_key ? "not found" : pl_error_text(v->why);
 }
 
-static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lost)
+static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lost,
+                           unsigned replicas)
 {
     if (t->json)
-        return states_json(t, r);
+        return states_json(t, r, replicas);
     static const char *const heads[] = {"VAULT", "ENDPOINT", "STATE", "POLICY", "MS"};
     struct tool_table tab = tool_table(5, heads);
     for (size_t i = 0; i < r->vaults; i++) {
@@ -85,14 +89,29 @@ static pl_err name_key(struct tool *t, const struct tool_seats *s, bool with_cus
 }
 
 /* Prints the states, also if only some vaults have obeyed. Returns whether the key is lost. */
-static bool conclude(pl_err *e, struct tool *t, const struct tool_job *j)
+static bool conclude(pl_err *e, struct tool *t, const struct tool_job *j, unsigned replicas)
 {
     const bool is_lost =
         tool_fail_if_key_lost(t, j, *e == PL_OK ? tool_all_answered(&j->report) : *e);
     const bool reached = *e == PL_OK || pl_err_code(*e) == PL_E_KEYS_SOME;
-    const pl_err printed = reached ? print_states(t, &j->report, is_lost) : PL_OK;
+    const pl_err printed = reached ? print_states(t, &j->report, is_lost, replicas) : PL_OK;
     *e = printed == PL_OK ? *e : printed;
     return is_lost;
+}
+
+static void count_copies(struct tool *t, const struct pl_report *r, unsigned replicas)
+{
+    unsigned found = 0;
+    for (size_t i = 0; i < r->vaults; i++)
+        found += *r->vault[i].state != '\0';
+    if (found >= replicas)
+        tool_note(t, "it has %u %s, and its grant asks for %u", found,
+                  found == 1 ? "copy" : "copies", replicas);
+    else
+        tool_note(t,
+                  "warning: only %u of %u copies %s found, and the key is lost with its last one; "
+                  "ask the provider to repair it, and whether you must accept a new vault build",
+                  found, replicas, found == 1 ? "was" : "were");
 }
 
 static int owned_status(struct tool *t, struct tool_seats *s)
@@ -103,7 +122,11 @@ static int owned_status(struct tool *t, struct tool_seats *s)
     tool_note(t, "the key is called %s", pl_admin_key(s->admin)->name);
     pl_err e = pl_admin_status(s->admin);
     s->j.report = *pl_admin_report(s->admin);
-    return conclude(&e, t, &s->j) ? TOOL_REFUSED : tool_seats_done(t, &s->j, e);
+    const unsigned replicas = pl_admin_key(s->admin)->n;
+    if (conclude(&e, t, &s->j, replicas))
+        return TOOL_REFUSED;
+    count_copies(t, &s->j.report, replicas);
+    return tool_seats_done(t, &s->j, e);
 }
 
 /* A vault describes a copy as active although a hold stops it. Only its inventory shows that. */
@@ -153,7 +176,7 @@ int tool_key_status(struct tool *t)
     e = pl_keys_status(s.j.app, &o, &s.j.report);
     if (e == PL_OK)
         mark_held_copies(t, &s);
-    if (conclude(&e, t, &s.j))
+    if (conclude(&e, t, &s.j, 0))
         return TOOL_REFUSED;
     const int outcome = tool_seats_done(t, &s.j, e);
     if (s.j.report.vaults) /* last, since a registry's failure would replace the app's detail */
@@ -338,7 +361,7 @@ static int print(const struct tool_changing *k)
     j->report = *pl_admin_report(k->admin);
     if (e == PL_OK && tool_is_brief(t) && print_agreed(k, &j->report))
         return tool_seats_done(t, j, e);
-    if (conclude(&e, t, j))
+    if (conclude(&e, t, j, 0))
         return TOOL_REFUSED;
     const int code = tool_seats_done(t, j, e);
     if (destroys && code == TOOL_REFUSED && is_denied(&j->report, false))

@@ -3,6 +3,7 @@
 #include "pleiad/repair.h"
 #include "private/aftermath.h"
 #include "private/cleanup.h"
+#include "private/owners.h"
 #include "private/requests.h"
 #include "tools/approve/attend.h"
 #include "tools/maintain/maintain.h"
@@ -118,6 +119,8 @@ static bool take_inventory(struct maintainer *m)
     }
     for (size_t i = 0; e == PL_OK && i < pl_inventory_summary(h)->pieces; i++)
         m->repair.wanted |= pl_inventory_summary(h)->advice[i]->repairs;
+    if (e == PL_OK)
+        e = pl_inventory_remember_owners(h, m->use.hsm);
     return maintain_outcome(m, STEP_INVENTORY, e, pl_hsm_detail());
 }
 

@@ -209,6 +209,24 @@ static int give_up_tracked(struct tool *t, struct pl_hsm *hsm, const struct pl_k
     return TOOL_DONE;
 }
 
+static bool names_data_owners(const struct pl_health *h, const char *key)
+{
+    const struct pl_key_health *item;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        if (pl_inventory_owners(item).application && strcmp(item->name, key) == 0)
+            return true;
+    return false;
+}
+
+static int give_up_owners(struct tool *t, struct pl_hsm *hsm, const char *item)
+{
+    const pl_err e = pl_inventory_give_up(hsm, item);
+    if (e != PL_OK)
+        return tool_use_fail(t, item, e);
+    tool_note(t, "%s: the lost keys are no longer reported", item);
+    return TOOL_DONE;
+}
+
 static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
 {
     if (!key || tool_flag(t, "dry-run"))
@@ -220,6 +238,8 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
     pl_err e = pl_inventory_of_keys(&f.tracked, hsm, 0);
     if (e != PL_OK)
         return tool_use_fail(t, key, e);
+    if (names_data_owners(f.tracked, key))
+        return give_up_owners(t, hsm, key);
     e = tool_key_resolve(&found, &f, key);
     const struct pl_key_health *item = e == PL_OK ? find_tracked(f.tracked, &found) : NULL;
     if (item)

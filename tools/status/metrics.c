@@ -92,7 +92,8 @@ static void put_items(struct pl_wr *out, const struct pl_health *h)
 
 static void put_owners(struct pl_wr *out, const struct pl_health *h)
 {
-    static const char *const verdicts[PL_VERDICTS] = {[PL_VERDICT_UNAVAILABLE] = "unavailable",
+    static const char *const verdicts[PL_VERDICTS] = {[PL_VERDICT_LOST] = "lost",
+                                                      [PL_VERDICT_UNAVAILABLE] = "unavailable",
                                                       [PL_VERDICT_DEGRADED] = "degraded",
                                                       [PL_VERDICT_SUSPENDED] = "suspended",
                                                       [PL_VERDICT_OK] = "ok"};
@@ -100,10 +101,11 @@ static void put_owners(struct pl_wr *out, const struct pl_health *h)
                    "data owners' keys of each application and status");
     for (size_t i = 0; i < pl_health_keys(h); i++) {
         const struct pl_owners_keys keys = pl_inventory_owners(pl_health_key(h, i));
-        for (size_t v = PL_VERDICT_UNAVAILABLE; keys.application && v < PL_VERDICTS; v++)
-            put_series(out, "pleiad_data_owner_keys",
-                       (struct pl_label){"application", pl_span_str(keys.application)}, verdicts[v],
-                       (long)keys.count[v]);
+        for (size_t v = 0; keys.application && v < PL_VERDICTS; v++)
+            if (verdicts[v])
+                put_series(out, "pleiad_data_owner_keys",
+                           (struct pl_label){"application", pl_span_str(keys.application)},
+                           verdicts[v], (long)keys.count[v]);
     }
 }
 

@@ -4,7 +4,7 @@ import { comparison } from './change.js';
 import { badge, button, dialog, el, fill, icon, notice, problem, seconds } from './dom.js';
 import { approve, usable } from './webauthn.js';
 
-/** @typedef {(decision: {template: string} | {state: string}, outcome: string) => Promise<void>} Decide */
+/** @typedef {(decision: {template: string, only?: string} | {state: string}, outcome: string) => Promise<void>} Decide */
 
 /** @param {Terms} terms */
 const whoElse = ({ readers, simulated, who_else: sentence }) => notice(readers.length || simulated ? 'warn' : 'good', sentence);
@@ -19,13 +19,18 @@ function newBuilds(app, offered, current = {}) {
     .map(([name, profile]) => comparison({ app, name, profile }, current));
 }
 
-/** @param {Terms} offer @param {OwnedKey} key @param {Decide} decide @param {() => Promise<void>} decline */
-function offerView(offer, { grant, description, declined }, decide, decline) {
+/**
+ * @param {Question} question @param {string} template @param {OwnedKey} key @param {Decide} decide
+ * @param {(only?: string) => Promise<void>} decline
+ */
+function offerView({ terms: offer, only, declined }, template, { grant, description }, decide, decline) {
   const errors = el('div', '');
-  const allow = () => decide({ template: offer.template_sha256 }, grant ? 'You allowed it.' : 'You are enrolled.');
+  const allow = () => decide({ template, only }, grant ? 'You allowed it.' : 'You are enrolled.');
   const question = el('div', 'stack proposal',
-    el('h3', '', offer.decision), description && el('p', '', `Its provider says: \u201c${description}\u201d`), whoElse(offer), errors,
-    el('div', 'actions', button([icon('passkeys'), 'Allow'], 'primary', allow, errors), !declined && button('Decline', '', decline, errors)),
+    el('h3', '', offer.decision),
+    only !== 'vaults' && description && el('p', '', `Its provider says: \u201c${description}\u201d`), whoElse(offer), errors,
+    el('div', 'actions', button([icon('passkeys'), 'Allow'], 'primary', allow, errors),
+      !declined && button('Decline', '', () => decline(only), errors)),
     el('p', 'faint', 'A passkey does not show what it signs, so you trust whoever runs this page to describe it truthfully.',
       !grant && ' If you lose your passkey, no new build can use this key.', !grant && offer.sealed && ' The key has no backup.'),
     el('details', 'faint', el('summary', '', 'Technical details'),
@@ -33,7 +38,9 @@ function offerView(offer, { grant, description, declined }, decide, decline) {
       grant ? newBuilds('@vault', offer.vault_profiles, grant.vault_profiles)
         : [el('h3', '', 'The vaults that may hold the key'), newBuilds('', offer.vault_profiles)],
       offer.changes && el('p', '', offer.changes), ways(offer)));
+  const vaults = grant && newBuilds('', offer.vault_profiles, grant.vault_profiles).length > 0;
   return declined ? [notice('info', 'You declined this request, and signed nothing.'),
+    vaults && notice('warn', 'You have not accepted the new build of the vaults, so you lose your key when the present vaults are replaced.'),
     el('details', '', el('summary', '', 'Reconsider'), question)] : question;
 }
 
@@ -62,13 +69,17 @@ function stateView({ state, sealed }, decide) {
 }
 
 /** @param {Grant} grant @param {OwnedKey} key */
-function progress(grant, { created, error }) {
+function progress(grant, { created, copies, error }) {
   if (created ? error === 'DENIED' : grant.state !== 'active') return notice('warn', 'No vault has this key.');
   if (!created) {
     return seconds(grant.create_until) > now() ? notice('info', 'The service has not created your key yet.')
       : notice('warn', 'No vault has your key, and the time for creating it has passed. Tell the service\u2019s operator.');
   }
-  if (!error) return null;
+  if (!error) {
+    return copies < grant.replicas && grant.state !== 'deleted'
+      && notice('warn', `Your key has only ${copies} of its ${grant.replicas} copies, and is lost with the last one. `,
+        'Tell the service\u2019s operator.');
+  }
   /** @type {Record<string, string>} */
   const advice = {
     KEYS_SOME: 'Open this page again later, and it is sent to the others.',
@@ -89,13 +100,17 @@ function draw(root, name, credential, key, outcome) {
     if (usable(request).length === 0) throw new Error(`Your passkey was not made for ${location.origin}.`);
     draw(root, name, credential, await api(`own/grants/${name}/finish`, await approve(request)), done);
   };
-  const decline = async () => draw(root, name, credential, await api(`own/grants/${name}/decline`, { template: offer?.template_sha256 }));
+  /** @param {string} [only] */
+  const decline = async (only) =>
+    draw(root, name, credential, await api(`own/grants/${name}/decline`, { template: offer?.template_sha256, only }));
   const mine = !grant || grant.owner.credential_id === credential;
   const asks = offer && mine && grant?.state !== 'deleted';
   fill(root, el('div', 'heading', el('h2', 'title', name),
     grant && created && !error && badge(grant.state === 'active' ? 'good' : 'warn', grant.state)),
     !mine && notice('warn', 'Your passkey does not own this key.'), outcome && !error && notice('good', outcome),
-    grant && progress(grant, key), asks && offerView(offer, key, decide, decline),
+    grant && progress(grant, key),
+    asks && (key.questions.length > 0 ? key.questions : [{ terms: offer, declined: key.declined }])
+      .map((question) => offerView(question, offer.template_sha256, key, decide, decline)),
     grant && [el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.'),
       (!asks || key.declined) && [whoElse(grant),
         grant.readers.length > 0 && el('details', 'faint', el('summary', '', 'How they could'), ways(grant))]],

@@ -123,8 +123,12 @@ interface Challenge { challenge: string; passkeys: { credential_id: string; rp_i
 /** A template, and a draft or grant, as libpleiad-sdk(3) describes them under grant.show. */
 interface Terms {
   app: string; sealed: boolean; template_sha256: string; readers: string[]; changes?: string;
-  decision: string; who_else: string; simulated: boolean;
+  decision: string; who_else: string; simulated: boolean; replicas: number;
   profiles: Record<string, Profile>; vault_profiles: Record<string, Profile>;
 }
 interface Grant extends Terms { state: string; create_until: string; challenge: string; owner: Challenge['passkeys'][0] }
-interface OwnedKey { grant: Grant | null; offer: Terms | null; description: string | null; declined: boolean; created: boolean; error: string }
+interface Question { terms: Terms; only?: string; declined: boolean }
+interface OwnedKey {
+  grant: Grant | null; offer: Terms | null; questions: Question[]; description: string | null; declined: boolean;
+  created: boolean; copies: number; error: string;
+}

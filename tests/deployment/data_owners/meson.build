@@ -6,8 +6,10 @@ foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unl
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors',
-    'limited_backups', 'overlapping_creation']
+    'limited_backups', 'overlapping_creation', 'remembered', 'outdated_record', 'signers']
   test('data_owners_upkeep_' + name, name == 'destroyed' ? unsimulated : simulated, args: [files('upkeep.py'), name],
     env: reference_env, depends: reference_programs, suite: ['e2e', 'plain'],
     protocol: 'tap', timeout: 600)
 endforeach
+test('data_owners_upkeep_signers_sealed', simulated, args: [files('upkeep.py'), 'signers', 'sealed'], env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)

@@ -368,6 +368,26 @@ def asked(team, user, template):
     return done.stderr
 
 
+def two_questions(team, alice, both):
+    offer = json.loads(read(both))
+    offer['vault_profiles']['vault-1']['measurements']['mrenclave'].append('ee' * 32)
+    offer = team.file(offer)
+    keeps, loses, hint = 'notes-v1 keeps its access', 'you LOSE it and your data', '--only vaults'
+    for only, sentences, builds, vaults in [((), {keeps, loses, hint}, offer, offer),
+                                            (('--only', 'application'), {keeps}, offer, team.first),
+                                            (('--only', 'vaults'), {loses}, team.first, offer)]:
+        done = team.at('alice', 'grant', 'amend', alice.grant, '--policy', offer, *only)
+        ok(f'amend {only} says what declining costs',
+           {words for words in (keeps, loses, hint) if words in done.stderr} == sentences, done.stderr)
+        grant = shown(team, team.file(done.stdout))
+        ok('and accepts only those builds', grant['profiles'] == shown(team, builds)['profiles'] and
+           grant['vault_profiles'] == shown(team, vaults)['vault_profiles'], grant)
+    fails('--only needs a template',
+          team.at('alice', 'grant', 'amend', alice.grant, '--state', 'frozen', '--only', 'vaults'), '--policy')
+    team.does('alice', 'grant', 'amend', alice.grant, '--policy', offer, '--only', 'vaults', '--out', 'vaults.grant')
+    ok('the vaults take such a grant', alice.enrol().relay('vaults.grant').returncode == 0)
+
+
 def words():
     team = Provider('--sealed')
     alice, both = User(team, 'alice'), team.template(V1, V2)
@@ -391,6 +411,7 @@ def words():
     wider = json.loads(read(team.first))
     wider['vault_profiles']['vault-1']['measurements'] = {'mrenclave': ['ee' * 32]}
     ok('a new build of the vaults is named', 'new build of its vaults' in asked(team, alice, team.file(wider)))
+    two_questions(team, alice, both)
     listed = json.loads(read(team.first))
     listed['profiles'] = json.loads(team.does('ann', 'policy', 'new', 'mac', '--application', 'notes'))['profiles']
     listed['principals']['apps']['notes']['profiles'] = ['notes']
@@ -417,6 +438,7 @@ def own_log():
         return {row['vault_id']: row['state'] for row in json.loads(ask('key', 'status', '--json').stdout)}
 
     ok('an owner sees the state of each copy', states() == dict.fromkeys(alice.holders, 'active'), states())
+    ok('and their number', 'it has 3 copies, and its grant asks for 3' in ask('key', 'status').stderr)
     ann = team.courier()
     spare = alice.spare(ann)
     alice.copy(ann, alice.holders[0], spare)
@@ -443,6 +465,12 @@ def own_log():
     constellation.stop(spare)
     done = ask('audit', 'read')
     ok('a log that lacks a silent vault is not reported as complete', done.returncode == 3, said(done))
+    team.does('ann', 'dev', 'up')
+    team.does('ann', 'dev', 'up', '--replace', str(constellation.vaults()[bob.holders[0]]['number']))
+    for options in (), ('--json',):
+        done = ask('key', 'status', *options, user=bob, key=bob, grant=bob)
+        ok(f'key status {options} warns of a missing copy', 'only 2 of 3 copies' in done.stderr, said(done))
+    ok('JSON has the wanted number', {row['replicas'] for row in json.loads(done.stdout)} == {3}, done.stdout)
 
 
 play(globals()[sys.argv[1]], end)

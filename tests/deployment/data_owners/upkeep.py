@@ -4,6 +4,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import sys
 import time
@@ -12,8 +13,9 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.reference import (CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, skip, until,
                                vault_host, write)
 from harness.maintainer import Service
-from harness.parcel import copies
+from harness.parcel import Courier, copies
 from harness.simulator_control import IS_SIMULATED, arm, fired
+from harness.waiting import id_of
 from users import V1, PasskeyUser, Provider, User, use_fake_time
 
 
@@ -319,6 +321,121 @@ def sealed():
     bob.decides('--policy', template)
     team.does('ann', 'repair', '--all')
     ok('and copies it once they agree', team.counts() == {'ok': 2} and alice.readable() and bob.readable())
+
+
+ITEM = 'notes (data owners)'
+GIVE_UP = 'repair', '--give-up', '--key', ITEM
+
+
+def enrol_with_one_copy(team, name):
+    template = json.loads(read(team.first))
+    template['lifecycle']['replicas'] = 1
+    template = team.file(template)
+    team.approve(template)
+    user = User(team, name, template).enrol()
+    return user, team.first_holders(user)[0]
+
+
+def readers_of_the_status(team, verdict):
+    """Each reader's report, and what it says about one key with this verdict."""
+    maintainer = team.at('maintainer', 'maintain', '--once', '--metrics', 'metrics')
+    words = {'lost': '1 key is lost', 'unavailable': 'only in vaults that do not serve'}[verdict]
+    return [('the status', team.at('ann', 'status').stdout, words),
+            ("a colleague's status", team.at('ben', 'status').stdout, words),
+            ('JSON', json.dumps(team.counts()), f'"{verdict}": 1'),
+            ('the maintainer', said(maintainer), words),
+            ('a metric', read('metrics'), f'pleiad_data_owner_keys{{application="notes",status="{verdict}"}} 1'),
+            ('a repair', said(team.at('ann', 'repair', '--all')), words if verdict == 'lost' else 'does not serve')]
+
+
+def remembered():
+    team = Operated('--sealed')
+    User(team, 'alice').enrol()
+    team.take_over_hosts()
+    team.await_vaults()
+    _, holder = enrol_with_one_copy(team, 'bob')
+    done = team.at('ann', *GIVE_UP)
+    ok('healthy keys are not given up', done.returncode == 1 and 'known to be lost' in done.stderr, said(done))
+    team.does('maintainer', 'maintain', '--once')
+    with team.without(holder):
+        for reader, text, words in readers_of_the_status(team, 'unavailable'):
+            ok(f'{reader} remembers a key whose holder is down', words in text, text)
+        ok('which is not given up', team.at('ann', *GIVE_UP).returncode == 1)
+    ok('the key is healthy once its holder returns', team.counts() == {'ok': 2}, team.counts())
+
+    successor = team.new_host(sealed=True)
+    team.does('ann', 'constellation', 'add', '--yes', team.new_host(sealed=True).endpoint, *team.quorum())
+    team.await_vaults()
+    holder.kill()
+    replace = 'constellation', 'add', '--yes', successor.endpoint, '--replace', holder.endpoint
+    remove = 'constellation', 'remove', '--yes', holder.endpoint
+    _, request = team.approval('ann', *replace, '--force')
+    asked = team.at('ann', *replace, '--force')
+    code = re.search(r'\w{4}-\w{4}-\w{4}', said(asked))[0]
+    for command in (('ann', *replace, *team.quorum()), ('ann', *remove, *team.quorum()),
+                    ('ann', 'team', 'apply', request), ('ben', 'approve', '--yes', id_of(team, 'ben', code))):
+        done = team.at(*command)
+        ok(f'{command[1]} {command[2]} keeps the last holder although it is down',
+           done.returncode == 1 and f'{ITEM}: this change loses the last current copy of 1' in done.stderr, said(done))
+    ok('the signers of a forced change are told', f'starting with {ITEM}' in json.loads(read(request))['reason'])
+    team.does('ann', 'team', 'apply', request, '--force')
+    team.at('ann', 'constellation', 'resume')
+    for _ in range(2):
+        for reader, text, words in readers_of_the_status(team, 'lost'):
+            ok(f'{reader} reports the loss, also after a repair', words in text, text)
+    ok('the status fails', team.at('ann', 'status').returncode != 0)
+    ok('the maintainer cannot give the key up', team.at('maintainer', *GIVE_UP).returncode == 1)
+    team.does('ann', *GIVE_UP)
+    team.does('ann', 'repair', '--all')
+    ok('an administrator acknowledges the loss',
+       team.counts() == {'ok': 1} and team.at('ann', 'status').returncode == 0, team.at('ann', 'status').stdout)
+
+
+def outdated_record():
+    team = Operated('--sealed')
+    team.take_over_hosts()
+    team.await_vaults()
+    bob, holder = enrol_with_one_copy(team, 'bob')
+    team.does('ann', 'repair', '--all')
+    bob.decides('--policy', team.first)
+    ann = Courier(team, 'ann', team.endpoints)
+    bob.copy(ann, bob.holders[0], bob.spare(ann))
+    holder.kill()
+    done = team.replace([holder], [team.new_host(sealed=True)])
+    ok('a key that was copied after the record is not missed',
+       done.returncode == 0 and team.counts() == {'degraded': 1}, said(done), team.counts())
+
+
+def signers():
+    """Each change, and what it must and must not tell those who sign it."""
+    sealed = sys.argv[2:] == ['sealed']
+    team = Operated(*['--sealed'] * sealed)
+    User(team, 'alice').enrol()
+    team.take_over_hosts()
+    team.await_vaults()
+    configure = 'constellation', 'set', '--yes'
+    stops, freezes = 'STOPS the other owners in create.allow (abababab)', 'FREEZES 1 key of data owners'
+    done = team.at('ann', *configure, '--allow', 'ab' * 32, *team.quorum())
+    ok('the first admission stops nobody', done.returncode == 0 and 'STOPS' not in said(done), said(done))
+    changes = [((*configure, '--allow', 'cd' * 32), [stops], ['FREEZES', 'cdcdcdcd,']),
+               ((*configure, '--disallow', 'ab' * 32), [stops], ['FREEZES']),
+               ((*configure, '--pin-witnesses'), [stops] + [freezes] * sealed, ['FREEZES'] * (not sealed)),
+               (('constellation', 'add', '--yes', team.new_host(sealed=sealed).endpoint), [stops], ['FREEZES'])]
+    if not sealed:
+        changes.append((('constellation', 'update', '--build', team.next_build()[1], '--wait', '1'),
+                        ['READ the keys of the other owners in create.allow (abababab), and STOPS',
+                         'READ 1 key of data owners'], []))
+    for command, present, absent in changes:
+        file = team.new_name('request')
+        asked = said(team.at('ann', *command, '--out', file))
+        signed = said(team.at('ben', 'approval', 'sign', file, '--yes', '--out', file + '.signed'))
+        code = re.search(r'\w{4}-\w{4}-\w{4}', said(team.at('ann', *command)))[0]
+        offered = said(team.at('ben', 'approve', code))
+        for path, text in ('the requester', asked), ('approval sign', signed), ('approve', offered):
+            text = ' '.join(text.split())
+            ok(f'{path} tells the effect of {command[1]} {command[3]:.15} on other owners',
+               all(words in text for words in present) and not any(words in text for words in absent), text)
+        team.does('ann', 'approve', '--decline', code)
 
 
 play(globals()[sys.argv[1]], end)

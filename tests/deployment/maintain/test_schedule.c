@@ -8,6 +8,7 @@
 #include "private/aftermath.h"
 #include "private/cleanup.h"
 #include "private/requests.h"
+#include "private/owners.h"
 #include "tools/approve/attend.h"
 #include "tools/audit/archived.h"
 #include "tools/cli/maintained.h"
@@ -166,6 +167,7 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define pl_backup_verify                   verify_backup
 #define pl_inventory_take(...)             perform(STEP_INVENTORY)
 #define pl_inventory_summary(h)            summary()
+#define pl_inventory_remember_owners(...)  PL_OK
 #define pl_inventory_restrictions(h)       world.restrictions
 #define pl_inventory_request(h, i)         (world.has_request && (i) == 0 ? &world : NULL)
 #define pl_departures_read(out, hsm)       (*(out) = world.departures, PL_OK)

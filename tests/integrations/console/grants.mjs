@@ -106,6 +106,19 @@ await step('a user who has declined one build is asked about the next', async ()
   await reload(bob, 'asks to read your data');
 });
 
+await step('a new build of the vaults is a question of its own', async () => {
+  const template = JSON.parse(text('data/note.template'));
+  template.vault_profiles.next = { ...JSON.parse(text('v1.profile')), config_root: ['e'.repeat(64)], measurements: { mrenclave: ['e'.repeat(64)] } };
+  writeFileSync('data/note.template', JSON.stringify(template));
+  run(upgrade.match(/pleiad team add.*/)[0]);
+  await reload(bob, 'you LOSE it');
+  assert.equal(await bob.getByRole('button', { name: 'Allow' }).count(), 2);
+  await bob.getByRole('button', { name: 'Decline' }).last().click();
+  await see(bob, 'You have not accepted the new build of the vaults');
+  await see(bob, 'asks to read your data');
+  run(upgrade.replaceAll('v2', 'v4'));
+});
+
 await step("the provider's description stays text", async () => {
   writeFileSync('data/note.description', '\ufeff<b>bold</b>\r\n');
   await reload(bob, '\u201c<b>bold</b>\u201d');

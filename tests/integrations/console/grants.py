@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The decisions on data owners' grants that the console refuses. grants.mjs makes them in a browser. TAP."""
+import json
 from pathlib import Path
 
 from harness.console_user import encode
@@ -60,6 +61,36 @@ def check_decisions(alice, bob, template):
        'a decision does not replace a grant that has changed since it began')
 
 
+def offer_two_builds(alice, digit):
+    template = json.loads(Path('data/note.template').read_text())
+    next(iter(template['profiles'].values()))['measurements']['mrenclave'] = [digit * 64]
+    template['vault_profiles'][digit] = {**next(iter(template['profiles'].values())), 'config_root': [digit * 64]}
+    Path('data/note.template').write_text(json.dumps(template))
+    done = pleiad('team', 'add', '--policy', 'data/note.template', 'notes')
+    assert done.returncode == 0, done.stderr
+    alice.console.stop()
+    alice.console = Console(alice.console.port, '--data-owners', 'data')
+    return alice.send('note/deliver')[1]
+
+
+def check_questions(alice):
+    fields = {'application': 'profiles', 'vaults': 'vault_profiles'}
+    for digit, accepted, declined in ('a', 'vaults', 'application'), ('b', 'application', 'vaults'):
+        key = offer_two_builds(alice, digit)
+        template, asked = key['offer']['template_sha256'], {one['only']: one['terms'] for one in key['questions']}
+        ok('keeps its access' in asked['application']['decision'] and 'LOSE' not in asked['application']['decision']
+           and 'LOSE' in asked['vaults']['decision'] and 'keeps' not in asked['vaults']['decision'],
+           'each question says what declining it costs')
+        for route in 'begin', 'decline':
+            ok(alice.send('note/' + route, template=template, only='other')[0] == 409, f'{route} knows the parts')
+        questions = alice.send('note/decline', template=template, only=declined)[1]['questions']
+        ok([one['only'] for one in questions if one['declined']] == [declined], f'the owner declines the {declined}')
+        after = alice.send('note/finish', **alice.begin(template=template, only=accepted))[1]
+        ok(after['grant'][fields[accepted]] == key['offer'][fields[accepted]] and
+           after['grant'][fields[declined]] == key['grant'][fields[declined]], f'and accepts the {accepted}')
+        ok(after['declined'] and not after['questions'], 'the refusal stays')
+
+
 def check_all():
     pleiad('team', 'init', '--no-passphrase', 'ann')
     pleiad('dev', 'up', '--vaults', '1')
@@ -69,6 +100,7 @@ def check_all():
     alice = Owner(Console(0, '--data-owners', 'data'), 'alice')
     template = check_offer(alice)
     check_decisions(alice, Owner(alice.console, 'bob'), template)
+    check_questions(alice)
 
 
 play(check_all)

@@ -1,9 +1,11 @@
 /* Which removals and updates are refused for what they would lose. A double of the inventory has
  * two keys, of which the first is on every vault. */
 #include "pleiad/access.h"
+#include "private/customers.h"
 #include "private/deletions.h"
 #include "private/holds.h"
 #include "private/inventory.h"
+#include "private/owners.h"
 
 #include "planned.h"
 
@@ -108,6 +110,27 @@ DOUBLE(size_t, pl_inventory_stranded, UNUSED const struct pl_health *h,
        const struct pl_key_health *item, const struct pl_vaults_change *change)
 {
     return item == keys && change->leaving && has(STRANDED_OWNER);
+}
+
+DOUBLE(pl_err, pl_inventory_remember_owners, UNUSED const struct pl_health *h,
+       UNUSED struct pl_hsm *hsm)
+{
+    return PL_OK;
+}
+
+DOUBLE(bool, pl_team_has_customers, UNUSED const struct pl_team *team) { return false; }
+
+// NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
+__typeof__(pl_inventory_shares_left) __wrap_pl_inventory_shares_left;
+struct pl_shares_left __wrap_pl_inventory_shares_left(UNUSED const struct pl_key_health *item,
+                                                      UNUSED const struct pl_vaults_change *change)
+{
+    return (struct pl_shares_left){0};
+}
+
+DOUBLE(size_t, pl_inventory_count_owned, UNUSED const struct pl_health *h, UNUSED bool sealed)
+{
+    return has(STRANDED_OWNER);
 }
 
 DOUBLE(pl_err, pl_approval_check_pins, UNUSED const struct pl_approval *a,
