@@ -14,24 +14,38 @@
 
 enum { ANCHOR_BYTES = 256 * 1024, SOURCES_MAX = 16 };
 
-static pl_err load_profiles(struct pl_anchor *a, struct pl_app *app, const struct pl_spans *texts)
+static pl_err load_profile(struct pl_anchor *a, struct pl_app *app, size_t i, struct pl_span text)
 {
     struct pl_refusal why = {0};
+    const pl_err e = pl_profile_load(&a->profile[i], a->profile_sha256[i], app->crypto, text, &why);
+    pl_app_say(app, why.pointer, why.text);
+    PL_TRY(e);
+    free(a->profile_text[i]); /* of an older list */
+    a->profile_text[i] = pl_text_copy(text);
+    PL_REQUIRE(a->profile_text[i], NO_MEMORY);
+    pl_app_say(app, "vault_profiles", "a profile without config_root");
+    PL_REQUIRE(a->any_config || a->customer || a->profile[i].config_roots > 0, ANCHOR_CONFIG);
+    pl_app_say(app, "", "");
+    return PL_OK;
+}
+
+static pl_err load_profiles(struct pl_anchor *a, struct pl_app *app, const struct pl_spans *texts)
+{
     PL_REQUIRE((texts->n > 0 || a->team) && texts->n <= PL_ANCHOR_PROFILES, ANCHOR_FORM);
-    for (a->profiles = 0; a->profiles < texts->n; a->profiles++) {
-        struct pl_profile *p = &a->profile[a->profiles];
-        pl_err e = pl_profile_load(p, a->profile_sha256[a->profiles], app->crypto,
-                                   texts->v[a->profiles], &why);
-        pl_app_say(app, why.pointer, why.text);
-        PL_TRY(e);
-        const struct pl_span text = texts->v[a->profiles];
-        free(a->profile_text[a->profiles]); /* of an older list */
-        a->profile_text[a->profiles] = pl_text_copy(text);
-        PL_REQUIRE(a->profile_text[a->profiles], NO_MEMORY);
-        pl_app_say(app, "vault_profiles", "a profile without config_root");
-        PL_REQUIRE(a->any_config || a->customer || p->config_roots > 0, ANCHOR_CONFIG);
-        pl_app_say(app, "", "");
-    }
+    for (a->profiles = 0; a->profiles < texts->n; a->profiles++)
+        PL_TRY(load_profile(a, app, a->profiles, texts->v[a->profiles]));
+    return PL_OK;
+}
+
+/* Once the anchor is full, each further profile takes the place of the oldest. */
+pl_err pl_anchor_add_profile(struct pl_anchor *a, struct pl_app *app, struct pl_span text)
+{
+    for (size_t i = 0; i < a->profiles; i++)
+        if (a->profile_text[i] && pl_span_is(text, a->profile_text[i]))
+            return PL_OK;
+    PL_TRY(load_profile(a, app, a->accepted % PL_ANCHOR_PROFILES, text));
+    a->accepted++;
+    a->profiles = a->accepted < PL_ANCHOR_PROFILES ? a->accepted : PL_ANCHOR_PROFILES;
     return PL_OK;
 }
 
@@ -114,17 +128,15 @@ static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_i
 static pl_err load_accepted(struct pl_anchor *a, struct pl_app *app,
                             const struct pl_api_customer_anchor *m)
 {
-    struct pl_span profile[PL_ANCHOR_PROFILES + 1], name;
-    struct pl_json j;
-    size_t n = 0;
     a->acceptance = pl_text_copy(m->acceptance);
     a->vault_profiles = pl_text_copy(m->vault_profiles);
     PL_REQUIRE(a->acceptance && a->vault_profiles, NO_MEMORY);
-    pl_json_init(&j, m->vault_profiles);
-    pl_json_object(&j);
-    while (n <= PL_ANCHOR_PROFILES && pl_json_key(&j, &name) && pl_json_raw(&j, &profile[n]))
-        n++;
-    return load_profiles(a, app, &(struct pl_spans){profile, n});
+    PL_EACH_FIELD(profile, m->vault_profiles)
+        PL_TRY(pl_anchor_add_profile(a, app, profile.value));
+    PL_REQUIRE(a->accepted > 0 && a->accepted <= PL_ANCHOR_PROFILES, ANCHOR_FORM);
+    a->has_recovery = m->has_recovery;
+    memcpy(a->recovery, m->recovery, sizeof(a->recovery));
+    return PL_OK;
 }
 
 static pl_err read_customer(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in,

@@ -177,7 +177,10 @@ struct pl_anchor {
     uint8_t profile_sha256[PL_ANCHOR_PROFILES][32];
     char *profile_text[PL_ANCHOR_PROFILES]; /* JSON, for the policy of a key with replicas */
     char *acceptance, *vault_profiles;      /* of a customer, as its policies have them */
-    struct pl_wr served; /* a customer's: the evidence and collateral of each vault, as two vecs */
+    unsigned accepted; /* how many profiles it has had, with those of later acceptances */
+    bool has_recovery;
+    uint8_t recovery[32]; /* the public half of a customer's recovery key */
+    struct pl_wr served;  /* a customer's: the evidence and collateral of each vault, as two vecs */
     uint8_t served_sha256[32];
 };
 /* Whether a team's rosters say where its vaults are. */
@@ -185,6 +188,9 @@ static inline bool pl_anchor_follows_rosters(const struct pl_anchor *a)
 {
     return a->team || a->customer;
 }
+/* Adds a profile that the anchor's customer has accepted. */
+PL_CHECKED pl_err pl_anchor_add_profile(struct pl_anchor *a, struct pl_app *app,
+                                        struct pl_span text);
 /* Gives the app what it needs to act under this anchor, which another app may have read. */
 void pl_app_serve(struct pl_app *app, const struct pl_anchor *a);
 /* The owner's key at one vault. The app must have an owner. */

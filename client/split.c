@@ -118,6 +118,8 @@ static pl_err make_shares(struct split *s, unsigned n)
     s->y_bytes = pl_packed_bytes(s->o.secret->n);
     size_t need = n * s->y_bytes + pl_split_random_bytes(&s->s, s->o.secret->n) + s->y_bytes +
                   PL_SHAMIR_SCRATCH + 1024;
+    pl_wr_free(&s->recovery_copy);
+    s->recovery_copy = pl_wr_heap(PL_DESCRIPTOR_MAX);
     pl_locked_unmap(&s->locked);
     PL_TRY(pl_locked_map(&s->locked, need));
     struct pl_arena a = pl_locked_arena(&s->locked);
@@ -562,6 +564,10 @@ static pl_err own_grant(struct split *s)
     if (s->o.anchor->customer && !s->o.policy) {
         PL_TRY(pl_customer_default_policy(&standard, s->o.anchor));
         policy = pl_wr_span(&standard);
+    } else if (s->o.anchor->customer) {
+        PL_TRY(pl_policy_with_acceptance(&standard, policy, pl_span_str(s->o.anchor->acceptance),
+                                         pl_span_str(s->o.anchor->vault_profiles)));
+        policy = pl_wr_span(&standard);
     }
     PL_REQUIRE(app->owner && policy.p && s->o.owner_name && s->o.anchor->has_instance, SPLIT_GRANT);
     /* Whoever could fill the list would choose whom he signs for if it were cut. */
@@ -724,6 +730,7 @@ static void end(struct pl_work *w)
         pl_locked_unmap(&s->c[i].body);
     }
     pl_share_relay_free(&s->cards);
+    pl_wr_free(&s->recovery_copy);
     free(s->grant);
     free(s->own_grant);
     pl_wipe(s->link_secret, sizeof(s->link_secret));

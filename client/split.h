@@ -62,6 +62,7 @@ enum pl_preference { PL_PREFER_NAMED, PL_PREFER_HOLDER, PL_PREFER_SUCCESSOR, PL_
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
+    const struct pl_api_descriptor *previous; /* of the shares that it replaces; may be NULL */
     bool unlinkable;             /* see pl_descriptor_is_unlinkable() */
     struct pl_vouchers vouchers; /* for the policy of a team's application; may be none */
     const enum pl_preference *preference; /* for each of the order's places; NULL: none has any */

@@ -6,12 +6,13 @@
 measure() { pleiad sim measure --as "db-$1" --measured anchor.json -- pleiad; }
 # vm VERSION ARGUMENT...: runs that build of the bank's VM on a simulated machine.
 vm() { pleiad sim run --as "db-$1" --measured anchor.json -- pleiad "${@:2}" --anchor anchor.json --dir vm; }
+ben=(--sign-with .pleiad/ben/identity.pem)
 opens() { run vm "$1" luks open --key data disk.img; }
 
 step "The operator runs four sealed vaults, and admits the customer bank"
 quietly pleiad dev up --team --sealed --no-maintainer
 run pleiad team invite --customer --out invitation.json
-run pleiad join invitation.json --out bank.json --dir bank
+run pleiad join invitation.json --out bank.json --recovery recovery.pem --dir bank
 asks pleiad team add bank.json
 approves .pleiad/ben
 
@@ -42,4 +43,35 @@ expect 1 '3 of 4 shares' pleiad status --dir bank
 run pleiad repair --all
 expect 0 'all is well' pleiad status --dir bank
 opens v2
-printf '\nThe operator ran every vault, and could never read the key of the disk.\n'
+
+step "The operator announces a vault build. The bank accepts it, and a second customer is away"
+quietly pleiad join invitation.json --out clinic.json --recovery clinic.pem --dir clinic
+quietly pleiad team add clinic.json "${ben[@]}"
+quietly pleiad policy new secret --out secret.json --dir clinic
+quietly pleiad key split --name records --policy secret.json --dir clinic <<< 'a key of the clinic'
+quietly pleiad repair --all
+{ cat "$build/daemons/vaultd/pleiad-vaultd-sim" && echo; } > next-vaultd && chmod +x next-vaultd
+pleiad sim measure --as vault -- ./next-vaultd > next.profile
+run pleiad constellation update --build next.profile "${ben[@]}"
+run pleiad vault-list accept --build next.profile --dir bank
+expect 0 'clinic/records.*has not accepted' pleiad status
+
+step "The operator replaces every host. The bank's VM boots after each"
+mapfile -t old < <(pleiad dev status | awk '/^vault-/ { print $2 }')
+quietly pleiad dev up --sealed --spare 4 --program={6..9}=./next-vaultd --no-maintainer
+mapfile -t new < <(pleiad dev status | awk '/spare/ { print $4 }')
+for i in 0 1 2 3; do
+    replace=(pleiad constellation add "${new[i]}" --replace "${old[i]}" --yes "${ben[@]}")
+    [[ $i != 1 ]] || expect 1 'without a spare share' "${replace[@]}"
+    [[ $i == 0 ]] || replace+=(--force)
+    run "${replace[@]}"
+    pleiad repair --all > /dev/null 2>&1 || true # It fails for the clinic's secret.
+    opens v2
+done
+expect 1 'clinic/records.*dormant' pleiad status
+
+step "The clinic returns, and its recovery key brings its secret back"
+run pleiad vault-list accept --build next.profile --dir clinic
+run pleiad key reshare --key records --recovery clinic.pem --policy secret.json --dir clinic
+expect 0 'a key of the clinic' pleiad key recover --key records --dir clinic
+printf '\nThe operator ran every vault, and could never read these secrets.\n'

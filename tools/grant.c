@@ -76,8 +76,7 @@ static int issue(struct tool *t)
     if (!profile && !*first)
         return tool_usage(t, "name the app's profile with --profile or --set");
     pl_err e = pl_customer_is_folder(tool_home_name(t))
-                   ? pl_customer_check_policy(tool_home_name(t), (struct pl_bytes){text.p, text.n},
-                                              owner ? owner : "me")
+                   ? pl_customer_renew_policy(&text, tool_home_name(t), owner ? owner : "me")
                    : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "policy"), e);

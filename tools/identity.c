@@ -1,6 +1,7 @@
 /* pleiad identity: a person's key, the owner's root key, and the anchor that names it to apps. */
 #include "platform/platform.h"
 #include "pleiad/key.h"
+#include "private/customers.h"
 #include "tools/client.h"
 #include "tools/cli/input.h"
 #include "tools/team/team.h"
@@ -128,6 +129,9 @@ static int anchor(struct tool *t)
     e = tool_app(&app, &h, false);
     if (e == PL_OK)
         e = pl_hsm_folder_anchor_make(&json, app, h.dir, &terms);
+    if (e == PL_OK && pl_customer_is_folder(h.dir))
+        tool_note(t, "put this anchor inside the measured initramfs; a machine from which the "
+                     "operator can withhold it would ask the operator for a passphrase");
     return e == PL_OK ? tool_deliver(t, json) : tool_app_fail(t, app, "anchor", e);
 }
 

@@ -236,6 +236,8 @@ static int recover(struct tool *t)
         return tool_usage(t, "standard output is a terminal: send the secret to a file or program");
     if (tool_text(t, "application"))
         return tool_key_recover_given(t);
+    if (tool_text(t, "recovery"))
+        return tool_key_recover_copy(t);
     unsigned vendors;
     if (!tool_diversity(t, &vendors))
         return TOOL_USAGE;
@@ -329,11 +331,25 @@ static const struct tool_opt recover_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "APP",
      .help = "instead of --key: read the secret --name that the team gave to this application"},
-    TOOL_KEY_OPT(true),   TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT,
-    TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,   TOOL_LINGER_OPT,
-    TOOL_DIVERSITY_OPT,   TOOL_REGISTRY_OPT,   TOOL_AS_OPT(TOOL_AS_DEFAULT),
-    TOOL_IDENTITY_OPT,    TOOL_TOKEN_OPT,      TOOL_APPROVAL_OPT,
-    TOOL_REPORT_OPT,      TOOL_HOME_OPT,       {0},
+    {.name = "recovery",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "instead of asking the vaults: decrypt a customer's secret with this recovery key"},
+    TOOL_KEY_OPT(true),
+    TOOL_DESCRIPTOR_OPT,
+    TOOL_OWN_ANCHOR_OPT,
+    TOOL_PINNED_NAME_OPT,
+    TOOL_DEADLINE_OPT,
+    TOOL_LINGER_OPT,
+    TOOL_DIVERSITY_OPT,
+    TOOL_REGISTRY_OPT,
+    TOOL_AS_OPT(TOOL_AS_DEFAULT),
+    TOOL_IDENTITY_OPT,
+    TOOL_TOKEN_OPT,
+    TOOL_APPROVAL_OPT,
+    TOOL_REPORT_OPT,
+    TOOL_HOME_OPT,
+    {0},
 };
 #define EACH_OPTS                                                                                  \
     TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,             \

@@ -199,8 +199,9 @@ int tool_seats_done(struct tool *t, const struct tool_job *as, pl_err e)
 bool tool_agreed(struct tool *t, const char *question)
 {
     char answer[8] = "";
-    if (tool_flag(t, "yes") || t->json) /* then nothing was shown to agree to */
-        return tool_flag(t, "yes");
+    const bool has_yes = tool_takes(t, "yes") && tool_flag(t, "yes");
+    if (has_yes || t->json) /* then nothing was shown to agree to */
+        return has_yes;
     if (!isatty(STDIN_FILENO)) {
         tool_note(t, "%s Confirming needs a terminal, or --yes.", question);
         return false;

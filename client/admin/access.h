@@ -30,13 +30,19 @@ void pl_put_operations(struct pl_wr *w, uint64_t ops);
 struct pl_access_edit {
     struct pl_app *app;
     const struct pl_roster *roster;
-    const struct pl_access_spec *spec;
+    const struct pl_anchor *anchor;
+    const struct pl_access_spec *spec; /* NULL if the edit is about no grantee */
     uint64_t ops;
     struct pl_policy *policy; /* replaced by each step */
     struct pl_grantee who;
     struct pl_wr summary;
     bool remains; /* a right could not be removed */
 };
+typedef pl_err pl_access_edit_fn(struct pl_access_edit *e);
+/* Plans the edit of the policy that all vaults have, and counts the approvals that it needs. Call
+ * it between pl_admin_begin() and pl_admin_leave(). */
+PL_CHECKED pl_err pl_admin_plan_edit(struct pl_admin *a, struct pl_access_edit order,
+                                     pl_access_edit_fn *edit);
 /* The operations that some rule gives one of these principals, and that none always denies. */
 uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who);
 /* Whether one of these principals may approve, stage a build, or change the key or its policy. */

@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-typedef pl_err edit_fn(struct pl_access_edit *e);
-
 static void edit_free(struct pl_access_edit *e)
 {
     pl_policy_free(e->policy);
@@ -48,7 +46,7 @@ static pl_err parse_operations(uint64_t *out, struct pl_admin *a, const char *li
 }
 
 static pl_err check_change(const struct pl_access_edit *e, const struct pl_policy *was,
-                           edit_fn *edit)
+                           pl_access_edit_fn *edit)
 {
     const struct pl_policy_change change = pl_policy_change(was, e->policy, NULL, NULL);
     for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++)
@@ -63,11 +61,13 @@ static pl_err check_change(const struct pl_access_edit *e, const struct pl_polic
     return PL_OK;
 }
 
-static pl_err edit_one(struct pl_access_edit *e, const struct pl_policy *was, edit_fn *edit)
+static pl_err edit_one(struct pl_access_edit *e, const struct pl_policy *was,
+                       pl_access_edit_fn *edit)
 {
     e->summary = pl_wr_heap((size_t)8 * PL_POLICY_BYTES);
     PL_TRY(pl_policy_load(&e->policy, e->app->crypto, pl_policy_text(was), NULL));
-    PL_TRY(pl_grantee_find(&e->who, e->app, e->policy, e->roster, e->spec));
+    if (e->spec)
+        PL_TRY(pl_grantee_find(&e->who, e->app, e->policy, e->roster, e->spec));
     PL_TRY(edit(e));
     PL_TRY(pl_wr_end(&e->summary));
     return check_change(e, was, edit);
@@ -76,7 +76,7 @@ static pl_err edit_one(struct pl_access_edit *e, const struct pl_policy *was, ed
 /* The policy is replaced whole, so every vault's must lead to the same result. After an interrupted
  * change it does, because an edit that was made already changes nothing. */
 static pl_err edit_all(struct pl_access_edit *out, const struct pl_policy **out_base,
-                       struct pl_admin *a, edit_fn *edit)
+                       struct pl_admin *a, pl_access_edit_fn *edit)
 {
     const struct pl_access_edit order = *out;
     char first[65], other[65];
@@ -124,14 +124,11 @@ static pl_err count_approvals(struct pl_admin *a, const struct pl_update_seat *s
     return PL_OK;
 }
 
-static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, edit_fn *edit)
+pl_err pl_admin_plan_edit(struct pl_admin *a, struct pl_access_edit order, pl_access_edit_fn *edit)
 {
-    struct pl_access_edit e PL_CLEANUP(edit_free) = {
-        .app = a->app, .roster = pl_anchor_roster(a->key.anchor), .spec = spec};
+    struct pl_access_edit e PL_CLEANUP(edit_free) = order;
     const struct pl_policy *base = NULL;
     const char *owner;
-    PL_REQUIRE((spec->who || spec->key_sha256) && spec->operations, CALL_ARGUMENT);
-    PL_TRY(parse_operations(&e.ops, a, spec->operations));
     PL_TRY(pl_admin_lock(a));
     PL_TRY(pl_admin_read(a));
     PL_TRY(edit_all(&e, &base, a, edit));
@@ -147,7 +144,17 @@ static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, edit_f
     return PL_OK;
 }
 
-static pl_err run(struct pl_admin *admin, const struct pl_access_spec *spec, edit_fn *edit)
+static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, pl_access_edit_fn *edit)
+{
+    struct pl_access_edit e = {
+        .app = a->app, .roster = pl_anchor_roster(a->key.anchor), .spec = spec};
+    PL_REQUIRE((spec->who || spec->key_sha256) && spec->operations, CALL_ARGUMENT);
+    PL_TRY(parse_operations(&e.ops, a, spec->operations));
+    return pl_admin_plan_edit(a, e, edit);
+}
+
+static pl_err run(struct pl_admin *admin, const struct pl_access_spec *spec,
+                  pl_access_edit_fn *edit)
 {
     struct pl_access_spec s;
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));

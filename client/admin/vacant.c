@@ -8,14 +8,24 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Only an administrator can tell a missing copy from a refusal. A successor that awaits a restore
- * will get the backup's policy instead. */
+/* Only an administrator or a customer can tell a missing copy from a refusal. A successor that
+ * awaits a restore will get the backup's policy instead. */
 static bool can_tell(const struct pl_admin *a)
 {
     const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
+    if (a->key.anchor->customer)
+        return true;
     if (!pl_roster_has_annex(roster) || pl_roster_awaits_restore(roster))
         return false;
     return pl_anchor_is_administrator(a->key.anchor, a->app);
+}
+
+/* A customer's share is only in accepted builds, and each of its holders answers its owner. */
+static bool lacks_copy(const struct pl_admin *a, pl_err why)
+{
+    if (!a->key.anchor->customer)
+        return pl_lacks_copy(why);
+    return pl_err_code(why) == PL_E_DENIED || pl_err_code(why) == PL_E_PROFILE_MEASUREMENT;
 }
 
 /* Returns the successors that have failed, or nothing if any other vault has failed too. */
@@ -41,7 +51,7 @@ void pl_admin_mark_vacant(struct pl_admin *a)
 {
     const uint64_t successors = failed_successors(a);
     for (size_t i = 0; i < a->report.vaults; i++)
-        if ((successors >> i & 1) && pl_lacks_copy(a->report.vault[i].why))
+        if ((successors >> i & 1) && lacks_copy(a, a->report.vault[i].why))
             (void)snprintf(a->report.vault[i].state, sizeof(a->report.vault[i].state),
                            PL_ADMIN_VACANT);
 }
@@ -59,7 +69,7 @@ pl_err pl_admin_conclude(struct pl_admin *a, pl_err applied)
         return e;
     PL_TRY(pl_admin_ask(a, &(struct pl_ask){.method = "GET", .rest = "/policy"}, NULL));
     for (size_t i = 0; i < a->report.vaults; i++)
-        if ((successors >> i & 1) && pl_lacks_copy(a->step.vault[i].why)) {
+        if ((successors >> i & 1) && lacks_copy(a, a->step.vault[i].why)) {
             a->report.vault[i].why = NULL;
             a->view[i].outcome = PL_ADMIN_ABSENT;
         }

@@ -457,6 +457,7 @@ static pl_err make_shares(struct pl_reshare *r)
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
+                                       .previous = &r->c->stored.d.m,
                                        .unlinkable = pl_descriptor_is_unlinkable(&r->c->stored.d),
                                        .vouchers = r->as.vouchers,
                                        .preference = c->preference,

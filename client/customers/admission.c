@@ -93,6 +93,11 @@ bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_cus
     return true;
 }
 
+bool pl_team_has_customers(const struct pl_team *team)
+{
+    return pl_team_customer(team, 0, &(struct pl_listed_customer){0});
+}
+
 static struct pl_span drafted_customers(const struct pl_team *team)
 {
     return pl_json_member(pl_team_draft_annex(team), PL_ANNEX_CUSTOMERS);

@@ -1,8 +1,10 @@
 /* A customer's machine may boot long after its own collateral has expired, and the vaults may have
- * moved to other platforms. It therefore asks each vault for collateral, over a connection that it
- * cannot verify yet. It sends nothing secret, and trusts only the vendors' signatures. */
+ * moved to other platforms and builds. It therefore asks each vault for collateral and for the
+ * customer's acceptance, over a connection that it cannot verify yet. It sends nothing secret, and
+ * trusts only the signatures of the vendors and of the customer. */
 #include "client/customers/customer.h"
 #include "client/vault_list/list.h"
+#include "policy/customer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +22,9 @@ struct source {
     struct pl_place place;
     enum { UNASKED = 0, ASKED, FAILED, ANSWERED } state;
     struct pl_wr certificate;
+    uint32_t acceptance; /* the stream of that request */
+    unsigned responses;
+    bool has_collateral;
 };
 
 struct fetch {
@@ -84,15 +89,38 @@ static pl_err take(const struct source *s, struct pl_span collateral)
     return PL_OK;
 }
 
+static pl_err take_acceptance(const struct fetch *f, struct pl_span text)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_acceptance m;
+    struct pl_customer customer;
+    memcpy(customer.key, f->anchor->owner_sha256, sizeof(customer.key));
+    memcpy(customer.team, f->anchor->team_id, sizeof(customer.team));
+    PL_TRY(pl_parse(&memory, PL_API_acceptance, &m, text));
+    const struct pl_span builds = pl_json_member(text, "vault_profiles"); /* as it is verified */
+    if (pl_span_is(builds, f->anchor->vault_profiles))
+        return PL_OK;
+    PL_TRY(pl_acceptance_verify(f->app->crypto, &customer, text));
+    PL_EACH_FIELD(profile, builds)
+        PL_TRY(pl_anchor_add_profile(f->anchor, f->app, profile.value));
+    return PL_OK;
+}
+
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
 static pl_err on_established(struct pl_link *link)
 {
     struct source *s = pl_link_user(link);
     const struct pl_request r = {.method = PL_LIT("GET"), .path = PL_LIT("/v1/collateral")};
+    char path[96];
     uint32_t stream;
+    (void)snprintf(path, sizeof(path), "/v1/acceptances/%s",
+                   pl_hex32(s->fetch->anchor->owner_sha256).text);
     pl_wr_bytes(&s->certificate, pl_link_peer(link)->leaf);
     PL_TRY(pl_wr_end(&s->certificate));
+    PL_TRY(pl_link_request(link, &s->acceptance,
+                           &(struct pl_request){.method = r.method, .path = pl_span_str(path)},
+                           PL_RECOVER_MS));
     return pl_link_request(link, &stream, &r, PL_RECOVER_MS);
 }
 
@@ -100,8 +128,14 @@ static void on_response(struct pl_link *link, uint32_t stream, const struct pl_r
                         pl_err why)
 {
     struct source *s = pl_link_user(link);
-    (void)stream, (void)why;
-    s->state = r && r->status == 200 && take(s, r->body) == PL_OK ? ANSWERED : FAILED;
+    const bool has_body = r && r->status == 200;
+    (void)why;
+    if (stream != s->acceptance)
+        s->has_collateral = has_body && take(s, r->body) == PL_OK;
+    else if (has_body)
+        (void)!take_acceptance(s->fetch, r->body); /* otherwise that vault stays unverified */
+    if (++s->responses == 2)
+        s->state = s->has_collateral ? ANSWERED : FAILED;
 }
 
 static void on_closed(struct pl_link *link, pl_err why)
@@ -120,6 +154,7 @@ static void ask(struct source *s, struct pl_client *loop, struct pl_tls_ctx *tls
         .address = s->place.endpoint, .tls = tls, .events = &events, .user = s};
     struct pl_link *link;
     s->certificate = pl_wr_heap(PL_RATLS_MAX);
+    s->responses = 0;
     s->state = pl_link_open(loop, &link, &config) == PL_OK ? ASKED : FAILED;
 }
 
@@ -186,10 +221,11 @@ static pl_err search(struct fetch *f, const struct pl_list_terms *terms, bool *o
     const pl_err e = pl_vault_list_obtain(a, f->app, terms);
     const bool confirmed = e == PL_OK && !a->unconfirmed;
     const uint64_t before = f->app->trust->generation;
+    const unsigned accepted = a->accepted;
     for (size_t i = 0; a->list && i < a->list->m.vaults.n; i++)
         add_source(f, pl_span_str(a->list->m.vaults.v[i].endpoint));
     PL_TRY(ask_sources(f, !confirmed));
-    *out_again = !confirmed && f->app->trust->generation != before;
+    *out_again = !confirmed && (f->app->trust->generation != before || a->accepted != accepted);
     return e;
 }
 

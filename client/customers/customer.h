@@ -9,6 +9,19 @@
 #define PL_CUSTOMER_INVITATION_TYP "pleiad-customer-invitation-1"
 #define PL_CUSTOMER_FILE       "/customer.json" /* the anchor, which makes a folder a customer's */
 
+/* ---- acceptance.c ---------------------------------------------------------------------------- */
+
+/* Whether each build of `announced` is among `accepted`, on the same terms. Both are objects of
+ * named profiles. */
+bool pl_builds_cover(struct pl_span accepted, struct pl_span announced);
+/* Appends the proof by which this key accepts such an object. */
+PL_CHECKED pl_err pl_acceptance_sign(struct pl_wr *out, struct pl_crypto *c,
+                                     const struct pl_priv *key, const uint8_t team[static 32],
+                                     struct pl_span builds);
+/* Appends a customer's policy with this acceptance in place of its own. */
+PL_CHECKED pl_err pl_policy_with_acceptance(struct pl_wr *out, struct pl_span policy,
+                                            struct pl_span proof, struct pl_span builds);
+
 /* ---- collateral.c ---------------------------------------------------------------------------- */
 
 /* As pl_vault_list_obtain(), with the collateral that the sources and the roster's vaults serve. */
@@ -24,6 +37,8 @@ void pl_customer_share_collateral(struct pl_app *app, const struct pl_anchor *a)
 bool pl_customer_takes_file(const char *relative);
 /* Appends the folder's anchor, which refuses a threshold below `k` unless that is 0. */
 PL_CHECKED pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k);
+PL_CHECKED pl_err pl_customer_store_acceptance(const char *folder, struct pl_span proof,
+                                               struct pl_span builds);
 /* The operator's rosters, as the folder has saved them. */
 struct pl_vault_list;
 PL_CHECKED pl_err pl_customer_folder_list(struct pl_vault_list **out, struct pl_crypto *c,
@@ -50,5 +65,14 @@ PL_CHECKED pl_err pl_customer_check_split(struct pl_app *app, const struct pl_sp
                                           bool unlinkable);
 PL_CHECKED pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_anchor *a,
                                           const struct pl_grant_file *grant);
+
+/* ---- recovery.c ------------------------------------------------------------------------------ */
+
+/* The public half of the recovery key in this file. */
+PL_CHECKED pl_err pl_recovery_key_public(uint8_t out[static 32], const char *path, bool may_create);
+/* Appends the secret of this descriptor, encrypted to the anchor's recovery key. */
+PL_CHECKED pl_err pl_recovery_copy_seal(struct pl_wr *out, struct pl_crypto *c,
+                                        const struct pl_anchor *a,
+                                        const struct pl_api_descriptor *m, struct pl_span secret);
 
 #endif

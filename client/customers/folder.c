@@ -77,6 +77,23 @@ pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k
     return pl_api_write_customer_anchor(out, &s.m);
 }
 
+bool pl_customer_has_recovery_key(const char *folder)
+{
+    struct stored s PL_CLEANUP(stored_free) = {0};
+    return read_stored(&s, folder) == PL_OK && s.m.has_recovery;
+}
+
+pl_err pl_customer_store_acceptance(const char *folder, struct pl_span proof, struct pl_span builds)
+{
+    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
+    struct stored s PL_CLEANUP(stored_free) = {0};
+    PL_TRY(read_stored(&s, folder));
+    s.m.acceptance = proof;
+    s.m.vault_profiles = builds;
+    PL_TRY(pl_api_write_customer_anchor(&anchor, &s.m));
+    return pl_folder_write_line(folder, PL_CUSTOMER_FILE, pl_wr_span(&anchor));
+}
+
 pl_err pl_customer_folder_list(struct pl_vault_list **out, struct pl_crypto *c, const char *folder)
 {
     struct stored s PL_CLEANUP(stored_free) = {0};
@@ -114,10 +131,23 @@ pl_err pl_customer_check_policy(const char *folder, struct pl_bytes policy, cons
     return pl_customer_check_template(c, &s.m, pl_span_of(policy), owner_name);
 }
 
+pl_err pl_customer_renew_policy(struct pl_wr *policy, const char *folder, const char *owner_name)
+{
+    struct pl_wr renewed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct stored s PL_CLEANUP(stored_free) = {0};
+    PL_TRY(pl_customer_check_policy(folder, pl_bytes_of(pl_wr_span(policy)), owner_name));
+    PL_TRY(read_stored(&s, folder));
+    PL_TRY(pl_policy_with_acceptance(&renewed, pl_wr_span(policy), s.m.acceptance,
+                                     s.m.vault_profiles));
+    policy->n = 0;
+    pl_wr_bytes(policy, pl_wr_span(&renewed));
+    return pl_wr_end(policy);
+}
+
 /* ---- Joining --------------------------------------------------------------------------------- */
 
 struct joining {
-    const char *folder;
+    const char *folder, *recovery;
     struct pl_crypto *crypto;
     struct pl_wr text, builds;
     struct pl_parsed memory;
@@ -167,6 +197,14 @@ static pl_err check_folder(const struct joining *j)
                               "%s belongs to a customer of another team; give an empty folder with "
                               "--dir",
                               j->folder);
+    uint8_t given[32];
+    if (j->recovery &&
+        (!s.m.has_recovery || pl_recovery_key_public(given, j->recovery, false) != PL_OK ||
+         memcmp(given, s.m.recovery, sizeof(given)) != 0))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "%s has joined without this recovery key, and its machines' "
+                              "measurements cover that choice; give an empty folder with --dir",
+                              j->folder);
     return PL_OK;
 }
 
@@ -184,18 +222,19 @@ static pl_err verify_vaults(const struct joining *j, struct pl_span anchor)
 
 static pl_err write_anchor(struct pl_wr *out, const struct joining *j)
 {
-    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_api_customer_anchor m = {.sources = j->m.sources,
                                        .vault_profiles = pl_wr_span(&j->builds)};
-    struct pl_acceptance acceptance;
     uint8_t spki[PL_SPKI_MAX];
     struct pl_pub pub;
-    PL_TRY(pl_acceptance_of(&acceptance, j->crypto, j->m.team, m.vault_profiles));
-    PL_TRY(pl_any_signed_make(j->crypto, &envelope, pl_signing_priv(j->key), PL_ACCEPTANCE_TYP,
-                              pl_span_str(acceptance.text)));
+    PL_TRY(pl_acceptance_sign(&proof, j->crypto, pl_signing_priv(j->key), j->m.team,
+                              m.vault_profiles));
     PL_TRY(pl_any_public(j->crypto, &pub, pl_signing_priv(j->key)));
-    m.acceptance = pl_json_member(pl_wr_span(&envelope), "proof");
+    m.acceptance = pl_wr_span(&proof);
     m.owner = pl_span(spki, pl_pub_to_spki(spki, &pub));
+    m.has_recovery = j->recovery != NULL;
+    if (m.has_recovery)
+        PL_TRY(pl_recovery_key_public(m.recovery, j->recovery, true));
     memcpy(m.team, j->m.team, sizeof(m.team));
     PL_TRY(pl_entropy(m.instance_id, sizeof(m.instance_id)));
     return pl_api_write_customer_anchor(out, &m);
@@ -240,10 +279,10 @@ static pl_err write_reply(struct pl_hsm_result **out, const struct joining *j, c
 }
 
 pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
-                        struct pl_hsm_result **out)
+                        const char *recovery, struct pl_hsm_result **out)
 {
-    struct joining j PL_CLEANUP(joining_free) = {.folder = folder,
-                                                 .builds = pl_wr_heap(PL_POLICY_BYTES)};
+    struct joining j PL_CLEANUP(joining_free) = {
+        .folder = folder, .recovery = recovery, .builds = pl_wr_heap(PL_POLICY_BYTES)};
     char new_key[PL_HSM_PATH_SIZE];
     *out = NULL;
     pl_hsm_enter();

@@ -96,7 +96,9 @@ static enum pl_health_status status_of_vaults(const struct pl_health *h)
 static void advise_on_vault(struct pl_health *h, const struct pl_health_vault *v)
 {
     struct pl_problem p = {.status = status_of_vaults(h)};
-    if (h->customers.caller)
+    if (h->customers.must_answer && pl_err_code(v->error) == PL_E_PROFILE_MEASUREMENT)
+        say(&p, "", "this vault runs a build that you have not accepted");
+    else if (h->customers.caller)
         say(&p, "", "the operator must restart or replace this vault, which does not serve you: %s",
             pl_error_message(v->error, v->detail ? v->detail : ""));
     else if (!pl_generation_problem(&p, v))

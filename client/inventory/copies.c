@@ -274,12 +274,21 @@ static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
 
 /* ---- Which copies count ---------------------------------------------------------------------- */
 
+/* A customer can list all its shares, and no share reaches a build that it has not accepted. */
+static bool lacks_customers_share(const struct pl_copy_health *c)
+{
+    return is_denied(&c->holder) ||
+           (c->is->successor && pl_err_code(c->vault->error) == PL_E_PROFILE_MEASUREMENT);
+}
+
 /* The state of a copy that its vault has not stated. In a drill, the caller may only use it. */
 static enum pl_copy_state infer_state(const struct pl_health *h, const struct pl_copy_health *c)
 {
     if (c->holder.ready)
         return PL_COPY_ACTIVE;
     if (has_left(h, c) || pl_vault_hides_nothing(c->vault) || awaits_copy(c))
+        return PL_COPY_ABSENT;
+    if (h->hsm->anchor->customer && lacks_customers_share(c))
         return PL_COPY_ABSENT;
     return is_denied(&c->holder) ? PL_COPY_HIDDEN : PL_COPY_UNKNOWN;
 }
@@ -323,16 +332,18 @@ static void drop_outdated(struct pl_health_entry *e)
     }
 }
 
-/* A tracked descriptor has no wanted state. It has ended if vaults that had copies have none. */
+/* A tracked descriptor has no wanted state. It has ended if vaults that had copies have none. An
+ * operator can bring that about, so a customer's secret ends only by a deletion that is seen. */
 static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e)
 {
+    const bool ends_unseen = e->key.outside && pl_span_zero(PL_ARR(e->lineage.customer));
     bool deleted = false, unknown = false;
     PL_EACH_HOLDER(c, e) {
         if (pl_state_is_kept(c->is->state))
             return false;
         unknown |= pl_holder_shows_copy(c) || pl_holder_is_silent(c);
         deleted |= c->is->state == PL_COPY_DELETED ||
-                   (e->key.outside && !c->is->successor && !has_left(h, c));
+                   (ends_unseen && !c->is->successor && !has_left(h, c));
     }
     return pl_is_removal(e->plan.state) || (deleted && !unknown);
 }

@@ -18,8 +18,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ACCEPT "pleiad vault-list accept"
+
 /* For so long after its creation, a split may still be activating its shares. */
 enum { ACTIVATING_S = 60 };
+/* To one vault. Further shares stay unaccounted until a repair has recorded the others. */
+enum { REQUESTS_MAX = 2048 };
 
 /* ---- The customers --------------------------------------------------------------------------- */
 
@@ -102,15 +106,16 @@ static size_t index_of(const struct pl_health *h, const struct pl_health_vault *
 
 static void ask_next(struct search *s, struct pl_health_vault *v)
 {
-    const struct pl_held *held = (const void *)v->held.p;
+    struct pl_held *held = (void *)v->held.p;
     size_t *at = &s->at[index_of(s->h, v)];
-    for (; *at < v->held.n / sizeof(*held); ++*at) {
-        const struct pl_held *c = &held[*at];
+    for (; *at < v->held.n / sizeof(*held) && v->requests < REQUESTS_MAX; ++*at) {
+        struct pl_held *c = &held[*at];
         if (!c->live || c->explained || !c->item || !c->item->has_customer)
             continue;
         char prefix[PL_KEY_PREFIX_SIZE];
         pl_key_prefix(prefix, c->item->handle, NULL);
         (void)snprintf(v->path, sizeof(v->path), "%.48s?descriptor", prefix);
+        c->explained = true; /* whatever it answers, no customer's copy hinders the team */
         ++*at;
         return;
     }
@@ -134,7 +139,7 @@ static pl_err count_sender(struct search *s, const struct pl_health_vault *v, st
     return PL_OK;
 }
 
-/* A share whose vault refuses, as after its deletion, stays unaccounted or is gone by then. */
+/* A vault refuses for a share that has been deleted meanwhile. */
 static pl_err take_descriptor(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
     PL_TRY(r->status >= 400 && r->status < 500 ? PL_OK : r->error);
@@ -179,7 +184,8 @@ static pl_err add_found(struct pl_sources *s, const struct found *f)
                        anchor->customer ? "" : "/", d.m.name, id);
     e->key.descriptor = pl_bytes_of(f->text);
     e->key.outside = true;
-    e->fresh = pl_app_now().earliest_s < pl_creation_time(d.m.vaults.v) + ACTIVATING_S;
+    const int64_t age_s = pl_app_now().earliest_s - pl_creation_time(d.m.vaults.v);
+    e->fresh = age_s < ACTIVATING_S && age_s > -ACTIVATING_S; /* the operator has the clocks */
     if (!e->senders)
         return PL_OK;
     named->local = e;
@@ -241,12 +247,24 @@ pl_err pl_customer_item_record(struct pl_hsm *hsm, const struct pl_health_entry 
     return pl_tracked_store(hsm, e->source, &t);
 }
 
+/* The vaults serve no descriptor of a deleted secret, which can still be restored for a week. */
+static pl_err keep_deleted(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, h->hsm->folder, "/" PL_CUSTOMER_DELETED));
+    const size_t folder = strlen(path);
+    (void)snprintf(path + folder, sizeof(path) - folder, "%s.key", e->label);
+    for (char *slash; (slash = strchr(path + folder, '/'));)
+        *slash = '+';
+    return pl_file_write(path, pl_span_of(e->key.descriptor), 0600, PL_FILE_REPLACE);
+}
+
 void pl_customers_update_folder(struct pl_health *h)
 {
     if (!h->customers.caller)
         return;
     for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
-        if (e->ended)
+        if (e->ended && e->label && keep_deleted(h, e) == PL_OK)
             (void)!pl_tracked_remove(h->hsm, e);
     for (size_t i = 0; i < h->entries; i++)
         if (pl_entry_awaits_record(h->entry[i]) &&
@@ -256,36 +274,71 @@ void pl_customers_update_folder(struct pl_health *h)
 
 /* ---- The builds that they accept ------------------------------------------------------------- */
 
-static void read_builds(struct pl_health *h, const struct pl_health_entry *e)
+static int by_policy(const void *a, const void *b) { return memcmp(a, b, 32); }
+
+static pl_err read_builds(struct pl_accepted_builds *out, struct pl_health *h,
+                          const struct pl_copy_health *c, struct pl_span announced)
 {
     struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
-    struct pl_customer_health *customer = e->customer;
-    PL_EACH_HOLDER(c, e)
-        if (!policy && pl_holder_is_current(c) && pl_copy_has_policy(c->is))
-            (void)!pl_copy_read_policy(&policy, h, c);
-    if (!policy)
-        return;
+    PL_TRY(pl_copy_read_policy(&policy, h, c));
     const struct pl_span builds = pl_json_member(pl_policy_text(policy), "vault_profiles");
-    if (pl_health_keep_profiles(&customer->builds, h, builds) != PL_OK)
-        return;
+    memcpy(out->policy, c->is->policy, sizeof(out->policy));
+    out->is_outdated = !pl_builds_cover(builds, announced);
     for (size_t i = 0; i < h->vaults && i < PL_VAULTS_MAX; i++) {
         const struct pl_claims *claims = h->vault[i]->claims;
-        customer->refuses[i] =
-            claims && pl_err_code(pl_data_owner_accepts_vault(h->crypto, policy, NULL, claims,
-                                                              pl_app_now())) == PL_E_GRANT_VAULT
-                ? h->vault[i]
-                : NULL;
+        const pl_err e =
+            claims ? pl_data_owner_accepts_vault(h->crypto, policy, NULL, claims, pl_app_now())
+                   : PL_OK;
+        out->refuses[i] = pl_err_code(e) == PL_E_GRANT_VAULT ? h->vault[i] : NULL;
     }
+    return pl_health_keep_profiles(&out->profiles, h, builds);
 }
 
-/* All of a customer's policies have the acceptance in its anchor, so one of them is read. */
+/* NULL if this holder does not show its policy. */
+static const struct pl_accepted_builds *builds_of(void **known, struct pl_health *h,
+                                                  const struct pl_copy_health *c,
+                                                  struct pl_span announced)
+{
+    if (!pl_holder_is_current(c) || !pl_copy_has_policy(c->is))
+        return NULL;
+    struct pl_accepted_builds **found = tfind(c->is->policy, known, by_policy);
+    if (found)
+        return *found;
+    struct pl_accepted_builds *fresh = pl_health_alloc(h, sizeof(*fresh));
+    if (!fresh || read_builds(fresh, h, c, announced) != PL_OK)
+        return NULL;
+    (void)tsearch(fresh, known, by_policy);
+    return fresh;
+}
+
 void pl_customers_read_builds(struct pl_health *h)
 {
+    struct pl_wr announced PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_anchor *anchor = h->hsm->anchor;
+    void *known = NULL;
+    if (!h->customers.first || pl_customer_builds(&announced, pl_anchor_hosts(anchor)) != PL_OK)
+        return;
+    h->customers.must_answer =
+        anchor->customer &&
+        !pl_builds_cover(pl_span_str(anchor->vault_profiles), pl_wr_span(&announced));
     for (size_t i = 0; i < h->entries; i++) {
-        const struct pl_customer_health *c = h->entry[i]->customer;
-        if (c && !c->builds && !c->is_caller)
-            read_builds(h, h->entry[i]);
+        struct pl_health_entry *e = h->entry[i];
+        PL_EACH_HOLDER(c, e)
+            if (e->customer && !e->accepted)
+                e->accepted = builds_of(&known, h, c, pl_wr_span(&announced));
     }
+    tdestroy(known, keep_node);
+}
+
+bool pl_inventory_has_recovery_copy(const struct pl_key_health *item)
+{
+    return ((const struct pl_health_entry *)(const void *)item)->has_recovery_copy;
+}
+
+bool pl_inventory_is_dormant(const struct pl_key_health *item)
+{
+    return item->verdict == PL_VERDICT_LOST && !item->former &&
+           pl_inventory_has_recovery_copy(item);
 }
 
 bool pl_inventory_is_customers(const struct pl_key_health *item)
@@ -294,10 +347,10 @@ bool pl_inventory_is_customers(const struct pl_key_health *item)
     return e->customer && !e->customer->is_caller;
 }
 
-static bool refuses(const struct pl_customer_health *customer, const struct pl_health_vault *v)
+static bool refuses(const struct pl_health_entry *e, const struct pl_health_vault *v)
 {
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (customer->refuses[i] == v)
+    for (size_t i = 0; e->accepted && i < PL_VAULTS_MAX; i++)
+        if (e->accepted->refuses[i] == v)
             return true;
     return false;
 }
@@ -307,13 +360,14 @@ struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
 {
     const struct pl_health_entry *e = (const void *)item;
     struct pl_shares_left left = {.needed = e->need.to_survive};
-    if (!e->customer || e->customer->is_unlisted || item->verdict == PL_VERDICT_LOST)
+    if (!e->customer || e->customer->is_unlisted || item->verdict == PL_VERDICT_LOST ||
+        item->former)
         return (struct pl_shares_left){0};
-    const char *builds = e->customer->builds;
-    const bool is_succeeded = builds && change->joining &&
-                              change->accepted(change->arg, builds, true) == change->joining;
+    const char *builds = e->accepted ? e->accepted->profiles : NULL;
+    const bool is_succeeded =
+        builds && change->joining && change->accepted(change->arg, builds, true) == change->joining;
     PL_EACH_HOLDER(c, e) {
-        const bool has_place = c->vault->member && !refuses(e->customer, c->vault);
+        const bool has_place = c->vault->member && !refuses(e, c->vault);
         if (!pl_place_find(change->leaves, change->leaving, c->vault->place.vault_id))
             left.shares += pl_holder_shows_copy(c) || (has_place && !pl_holder_is_silent(c));
         else if (is_succeeded)
@@ -336,11 +390,15 @@ static bool add_obstacle(struct pl_problem *p, const struct pl_health_entry *e,
                "the vault at %s has left without a successor, so the operator must add one, or "
                "the customer must reshare it",
                address);
+    else if (c->is->successor && e->accepted && e->accepted->is_outdated &&
+             (refuses(e, c->vault) || pl_err_code(c->vault->error) == PL_E_PROFILE_MEASUREMENT))
+        APPEND(p, "the vault at %s has a new build, so the customer must run `" ACCEPT "`",
+               address);
     else if (pl_holder_is_silent(c))
         APPEND(p, "the operator must restart or replace the vault at %s", address);
     else if (!c->is->successor)
-        APPEND(p, "its split has missed the vault at %s, so the customer must reshare it", address);
-    else if (refuses(e->customer, c->vault))
+        APPEND(p, "the vault at %s lacks its share, so the operator must replace that vault, or the customer must reshare it", address);
+    else if (refuses(e, c->vault))
         APPEND(p,
                "the customer does not accept the vault at %s, so the operator must replace that "
                "with a sealed vault of an accepted build",
@@ -377,6 +435,14 @@ static void add_remedy(struct pl_problem *p, const struct pl_health_entry *e, un
 
 static void say_lost(struct pl_problem *p, const struct pl_health_entry *e, unsigned shares)
 {
+    if (pl_inventory_is_dormant(&e->key) && !pl_tally(e).deleted) {
+        say(p, "",
+            "dormant, with %u of %u shares and %u needed; the customer must accept the present "
+            "vault builds, and run `pleiad key reshare --recovery`",
+            shares, e->total, e->need.to_survive);
+        p->status = e->customer->is_caller ? p->status : PL_HEALTH_DEGRADED;
+        return;
+    }
     say(p, "", "LOST, with %u of %u shares and %u needed", shares, e->total, e->need.to_survive);
     if (e->key.outside && !e->senders)
         APPEND(p, "; if the customer has deleted it, run `pleiad key track --remove NAME`");
@@ -404,7 +470,7 @@ static bool say_problem(struct pl_problem *p, const struct pl_health_entry *e)
 
 bool pl_customer_problem(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (!e->customer || e->ended || e->superseded || !say_problem(p, e))
+    if (!e->customer || e->ended || e->superseded || e->key.former || !say_problem(p, e))
         return false;
     if (e->customer->is_unlisted && !e->customer->is_caller)
         p->status = PL_HEALTH_OK;
@@ -419,8 +485,32 @@ void pl_customer_must_act(struct pl_problem *p)
     *p->command = '\0';
 }
 
+static void advise_on_builds(struct pl_health *h)
+{
+    struct pl_problem p = {.status = h->customers.caller ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    if (h->customers.must_answer) {
+        say(&p, ACCEPT,
+            "the operator has announced a vault build that you have not accepted; your secrets "
+            "stop working when it replaces its hosts");
+        pl_health_problem(h, NULL, p);
+        return;
+    }
+    if (h->customers.caller)
+        say(&p, ACCEPT, "its policy lacks a vault build that you have accepted");
+    else
+        say(&p, "",
+            "the customer has not accepted the announced vault build, and must run `" ACCEPT "`");
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        if (e->accepted && e->accepted->is_outdated && !e->key.former && !e->ended &&
+            !e->customer->is_unlisted && e->key.verdict != PL_VERDICT_LOST && !pl_tally(e).deleted)
+            pl_health_problem(h, e->key.name, p);
+    }
+}
+
 void pl_health_customers(struct pl_health *h)
 {
+    advise_on_builds(h);
     struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
     if (h->customers.caller && h->customers.caller->is_unlisted) {
         say(&p, "",

@@ -10,7 +10,13 @@ struct pl_customer_health {
     const char *name;
     bool is_listed, is_unlisted; /* by the team; neither if the annex could not be read */
     bool is_caller;
-    const char *builds;                                   /* that it accepts; NULL: unknown */
+};
+
+/* The vault builds of one customer's policy, which several secrets may have. */
+struct pl_accepted_builds {
+    uint8_t policy[32];                                   /* its common digest */
+    const char *profiles;                                 /* a JSON array */
+    bool is_outdated;                                     /* it lacks a build of the roster */
     const struct pl_health_vault *refuses[PL_VAULTS_MAX]; /* the vaults that have others, or NULL */
 };
 

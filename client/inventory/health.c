@@ -220,6 +220,8 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
     else if (n)
         e->created_s = pl_creation_time(d->m.vaults.v);
+    memcpy(e->history.origin, d->m.origin, sizeof(d->m.origin));
+    e->has_recovery_copy = d->m.has_recovery;
     e->takes_cards = pl_descriptor_takes_cards(h->hsm->anchor, d);
     e->unlinkable = pl_descriptor_is_unlinkable(d);
     e->lineage = pl_descent_of(d);

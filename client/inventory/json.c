@@ -2,6 +2,7 @@
 #include "client/inventory/health.h"
 #include "client/store/app_names.h"
 #include "private/requests.h"
+#include "private/customers.h"
 
 enum { JSON_BYTES = 1 << 30 };
 
@@ -148,6 +149,8 @@ static void put_items(struct pl_jw *j, const struct pl_health *h)
         pl_jw_put_i64(j, "spare", spare_copies(h->entry[i]));
         pl_jw_put_bool(j, "outside", item->outside);
         pl_jw_put_bool(j, "not_backed_up", item->not_backed_up);
+        if (pl_inventory_is_dormant(item))
+            pl_jw_put_bool(j, "dormant", true);
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');

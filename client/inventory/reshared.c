@@ -89,7 +89,7 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
 {
     const bool is_of_backup = !h->vaults || !h->vault[0]->member;
     const struct pl_tally t = pl_tally(e);
-    if (is_of_backup || !(t.active || t.suspended))
+    if (is_of_backup || e->customer || !(t.active || t.suspended))
         return true;
     const struct pl_origin own = origin_of(h, e);
     if (!*own.approved_policy)
@@ -119,6 +119,8 @@ static bool is_left_before(const struct pl_health_entry *e, const struct pl_heal
 static bool claims_to_succeed(const struct pl_health *h, const struct pl_health_entry *later,
                               const struct pl_health_entry *e)
 {
+    if (later->customer) /* only that customer can have made its shares */
+        return pl_entry_precedes(e, later) && pl_entries_share_secret(later, e);
     return pl_entry_precedes(e, later) && later->key.outside &&
            later->history.stage == PL_SPLIT_IN_USE && pl_entries_share_secret(later, e) &&
            may_succeed(later, e) && pl_tracked_verify(h->hsm, later->key.descriptor) == PL_OK;

@@ -1,4 +1,5 @@
 /* The descriptor of a split whose shares are prepared. */
+#include "client/customers/customer.h"
 #include "client/shares/splitting.h"
 
 #include <string.h>
@@ -32,6 +33,16 @@ static pl_err write_inner(struct split *s, struct pl_wr *out)
     memcpy(m.key_id, s->key_id, sizeof(m.key_id));
     memcpy(m.link_secret, s->link_secret, sizeof(m.link_secret));
     memcpy(m.split_id, s->s.id, sizeof(m.split_id));
+    const struct pl_api_descriptor *previous = s->resplit.previous;
+    m.has_origin = previous && s->o.anchor->customer; /* a team has that in its records */
+    if (m.has_origin)
+        memcpy(m.origin, previous->has_origin ? previous->origin : previous->split_id,
+               sizeof(m.origin));
+    m.has_recovery = s->o.anchor->has_recovery;
+    if (m.has_recovery && !s->recovery_copy.n) /* the cards and the file have the same text */
+        PL_TRY(pl_recovery_copy_seal(&s->recovery_copy, s->w.app->crypto, s->o.anchor, &m,
+                                     pl_span(s->o.secret->p, s->o.secret->n)));
+    m.recovery = pl_wr_span(&s->recovery_copy);
     return pl_api_write_descriptor(out, &m);
 }
 

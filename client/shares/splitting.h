@@ -38,6 +38,7 @@ struct split {
     size_t y_bytes;
     struct pl_share_relay cards;
     unsigned card_rounds;    /* that have begun */
+    struct pl_wr recovery_copy; /* of a customer's secret, for these shares; may be empty */
     struct pl_report stored; /* the report before a late exchange of cards */
 };
 

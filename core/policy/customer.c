@@ -84,14 +84,13 @@ pl_err pl_acceptance_of(struct pl_acceptance *out, struct pl_crypto *c,
     return PL_OK;
 }
 
-static pl_err verify_acceptance(struct pl_crypto *c, const struct pl_policy *p)
+pl_err pl_acceptance_verify(struct pl_crypto *c, const struct pl_customer *customer,
+                            struct pl_span text)
 {
     struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    const struct pl_span text = pl_policy_text(p);
     struct pl_acceptance statement;
     struct pl_carrier carrier;
-    PL_TRY(
-        pl_acceptance_of(&statement, c, p->customer->team, pl_json_member(text, "vault_profiles")));
+    PL_TRY(pl_acceptance_of(&statement, c, customer->team, pl_json_member(text, "vault_profiles")));
     pl_wr_str(&envelope, "{\"proof\":");
     pl_wr_bytes(&envelope, pl_json_member(pl_json_member(text, "customer"), "acceptance"));
     pl_say(&envelope, ",\"statement\":%s}", statement.text);
@@ -99,14 +98,14 @@ static pl_err verify_acceptance(struct pl_crypto *c, const struct pl_policy *p)
     PL_TRY(pl_statement_unpack(c, &carrier, pl_wr_span(&envelope)));
     PL_REQUIRE(carrier.form == PL_CARRIER_JWS, STATEMENT_PROOF);
     PL_TRY(pl_statement_signed(c, &carrier, PL_ACCEPTANCE_TYP));
-    PL_REQUIRE(memcmp(carrier.signer_sha256, p->customer->key, 32) == 0, GRANT_OWNER);
+    PL_REQUIRE(memcmp(carrier.signer_sha256, customer->key, 32) == 0, GRANT_OWNER);
     return PL_OK;
 }
 
 pl_err pl_customer_check_acceptance(struct pl_crypto *c, const struct pl_policy *p,
                                     struct pl_refusal *why)
 {
-    const pl_err e = verify_acceptance(c, p);
+    const pl_err e = pl_acceptance_verify(c, p->customer, pl_policy_text(p));
     if (e == PL_OK || pl_err_code(e) == PL_E_NO_MEMORY)
         return e;
     return refuse(why, "/vault_profiles",
@@ -147,25 +146,38 @@ static pl_err check_team_rights(const struct pl_policy *p, struct pl_refusal *wh
     return PL_OK;
 }
 
+/* A condition can single out any key, so only rules without one count. */
+static bool may_always_inspect(const struct pl_policy *p, uint64_t who)
+{
+    uint64_t allowed = 0;
+    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++) {
+        if (r->deny && (r->ops & (INSPECTING | PL_OP_BIT(PL_OP_HAND_OVER))))
+            return false;
+        if (!r->deny && r->when == r->end && (r->to & who))
+            allowed |= r->ops;
+    }
+    return (allowed & INSPECTING) == INSPECTING;
+}
+
 /* Any administrator must be able to find and rebuild the shares, at any time and without help. */
 static pl_err check_upkeep(const struct pl_policy *p, struct pl_refusal *why)
 {
-    static const enum pl_op needed[] = {PL_OP_LIST, PL_OP_DESCRIBE, PL_OP_READ_POLICY,
-                                        PL_OP_HAND_OVER};
-    struct pl_facts f = {.now = {0, INT64_MAX}};
+    struct pl_facts f = {.op = PL_OP_HAND_OVER, .now = {0, INT64_MAX}};
     for (unsigned i = 0; i < p->principals; i++) {
         const struct pl_principal *who = &p->principal[i];
         if (who->kind == PL_KIND_TEAM_GROUP && memcmp(who->spki_sha256, p->customer->team, 32) == 0)
             f.is |= (uint64_t)pl_span_is(pl_principal_team_name(p, who), "admins") << i;
     }
-    for (size_t i = 0; i < sizeof(needed) / sizeof(*needed); i++) {
-        f.op = needed[i];
-        if (pl_policy_evaluate(p, &f, NULL).verdict != PL_ALLOW)
-            return refuse(why, f.op == PL_OP_HAND_OVER ? "/mutability" : "/operations",
-                          "the operator's group `admins` must be able to list, describe, "
-                          "read_policy and `transfer` without conditions, or no lost share could "
-                          "be rebuilt");
-    }
+    const bool inspects = may_always_inspect(p, f.is);
+    if (!inspects || pl_policy_evaluate(p, &f, NULL).verdict != PL_ALLOW)
+        return refuse(why, inspects ? "/mutability" : "/operations",
+                      "the operator's group `admins` must be able to list, describe, "
+                      "read_policy and `transfer` without conditions, or no lost share could "
+                      "be rebuilt");
+    if (!may_always_inspect(p, p->group[PL_GROUP_OWNER]))
+        return refuse(why, "/operations",
+                      "the owner must be able to list, describe and read_policy without "
+                      "conditions, or its status could not see the secret");
     return PL_OK;
 }
 
@@ -203,6 +215,14 @@ static void keep_first_exposure(void *arg, const struct pl_extraction *way)
     why->text[w.n] = 0;
 }
 
+static bool has_minimum(const struct pl_profile *f, enum pl_claim claim)
+{
+    for (unsigned i = 0; i < f->minimums; i++)
+        if (f->minimum[i].claim == claim && f->minimum[i].least > 0)
+            return true;
+    return false;
+}
+
 /* The host chooses the register with the digest of an application's anchor. Unless the profile pins
  * it, the operator could boot the accepted build with an anchor and a disk of its own. */
 static const char *find_unpinned(const struct pl_profile *f, bool is_application)
@@ -210,13 +230,14 @@ static const char *find_unpinned(const struct pl_profile *f, bool is_application
     const enum pl_tee tee = pl_tee_of_name(pl_span_str(f->tee));
     if (strncmp(f->tee, "sim-", 4) == 0)
         return NULL;
-    if (tee == PL_TEE_SNP && !f->minimums)
-        return "min_tcb";
+    if (tee == PL_TEE_SNP &&
+        !(has_minimum(f, PL_CLAIM_TCB_SNP) && has_minimum(f, PL_CLAIM_TCB_MICROCODE)))
+        return "`min_tcb` with tcb_snp and tcb_microcode";
     if (is_application && tee == PL_TEE_SNP && !pl_profile_lists(f, PL_CLAIM_HOST_DATA))
-        return "host_data";
+        return "`host_data`";
     if (is_application && tee == PL_TEE_TDX && !pl_profile_lists(f, PL_CLAIM_MR_CONFIG_ID) &&
         !pl_profile_lists(f, PL_CLAIM_TD_DIGEST))
-        return "mr_config_id";
+        return "`mr_config_id`";
     return NULL;
 }
 
@@ -234,7 +255,7 @@ static pl_err check_pins(const struct pl_policy *p, bool of_applications, struct
         if (missing)
             return pl_load_refuse_at(why, PL_FAIL(POLICY_WEAK), pointer,
                                      "profile `%s` leaves the operator a choice that could reveal "
-                                     "a customer's secret: add `%s`",
+                                     "a customer's secret: add %s",
                                      one->name, missing);
     }
     return PL_OK;

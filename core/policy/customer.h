@@ -35,6 +35,9 @@ struct pl_acceptance {
 };
 PL_CHECKED pl_err pl_acceptance_of(struct pl_acceptance *out, struct pl_crypto *c,
                                    const uint8_t team[static 32], struct pl_span vault_profiles);
+/* Verifies the fields `customer` and `vault_profiles` of a canonical object, such as a policy. */
+PL_CHECKED pl_err pl_acceptance_verify(struct pl_crypto *c, const struct pl_customer *customer,
+                                       struct pl_span text);
 
 /* These take only a customer's policy, and fail with POLICY_WEAK and a cause in *why. */
 

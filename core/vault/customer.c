@@ -2,6 +2,7 @@
 
 #include "policy/rights.h"
 #include "shamir/shamir.h"
+#include "vault/acceptance.h"
 #include "vault/data_owner.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -90,8 +91,8 @@ static pl_err check_room(const struct pl_vault *v, struct pl_turn *t,
     if (t->received || !shares || *shares < PL_LIMIT_CUSTOMER_SHARES)
         return PL_OK;
     return pl_turn_refuse(t, PL_FAIL(OWNER_KEYS),
-                          "a customer has at most 1,024 shares in a vault; delete and destroy "
-                          "secrets that are no longer used");
+                          "a customer has at most 1,024 shares in a vault; delete secrets that are "
+                          "no longer used, which stop counting after seven days");
 }
 
 pl_err pl_customer_check_request(const struct pl_vault *v, struct pl_turn *t)
@@ -104,9 +105,33 @@ pl_err pl_customer_check_request(const struct pl_vault *v, struct pl_turn *t)
     if (t->asked == PL_OP_ACTIVATE && !pl_record_cards(t->record).n)
         return pl_turn_refuse(t, PL_FAIL(SHARE_CARDS),
                               "a customer's share is activated only after an exchange of cards");
+    PL_REQUIRE(t->asked != PL_OP_DESTROY, CUSTOMER_DESTROY);
     if (t->asked == PL_OP_HAND_OVER && !t->rebuild)
         return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
                               "a customer's share is never handed over; replace its vault, and "
                               "`pleiad repair --all` rebuilds it");
     return PL_OK;
+}
+
+static bool write_acceptance(struct pl_wr *out, const struct record *r,
+                             const uint8_t key[static 32])
+{
+    const struct pl_customer *customer = pl_policy_customer(r->policy->policy);
+    if (!customer || memcmp(customer->key, key, sizeof(customer->key)) != 0)
+        return false;
+    const struct pl_span text = pl_policy_text(r->policy->policy);
+    const struct pl_api_acceptance m = {.customer = pl_json_member(text, "customer"),
+                                        .vault_profiles = pl_json_member(text, "vault_profiles")};
+    return pl_api_write_acceptance(out, &m) == PL_OK;
+}
+
+size_t pl_vault_write_acceptance(struct pl_wr *out, const struct pl_vault *v,
+                                 const uint8_t customer[static 32])
+{
+    size_t searched = 0;
+    for (size_t i = pl_map_get(&v->owners, customer) ? v->order.chunks : 0; i-- > 0;)
+        for (unsigned j = v->order.chunk[i]->n; j-- > 0; searched++)
+            if (write_acceptance(out, v->order.chunk[i]->at[j], customer))
+                return searched;
+    return searched;
 }

@@ -1,6 +1,7 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
  * other pass them on (vault/team/team.h). A vault does all of this before it serves, too. */
 #include "policy/team/annex.h"
+#include "vault/acceptance.h"
 #include "vault/holds/holds.h"
 #include "generation.h"
 
@@ -132,6 +133,22 @@ pl_err serve_annex(const struct routed *q, struct parked *p)
     PL_TRY(pl_wr_end(&p->body));
     PL_REQUIRE(p->body.n > 0, ROSTER_NONE);
     pl_conn_budget(q->c, team_work(p->body.n));
+    return PL_OK;
+}
+
+pl_err serve_acceptance(const struct routed *q, struct parked *p)
+{
+    enum { RECORDS_PER_WORK = 1024 };
+    struct vaultd *vd = q->w->vd;
+    uint8_t customer[32];
+    PL_REQUIRE(pl_unhex(customer, sizeof(customer), q->argument) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
+    pthread_mutex_lock(&vd->mutex);
+    const size_t searched = pl_vault_write_acceptance(&p->body, vd->vault, customer);
+    pthread_mutex_unlock(&vd->mutex);
+    pl_conn_budget(q->c, (unsigned)(searched / RECORDS_PER_WORK));
+    PL_TRY(pl_wr_end(&p->body));
+    PL_REQUIRE(p->body.n > 0, VAULT_LIST_NONE);
     return PL_OK;
 }
 

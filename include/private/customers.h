@@ -7,6 +7,9 @@
 #include "pleiad/team.h"
 
 #define PL_REPLY_CUSTOMER "customer" /* the role in a reply, and in the summary of an inventory */
+/* The start of the name of the file in which a customer's folder keeps a deleted disk's descriptor.
+ * The rest is NAME-ID.key. */
+#define PL_CUSTOMER_DELETED "deleted-"
 
 /* ---- The operator ---------------------------------------------------------------------------- */
 
@@ -22,6 +25,7 @@ struct pl_listed_customer {
     char name[32];
     uint8_t key_sha256[32];
 };
+bool pl_team_has_customers(const struct pl_team *team);
 /* False after the last customer of the roster in force. */
 bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_customer *out);
 
@@ -49,9 +53,10 @@ pl_err pl_luks_check_passphrases(const struct pl_anchor *anchor);
 
 /* Makes the folder a customer's, with a new key that accepts the invitation's vault builds. It
  * first verifies those builds and the vaults. A folder that has joined this team already keeps its
- * key and its anchor. *out is the reply, which asks for `name`. */
+ * key and its anchor. `recovery` is the file of the recovery key, which is written unless it
+ * exists; NULL: none. *out is the reply, which asks for `name`. */
 pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
-                        struct pl_hsm_result **out);
+                        const char *recovery, struct pl_hsm_result **out);
 
 /* What all policies of the folder have, as a JSON object with the members `customer` and
  * `vault_profiles`. */
@@ -59,5 +64,45 @@ pl_err pl_customer_policy_parts(const char *folder, struct pl_hsm_result **out);
 /* Checks a policy of that folder as a vault would. Its owner may still have zeros for a key.
  * POLICY_WEAK, with the cause. */
 pl_err pl_customer_check_policy(const char *folder, struct pl_bytes policy, const char *owner_name);
+/* Checks it in the same way, and gives it the folder's latest acceptance. */
+struct pl_wr;
+pl_err pl_customer_renew_policy(struct pl_wr *policy, const char *folder, const char *owner_name);
+
+/* ---- A new vault build. `hsm` is that of a customer's folder, opened as the owner. ----------- */
+
+/* The builds of the operator's newest roster, as an object of named profiles. TEAM_CHANGE, with the
+ * cause, if they would let the operator read a secret. */
+pl_err pl_customer_announced(struct pl_hsm_result **out, struct pl_hsm *hsm);
+/* Whether each of those builds is accepted already, or is in one of these n profiles. */
+bool pl_customer_expects(const struct pl_hsm *hsm, const char *builds,
+                         const struct pl_bytes *profile, size_t n);
+/* Signs them, and stores that acceptance in the folder's anchor. Handles that are open keep the
+ * earlier one. */
+pl_err pl_customer_accept(struct pl_hsm *hsm, const char *builds);
+/* Plans to give a secret's policy the folder's acceptance; see pleiad/policy.h. */
+struct pl_admin;
+pl_err pl_admin_plan_acceptance(struct pl_admin *admin);
+
+/* ---- The recovery key ------------------------------------------------------------------------ */
+
+bool pl_customer_has_recovery_key(const char *folder);
+bool pl_inventory_has_recovery_copy(const struct pl_key_health *item);
+/* Whether too few shares are left, so that only its recovery copy can bring the secret back. */
+bool pl_inventory_is_dormant(const struct pl_key_health *item);
+
+/* Decrypts a descriptor's recovery copy with the key in this file, and asks no vault. Unless
+ * *out_confirmed, the folder does not know that descriptor, and anybody may have written it. */
+pl_err pl_customer_open_copy(struct pl_secret *out, bool *out_confirmed, const char *folder,
+                             struct pl_bytes descriptor, const char *key_file);
+
+struct pl_revival {
+    struct pl_bytes descriptor, policy;
+    const char *key_file;
+    const char *out; /* the file of the new descriptor, which is replaced */
+    unsigned k, n;   /* 0: as before */
+};
+/* Splits a dormant secret again from its recovery copy. ANCHOR_OWNER unless its descriptor is
+ * confirmed, and STATE unless it is dormant. */
+pl_err pl_customer_revive(struct pl_hsm *hsm, const struct pl_revival *r, struct pl_report *report);
 
 #endif

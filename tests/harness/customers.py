@@ -1,10 +1,11 @@
 """An operator with sealed vaults, and its customers."""
 import json
 import os
+import re
 import shutil
 
 from harness import vault_host
-from harness.reference import Reference, until, write
+from harness.reference import Reference, ok, said, until, write
 from harness.vault_host import HOME, Host
 
 
@@ -38,6 +39,19 @@ class Operator(Reference):
         return done
 
 
+def next_build(team, name='next'):
+    """A vault program with another measurement, and the file of its profile."""
+    build = os.path.abspath(shutil.copy(vault_host.program('pleiad-vaultd-sim'), name + '-vaultd'))
+    with open(build, 'ab') as program:
+        program.write(name.encode())
+    return build, write(name + '.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
+
+
+def fails_with(what, done, *patterns):
+    text = ' '.join(said(done).split())
+    ok(what, done.returncode != 0 and all(re.search(pattern, text) for pattern in patterns), said(done))
+
+
 class Customer:
     def __init__(self, operator, name):
         self.operator, self.name = operator, name
@@ -49,16 +63,19 @@ class Customer:
     def does(self, *args, **more):
         return self.operator.does(self.folder, *args, **more)
 
-    def join(self):
+    def join(self, *options):
         invitation = write('invitation.json', self.operator.does('ann', 'team', 'invite', '--customer'))
-        self.does('join', '--out', self.reply, invitation)
+        self.does('join', '--out', self.reply, invitation, *options)
         write(self.anchor, self.does('identity', 'anchor'))
         return self
 
-    def admit(self):
-        self.join()
+    def admit(self, *options):
+        self.join(*options)
         self.operator.does('ann', 'team', 'add', self.reply, *self.operator.quorum())
         return self
+
+    def key(self):
+        return self.does('identity', 'show').split()[1]
 
     def profile(self, build):
         """The file of the profile of a machine that has this customer's anchor."""

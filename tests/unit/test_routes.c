@@ -148,6 +148,7 @@ TEST(no_key_or_record_is_served_before_the_witnesses_have_answered)
                                          "GET /witness/{log}/checkpoint",
                                          "GET /v1/config",
                                          "GET /v1/collateral",
+                                         "GET /v1/acceptances/{sha256}",
                                          "GET /v1/team/rosters/{serial}",
                                          "PUT /v1/team/roster",
                                          "GET /v1/team/annexes/{sha256}",

@@ -19,7 +19,7 @@ static bool may_be_customer_anchor(const char *path)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const pl_err e = pl_input_read(&text, path, TOOL_FILE_MAX);
     if (e != PL_OK)
-        return pl_err_code(e) != PL_E_FILE_MISSING;
+        return pl_err_code(e) != PL_E_FILE_MISSING && !boot_machine_has_tpm();
     return pl_is_customer_anchor((struct pl_bytes){text.p, text.n});
 }
 
@@ -45,7 +45,8 @@ static bool measures_customer_anchor(const struct boot_machine *m)
 }
 
 /* The operator has the console and the disks of a customer's machine, and can make any later step
- * fail. This therefore reads only files, and one that cannot be read counts as a customer's. */
+ * fail. This therefore reads only files, and one that cannot be read counts as a customer's unless a
+ * TPM can end the machine's attestation before the prompt. */
 static bool has_customer_anchor(const struct boot_machine *m)
 {
     char path[PATH_MAX];

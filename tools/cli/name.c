@@ -1,10 +1,12 @@
 #include "tools/cli/name.h"
 #include "platform/sim/sim.h"
 #include "platform/tee/tee.h"
+#include "private/customers.h"
 #include "private/deletions.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracked.h"
 
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,6 +58,22 @@ static pl_err fetch_record(struct tool_found *key, const struct tool_finder *f)
     return pl_hsm_folder_find(key->path, &named, folder, key->given);
 }
 
+/* The name may omit the id, if only one deleted secret fits then. */
+static bool find_customers_deleted(struct tool_found *key, const struct tool *t)
+{
+    char pattern[PATH_MAX];
+    glob_t found;
+    (void)snprintf(pattern, sizeof(pattern), "%s/" PL_CUSTOMER_DELETED "%s{,-????????}.key",
+                   tool_home_name(t), key->given);
+    const bool is_one = glob(pattern, GLOB_BRACE, NULL, &found) == 0 && found.gl_pathc == 1;
+    if (is_one) {
+        (void)snprintf(key->path, sizeof(key->path), "%s", found.gl_pathv[0]);
+        key->form = TOOL_FORM_TRACKED;
+    }
+    globfree(&found);
+    return is_one;
+}
+
 static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
 {
     PL_REQUIRE(!f->no_inventory && tool_follows_rosters(f->t), NAME_UNKNOWN);
@@ -71,6 +89,8 @@ static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
                   "this folder has only a copy of the descriptor of %s, and this command would "
                   "rewrite it; give the original file, or use `pleiad luks` for a disk",
                   item->name);
+    if (!item && tool_has_trait(f->t, TOOL_NEEDS_DELETED) && find_customers_deleted(key, f->t))
+        return PL_OK;
     if (!item && tool_has_trait(f->t, TOOL_NEEDS_DELETED))
         tool_note(
             f->t,

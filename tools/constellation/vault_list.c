@@ -3,7 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "private/cleanup.h"
-#include "private/customers.h"
+#include "tools/team/customers.h"
 #include "tools/job.h"
 #include "tools/team/team.h"
 
@@ -354,5 +354,11 @@ const struct tool_cmd tool_vault_list[] = {
      .opts = anchor_opts,
      .example = "pleiad vault-list anchor > anchor.json",
      .run = anchor},
+    {.verb = "accept",
+     .summary = "as a customer, accept the vault builds that the operator has announced",
+     .args = "",
+     .opts = tool_customer_accept_opts,
+     .example = "pleiad vault-list accept --build next.profile",
+     .run = tool_customer_accept},
     {0},
 };

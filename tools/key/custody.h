@@ -54,6 +54,8 @@ PL_CHECKED pl_err tool_unfreeze_recheck(struct tool_each *e);
 int tool_key_reshare(struct tool *t);
 int tool_luks_reshare(struct tool *t);
 int tool_luks_hand_over(struct tool *t);
+int tool_key_recover_copy(struct tool *t); /* key recover --recovery */
+int tool_key_revive(struct tool *t);       /* key reshare --recovery */
 int tool_luks_set_descriptor(struct tool *t);
 extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
     tool_luks_hand_over_opts[], tool_luks_set_descriptor_opts[];

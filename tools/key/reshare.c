@@ -214,6 +214,8 @@ static pl_err sort(const struct tool_changing *k)
 
 int tool_key_reshare(struct tool *t)
 {
+    if (tool_text(t, "recovery") || tool_text(t, "policy"))
+        return tool_key_revive(t);
     t->key_traits = TOOL_REWRITES;
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
     const char *descriptor = tool_text(t, "descriptor");
@@ -260,6 +262,14 @@ const struct tool_opt tool_key_reshare_opts[] = {
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "threshold keys: go on although the absent members could still use the key"},
+    {.name = "recovery",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "a customer's dormant secret: split it again with this recovery key"},
+    {.name = "policy",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "with --recovery: the policy of the new shares"},
     TOOL_REQUEST_OPTS,
     TOOL_REQUESTS_OUT_OPT,
     TOOL_YES_OPT,

@@ -162,8 +162,58 @@ static pl_err check_same_secret(struct tool_job *j, const struct token *k,
     return PL_OK;
 }
 
+/* Only the machine can test a customer's new shares, and it may need them to boot. */
+static pl_err check_successor(const struct token *k, struct pl_span next)
+{
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(2 * sizeof(*info));
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    PL_REQUIRE(info, NO_MEMORY);
+    PL_TRY(pl_app_open(&app, &(struct pl_app_config){.no_tee = true}));
+    PL_TRY(pl_descriptor_info(&info[0], app, next.p, next.n));
+    PL_TRY(pl_descriptor_info(&info[1], app, k->slot.descriptor, k->slot.descriptor_bytes));
+    PL_REQUIRE(memcmp(info[0].key_id, info[1].key_id, sizeof(info->key_id)) == 0, ANCHOR_KEY);
+    PL_REQUIRE(memcmp(info[0].bound, k->bound, sizeof(k->bound)) == 0, ANCHOR_BOUND);
+    PL_REQUIRE(info[0].generation >= info[1].generation, ANCHOR_COMMITMENT);
+    return PL_OK;
+}
+
+static int replace_descriptor(struct tool *t, struct token *k, struct pl_span text)
+{
+    const pl_err e = save(k, text.p, text.n);
+    if (e != PL_OK)
+        return tool_luks_done(t, &k->disk, e);
+    printf(t->json ? "{\"token\":%u}\n" : "token %u has the new descriptor\n", k->id);
+    return TOOL_DONE;
+}
+
+/* The old descriptor is kept beside the new one, since nothing has shown that the new one works. */
+static int force_descriptor(struct tool *t)
+{
+    struct token k PL_CLEANUP(token_end) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char old[PATH_MAX];
+    const int code = open_token(t, &k);
+    if (code >= 0)
+        return code;
+    pl_err e = tool_read(&text, t->args[1], TOOL_FILE_MAX);
+    if (e == PL_OK)
+        e = check_successor(&k, pl_wr_span(&text));
+    if (e != PL_OK)
+        return tool_fail(t, t->args[1], e);
+    (void)snprintf(old, sizeof(old), "%s.replaced", t->args[1]);
+    if (!tool_exists(old))
+        e = pl_file_write(old, pl_span(k.slot.descriptor, k.slot.descriptor_bytes), 0600,
+                          PL_FILE_NEW);
+    if (e != PL_OK)
+        return tool_fail(t, old, e);
+    tool_note(t, "the new descriptor is not tested, so keep %s until the disk has opened", old);
+    return replace_descriptor(t, &k, pl_wr_span(&text));
+}
+
 int tool_luks_set_descriptor(struct tool *t)
 {
+    if (tool_flag(t, "force"))
+        return force_descriptor(t);
     struct tool_job j PL_CLEANUP(tool_job_end) = {0};
     struct token k PL_CLEANUP(token_end) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -182,13 +232,7 @@ int tool_luks_set_descriptor(struct tool *t)
     if (e == PL_OK)
         e = check_same_secret(&j, &k, &next);
     code = tool_job_done(t, &j, t->args[1], e);
-    if (e != PL_OK)
-        return code;
-    e = save(&k, text.p, text.n);
-    if (e != PL_OK)
-        return tool_luks_done(t, &k.disk, e);
-    printf(t->json ? "{\"token\":%u}\n" : "token %u has the new descriptor\n", k.id);
-    return TOOL_DONE;
+    return e == PL_OK ? replace_descriptor(t, &k, pl_wr_span(&text)) : code;
 }
 
 /* clang-format off */
@@ -208,6 +252,9 @@ const struct tool_opt tool_luks_hand_over_opts[] = {
     {0},
 };
 const struct tool_opt tool_luks_set_descriptor_opts[] = {
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "ask no vault, as for the disk of a customer who has used its recovery key"},
     TOKEN_OPTS,
     TOOL_OWN_ANCHOR_OPT,
     TOOL_LUKS_INSECURE_OPT,

@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/customers.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
@@ -420,6 +421,10 @@ static int review_list(struct tool_each *e, const struct tool_change *change)
 /* Both printers end the command after the plan. */
 int tool_profile_review_run(struct tool *t)
 {
+    if (pl_customer_is_folder(tool_home_name(t)))
+        tool_note(t, "the operator may have written this profile, and each value in a list is "
+                     "accepted; compare all of them with a profile of your own, including "
+                     "host_data or mr_config_id, which stands for your anchor");
     return run(t, NULL,
                (struct tool_change){.plan = plan_promotion,
                                     .one = {review_one, NULL, NULL},

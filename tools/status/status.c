@@ -1,5 +1,6 @@
 /* pleiad status: the inventory on one screen. */
 #include "pleiad/restore.h"
+#include "private/customers.h"
 #include "private/holds.h"
 #include "private/cleanup.h"
 #include "private/inventory.h"
@@ -64,8 +65,10 @@ static void print_count(bool *any, size_t n, const char *word)
     *any |= n > 0;
 }
 
-/* `deleted` is a part of the suspended ones. Scripts expect a single number for all of those. */
-static void print_counts(const size_t count[static PL_VERDICTS], size_t deleted, bool may_lack)
+/* `dormant` is a part of the lost ones, and `deleted` of the suspended ones. Scripts expect a
+ * single number for all that are suspended. */
+static void print_counts(const size_t count[static PL_VERDICTS], size_t deleted, size_t dormant,
+                         bool may_lack)
 {
     static const char *const words[] = {[PL_VERDICT_UNKNOWN] = "unknown",
                                         [PL_VERDICT_LOST] = "LOST",
@@ -78,6 +81,9 @@ static void print_counts(const size_t count[static PL_VERDICTS], size_t deleted,
         if (i == PL_VERDICT_SUSPENDED && tool_columns()) {
             print_count(&any, count[i] - deleted, "frozen");
             print_count(&any, deleted, "deleted");
+        } else if (i == PL_VERDICT_LOST) {
+            print_count(&any, count[i] - dormant, words[i]);
+            print_count(&any, dormant, "dormant");
         } else {
             print_count(&any, count[i], words[i]);
         }
@@ -90,12 +96,15 @@ static void print_class(const struct pl_health *h, const char *label, enum pl_it
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     const struct pl_key_health *item;
-    size_t deleted = 0;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
-        deleted += item->item_class == item_class && item->verdict == PL_VERDICT_SUSPENDED &&
-                   pl_inventory_is_deleted(item);
+    size_t deleted = 0, dormant = 0;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
+        if (item->item_class != item_class)
+            continue;
+        deleted += item->verdict == PL_VERDICT_SUSPENDED && pl_inventory_is_deleted(item);
+        dormant += pl_inventory_is_dormant(item);
+    }
     printf("\n%-10s", label);
-    print_counts(s->count[item_class], deleted, s->records_unread);
+    print_counts(s->count[item_class], deleted, dormant, s->records_unread);
 }
 
 static void print_unaccounted(const struct tool *t, const struct pl_inventory_summary *s)
@@ -120,7 +129,7 @@ static void print_owners(const struct pl_health *h)
         printf("%-10s", rows++ ? "" : "Owners");
         tool_put(stdout, keys.application);
         printf(": ");
-        print_counts(keys.count, pl_inventory_owners_deleted(pl_health_key(h, i)), false);
+        print_counts(keys.count, pl_inventory_owners_deleted(pl_health_key(h, i)), 0, false);
         putchar('\n');
     }
 }

@@ -53,17 +53,20 @@ static pl_err print_joined(const struct tool *t, const struct pl_reply_info *rep
     return tool_json(t, pl_wr_span(&w));
 }
 
-static void print_builds(struct pl_span builds)
+void tool_print_builds(FILE *to, struct pl_span builds)
 {
     struct pl_span name, profile;
     struct pl_json j;
     pl_json_init(&j, builds);
     for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);) {
-        char text[4096];
-        (void)snprintf(text, sizeof(text), "%.*s", (int)profile.n, (const char *)profile.p);
-        (void)fputs("build   ", stdout);
-        tool_put(stdout, text);
-        (void)putchar('\n');
+        char text[256];
+        (void)fputs("build   ", to);
+        for (size_t at = 0; at < profile.n; at += strlen(text)) { /* all of it will be signed */
+            (void)snprintf(text, sizeof(text), "%.*s", (int)(profile.n - at),
+                           (const char *)profile.p + at);
+            tool_put(to, text);
+        }
+        (void)fputc('\n', to);
     }
 }
 
@@ -84,13 +87,20 @@ int tool_customer_tell_joined(struct tool *t, const struct tool_home *h,
         pl_hex(team, PL_ARR(about->team));
         printf("team    %s\nreply   ", team);
         tool_reply_print(stdout, reply);
-        print_builds(builds);
+        tool_print_builds(stdout, builds);
     }
     if (pl_span_contains(builds, "\"sim-"))
         tool_note(t, "warning: these vaults run on SIMULATED hardware, so the operator can read "
                      "every secret; use this folder only for trials");
+    if (pl_customer_has_recovery_key(h->dir))
+        tool_note(t, "the recovery key opens each of your secrets without any vault, so keep its "
+                     "file offline");
+    else
+        tool_note(t, "warning: without a recovery key, your secrets are lost for good if the "
+                     "operator moves to a new vault build while you are away; to have one, join "
+                     "again with --recovery in an empty folder, before you send this reply");
     tool_note(t, "these vault builds could read their shares of your secrets, so compare each "
-                 "measurement with that of a build that you trust; then send the reply to the "
+                 "measurement with that of a build that you trust, and check any min_tcb; then send the reply to the "
                  "operator, and keep a copy of this folder");
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
 }
@@ -125,7 +135,7 @@ void tool_customers_print(const struct pl_team *team)
 void tool_customers_put(struct pl_jw *j, const struct pl_team *team)
 {
     struct pl_listed_customer c;
-    if (!pl_team_customer(team, 0, &c))
+    if (!pl_team_has_customers(team))
         return;
     pl_jw_put_open(j, "customers", '[');
     for (size_t i = 0; pl_team_customer(team, i, &c); i++) {

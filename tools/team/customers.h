@@ -11,6 +11,10 @@ int tool_customer_invite(struct tool *t, const struct tool_team *team,
 int tool_customer_tell_joined(struct tool *t, const struct tool_home *h,
                               const struct pl_reply *reply);
 
+void tool_print_builds(FILE *to, struct pl_span builds);
+int tool_customer_accept(struct tool *t);
+extern const struct tool_opt tool_customer_accept_opts[];
+
 bool tool_is_customer(const struct tool_team *team, const char *name);
 int tool_customer_remove(struct tool *t, struct tool_team *team, const char *name);
 

@@ -175,7 +175,8 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
     pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, name, &result);
+    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, name,
+                         tool_text(t, "recovery"), &result);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
     text.p = pl_hsm_result_bytes(result, &text.n);
@@ -217,6 +218,8 @@ int tool_team_join(struct tool *t)
         return tool_fail(t, t->args[0], e);
     if (code < 0 && pl_is_customer_invitation((struct pl_bytes){text.p, text.n}))
         return join_as_customer(t, pl_wr_span(&text));
+    if (code < 0 && tool_text(t, "recovery"))
+        code = tool_usage(t, "--recovery is for a customer's invitation");
     if (code < 0 && tool_flag(t, "custodian"))
         code = tool_pgp_open(&pgp, t);
     if (code < 0 && pgp)

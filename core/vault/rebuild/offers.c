@@ -34,6 +34,22 @@ pl_err pl_share_holder_claims(struct pl_claims *out, const struct pl_turn *t,
     return pl_err_code(e) == PL_E_GRANT_VAULT ? PL_FAIL(TRANSFER_PROFILE) : e;
 }
 
+bool pl_share_is_barred(const struct pl_turn *t, const struct pl_env *env, unsigned position)
+{
+    const struct rebuild *b = t->rebuild;
+    const uint8_t *vault = pl_cards_vault(&b->cards, t->roster, position);
+    struct pl_claims claims;
+    if (!pl_policy_customer(t->policy->policy) || !b->had_cards || !vault ||
+        memcmp(vault, b->cards.holder[position], HOLDER_BYTES) == 0)
+        return false;
+    if (pl_rebuild_helps(b, position) || (b->m.has_lost && position == b->m.lost))
+        return false;
+    const size_t mark = pl_arena_mark(env->secrets);
+    const pl_err e = pl_share_holder_claims(&claims, t, env, position, vault);
+    pl_arena_release(env->secrets, mark);
+    return pl_err_code(e) == PL_E_TRANSFER_PROFILE;
+}
+
 /* Everybody has checked that the request's `split` is exactly one encoding of terms, so the number
  * of bytes that follow it tells the three forms apart. */
 pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env)
@@ -284,6 +300,8 @@ pl_err pl_share_offers_take(struct pl_turn *t, const struct pl_env *env)
     for (unsigned i = 0; i < b->cards.split.n; i++) {
         const uint8_t *vault = pl_cards_vault(&b->cards, t->roster, i);
         if (pl_span_is(b->m.offers.v[i], "{}") && !is_required(t, i))
+            continue;
+        if (pl_share_is_barred(t, env, i))
             continue;
         const size_t mark = pl_arena_mark(env->secrets);
         const pl_err e = take_offer(t, env, i, vault);

@@ -99,6 +99,9 @@ PL_CHECKED pl_err pl_cards_check_descriptor(struct pl_turn *t, const struct card
 PL_CHECKED pl_err pl_share_holder_claims(struct pl_claims *out, const struct pl_turn *t,
                                          const struct pl_env *env, unsigned position,
                                          const uint8_t vault[static HOLDER_BYTES]);
+/* Whether this position's successor has shown evidence that a customer's policy does not accept. It
+ * can have no share, so a run goes on without it. */
+bool pl_share_is_barred(const struct pl_turn *t, const struct pl_env *env, unsigned position);
 /* Sets t->rebuild->terms. */
 PL_CHECKED pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env);
 /* Appends this vault's offer, or its statement that it has no share. */

@@ -111,7 +111,7 @@ static pl_err note_machines(struct pl_turn *t, const struct pl_env *env)
         const size_t mark = pl_arena_mark(env->secrets);
         const pl_err e = vault ? note_machine(t, env, i, vault) : PL_OK;
         pl_arena_release(env->secrets, mark);
-        if (e != PL_OK)
+        if (e != PL_OK && !pl_share_is_barred(t, env, i))
             return pl_rebuild_refuse(t, e, vault, "has no acceptable evidence in the request");
     }
     return PL_OK;

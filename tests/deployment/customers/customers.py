@@ -3,23 +3,16 @@
 import hashlib
 import json
 import os
-import re
 import shutil
 import sys
 
-from harness import vault_host
-from harness.customers import Customer, Operator
+from harness.customers import Customer, Operator, fails_with, next_build
 from harness.reference import APP, HOME, end, ok, play, policy, read, refused, said, works, write
 
 
 def digest(file):
     with open(file, 'rb') as f:
         return hashlib.sha256(f.read()).digest()
-
-
-def fails_with(what, done, *patterns):
-    text = ' '.join(said(done).split())
-    ok(what, done.returncode != 0 and all(re.search(pattern, text) for pattern in patterns), said(done))
 
 
 def config_root(team):
@@ -87,6 +80,9 @@ def story():
     works("bank's old grant formats another disk", bank.format('db-v1', grant, 'logs'))
     works("clinic's status is well when it returns", clinic.at('status'))
     upgrade(team, bank)
+    works('a disk is deleted', clinic.at('key', 'delete', '--key', 'files', '--yes'))
+    works('which is no loss', clinic.at('status'))
+    works('and is restored by its name', clinic.at('key', 'restore', '--key', 'files'))
 
 
 def renamed_reply(customer, name):
@@ -144,6 +140,10 @@ WEAK_POLICIES = (
      lambda p: [guard['by'].append('auditors/*') for name, guard in p['mutability'].items() if name != 'transfer']),
     ('is recoverable', 'recoverable', lambda p: p.update(lifecycle={'recoverable': True})),
     ('cannot be rebuilt', 'no lost share', lambda p: p['mutability'].pop('transfer')),
+    ('hides it at times', 'no lost share',
+     lambda p: p['operations'].append({'id': 'hide', 'deny': ['list'], 'to': ['*'],
+                                       'when': {'time': {'from': '2099-01-01T00:00:00Z'}}})),
+    ('hides it from its owner', 'could not see', lambda p: p['operations'][2]['allow'].remove('list')),
     ('accepts a debug build', 'debug', lambda p: p['profiles']['db-v1'].update(debug=True)),
     ('has other vault builds', 'accepted',
      lambda p: p['vault_profiles'].update(more=p['vault_profiles']['vault-1'])),
@@ -184,13 +184,6 @@ def refusals():
     team.does('open', 'dev', 'down')
 
 
-def next_build(team):
-    build = os.path.abspath(shutil.copy(vault_host.program('pleiad-vaultd-sim'), 'next-vaultd'))
-    with open(build, 'ab') as program:
-        program.write(b'\0')
-    return build, write('next.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
-
-
 def statuses():
     team = Operator()
     bank = Customer(team, 'bank').admit()
@@ -198,8 +191,8 @@ def statuses():
         works('the customer splits a secret', bank.split(name))
     team.does('maintainer', 'repair', '--all')
     bank.does('key', 'delete', '--key', 'old', '--yes')
+    fails_with('a deletion stays visible', bank.at('key', 'destroy', '--key', 'old', '--yes'), 'seven days')
     team.does('maintainer', 'repair', '--all')
-    bank.does('key', 'destroy', '--key', 'old', '--yes')
     shown = works('a deleted secret is forgotten', team.at('ann', 'status', '--json'))
     ok('and the other is not', 'bank/db' in shown and 'bank/old' not in shown, shown)
     for verb in ('recover', '--key', 'bank/db'), ('delete', '--key', 'bank/db', '--yes'), ('freeze', '--key', 'bank/db'):
@@ -207,20 +200,24 @@ def statuses():
 
     team.take_over_hosts()
     build, profile = next_build(team)
-    team.new_host(0, sealed=False)
-    fails_with('an unlockable successor is refused', team.add_host(0), r'bank/db-\w+', 'customers')
     team.new_host(0, build=build)
-    fails_with('so is one with a new build', team.add_host(0, '--build', profile), r'bank/db-\w+', 'customers')
-    works('unless it is forced', team.add_host(0, '--build', profile, '--force'))
+    shown = works('a successor may have a new build while a spare share is left', team.add_host(0, '--build', profile))
+    ok('and its signers are told of the secret', 'bank/db-' in shown and 'will have 3 shares' in shown, shown)
     ok('no repair gives it a share', team.at('maintainer', 'repair', '--all').returncode != 0)
     fails_with("the operator's status says why", team.at('ann', 'status'),
-               r'bank/db-\w+: 3 of 4 shares, 2 needed; the customer does not accept the vault')
-    fails_with("the customer's does not count that vault", bank.at('status'), 'db: 3 of 4 shares, 2 needed; the operator')
+               r'bank/db-\w+: 3 of 4 shares, 2 needed; .* the customer must run `pleiad vault-list accept`')
+    fails_with("the customer's does not count that vault", bank.at('status'), 'db: 3 of 4 shares, 2 needed; the vault')
     ok('the secret is still read', bank.reads('db'))
+    team.new_host(1, sealed=False)
+    fails_with('an unlockable successor is refused', team.add_host(1), 'can open this vault')
+    team.new_host(1)
+    works('a sealed one of the accepted build is taken', team.add_host(1))
+    team.at('maintainer', 'repair', '--all')
+    fails_with('and gets its share, although the other successor cannot', team.at('ann', 'status'), '3 of 4 shares')
     team.new_host(0)
     works('a vault of the accepted build takes its place', team.add_host(0))
     works('and gets the share', team.at('maintainer', 'repair', '--all'))
-    works('so the status is well', bank.at('status'))
+    works('so the status is well', team.at('ann', 'status'))
 
     for place in 0, 1, 2:
         team.new_host(place)
@@ -247,7 +244,9 @@ def planted():
 
     own = json.loads(read('own.key'))
     readable = json.loads(read('others.json'))
-    clinic.split('db', '--policy', 'others.json', text='planted')
+    readable['principals']['auditors']['bank'] = {'kind': 'key', 'spki_sha256': bank.key()}
+    readable['operations'].append({'id': 'show', 'allow': ['describe', 'list', 'read_policy'], 'to': ['auditors/bank']})
+    clinic.does('key', 'split', '--name', 'db', '--policy', write('shown.json', json.dumps(readable)), input='planted')
     teams = json.loads(team.does('ann', 'policy', 'new', 'secret', '--app', 'db=' + bank.profile('db-v1')))
     ok('both policies let the machine read', teams['profiles'] == readable['profiles'])
     team.does('ann', 'team', 'add', '--policy', write('teams.json', json.dumps(teams)), 'planted', *team.quorum())
@@ -268,5 +267,23 @@ def planted():
     ok('which has one secret', '1 healthy' in shown and 'unaccounted cop' not in shown.replace('no unaccounted', ''), shown)
 
 
-SCENARIOS = story, admission, refusals, statuses, planted
+def rollback():
+    """The operator puts back the disks that its vaults had before a secret was split."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit()
+    team.does('ann', 'dev', 'down')
+    shutil.copytree(HOME, 'earlier', symlinks=True, ignore=shutil.ignore_patterns('*.sock'))
+    team.does('ann', 'dev', 'up', '--no-maintainer')
+    bank.split('db')
+    bank.format('app', bank.grant(bank.policy('disk', 'app')), 'data')
+    works('the customer has a secret and a disk', bank.at('status'))
+    team.does('ann', 'dev', 'down')
+    shutil.rmtree(HOME)
+    os.rename('earlier', HOME)
+    team.does('ann', 'dev', 'up', '--no-maintainer')
+    for _ in range(2):
+        fails_with('its status reports the loss of both', bank.at('status'), r'db: LOST, with 0 of 4', r'data-\w+: LOST')
+
+
+SCENARIOS = rollback, story, admission, refusals, statuses, planted
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

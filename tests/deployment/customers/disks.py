@@ -252,6 +252,11 @@ def failed_boots(vm):
     shutil.copy(vm.customer.anchor, 'vm')
     ok('nor does a machine whose TEE fails',
        fails(done := team.at('vm', *vm.unlock_command('plain.img', 'wait=0s')), NO_PASSPHRASE), said(done))
+    os.remove('vm/' + vm.customer.anchor)
+    done = team.at('vm', *vm.unlock_command('plain.img', 'wait=0s'),
+                   env={'PLEIAD_MEASURED': os.path.abspath(vm.customer.anchor)})
+    ok('even if only its list of measured files names the anchor', fails(done, NO_PASSPHRASE), said(done))
+    shutil.copy(vm.customer.anchor, 'vm')
     os.makedirs('system/run/initramfs')
     refused('a system on another disk must not start',
             team.at('vm', 'luks', 'check-root', '--initramfs', '--system', 'system', '/root'),

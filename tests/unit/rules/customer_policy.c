@@ -13,7 +13,7 @@
 #define SGX SGX_UNDER("sgx")
 #define SNP(more) "'tee':'snp','platforms':'any','measurements':{'measurement':" LONG("aa") more "}"
 #define HOST_DATA ",'host_data':['" DIGEST("dd") "']"
-#define MIN_TCB   ",'min_tcb':{'tcb_snp':8}"
+#define MIN_TCB   ",'min_tcb':{'tcb_microcode':1,'tcb_snp':8}"
 #define TDX(more)                                                                                  \
     "'tee':'tdx','platforms':'any','measurements':{'mrtd':" LONG("aa") ",'rtmr0':" LONG("aa")     \
     ",'rtmr1':" LONG("aa") ",'rtmr2':" LONG("aa") more "}"
@@ -79,6 +79,8 @@ TEST(a_customers_profiles_leave_the_host_no_choice)
         {SGX, SGX_UNDER("custom-ours"), "root"},
         {SNP("") MIN_TCB, SNP(HOST_DATA) MIN_TCB, NULL},
         {SNP(""), SGX, "`min_tcb`"},
+        {SNP(",'min_tcb':{'tcb_snp':8}"), SGX, "`min_tcb`"},
+        {SNP(",'min_tcb':{'tcb_microcode':1,'tcb_snp':0}"), SGX, "`min_tcb`"},
         {SGX, SNP(HOST_DATA), "`min_tcb`"},
         {SGX, SNP("") MIN_TCB, "`host_data`"},
         {TDX(""), TDX(",'mr_config_id':" LONG("dd")), NULL},

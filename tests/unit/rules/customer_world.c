@@ -10,7 +10,7 @@ const char customer_policy[] =
     "'principals':{'owner':{'me':{'kind':'key','spki_sha256':'$'}},"
     "'auditors':{'operator':{'kind':'team'," OF_TEAM ",'group':'admins'}},"
     "'apps':{'db':{'kind':'tee','profiles':['v1']}}},'profiles':{'v1':{" PROGRAM("aa") "}},"
-    "'operations':[{'id':'use','allow':['export','list','describe'],'to':['owner/*','apps/*']},"
+    "'operations':[{'id':'use','allow':['export','read_policy','list','describe'],'to':['owner/*','apps/*']},"
     "{'id':'upkeep','allow':['describe','list','read_policy'],'to':['auditors/operator']}],"
     "'staging':{'by':['auditors/operator']},"
     "'mutability':{" OWNERS_FIELDS ",'transfer':{'by':['auditors/operator']}},"

@@ -1,0 +1,160 @@
+#!/usr/bin/python3
+"""An operator moves to a new vault build, which its customers accept, or miss. The argument names a scenario."""
+import json
+import os
+import shutil
+import sys
+
+from harness.customers import Customer, Operator, fails_with, next_build
+from harness.reference import end, ok, play, read, said, works, write
+
+
+def announce(team, profile):
+    works('the operator announces a build', team.at('ann', 'constellation', 'update', '--build', profile, *team.quorum()))
+
+
+def holders(team, name):
+    """The addresses of the vaults that show the operator a share of this secret."""
+    lines = team.at('ann', 'key', 'status', '--key', name).stdout.splitlines()
+    return {line.split()[1] for line in lines if ' active ' in line}
+
+
+def with_disk(team, name, disk, *options):
+    customer = Customer(team, name).admit('--recovery', name + '-recovery.pem')
+    customer.rules = customer.policy('disk', 'app', *options)
+    works(f'{name} gets a disk', customer.format('app', customer.grant(customer.rules), disk))
+    works('and checks its status', customer.at('status'))
+    return customer
+
+
+def move_all_hosts(team, bank, build):
+    for place in range(4):
+        team.new_host(place, build=build)
+        if place in (1, 2):
+            fails_with(f'replacement {place + 1} is refused because of clinic', team.add_host(place), r'clinic/files-\w+')
+        shown = works(f'host {place + 1} gets the build', team.add_host(place, *['--force'] * (place > 0)))
+        ok("which does not concern bank's disk", 'bank/' not in shown, shown)
+        ok("and names clinic's while that can be read", ('clinic/files-' in shown) == (place < 3), shown)
+        works("bank's machine boots before the repair", bank.open('app', 'data'))
+        team.at('maintainer', 'repair', '--all')
+        works('and after it', bank.open('app', 'data'))
+        works("bank's status is well", bank.at('status'))
+
+
+def story():
+    team = Operator()
+    team.does('ann', 'identity', 'new', '--out', 'manager.pem')
+    bank = with_disk(team, 'bank', 'data', '--approver', 'manager=manager.pem.pub')
+    clinic = with_disk(team, 'clinic', 'files')
+    team.does('maintainer', 'repair', '--all')
+    team.take_over_hosts()
+    build, profile = next_build(team)
+    announce(team, profile)
+    shown = ' '.join(works("the operator's status stays well", team.at('ann', 'status')).split())
+    ok('and says who has not answered', 'bank/data-' in shown and 'clinic/files-' in shown and 'not accepted' in shown, shown)
+    fails_with("bank's status asks for an answer", bank.at('status'), 'announced a vault build', 'vault-list accept')
+    fails_with('which needs a person or a profile, and says what declining costs', bank.at('vault-list', 'accept'),
+               'If you decline, 1 secret stops working', 'recovery key can restore 1', 'nothing was accepted')
+    fails_with('another profile accepts nothing', bank.at('vault-list', 'accept', '--build', next_build(team, 'other')[1]),
+               'other builds')
+    bank.at('vault-list', 'accept', '--build', profile, '--out', 'requests')
+    fails_with("the disk's policy waits for the manager", bank.at('status'), r'data-\w+: its policy lacks a vault build')
+    bank.does('approval', 'sign', 'requests', '--identity', 'manager.pem', '--yes', '--out', 'signed')
+    works('bank accepts with its manager', bank.at('vault-list', 'accept', '--approval', 'signed'))
+    shown = works('the operator sees that', team.at('ann', 'status'))
+    ok('and waits only for clinic', 'bank/' not in shown and 'clinic/' in shown, shown)
+
+    move_all_hosts(team, bank, build)
+    for who in 'ann', clinic.folder:
+        fails_with(f"{who} calls clinic's disk dormant", team.at(who, 'status'), r'files-\w+: dormant, with 0 of 4', '1 dormant')
+    ok("the new vaults have only bank's shares", (len(holders(team, 'bank/data')), holders(team, 'clinic/files')) == (4, set()))
+    ok("clinic's machine does not boot", clinic.open('app', 'files').returncode != 0)
+    works("a new grant under bank's old policy formats a disk", bank.format('app', bank.grant(bank.rules), 'logs'))
+
+    revive = 'key', 'reshare', '--key', 'files', '--recovery', 'clinic-recovery.pem', '--policy', clinic.rules
+    fails_with('clinic returns, and must accept first', clinic.at(*revive), 'vault-list accept')
+    works('it accepts', clinic.at('vault-list', 'accept', '--build', profile))
+    works('and splits the key again', clinic.at(*revive))
+    works('the operator writes the descriptor', team.at('ann', 'luks', 'set-descriptor', '--force', clinic.disk('files'), 'files.key'))
+    works("clinic's unchanged machine opens the old disk", clinic.open('app', 'files'))
+    team.does('maintainer', 'repair', '--all')
+    for who in 'ann', clinic.folder:
+        works(f"{who}'s status is well", team.at(who, 'status'))
+
+
+def late():
+    """Customers answer after hosts have been replaced."""
+    team = Operator()
+    bank, clinic = Customer(team, 'bank').admit(), Customer(team, 'clinic').admit('--recovery', 'recovery.pem')
+    careless = Customer(team, 'careless')
+    shown = works('a customer may join without a recovery key', careless.at('join', '--out', careless.reply, 'invitation.json'))
+    ok('and is told what that costs', 'lost for good' in shown, shown)
+    fails_with('it cannot add one later',
+               careless.at('join', '--out', careless.reply, 'invitation.json', '--recovery', 'late.pem'), 'without this recovery key')
+    team.does('ann', 'team', 'add', careless.reply, *team.quorum())
+    for customer in bank, clinic, careless:
+        works(f'{customer.name} splits a secret', customer.split('db'))
+    team.does('maintainer', 'repair', '--all')
+    team.take_over_hosts()
+    build, profile = next_build(team)
+    announce(team, profile)
+    for place in 0, 1:
+        team.new_host(place, build=build)
+        works('a host gets the build', team.add_host(place, '--force'))
+        team.at('maintainer', 'repair', '--all')
+    ok('and no share', holders(team, 'bank/db') == {host.endpoint for host in team.hosts[2:4]})
+    works('a late answer suffices while k shares remain', bank.at('vault-list', 'accept', '--build', profile))
+    team.at('maintainer', 'repair', '--all')
+    works('so the shares are rebuilt', bank.at('status'))
+
+    team.new_host(2, build=build)
+    works('the operator forces a third host', team.add_host(2, '--force'))
+    team.at('maintainer', 'repair', '--all')
+    fails_with('its status tells a dormant secret from a lost one', team.at('ann', 'status'),
+               r'clinic/db-\w+: dormant, with 1 of 4', r'careless/db-\w+: LOST, with 1 of 4', '1 healthy, 1 LOST, 1 dormant')
+    for customer in clinic, careless:
+        works(f'{customer.name} accepts too late', customer.at('vault-list', 'accept', '--build', profile))
+    revive = 'key', 'reshare', '--key', 'db', '--recovery', 'recovery.pem', '--policy'
+    fails_with('there is no way back without a recovery copy',
+               careless.at(*revive, write('a.json', careless.does('policy', 'new', 'secret'))), 'no recovery copy')
+    works('the other secret comes back', clinic.at(*revive, write('b.json', clinic.does('policy', 'new', 'secret'))))
+    ok('under its name', clinic.reads('db'))
+    works('and the share that was left is no problem', clinic.at('status'))
+    team.at('maintainer', 'repair', '--all')
+    shown = said(team.at('ann', 'status'))
+    ok('for the operator either', 'dormant' not in shown and '1 LOST' in shown, shown)
+
+
+def forged():
+    """Anybody can encrypt a secret to a customer's recovery key."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit('--recovery', 'recovery.pem')
+    works('the customer splits a secret', bank.split('db'))
+    rules = write('rules.json', bank.does('policy', 'new', 'secret'))
+    recovery = '--recovery', 'recovery.pem'
+    done = bank.at('key', 'recover', '--key', 'db', *recovery)
+    ok('its recovery key opens that without a warning', (done.stdout, done.stderr) == ('a secret', ''), said(done))
+    fails_with('but splits no secret again that has its shares',
+               bank.at('key', 'reshare', '--key', 'db', *recovery, '--policy', rules), 'not dormant')
+    Customer(team, 'other').join('--recovery', 'other.pem')
+    for file, cause in ('other.pem', 'not the recovery key of this secret'), ('bank/owner.pem', 'is no recovery key'):
+        fails_with(f'{file} opens nothing', bank.at('key', 'recover', '--key', 'db', '--recovery', file), cause)
+
+    shutil.copytree('bank', 'forger')  # This stands for a program that writes the same descriptor without any key.
+    os.remove('forger/keys/db.key')
+    team.does('forger', 'key', 'split', '--name', 'db', input='planted')
+    planted = shutil.copy('forger/keys/db.key', 'planted.key')
+    team.does('forger', 'key', 'delete', '--key', 'db', '--yes')
+    fails_with('a forged descriptor cannot be tracked', bank.at('key', 'track', '--name', 'x', planted), 'need not track')
+    fails_with('its copy is not split again', bank.at('key', 'reshare', '--key', planted, *recovery, '--policy', rules),
+               'never confirmed')
+    done = bank.at('key', 'recover', '--key', planted, *recovery)
+    ok('and is output only with a warning', done.stdout == 'planted' and 'may have chosen' in done.stderr, said(done))
+    moved = json.loads(read('bank/keys/db.key'))
+    moved['descriptor']['recovery'] = json.loads(read(planted))['descriptor']['recovery']
+    fails_with('a copy does not open in another descriptor',
+               bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'HPKE_OPEN')
+
+
+SCENARIOS = story, late, forged
+play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)
