@@ -351,13 +351,6 @@ pl_err pl_anchor_make_following(char **out_json, struct pl_app *app,
 
 /* ---- what it decides ---- */
 
-void pl_app_serve(struct pl_app *app, const struct pl_anchor *a)
-{
-    pl_app_learn_authorities(app, pl_anchor_roster(a));
-    app->is_customers = a->customer;
-    pl_customer_share_collateral(app, a);
-}
-
 pl_err pl_anchor_key(struct pl_crypto *c, const struct pl_anchor *a, const char *name,
                      const uint8_t key_id[static 32])
 {

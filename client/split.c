@@ -360,6 +360,13 @@ static bool chosen_failed(const struct split *s)
     return false;
 }
 
+/* A customer's secret needs a share to spare, or the vaults could never rebuild a lost one. */
+static unsigned fewest_vaults(const struct pl_split_order *o)
+{
+    const unsigned least = o->min_vaults ? o->min_vaults : o->n;
+    return o->anchor->customer && least <= o->k ? o->k + 1 : least;
+}
+
 static pl_err after_find(struct split *s)
 {
     bool settled = pl_fan_settled(&s->w.fan);
@@ -367,9 +374,7 @@ static pl_err after_find(struct split *s)
     s->w.fan.wake_ms = 0;
     if (!settled && (n < s->o.n || better_pending(s)))
         return PL_OK;
-    unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
-    if (s->o.anchor->customer && least <= s->o.k)
-        least = s->o.k + 1;
+    const unsigned least = fewest_vaults(&s->o);
     if (n < least && s->choice.kept_apart && s->choice.vendors >= s->o.vendors)
         pl_app_say(s->w.app, "the new shares would let one cloud provider read this secret",
                    "add a vault elsewhere, or accept that with `pleiad key reshare`");

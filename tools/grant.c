@@ -50,6 +50,18 @@ static void only_profile(char out[static TOOL_PROFILE_NAME], struct pl_span poli
         *out = 0;
 }
 
+static int check_for_owner(struct tool *t)
+{
+    if (tool_text(t, "identity"))
+        return tool_usage(t, "--identity goes with a data owner's template");
+    if (tool_flag(t, "details"))
+        return tool_usage(t, "--details goes with a data owner's template");
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
+                                    "add --policy FILE NAME`, and give the application that file");
+    return -1;
+}
+
 static int issue(struct tool *t)
 {
     struct tool_home h;
@@ -58,25 +70,21 @@ static int issue(struct tool *t)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char first[TOOL_PROFILE_NAME] = "";
     const char *profile = tool_text(t, "profile"), *name = tool_text(t, "name"),
-               *owner = tool_text(t, "owner");
+               *owner = tool_text(t, "owner") ? tool_text(t, "owner") : "me";
     int code = tool_policy_set(t, tool_text(t, "policy"), &text, first);
     if (code >= 0)
         return code;
     if (pl_is_data_owners((struct pl_bytes){text.p, text.n}))
         return tool_data_grant_issue(t, (struct pl_bytes){text.p, text.n});
-    if (tool_text(t, "identity"))
-        return tool_usage(t, "--identity goes with a data owner's template");
-    if (tool_flag(t, "details"))
-        return tool_usage(t, "--details goes with a data owner's template");
-    if (pl_team_is_folder(tool_home_name(t)))
-        return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
-                                    "add --policy FILE NAME`, and give the application that file");
+    code = check_for_owner(t);
+    if (code >= 0)
+        return code;
     if (!*first)
         only_profile(first, pl_wr_span(&text));
     if (!profile && !*first)
         return tool_usage(t, "name the app's profile with --profile or --set");
     pl_err e = pl_customer_is_folder(tool_home_name(t))
-                   ? pl_customer_renew_policy(&text, tool_home_name(t), owner ? owner : "me")
+                   ? pl_customer_renew_policy(&text, tool_home_name(t), owner)
                    : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "policy"), e);
@@ -86,7 +94,7 @@ static int issue(struct tool *t)
     if (e != PL_OK)
         return tool_app_fail(t, app, tool_home_name(t), e);
     struct pl_grant_spec spec = {.name = name ? name : "grant",
-                                 .owner_name = owner ? owner : "me",
+                                 .owner_name = owner,
                                  .policy = text.p,
                                  .policy_bytes = text.n,
                                  .profile = profile ? profile : first,

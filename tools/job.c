@@ -117,6 +117,16 @@ static struct tally count_failures(const struct pl_report *r)
 
 bool tool_was_refused(const struct pl_report *report) { return count_failures(report).refused > 0; }
 
+void tool_report_failures(const struct tool *t, const struct pl_report *report)
+{
+    char line[PL_REPORT_LINE];
+    for (size_t i = 0; i < report->vaults; i++)
+        if (report->vault[i].why) {
+            pl_report_line(line, &report->vault[i]);
+            tool_note(t, "%s", line);
+        }
+}
+
 static bool is_outage(char out[static PL_OUTAGE_SIZE], const struct pl_report *r)
 {
     struct pl_outage o = {0};

@@ -42,6 +42,8 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
                   const char *detail);
 /* Whether any vault refused, and would do so again. */
 bool tool_was_refused(const struct pl_report *report);
+/* Prints a line for each vault that failed. */
+void tool_report_failures(const struct tool *t, const struct pl_report *report);
 /* Sets j->threshold from a split key's descriptor. It only chooses between exit codes. */
 void tool_job_threshold(struct tool_job *j, struct pl_span descriptor);
 /* Behind the state of a key. */

@@ -5,7 +5,6 @@
 #include "client/approvals/summary_policy.h"
 #include "client/records/kinds/followers.h"
 #include "client/vault_list/team.h"
-#include "policy/customer.h"
 #include "policy/team/annex.h"
 #include "policy/backup/backup.h"
 #include "policy/team/builds.h"
@@ -502,22 +501,11 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
     pl_jw_close(&j, '}');
 }
 
-static void tell_customers(const struct page *p, const struct pl_roster *of,
-                           const struct pl_roster *other, const char *sentence)
-{
-    struct pl_customers each;
-    struct pl_span name;
-    for (pl_customers_begin(&each, of->customers); pl_customers_next(&each);)
-        if (!pl_roster_customer(&name, other, each.key) || !pl_span_eq(name, each.name))
-            pl_display_line(p->w, sentence, (int)each.name.n, (const char *)each.name.p,
-                            pl_hex32(each.key).text);
-}
-
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules(), tell_customers(), pl_display_applications(), tell_paths()
-     * and tell_policies() show these. A first manifest should be empty, so anything in it is shown
-     * as it is. */
+    /* pl_display_holds(), tell_rules(), pl_display_customers(), pl_display_applications(),
+     * tell_paths() and tell_policies() show these. A first manifest should be empty, so anything in
+     * it is shown as it is. */
     static const char *const told[] = {"/holds",
                                        "/strict",
                                        "/applications",
@@ -546,12 +534,7 @@ static void tell_annex(const struct page *p)
         p->w->n = before;
     if (!p->overseers)
         tell_rules(p);
-    tell_customers(p, p->was, p->is,
-                   "Remove the customer %.*s, with the key %s. It can create no more secrets, and "
-                   "no lost share of its secrets is rebuilt.");
-    tell_customers(p, p->is, p->was,
-                   "Admit the customer %.*s, with the key %s. It keeps its own secrets in the "
-                   "vaults, and is no member.");
+    pl_display_customers(p->w, p->was, p->is);
     pl_display_applications(p->w, p->was, p->is);
     pl_display_logins(p->w, p->was, p->is);
 }

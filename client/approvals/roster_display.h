@@ -47,6 +47,10 @@ struct pl_roster;
 void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
                              const struct pl_roster *is);
 
+/* ---- roster_customers.c ---------------------------------------------------------------------- */
+
+void pl_display_customers(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
+
 /* ---- roster_builds.c ------------------------------------------------------------------------- */
 
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */

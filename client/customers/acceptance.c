@@ -1,11 +1,9 @@
 /* The vault builds that a customer accepts: those of the roster when it joins, and later ones. */
-#include "client/admin/access.h"
 #include "client/change.h"
 #include "client/customers/customer.h"
+#include "client/hsm/hsm.h"
 #include "client/identity/signing_key.h"
-#include "platform/input/input.h"
 #include "policy/customer.h"
-#include "policy/say.h"
 #include "private/cleanup.h"
 
 #include <string.h>
@@ -96,6 +94,12 @@ bool pl_builds_cover(struct pl_span accepted, struct pl_span announced)
     return covers_all(accepted, NULL, 0, announced);
 }
 
+bool pl_customer_expects(const struct pl_hsm *hsm, const char *builds,
+                         const struct pl_bytes *profile, size_t n)
+{
+    return covers_all(pl_span_str(hsm->anchor->vault_profiles), profile, n, pl_span_str(builds));
+}
+
 /* ---- Signing --------------------------------------------------------------------------------- */
 
 pl_err pl_acceptance_sign(struct pl_wr *out, struct pl_crypto *c, const struct pl_priv *key,
@@ -109,42 +113,6 @@ pl_err pl_acceptance_sign(struct pl_wr *out, struct pl_crypto *c, const struct p
     return pl_wr_end(out);
 }
 
-static pl_err announced_builds(struct pl_wr *out, struct pl_hsm *hsm)
-{
-    PL_TRY(pl_customer_builds(out, pl_anchor_hosts(hsm->anchor)));
-    if (pl_span_contains(pl_wr_span(out), "\"sim-") && !strstr(hsm->anchor->vault_profiles, "\"sim-"))
-        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                              "the team has announced a build on simulated hardware, which would "
-                              "let it read your secrets");
-    return pl_customer_check_vault_builds(hsm->app->crypto, pl_wr_span(out));
-}
-
-pl_err pl_customer_announced(struct pl_hsm_result **out, struct pl_hsm *hsm)
-{
-    struct pl_wr builds PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    *out = NULL;
-    pl_hsm_enter();
-    PL_REQUIRE(pl_anchor_is_customers(hsm->anchor), CALL_ARGUMENT);
-    PL_TRY(announced_builds(&builds, hsm));
-    return pl_result_of(out, &builds, 0);
-}
-
-bool pl_customer_expects(const struct pl_hsm *hsm, const char *builds,
-                         const struct pl_bytes *profile, size_t n)
-{
-    return covers_all(pl_span_str(hsm->anchor->vault_profiles), profile, n, pl_span_str(builds));
-}
-
-pl_err pl_customer_accept(struct pl_hsm *hsm, const char *builds)
-{
-    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    pl_hsm_enter();
-    PL_REQUIRE(hsm->app->owner && pl_anchor_is_customers(hsm->anchor), CALL_ARGUMENT);
-    PL_TRY(pl_acceptance_sign(&proof, hsm->app->crypto, hsm->app->owner, hsm->anchor->team_id,
-                              pl_span_str(builds)));
-    return pl_customer_store_acceptance(hsm->folder, pl_wr_span(&proof), pl_span_str(builds));
-}
-
 /* ---- Policies -------------------------------------------------------------------------------- */
 
 pl_err pl_policy_with_acceptance(struct pl_wr *out, struct pl_span policy, struct pl_span proof,
@@ -155,26 +123,4 @@ pl_err pl_policy_with_acceptance(struct pl_wr *out, struct pl_span policy, struc
     PL_TRY(pl_json_with(&field, pl_json_member(policy, "customer"), "acceptance", proof));
     PL_TRY(pl_json_with(&half, policy, "customer", pl_wr_span(&field)));
     return pl_json_with(out, pl_wr_span(&half), "vault_profiles", builds);
-}
-
-/* Builds that the roster has dropped stay, so that such a change needs nobody's approval. */
-static pl_err accept_in_policy(struct pl_access_edit *e)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    const struct pl_span builds = pl_span_str(e->anchor->vault_profiles);
-    const struct pl_span was = pl_policy_text(e->policy);
-    pl_wr_str(&e->summary, "Let the accepted vault builds hold the shares of these secrets.");
-    if (pl_span_eq(pl_json_member(was, "vault_profiles"), builds))
-        return PL_OK;
-    PL_TRY(pl_policy_with_acceptance(&text, was, pl_span_str(e->anchor->acceptance), builds));
-    pl_policy_free(e->policy);
-    e->policy = NULL;
-    return pl_policy_load(&e->policy, e->app->crypto, pl_wr_span(&text), NULL);
-}
-
-pl_err pl_admin_plan_acceptance(struct pl_admin *admin)
-{
-    PL_TRY(pl_admin_begin(admin));
-    struct pl_access_edit order = {.app = admin->app, .anchor = admin->key.anchor};
-    return pl_admin_leave(admin, pl_admin_plan_edit(admin, order, accept_in_policy));
 }

@@ -12,7 +12,6 @@
 
 enum {
     SOURCES = 2 * PL_VAULTS_MAX, /* the anchor's and the roster's */
-    SERVED_BYTES = 16 * (PL_NET_RESPONSE_MAX + PL_RATLS_MAX),
     SEARCHES = 4,
     STEP_MS = 50,
 };
@@ -34,59 +33,16 @@ struct fetch {
     struct source source[SOURCES];
 };
 
-/* ---- Merging --------------------------------------------------------------------------------- */
+/* ---- Answers --------------------------------------------------------------------------------- */
 
-/* Expired collateral is of use if one of the profiles may accept it. */
-static pl_err merge(struct pl_app *app, const struct pl_anchor *a, struct pl_served served)
-{
-    const uint64_t before = app->trust->generation;
-    uint32_t grace_s = 0;
-    for (size_t i = 0; i < a->profiles; i++)
-        if (a->profile[i].collateral_max_age_s > grace_s)
-            grace_s = a->profile[i].collateral_max_age_s;
-    PL_TRY(pl_trust_merge(&app->trust, app->crypto, served, pl_app_now(), grace_s));
-    if (app->trust->generation != before)
-        pl_kept_drop(app); /* the new collateral may revoke their vaults */
-    return PL_OK;
-}
-
-static void note_merged(struct pl_app *app, const struct pl_anchor *a)
-{
-    memcpy(app->served_sha256, a->served_sha256, sizeof(app->served_sha256));
-    app->served_generation = app->trust->generation;
-}
-
-void pl_customer_share_collateral(struct pl_app *app, const struct pl_anchor *a)
-{
-    if (!a->served.n || (app->served_generation == app->trust->generation &&
-                         memcmp(app->served_sha256, a->served_sha256, 32) == 0))
-        return;
-    for (struct pl_rd in = pl_rd(pl_wr_span(&a->served)); pl_rd_left(&in) > 0;) {
-        struct pl_served served;
-        served.evidence = pl_rd_vec(&in, PL_RATLS_MAX);
-        served.collateral = pl_rd_vec(&in, PL_NET_RESPONSE_MAX);
-        (void)!merge(app, a, served); /* the verification of that vault will report the cause */
-    }
-    note_merged(app, a);
-}
-
-/* The anchor keeps only answers that have verified, so that a faulty source takes no room. */
 static pl_err take(const struct source *s, struct pl_span collateral)
 {
-    struct pl_anchor *a = s->fetch->anchor;
     struct pl_app *app = s->fetch->app;
     struct pl_ratls cert;
     PL_TRY(pl_ratls_parse(app->crypto, &cert, pl_wr_span(&s->certificate), PL_RATLS_KNOWN));
     PL_REQUIRE(cert.evidences > 0, RATLS_NO_EVIDENCE);
-    const struct pl_served served = {cert.evidence[0].evidence, collateral};
-    PL_TRY(merge(app, a, served));
-    PL_REQUIRE(8 + served.evidence.n + collateral.n <= SERVED_BYTES - a->served.n, NO_SPACE);
-    pl_wr_vec(&a->served, served.evidence);
-    pl_wr_vec(&a->served, collateral);
-    PL_TRY(pl_wr_end(&a->served));
-    PL_TRY(pl_sha256_one(app->crypto, a->served_sha256, pl_wr_span(&a->served)));
-    note_merged(app, a);
-    return PL_OK;
+    return pl_served_keep(s->fetch->anchor, app,
+                          (struct pl_served){cert.evidence[0].evidence, collateral});
 }
 
 static pl_err take_acceptance(const struct fetch *f, struct pl_span text)
@@ -238,7 +194,7 @@ pl_err pl_customer_obtain(struct pl_anchor *a, struct pl_app *app,
     PL_REQUIRE(f, NO_MEMORY);
     f->anchor = a;
     f->app = app;
-    a->served = pl_wr_heap(SERVED_BYTES);
+    a->served = pl_wr_heap(PL_SERVED_BYTES);
     for (size_t i = 0; i < terms->sources.n; i++)
         add_source(f, terms->sources.v[i]);
     pl_app_renew(app); /* otherwise the search would replace what the vaults have served */

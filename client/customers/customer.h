@@ -2,6 +2,7 @@
 #ifndef PL_CLIENT_CUSTOMERS_CUSTOMER_H
 #define PL_CLIENT_CUSTOMERS_CUSTOMER_H
 
+#include "client/base/common.h"
 #include "client/internal.h"
 #include "private/customers.h"
 
@@ -28,17 +29,21 @@ PL_CHECKED pl_err pl_policy_with_acceptance(struct pl_wr *out, struct pl_span po
 struct pl_list_terms;
 PL_CHECKED pl_err pl_customer_obtain(struct pl_anchor *a, struct pl_app *app,
                                      const struct pl_list_terms *terms);
-/* Verifies that collateral under the app's roots, and adds it to the app's own. */
-void pl_customer_share_collateral(struct pl_app *app, const struct pl_anchor *a);
 
 /* ---- folder.c -------------------------------------------------------------------------------- */
 
-/* Whether a customer's invitation may have this file of the operator's folder. */
-bool pl_customer_takes_file(const char *relative);
+enum { PL_CUSTOMER_ANCHOR_BYTES = 64 * 1024 };
+
+struct pl_stored_anchor {
+    struct pl_wr text;
+    struct pl_parsed memory;
+    struct pl_api_customer_anchor m;
+};
+
+PL_CHECKED pl_err pl_stored_anchor_read(struct pl_stored_anchor *out, const char *folder);
+void pl_stored_anchor_free(struct pl_stored_anchor *s);
 /* Appends the folder's anchor, which refuses a threshold below `k` unless that is 0. */
 PL_CHECKED pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k);
-PL_CHECKED pl_err pl_customer_store_acceptance(const char *folder, struct pl_span proof,
-                                               struct pl_span builds);
 /* The operator's rosters, as the folder has saved them. */
 struct pl_vault_list;
 PL_CHECKED pl_err pl_customer_folder_list(struct pl_vault_list **out, struct pl_crypto *c,
@@ -74,5 +79,14 @@ PL_CHECKED pl_err pl_recovery_key_public(uint8_t out[static 32], const char *pat
 PL_CHECKED pl_err pl_recovery_copy_seal(struct pl_wr *out, struct pl_crypto *c,
                                         const struct pl_anchor *a,
                                         const struct pl_api_descriptor *m, struct pl_span secret);
+PL_CHECKED pl_err pl_recovery_copy_open(struct pl_secret *out, const struct pl_descriptor *d,
+                                        const char *key_file);
+
+/* ---- served.c -------------------------------------------------------------------------------- */
+
+enum { PL_SERVED_BYTES = 16 * (PL_NET_RESPONSE_MAX + PL_RATLS_MAX) };
+
+/* Verifies a vault's collateral under the app's roots, and adds it to both. */
+PL_CHECKED pl_err pl_served_keep(struct pl_anchor *a, struct pl_app *app, struct pl_served served);
 
 #endif

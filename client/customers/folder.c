@@ -1,19 +1,14 @@
 /* A customer's folder. It is a sole owner's folder whose anchor is fixed when it joins. */
 #include "client/change.h"
 #include "client/customers/customer.h"
-#include "client/identity/signing_key.h"
-#include "client/team/state.h"
+#include "client/hsm/hsm.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
 #include "policy/customer.h"
 #include "private/cleanup.h"
 #include "private/founding.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-enum { ANCHOR_BYTES = 64 * 1024 };
-
-#define KEY_FILE "/owner.pem"
 
 bool pl_customer_is_folder(const char *folder)
 {
@@ -23,7 +18,7 @@ bool pl_customer_is_folder(const char *folder)
 /* Either may have been reformatted. */
 static bool has_typ(struct pl_bytes file, const char *quoted)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INVITATION_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(file.n + 1);
     pl_wr_bytes(&text, pl_span_of(file));
     pl_input_canonical(&text);
     return pl_span_is(pl_json_member(pl_wr_span(&text), "typ"), quoted);
@@ -36,28 +31,15 @@ bool pl_is_customer_invitation(struct pl_bytes text)
     return has_typ(text, "\"" PL_CUSTOMER_INVITATION_TYP "\"");
 }
 
-/* The operator's own roots, such as TPM authorities, would let it forge evidence. The simulator's
- * root satisfies only profiles of simulated hardware. */
-bool pl_customer_takes_file(const char *relative)
-{
-    return pl_is_collateral_path(relative) || strcmp(relative, "/authority/root.pem") == 0;
-}
-
 /* ---- The anchor ------------------------------------------------------------------------------ */
 
-struct stored {
-    struct pl_wr text;
-    struct pl_parsed memory;
-    struct pl_api_customer_anchor m;
-};
-
-static void stored_free(struct stored *s)
+void pl_stored_anchor_free(struct pl_stored_anchor *s)
 {
     pl_wr_free(&s->text);
     pl_parsed_free(&s->memory);
 }
 
-static pl_err read_stored(struct stored *out, const char *folder)
+pl_err pl_stored_anchor_read(struct pl_stored_anchor *out, const char *folder)
 {
     struct pl_span line;
     PL_TRY(pl_folder_read_line(&line, &out->text, folder, PL_CUSTOMER_FILE));
@@ -70,8 +52,8 @@ static pl_err read_stored(struct stored *out, const char *folder)
 
 pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k)
 {
-    struct stored s PL_CLEANUP(stored_free) = {0};
-    PL_TRY(read_stored(&s, folder));
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
+    PL_TRY(pl_stored_anchor_read(&s, folder));
     s.m.has_k |= k > 0;
     s.m.k = k ? k : s.m.k;
     return pl_api_write_customer_anchor(out, &s.m);
@@ -79,38 +61,27 @@ pl_err pl_customer_anchor_text(struct pl_wr *out, const char *folder, unsigned k
 
 bool pl_customer_has_recovery_key(const char *folder)
 {
-    struct stored s PL_CLEANUP(stored_free) = {0};
-    return read_stored(&s, folder) == PL_OK && s.m.has_recovery;
-}
-
-pl_err pl_customer_store_acceptance(const char *folder, struct pl_span proof, struct pl_span builds)
-{
-    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
-    struct stored s PL_CLEANUP(stored_free) = {0};
-    PL_TRY(read_stored(&s, folder));
-    s.m.acceptance = proof;
-    s.m.vault_profiles = builds;
-    PL_TRY(pl_api_write_customer_anchor(&anchor, &s.m));
-    return pl_folder_write_line(folder, PL_CUSTOMER_FILE, pl_wr_span(&anchor));
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
+    return pl_stored_anchor_read(&s, folder) == PL_OK && s.m.has_recovery;
 }
 
 pl_err pl_customer_folder_list(struct pl_vault_list **out, struct pl_crypto *c, const char *folder)
 {
-    struct stored s PL_CLEANUP(stored_free) = {0};
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(read_stored(&s, folder));
+    PL_TRY(pl_stored_anchor_read(&s, folder));
     PL_TRY(pl_team_chain_path(path, folder, s.m.team));
     return pl_hsm_explain(pl_team_list_load(out, c, s.m.team, path), "%s", path);
 }
 
 pl_err pl_customer_policy_parts(const char *folder, struct pl_hsm_result **out)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
-    struct stored s PL_CLEANUP(stored_free) = {0};
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CUSTOMER_ANCHOR_BYTES);
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
     struct pl_jw j = pl_jw(&w);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(read_stored(&s, folder));
+    PL_TRY(pl_stored_anchor_read(&s, folder));
     pl_jw_open(&j, '{');
     pl_jw_put_open(&j, "customer", '{');
     pl_jw_put_raw(&j, "acceptance", s.m.acceptance);
@@ -124,9 +95,9 @@ pl_err pl_customer_policy_parts(const char *folder, struct pl_hsm_result **out)
 pl_err pl_customer_check_policy(const char *folder, struct pl_bytes policy, const char *owner_name)
 {
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    struct stored s PL_CLEANUP(stored_free) = {0};
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
     pl_hsm_enter();
-    PL_TRY(read_stored(&s, folder));
+    PL_TRY(pl_stored_anchor_read(&s, folder));
     PL_TRY(pl_crypto_new(&c));
     return pl_customer_check_template(c, &s.m, pl_span_of(policy), owner_name);
 }
@@ -134,167 +105,12 @@ pl_err pl_customer_check_policy(const char *folder, struct pl_bytes policy, cons
 pl_err pl_customer_renew_policy(struct pl_wr *policy, const char *folder, const char *owner_name)
 {
     struct pl_wr renewed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    struct stored s PL_CLEANUP(stored_free) = {0};
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
     PL_TRY(pl_customer_check_policy(folder, pl_bytes_of(pl_wr_span(policy)), owner_name));
-    PL_TRY(read_stored(&s, folder));
+    PL_TRY(pl_stored_anchor_read(&s, folder));
     PL_TRY(pl_policy_with_acceptance(&renewed, pl_wr_span(policy), s.m.acceptance,
                                      s.m.vault_profiles));
     policy->n = 0;
     pl_wr_bytes(policy, pl_wr_span(&renewed));
     return pl_wr_end(policy);
-}
-
-/* ---- Joining --------------------------------------------------------------------------------- */
-
-struct joining {
-    const char *folder, *recovery;
-    struct pl_crypto *crypto;
-    struct pl_wr text, builds;
-    struct pl_parsed memory;
-    struct pl_api_customer_invitation m;
-    struct pl_vault_list *list;
-    struct pl_signing_key *key;
-};
-
-static void joining_free(struct joining *j)
-{
-    pl_crypto_free(j->crypto);
-    pl_wr_free(&j->text);
-    pl_wr_free(&j->builds);
-    pl_parsed_free(&j->memory);
-    pl_vault_list_free(&j->list);
-    pl_signing_key_cleanup(&j->key);
-}
-
-static pl_err read_invitation(struct joining *j, struct pl_bytes file)
-{
-    j->text = pl_wr_heap(PL_INVITATION_BYTES);
-    pl_wr_bytes(&j->text, pl_span_of(file));
-    pl_input_canonical(&j->text);
-    PL_REQUIRE(pl_wr_end(&j->text) == PL_OK && pl_parse(&j->memory, PL_API_customer_invitation,
-                                                        &j->m, pl_wr_span(&j->text)) == PL_OK,
-               TEAM_INVITATION);
-    for (size_t i = 0; i < j->m.files.n; i++)
-        PL_REQUIRE(pl_customer_takes_file(j->m.files.v[i].path), TEAM_INVITATION);
-    return pl_team_list_read(&j->list, j->crypto, j->m.team, NULL, j->m.chain);
-}
-
-/* A key that has accepted other builds, even in a rehearsal, must never be used for these. */
-static pl_err check_folder(const struct joining *j)
-{
-    struct stored s PL_CLEANUP(stored_free) = {0};
-    if (!pl_customer_is_folder(j->folder)) {
-        if (pl_team_is_folder(j->folder) || pl_hsm_has_file(j->folder, KEY_FILE))
-            return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                                  "%s is a member's or an owner's folder, and a customer needs a "
-                                  "new key; give an empty folder with --dir",
-                                  j->folder);
-        return PL_OK;
-    }
-    PL_TRY(read_stored(&s, j->folder));
-    if (memcmp(s.m.team, j->m.team, sizeof(s.m.team)) != 0)
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                              "%s belongs to a customer of another team; give an empty folder with "
-                              "--dir",
-                              j->folder);
-    uint8_t given[32];
-    if (j->recovery &&
-        (!s.m.has_recovery || pl_recovery_key_public(given, j->recovery, false) != PL_OK ||
-         memcmp(given, s.m.recovery, sizeof(given)) != 0))
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                              "%s has joined without this recovery key, and its machines' "
-                              "measurements cover that choice; give an empty folder with --dir",
-                              j->folder);
-    return PL_OK;
-}
-
-/* Reading an anchor verifies the evidence of a majority of its vaults. */
-static pl_err verify_vaults(const struct joining *j, struct pl_span anchor)
-{
-    struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = NULL;
-    struct pl_app *app;
-    PL_TRY(pl_hsm_folder_app(&app, &(struct pl_app_config){.no_tee = true}, j->folder));
-    const pl_err e = pl_anchor_read(&a, app, anchor.p, anchor.n);
-    (void)pl_hsm_explain(e, "the invitation's vaults cannot be verified: %s", app->detail);
-    pl_app_close(app);
-    return e;
-}
-
-static pl_err write_anchor(struct pl_wr *out, const struct joining *j)
-{
-    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    struct pl_api_customer_anchor m = {.sources = j->m.sources,
-                                       .vault_profiles = pl_wr_span(&j->builds)};
-    uint8_t spki[PL_SPKI_MAX];
-    struct pl_pub pub;
-    PL_TRY(pl_acceptance_sign(&proof, j->crypto, pl_signing_priv(j->key), j->m.team,
-                              m.vault_profiles));
-    PL_TRY(pl_any_public(j->crypto, &pub, pl_signing_priv(j->key)));
-    m.acceptance = pl_wr_span(&proof);
-    m.owner = pl_span(spki, pl_pub_to_spki(spki, &pub));
-    m.has_recovery = j->recovery != NULL;
-    if (m.has_recovery)
-        PL_TRY(pl_recovery_key_public(m.recovery, j->recovery, true));
-    memcpy(m.team, j->m.team, sizeof(m.team));
-    PL_TRY(pl_entropy(m.instance_id, sizeof(m.instance_id)));
-    return pl_api_write_customer_anchor(out, &m);
-}
-
-/* The key has a temporary name until the anchor is stored, so that a join can be repeated. */
-static pl_err accept_builds(struct joining *j, const char *new_key)
-{
-    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
-    PL_TRY(pl_file_there(new_key) ? pl_remove_file(new_key) : PL_OK);
-    PL_TRY(pl_signing_key_create(&j->key, new_key, &PL_KEY_FILE_OPTIONS(.no_public_file = true)));
-    pl_err e = write_anchor(&anchor, j);
-    if (e == PL_OK)
-        e = verify_vaults(j, pl_wr_span(&anchor));
-    if (e == PL_OK)
-        return pl_folder_write_line(j->folder, PL_CUSTOMER_FILE, pl_wr_span(&anchor));
-    (void)!pl_remove_file(new_key);
-    return e;
-}
-
-static pl_err complete_folder(struct joining *j, const char *new_key)
-{
-    struct stored s PL_CLEANUP(stored_free) = {0};
-    char key[PL_HSM_PATH_SIZE];
-    PL_TRY(read_stored(&s, j->folder));
-    PL_TRY(
-        pl_folder_write_line(j->folder, "/instance", pl_span_str(pl_hex32(s.m.instance_id).text)));
-    PL_TRY(pl_hsm_join(key, j->folder, KEY_FILE));
-    if (!pl_file_there(key))
-        PL_TRY(pl_hsm_explain(pl_file_move(new_key, key), "%s", key));
-    return j->key ? PL_OK : pl_signing_key_open(&j->key, key);
-}
-
-static pl_err write_reply(struct pl_hsm_result **out, const struct joining *j, const char *name)
-{
-    struct pl_team team = {.app = &(struct pl_app){.crypto = j->crypto},
-                           .anchor = &(struct pl_anchor){.list = j->list}};
-    memcpy(team.info.id, j->m.team, sizeof(team.info.id));
-    return pl_reply_make(
-        &team, &(struct pl_reply_spec){.name = name, .role = PL_REPLY_CUSTOMER, .key = j->key},
-        out);
-}
-
-pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
-                        const char *recovery, struct pl_hsm_result **out)
-{
-    struct joining j PL_CLEANUP(joining_free) = {
-        .folder = folder, .recovery = recovery, .builds = pl_wr_heap(PL_POLICY_BYTES)};
-    char new_key[PL_HSM_PATH_SIZE];
-    *out = NULL;
-    pl_hsm_enter();
-    PL_TRY(pl_crypto_new(&j.crypto));
-    PL_TRY(read_invitation(&j, invitation));
-    PL_TRY(check_folder(&j));
-    PL_TRY(pl_customer_builds(&j.builds, pl_chain_head(&j.list->chain)));
-    PL_TRY(pl_customer_check_vault_builds(j.crypto, pl_wr_span(&j.builds)));
-    PL_TRY(pl_invitation_write_files(folder, j.m.files.v, j.m.files.n));
-    PL_TRY(pl_hsm_explain(pl_team_list_save(j.list, j.crypto, folder), "%s", folder));
-    PL_TRY(pl_hsm_join(new_key, folder, KEY_FILE ".new"));
-    PL_TRY(pl_customer_is_folder(folder) ? PL_OK : accept_builds(&j, new_key));
-    PL_TRY(complete_folder(&j, new_key));
-    return write_reply(out, &j, name);
 }

@@ -4,9 +4,9 @@
 #include "client/hsm/hsm.h"
 #include "policy/rights.h"
 #include "policy/customer.h"
-#include "policy/say.h"
 #include "policy/team/roster.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -17,12 +17,21 @@ pl_err pl_customer_builds(struct pl_wr *out, const struct pl_roster *roster)
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     pl_wr_u8(&all, '{');
     for (size_t i = 0; i < roster->m.vault_profiles.n; i++) {
-        pl_say(&all, "%s\"vault-%u\":", i ? "," : "", (unsigned)i + 1);
+        char name[40];
+        (void)snprintf(name, sizeof(name), "%s\"vault-%zu\":", i ? "," : "", i + 1);
+        pl_wr_str(&all, name);
         PL_TRY(pl_json_with(&all, roster->m.vault_profiles.v[i], "config_root", PL_LIT("")));
     }
     pl_wr_u8(&all, '}');
     PL_TRY(pl_wr_end(&all));
     return pl_jcs(out, pl_wr_span(&all));
+}
+
+static void put_between(struct pl_wr *out, const char *before, const char *value, const char *after)
+{
+    pl_wr_str(out, before);
+    pl_wr_str(out, value);
+    pl_wr_str(out, after);
 }
 
 /* The owner has zeros for a key, as in every template. */
@@ -31,21 +40,22 @@ static pl_err write_default(struct pl_wr *out, const uint8_t team[static 32],
 {
     pl_wr_str(out, "{\"customer\":{\"acceptance\":");
     pl_wr_bytes(out, acceptance);
-    pl_say(out, ",\"team\":\"%s\"},\"mutability\":{", pl_hex32(team).text);
+    put_between(out, ",\"team\":\"", pl_hex32(team).text, "\"},\"mutability\":{");
     for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
-        pl_say(out, "\"%s\":{\"by\":[\"owner/*\"]},", pl_guard_word(g));
+        put_between(out, "\"", pl_guard_word(g), "\":{\"by\":[\"owner/*\"]},");
     pl_wr_str(out, "\"lifecycle_acts\":{\"by\":[\"owner/*\"]},\"narrow\":{\"by\":[\"owner/*\"]},"
                    "\"transfer\":{\"by\":[\"auditors/operator\"]}},\"operations\":["
                    "{\"id\":\"use\",\"allow\":[\"export\",\"describe\",\"list\",\"read_policy\","
                    "\"audit\"],\"to\":[\"owner/*\"]},"
                    "{\"id\":\"upkeep\",\"allow\":[\"describe\",\"list\",\"read_policy\"],"
                    "\"to\":[\"auditors/operator\"]}],\"owner_quorum\":1,\"pleiad_policy\":1,");
-    pl_say(out,
-           "\"principals\":{\"auditors\":{\"operator\":{\"group\":\"admins\",\"kind\":\"team\","
-           "\"team\":\"%s\"}},",
-           pl_hex32(team).text);
-    pl_say(out, "\"owner\":{\"me\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}},",
-           pl_hex32((const uint8_t[32]){0}).text);
+    put_between(
+        out,
+        "\"principals\":{\"auditors\":{\"operator\":{\"group\":\"admins\",\"kind\":\"team\","
+        "\"team\":\"",
+        pl_hex32(team).text, "\"}},");
+    put_between(out, "\"owner\":{\"me\":{\"kind\":\"key\",\"spki_sha256\":\"",
+                pl_hex32((const uint8_t[32]){0}).text, "\"}}},");
     pl_wr_str(out, "\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"vault_profiles\":");
     pl_wr_bytes(out, builds);
     pl_wr_u8(out, '}');
@@ -86,9 +96,10 @@ static pl_err check_filled(struct pl_crypto *c, struct pl_span template, const c
     PL_TRY(pl_policy_load(&p, c, pl_wr_span(&text), why));
     if (pl_same_customer(pl_policy_customer(p), customer))
         return pl_customer_check(c, p, why);
-    pl_say_text(why->text, sizeof(why->text),
-                "this is not a policy of this customer and operator; write one with `pleiad policy "
-                "new` in the customer's folder");
+    (void)snprintf(
+        why->text, sizeof(why->text),
+        "this is not a policy of this customer and operator; write one with `pleiad policy "
+        "new` in the customer's folder");
     return PL_FAIL(POLICY_WEAK);
 }
 

@@ -1,8 +1,9 @@
-/* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+/* What needs attention, and what to run. */
 #include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/compat/issuers.h"
 #include "client/inventory/aftermath.h"
+#include "client/inventory/groups.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/problem.h"
@@ -18,67 +19,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GROUPS_MAX = 256, GROUPS_EXACT = 128, NAMES_SHOWN = 3, TEXT_BYTES = 16384 };
-
-/* ---- Grouping -------------------------------------------------------------------------------- */
-
-struct pl_advice_groups {
-    size_t groups;
-    struct group {
-        struct pl_problem problem;
-        const char *name[NAMES_SHOWN], *last;
-        size_t names;
-    } group[GROUPS_MAX];
-};
-
-static struct group *find_group(struct pl_advice_groups *a, const struct pl_problem *p)
-{
-    for (struct group *g = a->group; g < a->group + a->groups; g++)
-        if (g->problem.status == p->status && strcmp(g->problem.text, p->text) == 0 &&
-            strcmp(g->problem.command, p->command) == 0 && strcmp(g->problem.as, p->as) == 0)
-            return g;
-    return NULL;
-}
-
-void pl_health_problem(const struct pl_health *h, const char *name, struct pl_problem p)
-{
-    struct pl_advice_groups *a = h->groups;
-    p.as = p.as ? p.as : "";
-    struct group *g = find_group(a, &p);
-    if (!g && a->groups >= GROUPS_EXACT) {
-        say(&p, "", "further problems, which `pleiad drill --all` lists");
-        p.kind = PL_ADVICE_OTHER;
-        p.as = "";
-        g = find_group(a, &p);
-    }
-    if (!g) {
-        g = &a->group[a->groups++];
-        g->problem = p;
-    }
-    if (!name || g->last == name)
-        return;
-    g->last = name;
-    if (g->names < NAMES_SHOWN)
-        g->name[g->names] = name;
-    g->names++;
-}
+enum { TEXT_BYTES = 16384 };
 
 static void advise(struct pl_health *h, enum pl_health_status status, const char *name,
                    const char *text, const char *command)
 {
     struct pl_problem p = {.status = status};
     say(&p, command, "%s", text);
-    pl_health_problem(h, name, p);
-}
-
-void pl_health_note(const struct pl_health *h, const char *name, const char *format, ...)
-{
-    struct pl_problem p = {.status = PL_HEALTH_OK};
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(p.text, PL_DETAIL_SIZE, format, args);
-    va_end(args);
-    pl_health_make_text(p.text);
     pl_health_problem(h, name, p);
 }
 
@@ -396,15 +343,16 @@ static void advise_on_leftovers(struct pl_health *h)
     advise_on_backups(h);
 }
 
-static pl_err publish(const struct pl_advice **out, struct pl_health *h, const struct group *g)
+static pl_err publish(const struct pl_advice **out, struct pl_health *h,
+                      const struct pl_advice_group *g)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
-    for (size_t i = 0; i < g->names && i < NAMES_SHOWN; i++) {
+    for (size_t i = 0; i < g->names && i < PL_NAMES_SHOWN; i++) {
         pl_wr_str(&text, i ? ", " : "");
         pl_wr_str(&text, g->name[i]);
     }
-    if (g->names > NAMES_SHOWN)
-        pl_wr_str(&text, pl_health_text(h, " and %zu more", g->names - NAMES_SHOWN));
+    if (g->names > PL_NAMES_SHOWN)
+        pl_wr_str(&text, pl_health_text(h, " and %zu more", g->names - PL_NAMES_SHOWN));
     pl_wr_str(&text, g->names ? ": " : "");
     pl_wr_bytes(&text, pl_span(g->problem.text, strlen(g->problem.text) + 1));
     PL_TRY(pl_wr_end(&text));
@@ -452,8 +400,8 @@ static void add_suspension(void *h, const struct pl_problem *p) { pl_health_prob
 pl_err pl_health_advise(struct pl_health *h)
 {
     struct pl_advice_groups *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
-    const struct pl_advice **advice =
-        (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
+    const struct pl_advice **advice = (const struct pl_advice **)pl_health_alloc(
+        h, PL_ADVICE_GROUPS * sizeof(struct pl_advice *));
     PL_REQUIRE(a && advice, NO_MEMORY);
     h->groups = a;
     pl_health_suspensions(h, add_suspension, h);
@@ -465,7 +413,7 @@ pl_err pl_health_advise(struct pl_health *h)
     h->groups = NULL;
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
-        for (const struct group *g = a->group; g < a->group + a->groups; g++)
+        for (const struct pl_advice_group *g = a->group; g < a->group + a->groups; g++)
             if (g->problem.status == status)
                 PL_TRY(publish(&advice[h->summary.pieces++], h, g));
     h->summary.status = h->summary.pieces ? advice[0]->status : PL_HEALTH_OK;

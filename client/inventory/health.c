@@ -8,6 +8,7 @@
 #include "policy/backup/backup.h"
 #include "private/expiry.h"
 #include "threshold/terms.h"
+#include "vault/map.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -120,7 +121,8 @@ void pl_health_free(struct pl_health *h)
     for (size_t i = 0; i < h->vaults; i++)
         pl_wr_free(&h->vault[i]->held);
     pl_wr_free(&h->unchanged);
-    pl_owners_free(h);
+    if (h->owned.table)
+        pl_map_free(h->owned.table);
     pl_hold_set_free(&h->holds);
     while (h->blocks) {
         struct pl_health_block *b = h->blocks;

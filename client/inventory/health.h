@@ -214,7 +214,7 @@ struct pl_health_entry {
     const struct pl_accepted_builds *accepted; /* by that customer; NULL: unknown */
     bool has_recovery_copy;
     unsigned senders; /* the holders that have sent its descriptor; 0 if a record or file has it */
-    const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
+    const struct pl_cohort *cohort; /* of the latter (owners.h); otherwise NULL */
 };
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the first argument is declared here. */
@@ -287,7 +287,7 @@ struct pl_health {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
         struct pl_owned **key; /* by application and cohort, without those that have ended */
         size_t keys;
-        uint64_t amendments; /* the sum of the changes that owners have made to their copies */
+        uint64_t amendments;   /* the sum of the changes that owners have made to their copies */
         struct pl_span record; /* the contents of PL_OWNERS_RECORD; empty without one */
     } owned;
     struct pl_inventory_summary summary;

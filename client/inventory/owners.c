@@ -22,12 +22,6 @@ static pl_err make_table(struct pl_health *h)
     return PL_OK;
 }
 
-void pl_owners_free(struct pl_health *h)
-{
-    if (h->owned.table)
-        pl_map_free(h->owned.table);
-}
-
 static pl_err find_key(struct pl_owned **out, struct pl_health *h,
                        const struct pl_api_key_item *item, bool may_be_new)
 {

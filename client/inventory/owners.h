@@ -71,7 +71,6 @@ PL_CHECKED pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vaul
                                 const struct pl_held *held, bool may_be_new);
 /* Once the holdings are read: sets h->owned, and adds an item for each application. */
 PL_CHECKED pl_err pl_owners_add_items(struct pl_health *h);
-void pl_owners_free(struct pl_health *h);
 /* Reads the grant that one copy has. */
 PL_CHECKED pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                       const struct pl_owned_key *key, const struct pl_place *place);

@@ -220,27 +220,28 @@ static size_t keep_up_customers_item(struct repair *r, struct pl_health_entry *e
     return records || rebuilds;
 }
 
+static bool keep_up_teams_item(struct repair *r, struct pl_health_entry *e)
+{
+    if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
+        freeze_tracked(r, e);
+    else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&
+             may_finish(r, e))
+        finish_restriction(r, e);
+    else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+        rebuild_shares(r, e);
+    else if (is_ours_to_repair(e))
+        repair_nameless(r, e);
+    else
+        return false;
+    return true;
+}
+
 size_t pl_repair_tracked(struct repair *r)
 {
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
-        if (e->customer) {
-            n += keep_up_customers_item(r, e);
-            continue;
-        }
-        if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
-            freeze_tracked(r, e);
-        else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&
-                 may_finish(r, e))
-            finish_restriction(r, e);
-        else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
-            rebuild_shares(r, e);
-        else if (is_ours_to_repair(e))
-            repair_nameless(r, e);
-        else
-            continue;
-        n++;
+        n += e->customer ? keep_up_customers_item(r, e) : keep_up_teams_item(r, e);
     }
     return n;
 }

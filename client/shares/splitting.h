@@ -37,9 +37,9 @@ struct split {
     uint8_t *mac_key, *y; /* in it */
     size_t y_bytes;
     struct pl_share_relay cards;
-    unsigned card_rounds;    /* that have begun */
+    unsigned card_rounds;       /* that have begun */
     struct pl_wr recovery_copy; /* of a customer's secret, for these shares; may be empty */
-    struct pl_report stored; /* the report before a late exchange of cards */
+    struct pl_report stored;    /* the report before a late exchange of cards */
 };
 
 /* split_descriptor.c: replaces *out by the descriptor's file. */

@@ -176,8 +176,6 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
     const struct pl_roster_member *self = pl_roster_by_key(r, key_sha256);
     const struct pl_roster_member *named = pl_roster_named(r, pl_span_str(name));
     const bool is_service = is(role, PL_REPLY_AGENT) || is(role, PL_ROLE_MAINTAINER);
-    if (is(role, PL_REPLY_CUSTOMER)) /* pl_team_admit_customer() decides */
-        return PL_OK;
     if (self && (self != named || !is(role, role_of(r, self))))
         return REFUSE("this key is that of the member %s, whose role is %s; give %s %s a key and a "
                       "folder of its own",
@@ -200,6 +198,13 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
     return names_group(r, name)
                ? REFUSE("%s is the name of a group; join with another --name", name)
                : PL_OK;
+}
+
+/* A customer gets no place among the members, and pl_team_admit_customer() checks its name. */
+static pl_err check_reply(const struct pl_roster *r, const char *name, const char *role,
+                          const uint8_t key_sha256[static 32])
+{
+    return is(role, PL_REPLY_CUSTOMER) ? PL_OK : check_place(r, name, role, key_sha256);
 }
 
 /* A maintainer whose machine was lost replaces its second key too, but no other member's. */
@@ -225,7 +230,7 @@ pl_err pl_reply_check(const struct pl_reply *reply, const struct pl_team *team,
         return REFUSE("this replies to the invitation of another team, %.16s; send its sender this "
                       "team's invitation",
                       pl_hex32(reply->info.team).text);
-    PL_TRY(check_place(pl_anchor_roster(team->anchor), reply->name, reply->role,
+    PL_TRY(check_reply(pl_anchor_roster(team->anchor), reply->name, reply->role,
                        reply->info.key_sha256));
     PL_TRY(reply->info.auditor ? check_auditor(pl_anchor_roster(team->anchor), reply) : PL_OK);
     if (!reply->entry_text.n)
@@ -310,7 +315,7 @@ pl_err pl_reply_make(const struct pl_team *team, const struct pl_reply_spec *spe
     if (!pl_is_policy_name(pl_span_str(name)))
         return REFUSE("a member's name has 1 to 31 of a-z A-Z 0-9 - _ . and no other character; "
                       "choose one with --name");
-    PL_TRY(check_place(r, name, role, key_sha256));
+    PL_TRY(check_reply(r, name, role, key_sha256));
     pl_jw_open(&j, '{');
     if (spec->auditor.n)
         pl_jw_put_b64u(&j, "auditor", pl_span_of(spec->auditor));

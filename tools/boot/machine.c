@@ -45,8 +45,8 @@ static bool measures_customer_anchor(const struct boot_machine *m)
 }
 
 /* The operator has the console and the disks of a customer's machine, and can make any later step
- * fail. This therefore reads only files, and one that cannot be read counts as a customer's unless a
- * TPM can end the machine's attestation before the prompt. */
+ * fail. This therefore reads only files, and one that cannot be read counts as a customer's unless
+ * a TPM can end the machine's attestation before the prompt. */
 static bool has_customer_anchor(const struct boot_machine *m)
 {
     char path[PATH_MAX];

@@ -7,6 +7,7 @@
 #include "platform/platform.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
+#include "tools/job.h"
 #include "tools/dev/reload.h"
 
 #include <errno.h>

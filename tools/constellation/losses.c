@@ -23,7 +23,7 @@ struct survey {
     size_t n;
     struct pl_health *health;
     size_t lost, doubts;
-    size_t deleted; /* those of the lost keys that are deleted, and can still be restored */
+    size_t deleted;  /* those of the lost keys that are deleted, and can still be restored */
     size_t stranded; /* data owners' keys that will lack replicas */
     const char *first_lost;
 };

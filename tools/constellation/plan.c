@@ -186,14 +186,20 @@ static int refuse_build(const struct constellation *c, const struct member *m)
     return tool_exit_of(PL_E_CONFIG_PROGRAM);
 }
 
-static int check_sealed(const struct constellation *c, const struct member *m)
+static int check_sealed(const struct constellation *c, size_t first_new)
 {
-    if (!c->team.team || !pl_team_has_customers(c->team.team) || member_is_sealed(m) || c->order.force)
+    if (!c->team.team || !pl_team_has_customers(c->team.team) || c->order.force)
         return -1;
-    tool_fail_as(c->t, m->endpoint, PL_FAIL(CONSTELLATION_MEMBER),
-                 "the team can open this vault, so its customers would never use it; start it as a "
-                 "sealed vault with an empty disk, or give --force");
-    return TOOL_REFUSED;
+    for (size_t i = first_new; i < c->r.members; i++) {
+        if (member_is_sealed(&c->r.member[i]))
+            continue;
+        tool_fail_as(
+            c->t, c->r.member[i].endpoint, PL_FAIL(CONSTELLATION_MEMBER),
+            "the team can open this vault, so its customers would never use it; start it as a "
+            "sealed vault with an empty disk, or give --force");
+        return TOOL_REFUSED;
+    }
+    return -1;
 }
 
 int plan_additions(struct constellation *c, const char *const *address, size_t n)
@@ -216,9 +222,7 @@ int plan_additions(struct constellation *c, const char *const *address, size_t n
         if (!runs_trusted_program(c, &given, m))
             code = refuse_build(c, m);
     }
-    for (size_t i = before; code < 0 && i < c->r.members; i++)
-        code = check_sealed(c, &c->r.member[i]);
-    return code;
+    return code < 0 ? check_sealed(c, before) : code;
 }
 
 /* ---- Removals -------------------------------------------------------------------------------- */

@@ -400,8 +400,9 @@ static int announce(struct update *u)
 {
     struct tool *t = u->c->t;
     if (tool_text(t, "run") || tool_flag(t, "reboot"))
-        return refuse(u, 0, "only its seal opens this vault, so an update would destroy it; "
-                            "announce the build without --run and --reboot");
+        return refuse(u, 0,
+                      "only its seal opens this vault, so an update would destroy it; "
+                      "announce the build without --run and --reboot");
     u->owners_checked = true; /* no key moves before a host is replaced */
     const int code = accept_builds(u);
     if (code >= 0)

@@ -21,16 +21,6 @@ void tool_json_text(char *out, size_t size, struct pl_span object, const char *n
         *out = '\0';
 }
 
-void tool_report_failures(const struct tool *t, const struct pl_report *report)
-{
-    char line[PL_REPORT_LINE];
-    for (size_t i = 0; i < report->vaults; i++)
-        if (report->vault[i].why) {
-            pl_report_line(line, &report->vault[i]);
-            tool_note(t, "%s", line);
-        }
-}
-
 pl_err tool_sole_owner(struct pl_app **out, const struct tool_home *h)
 {
     char key[PATH_MAX];

@@ -29,8 +29,6 @@ PL_CHECKED pl_err tool_listed_successions(struct pl_succession out[static TOOL_S
 /* The app of the folder's owner.pem, also after a team has adopted the folder. */
 PL_CHECKED pl_err tool_sole_owner(struct pl_app **out, const struct tool_home *h);
 bool tool_has_owner_key(const struct tool_home *h);
-/* Prints a line for each vault that failed. */
-void tool_report_failures(const struct tool *t, const struct pl_report *report);
 /* Copies the string member `name` of a JSON object; "" if it has none, or if it does not fit. */
 void tool_json_text(char *out, size_t size, struct pl_span object, const char *name);
 

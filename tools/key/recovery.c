@@ -5,7 +5,6 @@
 #include "tools/cli/each_key.h"
 #include "tools/job.h"
 #include "tools/key/custody.h"
-#include "tools/constellation/vault_list.h"
 
 #include <string.h>
 
@@ -24,7 +23,8 @@ static int read_descriptor(struct pl_wr *out, struct tool_found *found, struct t
     const int code = tool_key_find(found, t, *hsm, given);
     if (code >= 0)
         return code;
-    const pl_err e = found->form ? tool_read(out, found->path, TOOL_FILE_MAX) : PL_FAIL(NAME_UNKNOWN);
+    const pl_err e =
+        found->form ? tool_read(out, found->path, TOOL_FILE_MAX) : PL_FAIL(NAME_UNKNOWN);
     return e == PL_OK ? -1 : tool_fail(t, given, e);
 }
 

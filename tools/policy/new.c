@@ -47,8 +47,8 @@ struct draft {
     struct tool *t;
     const struct purpose *purpose;
     struct pl_wr text;
-    struct tool_team team;     /* open if the folder is a team's */
-    struct tool_client client; /* a principal in place of the options, if it has a name */
+    struct tool_team team;          /* open if the folder is a team's */
+    struct tool_client client;      /* a principal in place of the options, if it has a name */
     struct pl_hsm_result *customer; /* what its policies share, if the folder is a customer's */
     bool reads_options;
     bool drafts_auditors;    /* the next roster adds the group `auditors` */
@@ -629,6 +629,13 @@ static int check_for_customer(struct draft *d)
     return e == PL_OK ? -1 : tool_use_fail(d->t, "the new policy", e);
 }
 
+static int read_folder(struct draft *d)
+{
+    if (pl_team_is_folder(tool_home_name(d->t)))
+        return tool_team_begin(d->t, &d->team);
+    return pl_customer_is_folder(tool_home_name(d->t)) ? begin_for_customer(d) : -1;
+}
+
 int tool_policy_new_run(struct tool *t)
 {
     struct draft d PL_CLEANUP(draft_free) = {
@@ -636,10 +643,8 @@ int tool_policy_new_run(struct tool *t)
     int code = read_application(&d);
     if (code < 0)
         code = read_options(&d);
-    if (code < 0 && pl_team_is_folder(tool_home_name(t)))
-        code = tool_team_begin(t, &d.team);
-    if (code < 0 && pl_customer_is_folder(tool_home_name(t)))
-        code = begin_for_customer(&d);
+    if (code < 0)
+        code = read_folder(&d);
     if (code < 0)
         code = tool_flag(t, "data-owner") ? write_data_owners_template(&d) : write_policy(&d);
     if (code < 0)

@@ -94,8 +94,9 @@ static int accept_builds(struct tool *t)
     e = pl_customer_accept(hsm, builds);
     if (e != PL_OK)
         return tool_use_fail(t, tool_home_name(t), e);
-    tool_note(t, "the builds are accepted; earlier grants name only the old ones, so repeat `pleiad "
-                 "grant issue` for machines that still create secrets");
+    tool_note(t,
+              "the builds are accepted; earlier grants name only the old ones, so repeat `pleiad "
+              "grant issue` for machines that still create secrets");
     return -1;
 }
 

@@ -203,7 +203,7 @@ static int fill_folder(struct tool_home *h, struct tool *t, struct pl_span text)
     return e == PL_OK ? -1 : tool_use_fail(t, t->args[0], e);
 }
 
-int tool_team_join(struct tool *t)
+static int join_as_member(struct tool *t, struct pl_span invitation)
 {
     struct tool_pgp *pgp PL_CLEANUP(tool_pgp_close) = NULL;
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
@@ -211,21 +211,15 @@ int tool_team_join(struct tool *t)
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
     struct tool_home h;
     size_t n = 0;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    int code = check_options(t);
-    const pl_err e = code < 0 ? tool_read(&text, t->args[0], INVITATION_MAX) : PL_OK;
-    if (e != PL_OK)
-        return tool_fail(t, t->args[0], e);
-    if (code < 0 && pl_is_customer_invitation((struct pl_bytes){text.p, text.n}))
-        return join_as_customer(t, pl_wr_span(&text));
-    if (code < 0 && tool_text(t, "recovery"))
-        code = tool_usage(t, "--recovery is for a customer's invitation");
-    if (code < 0 && tool_flag(t, "custodian"))
+    int code = -1;
+    if (tool_text(t, "recovery"))
+        return tool_usage(t, "--recovery is for a customer's invitation");
+    if (tool_flag(t, "custodian"))
         code = tool_pgp_open(&pgp, t);
     if (code < 0 && pgp)
         code = pgp->choose_own(pgp, tool_text(t, "openpgp"));
     if (code < 0)
-        code = fill_folder(&h, t, pl_wr_span(&text));
+        code = fill_folder(&h, t, invitation);
     if (code < 0)
         code = tool_member_key(t, &h, spki, &n);
     if (code < 0)
@@ -233,4 +227,18 @@ int tool_team_join(struct tool *t)
     if (code < 0 && tool_text(t, "out"))
         code = write_reply(&reply, t, &team, pgp);
     return code >= 0 ? code : tell_joined(t, &team, pl_span(spki, n), reply);
+}
+
+int tool_team_join(struct tool *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const int code = check_options(t);
+    if (code >= 0)
+        return code;
+    const pl_err e = tool_read(&text, t->args[0], INVITATION_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, t->args[0], e);
+    return pl_is_customer_invitation((struct pl_bytes){text.p, text.n})
+               ? join_as_customer(t, pl_wr_span(&text))
+               : join_as_member(t, pl_wr_span(&text));
 }

@@ -17,6 +17,7 @@
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
 #include "tools/team/leaving.h"
+#include "tools/job.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  *     u8 1, and for each row {vec application, u32 keys, vec holders, vec samples}
  *
  * A row counts the keys of one application that have the same holders. Each holder is the start of
- * a vault's id. Each sample is the start of the SHA-256 of one key's handle and id. A large team has
- * fewer samples than keys. */
+ * a vault's id. Each sample is the start of the SHA-256 of one key's handle and id. A large team
+ * has fewer samples than keys. */
 #ifndef PL_CLIENT_RECORDS_KINDS_OWNERS_H
 #define PL_CLIENT_RECORDS_KINDS_OWNERS_H
 

@@ -1,5 +1,5 @@
 /* The operator's side: inviting, admitting and removing customers. */
-#include "client/customers/customer.h"
+#include "client/team/customers/admission.h"
 #include "client/team/documents.h"
 #include "client/team/draft.h"
 #include "client/team/state.h"
@@ -13,6 +13,13 @@
 #include <string.h>
 
 #define REFUSE(...) pl_hsm_explain(PL_FAIL(TEAM_CHANGE), __VA_ARGS__)
+
+/* The operator's own roots, such as TPM authorities, would let it forge evidence. The simulator's
+ * root satisfies only profiles of simulated hardware. */
+bool pl_customer_takes_file(const char *relative)
+{
+    return pl_is_collateral_path(relative) || strcmp(relative, "/authority/root.pem") == 0;
+}
 
 static pl_err check_sealed(const struct pl_team *team, const struct pl_api_team_vault *vault)
 {
