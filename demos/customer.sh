@@ -71,6 +71,8 @@ done
 expect 1 'clinic/records.*dormant' pleiad status
 
 step "The clinic returns, and its recovery key brings its secret back"
+quietly pleiad team invite --customer --out new-invitation.json
+run pleiad join new-invitation.json --dir clinic
 run pleiad vault-list accept --build next.profile --dir clinic
 run pleiad key reshare --key records --recovery clinic.pem --policy secret.json --dir clinic
 expect 0 'a key of the clinic' pleiad key recover --key records --dir clinic

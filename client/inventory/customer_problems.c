@@ -198,7 +198,15 @@ static void advise_on_builds(struct pl_health *h)
 void pl_health_customers(struct pl_health *h)
 {
     advise_on_builds(h);
-    struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
+    struct pl_problem p = {.status = PL_HEALTH_UNAVAILABLE};
+    if (h->customers.caller && !h->summary.serving) {
+        say(&p, "",
+            "no vault that this folder knows serves you; if the operator has moved to other "
+            "addresses, ask it for a new invitation, and run `pleiad join` with that in this "
+            "folder");
+        pl_health_problem(h, NULL, p);
+    }
+    p.status = PL_HEALTH_DEGRADED;
     if (h->customers.caller && h->customers.caller->is_unlisted) {
         say(&p, "",
             "the operator does not list you as a customer, so you can create no secret, and no "

@@ -101,8 +101,7 @@ int tool_customer_tell_joined(struct tool *t, const struct tool_home *h,
                      "again with --recovery in an empty folder, before you send this reply");
     tool_note(t, "these vault builds could read their shares of your secrets, so compare each "
                  "measurement with that of a build that you trust, and check any min_tcb; then "
-                 "send the reply to the "
-                 "operator, and keep a copy of this folder");
+                 "send the reply to the operator, and keep a copy of this folder");
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
 }
 

@@ -168,7 +168,9 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
     char name[NAME_SIZE];
     struct tool_home h;
     struct pl_bytes text;
-    if (!path || tool_flag(t, "custodian") || tool_text(t, "role") || tool_text(t, "identity"))
+    const bool needs_reply = !pl_customer_is_folder(tool_home_name(t));
+    if ((needs_reply && !path) || tool_flag(t, "custodian") || tool_text(t, "role") ||
+        tool_text(t, "identity"))
         return tool_usage(t, "a customer's invitation needs --out for the reply, and takes none of "
                              "--custodian, --role and --identity");
     choose_name(name, t);
@@ -179,6 +181,10 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
                          tool_text(t, "recovery"), &result);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
+    if (!path) {
+        (void)puts(t->json ? "{}" : "this folder knows the invitation's vaults");
+        return TOOL_DONE;
+    }
     text.p = pl_hsm_result_bytes(result, &text.n);
     e = pl_reply_open(&reply, text);
     const int code = e == PL_OK ? tool_team_write(t, path, text.p, is_earlier_reply(path, reply))

@@ -5,8 +5,10 @@ import os
 import shutil
 import sys
 
+from harness import vault_host
 from harness.customers import Customer, Operator, fails_with, next_build
 from harness.reference import end, ok, play, read, said, works, write
+from harness.vault_host import Host
 
 
 def announce(team, profile):
@@ -125,6 +127,29 @@ def late():
     ok('for the operator either', 'dormant' not in shown and '1 LOST' in shown, shown)
 
 
+def moved():
+    """Every vault moves to another address while a customer is away."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit()
+    works('the customer splits a secret', bank.split('db'))
+    team.does('maintainer', 'repair', '--all')
+    team.take_over_hosts()
+    for place in range(4):
+        old = team.hosts[place]
+        team.hosts[place] = Host(len(vault_host.hosts) + 1, sealed=True)
+        team.does('ann', 'constellation', 'add', '--yes', team.hosts[place].endpoint, '--replace', team.vault_at[old.endpoint],
+                  *team.quorum())
+        team.vaults()
+        team.does('maintainer', 'repair', '--all')
+        old.switch_off()
+    fails_with('its status says how to find them', bank.at('status'), 'ask it for a new invitation')
+    invitation = write('new.json', team.does('ann', 'team', 'invite', '--customer'))
+    fails_with('a new folder needs a reply', team.at('stranger', 'join', invitation), 'needs --out')
+    works("the customer's folder needs none", bank.at('join', invitation))
+    ok('and reads its secret', bank.reads('db'))
+    works('and its status is well', bank.at('status'))
+
+
 def forged():
     """Anybody can encrypt a secret to a customer's recovery key."""
     team = Operator()
@@ -156,5 +181,5 @@ def forged():
                bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'HPKE_OPEN')
 
 
-SCENARIOS = story, late, forged
+SCENARIOS = story, late, moved, forged
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

@@ -5,7 +5,7 @@ foreach name : ['story', 'admission', 'refusals', 'statuses', 'planted', 'rollba
 endforeach
 test('customers_disks', find_program('disks.py'), env: disks_env + reference_env,
   depends: disks_depends + reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
-foreach name : ['story', 'late', 'forged']
+foreach name : ['story', 'late', 'moved', 'forged']
   test('customers_builds_' + name, simulated, args: [files('builds.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
