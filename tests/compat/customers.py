@@ -22,7 +22,7 @@ def write(c):
     c.must("team", "init", "--no-passphrase", "ann")
     c.must("dev", "up", "--vaults", "3", "--sealed")
     c.must("team", "invite", "--customer", "--out", "invitation.json")
-    c.must("join", "invitation.json", "--out", "bank.json", *BANK)
+    c.must("join", "invitation.json", "--out", "bank.json", "--recovery", "recovery.pem", *BANK)
     c.must("team", "add", "bank.json")
     c.must("key", "split", "--name", "db", "-n", "3", *BANK, stdin=secret("db"))
     c.write("anchor.json", c.must("identity", "anchor", *BANK).stdout)
@@ -60,6 +60,9 @@ def test():
        f.must("identity", "anchor", *BANK).stdout == f.read("anchor.json"))
     status = f.run("status", "--json", *BANK).stdout
     ok("without vaults, the folder remembers its application's secret", b'"name":"data' in status, status)
+    for key, name in ("db", "db"), ("data.key", "data"):
+        ok(f"and its recovery key opens the copy of {name}",
+           f.must("key", "recover", "--key", key, "--recovery", "recovery.pem", *BANK).stdout == secret(name))
     f.must("dev", "up")
     ok("the annex lists the customer", [each["name"] for each in f.json("team", "show")["customers"]] == ["bank"])
     status = f.run("status", "--json").stdout
@@ -69,7 +72,8 @@ def test():
     follow_present_build()
     ok("the secret opens", f.must("key", "recover", "--key", "db", *BANK).stdout == secret("db"))
     shutil.rmtree(f.path("bank", "keys"))
-    names = sorted(item["name"].split("-")[0] for item in f.json("status", *BANK)["items"])
+    items = json.loads(f.run("status", "--json", *BANK).stdout)["items"]  # It fails, as the policies name the old build.
+    names = sorted(item["name"].split("-")[0] for item in items)
     ok("the shares' cards have both descriptors", names == ["data", "db"], names)
 
 

@@ -173,11 +173,12 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
         tool_text(t, "identity"))
         return tool_usage(t, "a customer's invitation needs --out for the reply, and takes none of "
                              "--custodian, --role and --identity");
-    choose_name(name, t);
+    if (path)
+        choose_name(name, t);
     pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, name,
+    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, path ? name : NULL,
                          tool_text(t, "recovery"), &result);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);

@@ -162,5 +162,5 @@ pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const ch
     PL_TRY(pl_hsm_join(new_key, folder, KEY_FILE ".new"));
     PL_TRY(pl_customer_is_folder(folder) ? PL_OK : accept_builds(&j, new_key));
     PL_TRY(complete_folder(&j, new_key));
-    return write_reply(out, &j, name);
+    return name ? write_reply(out, &j, name) : PL_OK;
 }
