@@ -2,7 +2,7 @@
 """A customer's invitation, folder, anchor, grant and secrets, and its operator's vaults. TAP.
 
     customers.py            opens 0.6.0/customers.tar.gz
-    customers.py --write    wrote it, with the programs of commit 04c430b9; never write it again
+    customers.py --write    wrote it, with the programs of commit 2f0963bf; never write it again
 """
 import json
 import os
