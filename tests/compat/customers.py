@@ -72,7 +72,8 @@ def test():
     follow_present_build()
     ok("the secret opens", f.must("key", "recover", "--key", "db", *BANK).stdout == secret("db"))
     shutil.rmtree(f.path("bank", "keys"))
-    items = json.loads(f.run("status", "--json", *BANK).stdout)["items"]  # It fails, as the policies name the old build.
+    # The status fails, because the stored policies name the old build.
+    items = json.loads(f.run("status", "--json", *BANK).stdout)["items"]
     names = sorted(item["name"].split("-")[0] for item in items)
     ok("the shares' cards have both descriptors", names == ["data", "db"], names)
 

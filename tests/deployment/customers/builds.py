@@ -12,7 +12,8 @@ from harness.vault_host import Host
 
 
 def announce(team, profile):
-    works('the operator announces a build', team.at('ann', 'constellation', 'update', '--build', profile, *team.quorum()))
+    works('the operator announces a build',
+          team.at('ann', 'constellation', 'update', '--build', profile, *team.quorum()))
 
 
 def holders(team, name):
@@ -33,7 +34,8 @@ def move_all_hosts(team, bank, build):
     for place in range(4):
         team.new_host(place, build=build)
         if place in (1, 2):
-            fails_with(f'replacement {place + 1} is refused because of clinic', team.add_host(place), r'clinic/files-\w+')
+            fails_with(f'replacement {place + 1} is refused because of clinic', team.add_host(place),
+                       r'clinic/files-\w+')
         shown = works(f'host {place + 1} gets the build', team.add_host(place, *['--force'] * (place > 0)))
         ok("which does not concern bank's disk", 'bank/' not in shown, shown)
         ok("and names clinic's while that can be read", ('clinic/files-' in shown) == (place < 3), shown)
@@ -53,14 +55,17 @@ def story():
     build, profile = next_build(team)
     announce(team, profile)
     shown = ' '.join(works("the operator's status stays well", team.at('ann', 'status')).split())
-    ok('and says who has not answered', 'bank/data-' in shown and 'clinic/files-' in shown and 'not accepted' in shown, shown)
+    ok('and says who has not answered', 'bank/data-' in shown and 'clinic/files-' in shown and 'not accepted' in shown,
+       shown)
     fails_with("bank's status asks for an answer", bank.at('status'), 'announced a vault build', 'vault-list accept')
     fails_with('which needs a person or a profile, and says what declining costs', bank.at('vault-list', 'accept'),
                'If you decline, 1 secret stops working', 'recovery key can restore 1', 'nothing was accepted')
-    fails_with('another profile accepts nothing', bank.at('vault-list', 'accept', '--build', next_build(team, 'other')[1]),
+    fails_with('another profile accepts nothing',
+               bank.at('vault-list', 'accept', '--build', next_build(team, 'other')[1]),
                'other builds')
     bank.at('vault-list', 'accept', '--build', profile, '--out', 'requests')
-    fails_with("the disk's policy waits for the manager", bank.at('status'), r'data-\w+: its policy lacks a vault build')
+    fails_with("the disk's policy waits for the manager", bank.at('status'),
+               r'data-\w+: its policy lacks a vault build')
     bank.does('approval', 'sign', 'requests', '--identity', 'manager.pem', '--yes', '--out', 'signed')
     works('bank accepts with its manager', bank.at('vault-list', 'accept', '--approval', 'signed'))
     shown = works('the operator sees that', team.at('ann', 'status'))
@@ -68,8 +73,10 @@ def story():
 
     move_all_hosts(team, bank, build)
     for who in 'ann', clinic.folder:
-        fails_with(f"{who} calls clinic's disk dormant", team.at(who, 'status'), r'files-\w+: dormant, with 0 of 4', '1 dormant')
-    ok("the new vaults have only bank's shares", (len(holders(team, 'bank/data')), holders(team, 'clinic/files')) == (4, set()))
+        fails_with(f"{who} calls clinic's disk dormant", team.at(who, 'status'), r'files-\w+: dormant, with 0 of 4',
+                   '1 dormant')
+    ok("the new vaults have only bank's shares",
+       (len(holders(team, 'bank/data')), holders(team, 'clinic/files')) == (4, set()))
     ok("clinic's machine does not boot", clinic.open('app', 'files').returncode != 0)
     works("a new grant under bank's old policy formats a disk", bank.format('app', bank.grant(bank.rules), 'logs'))
 
@@ -77,7 +84,8 @@ def story():
     fails_with('clinic returns, and must accept first', clinic.at(*revive), 'vault-list accept')
     works('it accepts', clinic.at('vault-list', 'accept', '--build', profile))
     works('and splits the key again', clinic.at(*revive))
-    works('the operator writes the descriptor', team.at('ann', 'luks', 'set-descriptor', '--force', clinic.disk('files'), 'files.key'))
+    works('the operator writes the descriptor',
+          team.at('ann', 'luks', 'set-descriptor', '--force', clinic.disk('files'), 'files.key'))
     works("clinic's unchanged machine opens the old disk", clinic.open('app', 'files'))
     team.does('maintainer', 'repair', '--all')
     for who in 'ann', clinic.folder:
@@ -89,10 +97,12 @@ def late():
     team = Operator()
     bank, clinic = Customer(team, 'bank').admit(), Customer(team, 'clinic').admit('--recovery', 'recovery.pem')
     careless = Customer(team, 'careless')
-    shown = works('a customer may join without a recovery key', careless.at('join', '--out', careless.reply, 'invitation.json'))
+    shown = works('a customer may join without a recovery key',
+                  careless.at('join', '--out', careless.reply, 'invitation.json'))
     ok('and is told what that costs', 'lost for good' in shown, shown)
     fails_with('it cannot add one later',
-               careless.at('join', '--out', careless.reply, 'invitation.json', '--recovery', 'late.pem'), 'without this recovery key')
+               careless.at('join', '--out', careless.reply, 'invitation.json', '--recovery', 'late.pem'),
+               'without this recovery key')
     team.does('ann', 'team', 'add', careless.reply, *team.quorum())
     for customer in bank, clinic, careless:
         works(f'{customer.name} splits a secret', customer.split('db'))
@@ -113,7 +123,8 @@ def late():
     works('the operator forces a third host', team.add_host(2, '--force'))
     team.at('maintainer', 'repair', '--all')
     fails_with('its status tells a dormant secret from a lost one', team.at('ann', 'status'),
-               r'clinic/db-\w+: dormant, with 1 of 4', r'careless/db-\w+: LOST, with 1 of 4', '1 healthy, 1 LOST, 1 dormant')
+               r'clinic/db-\w+: dormant, with 1 of 4', r'careless/db-\w+: LOST, with 1 of 4',
+               '1 healthy, 1 LOST, 1 dormant')
     for customer in clinic, careless:
         works(f'{customer.name} accepts too late', customer.at('vault-list', 'accept', '--build', profile))
     revive = 'key', 'reshare', '--key', 'db', '--recovery', 'recovery.pem', '--policy'
@@ -137,7 +148,8 @@ def moved():
     for place in range(4):
         old = team.hosts[place]
         team.hosts[place] = Host(len(vault_host.hosts) + 1, sealed=True)
-        team.does('ann', 'constellation', 'add', '--yes', team.hosts[place].endpoint, '--replace', team.vault_at[old.endpoint],
+        team.does('ann', 'constellation', 'add', '--yes', team.hosts[place].endpoint, '--replace',
+                  team.vault_at[old.endpoint],
                   *team.quorum())
         team.vaults()
         team.does('maintainer', 'repair', '--all')
@@ -170,7 +182,8 @@ def forged():
     team.does('forger', 'key', 'split', '--name', 'db', input='planted')
     planted = shutil.copy('forger/keys/db.key', 'planted.key')
     team.does('forger', 'key', 'delete', '--key', 'db', '--yes')
-    fails_with('a forged descriptor cannot be tracked', bank.at('key', 'track', '--name', 'x', planted), 'need not track')
+    fails_with('a forged descriptor cannot be tracked', bank.at('key', 'track', '--name', 'x', planted),
+               'need not track')
     fails_with('its copy is not split again', bank.at('key', 'reshare', '--key', planted, *recovery, '--policy', rules),
                'never confirmed')
     done = bank.at('key', 'recover', '--key', planted, *recovery)

@@ -165,7 +165,8 @@ def refusals():
             ('an unlinkable secret', 'unlinkable', bank.split('db', '--unlinkable')),
             ('a typed key', 'only split secrets', bank.at('key', 'create', '--type', 'ed25519', '--name', 'k')),
             ('a policy for one', 'only split secrets', bank.at('policy', 'new', 'signing')),
-            ('a grant for one', 'only split secrets', bank.at('grant', 'issue', '--policy', sound, '--type', 'ed25519'))):
+            ('a grant for one', 'only split secrets',
+             bank.at('grant', 'issue', '--policy', sound, '--type', 'ed25519'))):
         fails_with(f'a customer cannot have {what}', done, cause)
     ok('nothing has been created', team.status()['unaccounted'] == 0 and 'bank/' not in team.does('ann', 'status'))
     works('1 KiB fits', bank.split('db', text='x' * 1024))
@@ -195,7 +196,8 @@ def statuses():
     team.does('maintainer', 'repair', '--all')
     shown = works('a deleted secret is forgotten', team.at('ann', 'status', '--json'))
     ok('and the other is not', 'bank/db' in shown and 'bank/old' not in shown, shown)
-    for verb in ('recover', '--key', 'bank/db'), ('delete', '--key', 'bank/db', '--yes'), ('freeze', '--key', 'bank/db'):
+    for verb in (('recover', '--key', 'bank/db'), ('delete', '--key', 'bank/db', '--yes'),
+                 ('freeze', '--key', 'bank/db')):
         ok(f'the operator cannot {verb[0]} it', team.at('ann', 'key', *verb).returncode != 0 and bank.reads('db'))
 
     team.take_over_hosts()
@@ -235,12 +237,14 @@ def planted():
         'policy', 'new', 'secret', '--app', 'db=' + bank.profile('db-v1'))))
 
     def split(build, given, file):
-        return bank.on_machine(build, 'key', 'split', '--name', 'db', '--descriptor', file, '--grant', given, input='own')
+        return bank.on_machine(build, 'key', 'split', '--name', 'db', '--descriptor', file, '--grant', given,
+                               input='own')
 
     works('the accepted build splits a secret', split('db-v1', grant, 'own.key'))
     for what, build, given in (('another build', 'evil', grant), ("another customer's grant", 'db-v1', others_grant),
                                ("the team's template", 'db-v1', policy('secret'))):
-        ok(f'nothing is split with {what}', split(build, given, 'no.key').returncode != 0 and not os.path.exists('no.key'))
+        ok(f'nothing is split with {what}',
+           split(build, given, 'no.key').returncode != 0 and not os.path.exists('no.key'))
 
     own = json.loads(read('own.key'))
     readable = json.loads(read('others.json'))
@@ -264,7 +268,8 @@ def planted():
     ok("the team's application refuses a customer's secret",
        team.at(APP, 'key', 'recover', '--descriptor', 'clinic/keys/db.key').returncode != 0)
     shown = works("other owners' keys are not in the customer's status", bank.at('status', '--verbose'))
-    ok('which has one secret', '1 healthy' in shown and 'unaccounted cop' not in shown.replace('no unaccounted', ''), shown)
+    ok('which has one secret', '1 healthy' in shown and 'unaccounted cop' not in shown.replace('no unaccounted', ''),
+       shown)
 
 
 def rollback():
@@ -282,7 +287,8 @@ def rollback():
     os.rename('earlier', HOME)
     team.does('ann', 'dev', 'up', '--no-maintainer')
     for _ in range(2):
-        fails_with('its status reports the loss of both', bank.at('status'), r'db: LOST, with 0 of 4', r'data-\w+: LOST')
+        fails_with('its status reports the loss of both', bank.at('status'), r'db: LOST, with 0 of 4',
+                   r'data-\w+: LOST')
 
 
 SCENARIOS = rollback, story, admission, refusals, statuses, planted
