@@ -1,8 +1,10 @@
 """Draws the histories of `--customers`, which are short. A customer splits a secret and goes away. The team then makes
-one change during faults, and a few more afterwards."""
+one change during faults, and a few more afterwards. In every second hundred of seeds, the vaults' build
+changes instead."""
+import plans
 from event_table import EVENTS
 from history_text import CHECKED, SETUP, History
-from plans import ADMINS, VAULTS, Drawing, main_kind
+from plans import ADMINS, VAULTS, Drawing
 from troubles import KINDS
 
 SECRET = 'customers-secret'
@@ -13,6 +15,17 @@ LATER = {'lose': 4, 'replace': 3, 'lose-two': 2, 'lose-unattended': 2, 'create-a
          'restart-all': 1, 'wait': 1, 'leave': 1, 'lose-laptop': 1}
 # A running host's successor has a new address. The customer needs one of the invitation's, even while a vault is down.
 MOVES_MAX = 2
+RECOVERABLE = 'recoverable-secret'
+UPGRADES = {'upgrade': 2, 'force-upgrade': 4, 'stop-and-upgrade': 2}
+ANSWERS = {'early': 2, 'late': 3, 'decline': 2, 'away': 2}
+
+
+def changes_builds(seed):
+    return (seed - 1) // 100 % 2 == 1
+
+
+def main_kind(seed):
+    return None if changes_builds(seed) else plans.main_kind(seed)
 
 
 class CustomerDrawing(Drawing):
@@ -60,5 +73,36 @@ class CustomerDrawing(Drawing):
                        agents='none', name=f'customers of seed {self.seed}')
 
 
+class BuildDrawing(Drawing):
+    """Each step gets a moment, by which it is sorted. The hosts are replaced at the moments 1 to 4."""
+
+    def at(self, moment, event, thing=''):
+        self.moments.append(moment)
+        self.add(CHECKED, event, thing, 'ann', EVENTS[event].can_omit and self.dice.random() < 0.4)
+
+    def draw_customer(self, secret):
+        dice, answer = self.dice, self.pick(ANSWERS)
+        self.at(dice.uniform(0, 2) if dice.random() < 0.1 else -1, 'create', secret)
+        if answer == 'decline':
+            self.at(dice.uniform(0, 3), 'decline', secret)
+        elif answer != 'away':
+            self.at(dice.uniform(0, 1) if answer == 'early' else dice.uniform(1, 4), 'accept', secret)
+        if dice.random() < 0.6:
+            self.at(dice.uniform(3, 5), 'revive' if secret == RECOVERABLE else 'accept', secret)
+
+    def history(self):
+        self.moments = []
+        self.at(0, 'announce')
+        for moment, place in enumerate(self.dice.sample(VAULTS, len(VAULTS)), 1):
+            self.at(moment, self.pick(UPGRADES), place)
+        if self.dice.random() < 0.25:  # A third build follows before every host has the second.
+            self.at(self.dice.uniform(1, 3), 'announce')
+        for secret in SECRET, RECOVERABLE:
+            self.draw_customer(secret)
+        steps = [step for _, step in sorted(zip(self.moments, self.steps), key=lambda pair: pair[0])]
+        return History(tuple(steps), self.seed, self.pace, checks='lost', deployment='sealed', agents='none',
+                       name=f'customers and builds of seed {self.seed}')
+
+
 def drawn(seed):
-    return CustomerDrawing(seed).history()
+    return (BuildDrawing if changes_builds(seed) else CustomerDrawing)(seed).history()

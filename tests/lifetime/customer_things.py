@@ -7,26 +7,40 @@ from harness.reference import read, write
 from listed_things import ALL_THINGS
 from operators import node_of
 from things import Thing, decoded
+from user_model import ACTIVE, STRANDED
 
 
 class CustomersSecret(Thing):
-    """Each has its own customer. No command runs in that customer's folder after the split."""
+    """Each has its own customer. After the split, that customer's folder is used only to answer an announcement."""
     is_rebuilt = names_its_vaults = needs_roster = is_customers = True
     is_teams = False
 
     def __init__(self, *args):
         super().__init__(*args)
         self.admitter, self.user = self.user, self.team.new_name('customer')
+        self.has_recovery_key = '--recovery' in self.options
+        self.recovery = ('--recovery', self.user + '-recovery.pem') * self.has_recovery_key
+        self.accepted, self.hosts = set(), set()  # vault builds, and the hosts that have a share
+        self.addresses = set()  # those of the customer's invitation
 
     def descriptor(self):
         return json.loads(read(f'{self.user}/keys/{self.name}.key'))['descriptor']
 
+    def invitation(self):
+        team = self.team
+        admin = self.admitter if self.admitter in team.admins else team.admins[0]
+        return write(team.new_name('invitation'), team.does(admin, 'team', 'invite', '--customer'))
+
     def create(self):
         team, reply = self.team, self.user + '.json'
-        invitation = write(team.new_name('invitation'), team.does(self.admitter, 'team', 'invite', '--customer'))
-        team.does(self.user, 'join', invitation, '--out', reply)
+        team.does(self.user, 'join', self.invitation(), '--out', reply, *self.recovery)
+        self.accepted, self.addresses = team.listed_builds(), {host.endpoint for host in team.hosts}
         team.change_roster(self.admitter, 'team', 'add', reply)
         team.does(self.user, 'key', 'split', '--name', self.name, input=self.use())
+        self.note_split()
+
+    def note_split(self):
+        self.state, self.hosts = ACTIVE, set(self.team.hosts)
         self.label = f'{self.user}/{self.name}-{decoded(self.descriptor()["split_id"]).hex()[:8]}'
 
     def follow_up(self, admin):
@@ -37,8 +51,41 @@ class CustomersSecret(Thing):
         return 'the secret of ' + self.name
 
     def returning(self):
-        """A new copy of the customer's folder, which knows nothing that has happened since the split."""
-        return shutil.copytree(self.user, self.team.new_name('returning'))
+        """A new copy of the customer's folder, which knows nothing that has happened since they last used it."""
+        return self.connected(shutil.copytree(self.user, self.team.new_name('returning')))
+
+    def at_home(self):
+        return self.connected(self.user)
+
+    def connected(self, folder):
+        """A customer needs a new invitation once every vault has moved to another address."""
+        if not self.addresses & {host.endpoint for host in self.team.hosts}:
+            self.team.does(folder, 'join', self.invitation())
+        return folder
+
+    def accepted_hosts(self):
+        return {host for host in self.team.hosts if host.build in self.accepted}
+
+    def has_answered(self):
+        return self.team.listed_builds() <= self.accepted
+
+    def is_whole(self):
+        return self.hosts == set(self.team.hosts)
+
+    def lose_share(self, host):
+        self.hosts.discard(host)
+        if len(self.hosts) < self.threshold():
+            self.state = STRANDED
+
+    def accept(self):
+        profiles = [word for profile in self.team.announced.values() for word in ('--build', profile)]
+        self.team.does(self.at_home(), 'vault-list', 'accept', *profiles)
+        self.accepted |= self.team.listed_builds()
+
+    def revive(self):
+        policy = write(self.team.new_name('policy'), self.team.does(self.user, 'policy', 'new', 'secret'))
+        self.team.does(self.user, 'key', 'reshare', '--key', self.name, *self.recovery, '--policy', policy)
+        self.note_split()
 
     def attempt(self, who, key=None):
         return self.team.does(who, 'key', 'recover', '--key', key or self.name)
@@ -63,4 +110,5 @@ class CustomersSecret(Thing):
 
 
 # The short histories draw from ALL_THINGS, and their vaults are unlockable.
-KNOWN_THINGS = {**ALL_THINGS, 'customers-secret': (CustomersSecret, '')}
+KNOWN_THINGS = {**ALL_THINGS, 'customers-secret': (CustomersSecret, ''),
+                'recoverable-secret': (CustomersSecret, '--recovery')}

@@ -13,10 +13,11 @@ import on_requests
 import on_restrictions
 import on_things
 import on_upkeep
+import on_vault_builds
 import renting
 import smuggling
 from customer_things import KNOWN_THINGS
-from user_model import ACTIVE, FROZEN, TOLERATED
+from user_model import ACTIVE, FROZEN, STRANDED, TOLERATED
 
 
 def active(model, thing):
@@ -83,6 +84,18 @@ def by_ceremony(model, thing):
 def names_its_vaults(model, thing):
     """Whoever asks for as many shares as there are vaults gets no fewer, and an import keeps to its first vault."""
     return thing.names_its_vaults
+
+
+def is_announced(model, thing):
+    return 'announce' in model.past
+
+
+def must_answer(model, thing):
+    return thing and thing.is_customers and thing.state in (ACTIVE, STRANDED) and not thing.has_answered()
+
+
+def is_dormant(model, thing):
+    return thing and thing.state == STRANDED and thing.has_recovery_key
 
 
 class Event(NamedTuple):
@@ -231,6 +244,15 @@ EVENTS = {
                         is_toured=False),
     'use-as': Event(on_builds.use, 'refers_to_list', is_toured=False),
     'reshare-as': change(on_builds.reshare, 'reshare', needs_every_vault=always, is_toured=False),
+
+    'announce': of_all(on_vault_builds.announce, is_toured=False),
+    'upgrade': of_all(on_vault_builds.upgrade(forces=False), is_announced, can_omit=True, is_toured=False),
+    'force-upgrade': of_all(on_vault_builds.upgrade(forces=True), is_announced, can_omit=True, is_toured=False),
+    'stop-and-upgrade': of_all(on_vault_builds.upgrade(forces=True, stops_host=True), is_announced, can_omit=True,
+                               is_toured=False),
+    'accept': of_all(on_vault_builds.accept, must_answer, can_omit=True, is_toured=False),
+    'decline': of_all(on_vault_builds.decline, must_answer, is_toured=False),
+    'revive': of_all(on_vault_builds.revive, is_dormant, is_toured=False),
 
     # It only arms its faults, which thus follow the lane's last answer at once.
     'idle': Event(lambda *_: None, None, always, is_shared=True, keeps_backup=True, is_toured=False),

@@ -11,7 +11,7 @@ lifetime_runs = {
   'lifetime_builds': ['--builds', '--seeds', '1', '--repeat', '0'],
   'lifetime_disasters': ['--disasters', '--seeds', '3', '--repeat', '0'],
   'lifetime_upkeep': ['--upkeep', '--seeds', '1-4', '--repeat', '0'],
-  'lifetime_customers': ['--customers', '--seeds', '15', '--repeat', '0'],
+  'lifetime_customers': ['--customers', '--seeds', '300-301', '--repeat', '0'],
   'lifetime_scenarios': [meson.current_source_dir() / 'scenarios', '--resume'],
   'lifetime_tours': ['--tour', 'all', '--resume'],
 }

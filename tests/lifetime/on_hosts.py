@@ -15,7 +15,7 @@ from checks import agents_wait, lost_shares_are_shown, main_holder, must_work, r
 from history_text import HOLDER
 from judge import Lapse, is_excused, is_final
 from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
-from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
+from harness.reference import CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
 EXCHANGES = 'replace', 'lose'

@@ -239,3 +239,10 @@ class SealedOperators(Operators):
         Reference.set_up(self, '--sealed')
         self.take_over_hosts()
         self.await_vaults()
+        self.announced = {}  # the file of each further vault build's profile
+
+    def newest_build(self):
+        return [self.hosts[0].build, *self.announced][-1]
+
+    def listed_builds(self):
+        return {self.newest_build(), *(host.build for host in self.hosts)}

@@ -14,7 +14,7 @@ if [[ -z ${CHECK_FULL-} ]]; then
     search --seeds 3001-3004 --builds --repeat 0
     search --seeds 4001-4004 --disasters --repeat 0
     search --seeds 5001-5011 --upkeep --repeat 0
-    search --seeds 6001-6100 --customers --repeat 0
+    search --seeds 6051-6150 --customers --repeat 0
 else
     released=$(tests/lifetime/build_release.sh 56b98f55) || exit 1
     search --seeds 1-1000
@@ -24,6 +24,6 @@ else
     search --seeds 3001-3200 --builds
     search --seeds 4001-4200 --disasters
     search --seeds 5001-5200 --upkeep
-    search --seeds 6001-6300 --customers
+    search --seeds 6001-6400 --customers
 fi
 exit "$status"

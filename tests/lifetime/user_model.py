@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 # A spoiled thing has broken an invariant. It is left alone from then on, so that one fault is reported once.
 ACTIVE, FROZEN, DELETED, LOST, SPOILED = 'active', 'frozen', 'deleted', 'lost', 'spoiled'
+STRANDED = 'stranded'  # Forced replacements have left a customer's secret dormant or lost.
 EVERYTHING = 'all'  # what `team suspend --all` suspends
 # One failure of these blocks a release, and even the clients of an earlier release must keep them.
 SAFETY = 'lost', 'order', 'ended', 'quorum', 'log', 'forked', 'crash'
