@@ -180,6 +180,7 @@ struct pl_anchor {
     unsigned accepted; /* how many profiles it has had, with those of later acceptances */
     bool has_recovery;
     uint8_t recovery[32]; /* the public half of a customer's recovery key */
+    bool lacks_source;    /* a customer's: no vault has answered at any of its own addresses */
     struct pl_wr served;  /* a customer's: the evidence and collateral of each vault, as two vecs */
     uint8_t served_sha256[32];
 };

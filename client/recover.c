@@ -34,6 +34,10 @@ static pl_err open_recover(struct recover *r, const struct pl_recover_order *o, 
     struct pl_fan *fan = &r->w.fan;
     PL_TRY(pl_key_vaults_read(&r->key, r->w.app, o));
     PL_REQUIRE(r->key.d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND);
+    if (r->key.d.of_customer && !o->anchor->customer) {
+        pl_app_say(r->w.app, "this is a customer's secret", "only that customer can read it");
+        return PL_FAIL(DENIED);
+    }
     PL_REQUIRE(r->key.d.of_customer == o->anchor->customer, ANCHOR_OWNER);
     fan->need = r->need = r->key.d.m.k;
     PL_TRY(pl_fan_open(fan, r->w.app, o->anchor, r->key.d.m.vaults.n));

@@ -6,6 +6,7 @@
 #include "tools/policy_simulate.h"
 #include "tools/policy_vaults.h"
 #include "platform/platform.h"
+#include "policy/customer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,7 +69,8 @@ static int check(struct tool *t)
     if (code >= 0)
         return code;
     struct pl_refusal why;
-    if (pl_policy_check_new(p, NULL, UINT64_MAX, &why) != PL_OK)
+    if (pl_policy_check_new(p, NULL, UINT64_MAX, &why) != PL_OK ||
+        (pl_policy_customer(p) && pl_customer_check_terms(p, &why) != PL_OK))
         tool_note(t, "warning: %s cannot be used for a key as it is: at %s: %s", t->args[0],
                   why.pointer, why.text);
     pl_err e = print_check(t, p);

@@ -1,5 +1,6 @@
 /* Whom a name means, and the view of who can do what. */
 #include "client/admin/access.h"
+#include "policy/customer.h"
 #include "pleiad/mounts.h"
 #include "policy/team/builds.h"
 
@@ -207,7 +208,8 @@ static void put_rights(struct view *v, size_t principal)
     } acts[] = {{"change the policy", widening_guard(v->p)},
                 {"freeze and remove rights", PL_GUARD_NARROW},
                 {"unfreeze", PL_GUARD_THAW},
-                {"replicate and move", PL_GUARD_TRANSFER},
+                {pl_policy_customer(v->p) ? "rebuild lost shares" : "replicate and move",
+                 PL_GUARD_TRANSFER},
                 {"delete", PL_GUARD_LIFECYCLE_ACTS}};
     const bool deletes =
         !v->is_kv_key || pl_policy_principal(v->p, principal)->group == PL_GROUP_OWNER;

@@ -13,6 +13,8 @@
  *                             vault that may hold a further one
  */
 #include "client/custody/custody.h"
+#include "client/shares/rebuild.h"
+#include "client/split.h"
 #include "client/plan/shared.h"
 #include "client/place.h"
 
@@ -54,6 +56,23 @@ static pl_err read_descriptor(struct pl_descriptor *d, const struct pl_custody *
     return PL_OK;
 }
 
+static pl_err add_former(struct pl_custody *c, const struct pl_descriptor *d, size_t i,
+                         const struct pl_place *place, const struct pl_api_listed_vault *successor)
+{
+    struct pl_copy *copy;
+    const uint8_t *handle = d->m.vaults.v[i].handle;
+    PL_TRY(pl_custody_add(&copy, c, place, handle));
+    struct pl_location *location = pl_location_of(c, copy);
+    if (copy->role == PL_ROLE_UNRECORDED && !copy->successor) {
+        copy->role = PL_ROLE_FORMER;
+        pl_holder_prefix(location->replica.prefix, c->run->anchor, d, handle, successor);
+    }
+    memcpy(&location->split, d->m.split_id, sizeof(uint64_t));
+    location->threshold = (unsigned)d->m.k;
+    return PL_OK;
+}
+
+/* The vaults rebuild a lost share at its vault's successor, and leave the descriptor as it is. */
 static pl_err add_formers(void *arg, const char *path, bool temporary)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -62,15 +81,14 @@ static pl_err add_formers(void *arg, const char *path, bool temporary)
     if (d.m.vaults.n && d.m.generation < c->stored.d.m.generation)
         pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(&d), 16));
     for (size_t i = 0; i < d.m.vaults.n; i++) {
-        struct pl_place place;
-        struct pl_copy *copy;
+        struct pl_place place, now;
+        const struct pl_api_listed_vault *next = pl_anchor_locate(&now, c->run->anchor, &d, i);
         pl_place_of(&place, &d.m.vaults.v[i]);
         pl_wr_bytes(&c->commitments, pl_stated_commitment(d.m.vaults.v[i].statement));
-        PL_TRY(pl_custody_add(&copy, c, &place, d.m.vaults.v[i].handle));
-        if (copy->role == PL_ROLE_UNRECORDED && !copy->successor)
-            copy->role = PL_ROLE_FORMER;
-        memcpy(&pl_location_of(c, copy)->split, d.m.split_id, sizeof(uint64_t));
-        pl_location_of(c, copy)->threshold = (unsigned)d.m.k;
+        PL_TRY(add_former(c, &d, i, &place, NULL));
+        if (next && d.type == PL_KEY_RAW_SHARE && !pl_descriptor_is_unlinkable(&d) &&
+            pl_cards_are_possible(c->run->anchor, d.m.vaults.n))
+            PL_TRY(add_former(c, &d, i, &now, next));
     }
     return PL_OK;
 }
@@ -169,12 +187,18 @@ static bool is_settled(const struct removal *r, const struct pl_api_descriptor_v
     /* To destroy a deleted key, a quorum needs the descriptors of its former copies. */
     const struct pl_plan *p = &r->c->plan;
     const bool needed = p->of_team && pl_is_removal(p->state);
-    PL_EACH_COPY(copy, &r->c->plan)
-        if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 &&
-            memcmp(copy->handle, v->handle, sizeof(v->handle)) == 0)
-            return copy->role != PL_ROLE_FORMER || (r->gone && copy->gone && r->c->records) ||
-                   (copy->deleted && !needed);
-    return false;
+    bool is_planned = false;
+    PL_EACH_COPY(copy, p) {
+        const bool is_named = memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0;
+        if (memcmp(copy->handle, v->handle, sizeof(v->handle)) != 0 ||
+            !(is_named || pl_plan_has_own_handles(p)))
+            continue;
+        if (copy->role == PL_ROLE_FORMER && !(r->gone && copy->gone && r->c->records) &&
+            (!copy->deleted || needed))
+            return false;
+        is_planned |= is_named;
+    }
+    return is_planned;
 }
 
 static pl_err remove_file(void *arg, const char *path, bool temporary)

@@ -446,13 +446,26 @@ static bool is_unrecorded(const struct pl_custody *c, pl_err e)
            (c->plan.owner && *c->path && !c->records);
 }
 
+/* The report has lost the rows of successors without a share. */
+static pl_err require_enough_shares(const struct pl_custody *c, const struct pl_state_order *o)
+{
+    const size_t left = o->report->vaults;
+    if (pl_is_narrowing(o->change) || c->plan.kind != PL_KIND_SPLIT || !left ||
+        left >= c->plan.needed)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RECOVER_FEW),
+                          "the vaults have only %zu of the %u shares that this secret needs; "
+                          "`pleiad status` says what can bring it back",
+                          left, c->plan.needed);
+}
+
 /* The outcome of the change, from that of sending it and that of the rest, which is `e`. With
  * `awaits_lease`, require_recorded() says why nothing was recorded. */
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
                      const struct pl_failure *sent, pl_err e, bool awaits_lease)
 {
     if (sent->error == PL_OK || drop_settled_vaults(o->report, c))
-        return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+        return pl_err_code(e) == PL_E_KEYS_SOME ? e : require_enough_shares(c, o);
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
     if (is_unrecorded(c, e) && !(excused && awaits_lease))
         return pl_failure_set(sent->error, PL_ADMIN_NOT_RECORDED,

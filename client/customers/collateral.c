@@ -122,6 +122,15 @@ static size_t count(const struct fetch *f, unsigned state)
     return n;
 }
 
+/* Whether one of the first n sources has. */
+static bool has_answered(const struct fetch *f, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (f->source[i].responses > 0)
+            return true;
+    return false;
+}
+
 static bool is_settled(void *f) { return count(f, ASKED) == 0; }
 
 /* A silent source gets only a short time once most of the others have answered. */
@@ -197,11 +206,13 @@ pl_err pl_customer_obtain(struct pl_anchor *a, struct pl_app *app,
     a->served = pl_wr_heap(PL_SERVED_BYTES);
     for (size_t i = 0; i < terms->sources.n; i++)
         add_source(f, terms->sources.v[i]);
+    const size_t own = f->n;
     pl_app_renew(app); /* otherwise the search would replace what the vaults have served */
     PL_TRY(ask_sources(f, false));
     for (unsigned i = 1;; i++) {
         bool again = false;
         const pl_err e = search(f, terms, &again);
+        a->lacks_source = !has_answered(f, own);
         if (!again || i == SEARCHES)
             return e;
     }

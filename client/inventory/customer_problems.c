@@ -207,6 +207,13 @@ void pl_health_customers(struct pl_health *h)
         pl_health_problem(h, NULL, p);
     }
     p.status = PL_HEALTH_DEGRADED;
+    if (h->customers.lacks_source && h->summary.serving) {
+        say(&p, "",
+            "no vault has any of the addresses in your anchor, so your machines cannot boot; have "
+            "the operator restore one, or run `pleiad join` with a new invitation and give your "
+            "machines the new anchor");
+        pl_health_problem(h, NULL, p);
+    }
     if (h->customers.caller && h->customers.caller->is_unlisted) {
         say(&p, "",
             "the operator does not list you as a customer, so you can create no secret, and no "

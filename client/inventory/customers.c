@@ -308,6 +308,7 @@ void pl_customers_read_builds(struct pl_health *h)
     void *known = NULL;
     if (!h->customers.first || pl_customer_builds(&announced, pl_anchor_hosts(anchor)) != PL_OK)
         return;
+    h->customers.lacks_source = anchor->lacks_source;
     h->customers.must_answer =
         anchor->customer &&
         !pl_builds_cover(pl_span_str(anchor->vault_profiles), pl_wr_span(&announced));

@@ -228,8 +228,6 @@ pl_err pl_inventory_deleted_versions(struct pl_wr *out, struct pl_health *h, con
 
 /* ---- Warnings -------------------------------------------------------------------------------- */
 
-#define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME`"
-
 /* No repair replaces the copies of a deleted key, so they become fewer as vaults leave. A vault
  * without its witnesses lists no deleted copies. */
 static bool may_remain(const struct pl_health *h, const struct pl_copy_health *c)
@@ -248,9 +246,12 @@ static const char *outlook_of(struct pl_health *h, const struct pl_health_entry 
         remaining += may_remain(h, c);
     if (remaining < e->need.to_survive)
         return "; too few of its copies are left to restore it, so only a backup may have it";
+    const char *remedy =
+        pl_health_text(h, "; the %s keeps such a key with `pleiad key restore --key NAME`",
+                       e->customer ? "customer" : "quorum");
     if (remaining == e->key.holders)
-        return REMEDY;
-    return pl_health_text(h, REMEDY ", but only %u of its %zu copies are left, and it needs %u",
+        return remedy;
+    return pl_health_text(h, "%s, but only %u of its %zu copies are left, and it needs %u", remedy,
                           remaining, (size_t)e->key.holders, e->need.to_survive);
 }
 
@@ -362,7 +363,7 @@ void pl_health_deletions(struct pl_health *h)
     for (const struct pl_deletion *d = h->deletions; d; d = d->next)
         if (is_pending(h, d))
             warn_of_memo(h, d);
-    if (!pl_roster_is_strict(h->holds.roster))
+    if (!pl_roster_is_strict(h->holds.roster) && !h->customers.caller)
         return;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];

@@ -278,8 +278,9 @@ struct pl_health {
         struct pl_customer_health *first, *caller; /* the latter only in a customer's inventory */
         struct pl_span list;                       /* the annex's */
         bool is_read, is_known;
-        bool must_answer; /* the caller has not accepted a build of the roster */
-    } customers;          /* customers.c */
+        bool must_answer;  /* the caller has not accepted a build of the roster */
+        bool lacks_source; /* none of the addresses in its anchor has a vault */
+    } customers;           /* customers.c */
     struct pl_records_health records;
     struct pl_hold_set holds;
     bool holds_unknown; /* they could not be read, so `holds` may lack some */

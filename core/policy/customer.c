@@ -273,12 +273,17 @@ pl_err pl_customer_check_builds(const struct pl_policy *p, struct pl_refusal *wh
     return PL_OK;
 }
 
-pl_err pl_customer_check(struct pl_crypto *c, const struct pl_policy *p, struct pl_refusal *why)
+pl_err pl_customer_check_terms(const struct pl_policy *p, struct pl_refusal *why)
 {
     PL_TRY(check_independence(p, why));
     PL_TRY(check_team_rights(p, why));
     PL_TRY(check_upkeep(p, why));
-    PL_TRY(pl_customer_check_builds(p, why));
+    return pl_customer_check_builds(p, why);
+}
+
+pl_err pl_customer_check(struct pl_crypto *c, const struct pl_policy *p, struct pl_refusal *why)
+{
+    PL_TRY(pl_customer_check_terms(p, why));
     return pl_customer_check_acceptance(c, p, why);
 }
 

@@ -53,8 +53,9 @@ pl_err pl_luks_check_passphrases(const struct pl_anchor *anchor);
 
 /* Makes the folder a customer's, with a new key that accepts the invitation's vault builds. It
  * first verifies those builds and the vaults. A folder that has joined this team already keeps its
- * key and its anchor. `recovery` is the file of the recovery key, which is written unless it
- * exists; NULL: none. *out is the reply, which asks for `name`; NULL if that is NULL. */
+ * key, and its anchor gets the invitation's addresses. `recovery` is the file of the recovery key,
+ * which is written unless it exists; NULL: none. *out is the reply, which asks for `name`; NULL if
+ * that is NULL. */
 pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
                         const char *recovery, struct pl_hsm_result **out);
 

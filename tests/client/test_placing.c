@@ -17,8 +17,11 @@ static void granting(void)
 {
     client_reset();
     client.anchor.team = false;
-    issued = (struct pl_grant_file){
-        .owner_sha256 = {7}, .instance_id = {8}, .candidates = 2, .candidate[1].vault_id = {1}};
+    issued = (struct pl_grant_file){.owner_sha256 = {7},
+                                    .instance_id = {8},
+                                    .candidates = 2,
+                                    .candidate[0].vault_id = {2},
+                                    .candidate[1].vault_id = {1}};
     asked = (struct pl_hsm_key_spec){0};
 }
 
@@ -33,6 +36,8 @@ TEST(a_grant_is_for_one_owner_one_instance_its_vaults_and_its_own_policy)
     struct pl_placement p = {.place.vault_id = {1}};
     ROW(granting(), accept_grant() == PL_OK &&
                         pl_grant_for_vault(&issued, p.place.vault_id) == &issued.candidate[1]);
+    ROW(granting(), issued.candidate[0].vault_id[0] = 0, /* a customer's is for any vault */
+        pl_grant_for_vault(&issued, p.place.vault_id) == &issued.candidate[0]);
     ROW(granting(), issued.owner_sha256[31]++, FAILS(accept_grant(), SPLIT_GRANT));
     ROW(granting(), issued.instance_id[31]++, FAILS(accept_grant(), SPLIT_GRANT));
     ROW(granting(), client.anchor.has_instance = false, FAILS(accept_grant(), SPLIT_GRANT));

@@ -239,6 +239,27 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     return -1;
 }
 
+static bool passes_address_on(const struct constellation *c, const struct member *m)
+{
+    for (const struct member *other = c->r.member; other < c->r.member + c->r.members; other++)
+        if (!other->leaves && strcasecmp(other->endpoint, m->endpoint) == 0)
+            return true;
+    return false;
+}
+
+/* The team does not record which addresses its invitations have named. */
+static void warn_of_invitations(const struct constellation *c)
+{
+    if (!c->team.team || !pl_team_has_customers(c->team.team))
+        return;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        if (m->leaves && !passes_address_on(c, m))
+            tool_note(c->t,
+                      "warning: no vault takes over the address %s, and a customer's machines boot "
+                      "only while a vault has one of the addresses in its invitation",
+                      m->endpoint);
+}
+
 /* An application that has saved no list finds the vaults only at the addresses in its anchor. */
 static void warn_of_anchors(struct constellation *c)
 {
@@ -336,6 +357,7 @@ static int check_members(struct constellation *c)
     if (code >= 0 || record_staying(&c->r) == c->r.members)
         return code;
     warn_of_anchors(c);
+    warn_of_invitations(c);
     return c->order.restores ? -1 : losses_check_removal(c); /* its confirmation reports losses */
 }
 

@@ -183,7 +183,9 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
     if (!path) {
-        (void)puts(t->json ? "{}" : "this folder knows the invitation's vaults");
+        (void)puts(t->json ? "{}"
+                           : "this folder has the invitation's addresses; your machines learn them "
+                             "only from a new `pleiad identity anchor`");
         return TOOL_DONE;
     }
     text.p = pl_hsm_result_bytes(result, &text.n);

@@ -121,6 +121,16 @@ static pl_err accept_builds(struct joining *j, const char *new_key)
     return e;
 }
 
+static pl_err take_addresses(const struct joining *j)
+{
+    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CUSTOMER_ANCHOR_BYTES);
+    struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
+    PL_TRY(pl_stored_anchor_read(&s, j->folder));
+    s.m.sources = j->m.sources;
+    PL_TRY(pl_api_write_customer_anchor(&anchor, &s.m));
+    return pl_folder_write_line(j->folder, PL_CUSTOMER_FILE, pl_wr_span(&anchor));
+}
+
 static pl_err complete_folder(struct joining *j, const char *new_key)
 {
     struct pl_stored_anchor s PL_CLEANUP(pl_stored_anchor_free) = {0};
@@ -160,7 +170,7 @@ pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const ch
     PL_TRY(pl_invitation_write_files(folder, j.m.files.v, j.m.files.n));
     PL_TRY(pl_hsm_explain(pl_team_list_save(j.list, j.crypto, folder), "%s", folder));
     PL_TRY(pl_hsm_join(new_key, folder, KEY_FILE ".new"));
-    PL_TRY(pl_customer_is_folder(folder) ? PL_OK : accept_builds(&j, new_key));
+    PL_TRY(pl_customer_is_folder(folder) ? take_addresses(&j) : accept_builds(&j, new_key));
     PL_TRY(complete_folder(&j, new_key));
     return name ? write_reply(out, &j, name) : PL_OK;
 }

@@ -141,20 +141,23 @@ def late():
 def moved():
     """Every vault moves to another address while a customer is away."""
     team = Operator()
-    bank = Customer(team, 'bank').admit()
+    bank, clinic = Customer(team, 'bank').admit(), Customer(team, 'clinic').admit()
     works('the customer splits a secret', bank.split('db'))
     team.does('maintainer', 'repair', '--all')
     team.take_over_hosts()
     for place in range(4):
         old = team.hosts[place]
         team.hosts[place] = Host(len(vault_host.hosts) + 1, sealed=True)
-        team.does('ann', 'constellation', 'add', '--yes', team.hosts[place].endpoint, '--replace',
-                  team.vault_at[old.endpoint],
-                  *team.quorum())
+        shown = works('a vault moves', team.at('ann', 'constellation', 'add', '--yes', team.hosts[place].endpoint,
+                                               '--replace', team.vault_at[old.endpoint], *team.quorum()))
+        ok('and the operator is warned', f'no vault takes over the address {old.endpoint}' in shown, shown)
         team.vaults()
         team.does('maintainer', 'repair', '--all')
         old.switch_off()
-    fails_with('its status says how to find them', bank.at('status'), 'ask it for a new invitation')
+        if place < 3:
+            works('another customer follows the vaults', clinic.at('status'))
+    fails_with('and learns that its machines are stranded', clinic.at('status'), 'your machines cannot boot')
+    fails_with("the first one's status says how to find the vaults", bank.at('status'), 'ask it for a new invitation')
     invitation = write('new.json', team.does('ann', 'team', 'invite', '--customer'))
     fails_with('a new folder needs a reply', team.at('stranger', 'join', invitation), 'needs --out')
     works("the customer's folder needs none", bank.at('join', invitation))

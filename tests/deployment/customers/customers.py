@@ -159,6 +159,8 @@ def refusals():
         file = edited(sound, change)
         fails_with(f'no grant is issued for a policy that {what}', bank.at('grant', 'issue', '--policy', file), cause)
         fails_with('and no secret is split under it', bank.split('db', '--policy', file), cause)
+    checked = [said(bank.at('policy', 'check', file)) for file in (sound, edited(sound, WEAK_POLICIES[0][2]))]
+    ok('`policy check` warns of such a policy', ['warning' in text for text in checked] == [False, True], checked)
     for what, cause, done in (
             ('a secret without a spare share', 'one to spare', bank.split('db', '-k', '4', '-n', '4')),
             ('a secret of more than 1 KiB', '1 KiB', bank.split('db', text='x' * 1025)),
@@ -199,6 +201,7 @@ def statuses():
     for verb in (('recover', '--key', 'bank/db'), ('delete', '--key', 'bank/db', '--yes'),
                  ('freeze', '--key', 'bank/db')):
         ok(f'the operator cannot {verb[0]} it', team.at('ann', 'key', *verb).returncode != 0 and bank.reads('db'))
+    fails_with('and is told why', team.at('ann', 'key', 'recover', '--key', 'bank/db'), 'only that customer')
 
     team.take_over_hosts()
     build, profile = next_build(team)

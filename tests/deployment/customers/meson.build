@@ -3,6 +3,8 @@ foreach name : ['story', 'admission', 'refusals', 'statuses', 'planted', 'rollba
   test('customers_' + name, simulated, args: [files('customers.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
+test('customers_rebuilt', simulated, args: files('rebuilt.py'), env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 test('customers_disks', find_program('disks.py'), env: disks_env + reference_env,
   depends: disks_depends + reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 foreach name : ['story', 'late', 'moved', 'forged']
