@@ -10,19 +10,6 @@
 
 /* ---- Comparing builds ------------------------------------------------------------------------ */
 
-static bool lists_value(struct pl_span profiles, struct pl_span tee, const char *claim,
-                        struct pl_span value)
-{
-    PL_EACH_ELEMENT(profile, profiles) {
-        if (!pl_span_eq(pl_json_member(profile.value, "tee"), tee))
-            continue;
-        PL_EACH_ELEMENT(one, pl_json_member(pl_json_member(profile.value, "measurements"), claim))
-            if (pl_span_eq(one.value, value))
-                return true;
-    }
-    return false;
-}
-
 /* A replacement of a host writes out the default `"memory": "encrypted"`. */
 static bool has_terms_of(struct pl_span a, struct pl_span b)
 {
@@ -37,6 +24,20 @@ static bool has_terms_of(struct pl_span a, struct pl_span b)
     return true;
 }
 
+/* Whether a profile that asks for no more than `wanted` has this value. */
+static bool lists_value(struct pl_span profiles, struct pl_span wanted, const char *claim,
+                        struct pl_span value)
+{
+    PL_EACH_ELEMENT(profile, profiles) {
+        if (!pl_json_member(profile.value, "tee").n || !has_terms_of(wanted, profile.value))
+            continue;
+        PL_EACH_ELEMENT(one, pl_json_member(pl_json_member(profile.value, "measurements"), claim))
+            if (pl_span_eq(one.value, value))
+                return true;
+    }
+    return false;
+}
+
 /* A roster has one profile for all builds of a TEE, so a build is a value in that profile. */
 static bool covers(struct pl_span profiles, struct pl_span wanted)
 {
@@ -45,7 +46,7 @@ static bool covers(struct pl_span profiles, struct pl_span wanted)
         has_terms |= has_terms_of(profile.value, wanted) && has_terms_of(wanted, profile.value);
     PL_EACH_FIELD(claim, pl_json_member(wanted, "measurements"))
         PL_EACH_ELEMENT(one, claim.value)
-            if (!lists_value(profiles, pl_json_member(wanted, "tee"), claim.name, one.value))
+            if (!lists_value(profiles, wanted, claim.name, one.value))
                 return false;
     return has_terms;
 }
@@ -98,6 +99,18 @@ bool pl_customer_expects(const struct pl_hsm *hsm, const char *builds,
                          const struct pl_bytes *profile, size_t n)
 {
     return covers_all(pl_span_str(hsm->anchor->vault_profiles), profile, n, pl_span_str(builds));
+}
+
+bool pl_customer_has_accepted(const struct pl_hsm *hsm, struct pl_bytes profile)
+{
+    struct pl_wr given PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_span accepted = pl_span_str(hsm->anchor->vault_profiles);
+    bool has_all = list_profiles(&given, PL_LIT("{}"), &profile, 1) == PL_OK;
+    PL_EACH_ELEMENT(each, pl_wr_span(&given))
+        PL_EACH_FIELD(claim, pl_json_member(each.value, "measurements"))
+            PL_EACH_ELEMENT(one, claim.value)
+                has_all &= memmem(accepted.p, accepted.n, one.value.p, one.value.n) != NULL;
+    return has_all;
 }
 
 /* ---- Signing --------------------------------------------------------------------------------- */

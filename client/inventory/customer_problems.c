@@ -53,7 +53,7 @@ struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
     PL_EACH_HOLDER(c, e) {
         const bool has_place = c->vault->member && !refuses(e, c->vault);
         if (!pl_place_find(change->leaves, change->leaving, c->vault->place.vault_id))
-            left.shares += pl_holder_shows_copy(c) || (has_place && !pl_holder_is_silent(c));
+            left.shares += pl_holder_shows_copy(c);
         else if (is_succeeded)
             left.shares++;
         else

@@ -77,6 +77,8 @@ pl_err pl_customer_announced(struct pl_hsm_result **out, struct pl_hsm *hsm);
 /* Whether each of those builds is accepted already, or is in one of these n profiles. */
 bool pl_customer_expects(const struct pl_hsm *hsm, const char *builds,
                          const struct pl_bytes *profile, size_t n);
+/* Whether the folder has accepted each measurement of this profile. */
+bool pl_customer_has_accepted(const struct pl_hsm *hsm, struct pl_bytes profile);
 /* Signs them, and stores that acceptance in the folder's anchor. Handles that are open keep the
  * earlier one. */
 pl_err pl_customer_accept(struct pl_hsm *hsm, const char *builds);

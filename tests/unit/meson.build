@@ -52,6 +52,7 @@ unit_tests = {
   'denial': [],
   'causes': [client_sim_dep],
   'verdict': [client_sim_dep],
+  'acceptance': [client_sim_dep],
   'attempts': [client_sim_dep],
   'change': [],
   'vault_config': [],

@@ -228,6 +228,8 @@ const struct kind *kind_in(struct pl_span object);
 PL_CHECKED pl_err profiles_write(const struct constellation *c, bool transition);
 /* Whether the profiles in force accept this measured build. */
 bool profiles_have(const struct constellation *c, const char *measured);
+/* Whether they accept a build that no vault is known to run. */
+bool profiles_have_idle_build(const struct constellation *c);
 /* Refuses unless they accept what each listed vault that stays runs now. */
 int profiles_check_builds(const struct constellation *c);
 

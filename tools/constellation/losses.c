@@ -15,7 +15,7 @@
 
 #define KEEP_DELETED "first restore it with `pleiad key restore`, and run `pleiad repair --all`"
 
-enum { NAMED_MAX = 10, WITHOUT_QUORUM_MS = 1000 };
+enum { NAMED_MAX = 10, NAMES_SIZE = 320, WITHOUT_QUORUM_MS = 1000 };
 
 struct survey {
     const struct constellation *c;
@@ -26,6 +26,8 @@ struct survey {
     size_t deleted;  /* those of the lost keys that are deleted, and can still be restored */
     size_t stranded; /* data owners' keys that will lack replicas */
     const char *first_lost;
+    size_t endangered, named; /* customers' secrets that will have no spare share */
+    char names[NAMES_SIZE];   /* as many of those as a request's reason has room for */
 };
 
 static void survey_free(struct survey *s) { pl_health_free(s->health); }
@@ -219,24 +221,44 @@ static unsigned count_accepted(const void *record, const char *profiles, bool se
     return n;
 }
 
-static int check_customers(const struct survey *s, struct pl_vaults_change change)
+/* A request's reason must be printable, so a name is cut at its first other character. */
+static int printable_length(const char *name)
+{
+    int n = 0;
+    while (n < 64 && name[n] >= ' ' && name[n] <= '~')
+        n++;
+    return n;
+}
+
+static void note_endangered(struct survey *s, const char *name)
+{
+    const size_t used = strlen(s->names);
+    const int n = printable_length(name);
+    s->endangered++;
+    if (used + (size_t)n + sizeof(", ") <= sizeof(s->names))
+        (void)snprintf(s->names + used, sizeof(s->names) - used, "%s%.*s", s->named++ ? ", " : "",
+                       n, name);
+}
+
+static int check_customers(struct survey *s, struct pl_vaults_change change)
 {
     const struct pl_key_health *item;
-    size_t named = 0, endangered = 0;
+    size_t named = 0;
     change.leaves = s->without;
     change.leaving = s->n;
     for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
         const struct pl_shares_left left = pl_inventory_shares_left(item, &change);
         if (!left.loses_share)
             continue;
-        endangered += left.shares <= left.needed;
+        if (left.shares <= left.needed)
+            note_endangered(s, item->name);
         if (named++ < NAMED_MAX || s->c->order.force)
             tool_note(s->c->t,
                       "%s: this customer's secret will have %u shares, of which %u are needed, "
                       "until a sealed successor runs a build that the customer has accepted",
                       item->name, left.shares, left.needed);
     }
-    if (!endangered || accepts_losses(s->c))
+    if (!s->endangered || accepts_losses(s->c))
         return -1;
     tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
                  "the change is refused, because it would leave a customer's secret without a "
@@ -525,17 +547,13 @@ static int conclude(const struct survey *s, bool retiring)
     return tool_check_pins(s->c->t, NULL, s->health, s->c->order.force);
 }
 
-/* A request's reason must be printable, so the name is cut at its first other character. */
 static void warn_signers(struct constellation *c, const struct survey *s)
 {
     static char caveat[256];
-    int n = 0;
-    while (n < 64 && s->first_lost[n] >= ' ' && s->first_lost[n] <= '~')
-        n++;
     (void)snprintf(
         caveat, sizeof(caveat),
         "This change LOSES %zu of the team's keys, secrets and disks, starting with %.*s.", s->lost,
-        n, s->first_lost);
+        printable_length(s->first_lost), s->first_lost);
     c->team.caveat = caveat;
 }
 
@@ -551,6 +569,10 @@ int losses_check_removal(struct constellation *c)
         warn_signers(c, &s);
     if (code < 0)
         others_tell_stranded(c, s.stranded);
+    if (code < 0 && s.endangered)
+        others_tell(c, "This change LEAVES NO SPARE SHARE for %zu secret%s of customers: %s%s.",
+                    s.endangered, s.endangered == 1 ? "" : "s", s.names,
+                    s.named < s.endangered ? " and others" : "");
     c->losses_named = accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;

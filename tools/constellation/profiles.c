@@ -336,6 +336,32 @@ bool profiles_have(const struct constellation *c, const char *measured)
     return one.n > 2 && lists(derive_profiles(c), pl_span_sub(one, 1, one.n - 2));
 }
 
+static bool is_run(const struct record *r, const char *claim, struct pl_span value)
+{
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if (pl_span_eq(fact(m, claim), value))
+            return true;
+    return false;
+}
+
+bool profiles_have_idle_build(const struct constellation *c)
+{
+    struct pl_span profile, value;
+    struct pl_json profiles, values;
+    pl_json_init(&profiles, derive_profiles(c));
+    for (pl_json_array(&profiles); pl_json_item(&profiles) && pl_json_raw(&profiles, &profile);) {
+        const struct pl_span measurements = pl_json_member(profile, "measurements");
+        const struct kind *kind = kind_in(measurements);
+        if (!kind)
+            continue;
+        pl_json_init(&values, pl_json_member(measurements, kind->claim[0]));
+        for (pl_json_array(&values); pl_json_item(&values) && pl_json_raw(&values, &value);)
+            if (!is_run(&c->r, kind->claim[0], value))
+                return true;
+    }
+    return false;
+}
+
 /* The new profiles are drafted from evidence, which must not bring in a build unasked. */
 int profiles_check_builds(const struct constellation *c)
 {

@@ -12,6 +12,7 @@
 #include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
+#include "private/customers.h"
 #include "tools/constellation/terms.h"
 #include "tools/constellation/tpms.h"
 
@@ -100,6 +101,11 @@ static pl_err draft(struct constellation *c)
 
 int roster_propose(struct constellation *c)
 {
+    if (pl_team_has_customers(c->team.team) && profiles_have_idle_build(c))
+        tool_note(
+            c->t,
+            "warning: this change withdraws a build that no vault runs; if that was announced to "
+            "customers, repeat `pleiad constellation update --build` afterwards");
     pl_err e = draft(c);
     providers_tell_signers(c);
     if (e == PL_OK && !c->order.unattended)

@@ -186,6 +186,8 @@ static int replace_descriptor(struct tool *t, struct token *k, struct pl_span te
     return TOOL_DONE;
 }
 
+enum { REPLACED_MAX = 100 };
+
 /* The old descriptor is kept beside the new one, since nothing has shown that the new one works. */
 static int force_descriptor(struct tool *t)
 {
@@ -201,9 +203,9 @@ static int force_descriptor(struct tool *t)
     if (e != PL_OK)
         return tool_fail(t, t->args[1], e);
     (void)snprintf(old, sizeof(old), "%s.replaced", t->args[1]);
-    if (!tool_exists(old))
-        e = pl_file_write(old, pl_span(k.slot.descriptor, k.slot.descriptor_bytes), 0600,
-                          PL_FILE_NEW);
+    for (unsigned i = 2; i < REPLACED_MAX && tool_exists(old); i++)
+        (void)snprintf(old, sizeof(old), "%s.replaced-%u", t->args[1], i);
+    e = pl_file_write(old, pl_span(k.slot.descriptor, k.slot.descriptor_bytes), 0600, PL_FILE_NEW);
     if (e != PL_OK)
         return tool_fail(t, old, e);
     tool_note(t, "the new descriptor is not tested, so keep %s until the disk has opened", old);

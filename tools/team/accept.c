@@ -72,6 +72,18 @@ static int agree(struct tool *t, struct pl_hsm *hsm, const char *builds, const s
                          "profile of the build that you trust");
 }
 
+static int tell_nothing_new(struct tool *t, struct pl_hsm *hsm, const struct expected *e)
+{
+    for (size_t i = 0; i < e->n; i++)
+        if (!pl_customer_has_accepted(hsm, e->profile[i])) {
+            tool_note(t, "%s: the operator has not announced this build, so nothing was accepted",
+                      tool_nth(t, "build", (unsigned)i));
+            return TOOL_REFUSED;
+        }
+    tool_note(t, "the operator has announced no build that you have not accepted");
+    return -1;
+}
+
 static int accept_builds(struct tool *t)
 {
     struct expected expected PL_CLEANUP(expected_free) = {0};
@@ -87,7 +99,7 @@ static int accept_builds(struct tool *t)
         return tool_use_fail(t, tool_home_name(t), e);
     const char *builds = pl_hsm_result_bytes(announced, NULL);
     if (pl_customer_expects(hsm, builds, NULL, 0))
-        return -1;
+        return tell_nothing_new(t, hsm, &expected);
     code = agree(t, hsm, builds, &expected);
     if (code >= 0)
         return code;

@@ -45,6 +45,19 @@ def move_all_hosts(team, bank, build):
         works("bank's status is well", bank.at('status'))
 
 
+def force_descriptor(team, disk, file):
+    """No vault tests a forced descriptor, so the command itself must refuse one that cannot open this disk."""
+    force = 'ann', 'luks', 'set-descriptor', '--force', disk
+    for field, source, cause in ('bound', 'key_id', 'ANCHOR_BOUND'), ('key_id', 'bound', 'ANCHOR_KEY'):
+        other = json.loads(read(file))
+        other['descriptor'][field] = other['descriptor'][source]
+        fails_with(f'a descriptor with another {field} is not written',
+                   team.at(*force, write('other.key', json.dumps(other))), cause)
+    ok('and both are refused before any file is written', not os.path.exists('other.key.replaced'))
+    works('the operator writes the descriptor', team.at(*force, file))
+    fails_with('and cannot put the dormant one back', team.at(*force, file + '.replaced'), 'ANCHOR_COMMITMENT')
+
+
 def story():
     team = Operator()
     team.does('ann', 'identity', 'new', '--out', 'manager.pem')
@@ -84,8 +97,7 @@ def story():
     fails_with('clinic returns, and must accept first', clinic.at(*revive), 'vault-list accept')
     works('it accepts', clinic.at('vault-list', 'accept', '--build', profile))
     works('and splits the key again', clinic.at(*revive))
-    works('the operator writes the descriptor',
-          team.at('ann', 'luks', 'set-descriptor', '--force', clinic.disk('files'), 'files.key'))
+    force_descriptor(team, clinic.disk('files'), 'files.key')
     works("clinic's unchanged machine opens the old disk", clinic.open('app', 'files'))
     team.does('maintainer', 'repair', '--all')
     for who in 'ann', clinic.folder:
@@ -136,6 +148,35 @@ def late():
     team.at('maintainer', 'repair', '--all')
     shown = said(team.at('ann', 'status'))
     ok('for the operator either', 'dormant' not in shown and '1 LOST' in shown, shown)
+
+
+def guards():
+    """What the operator's signers and the customer are told when the steps come in another order."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit()
+    works('the customer splits a secret', bank.split('db'))
+    team.does('maintainer', 'repair', '--all')
+    team.take_over_hosts()
+    build, profile = next_build(team)
+    announce(team, profile)
+    strict = write('strict.profile', json.dumps({**json.loads(read(profile)), 'min_svn': 7}))
+    fails_with('a build is not accepted on weaker terms than the given ones',
+               bank.at('vault-list', 'accept', '--build', strict), 'other builds or terms')
+    team.new_host(0)
+    shown = works('a host is replaced with the old build', team.add_host(0))
+    ok('which withdraws the announcement', 'withdraws a build' in shown, shown)
+    fails_with('so the customer cannot accept it', bank.at('vault-list', 'accept', '--build', profile), 'not announced')
+
+    announce(team, profile)
+    team.new_host(1, build=build)
+    fails_with('a share that awaits its rebuild is no spare', team.add_host(1), 'will have 2 shares', 'is refused')
+    endpoint = team.hosts[1].endpoint
+    team.at('ann', 'constellation', 'add', '--yes', endpoint, '--replace', team.vault_at[endpoint], '--force',
+            '--out', 'request.json')
+    shown = ' '.join(said(team.at('ben', 'approval', 'sign', 'request.json', '--yes', '--out', 'signed.json')).split())
+    ok('a signer of the forced change reads which secret',
+       'NO SPARE SHARE for 1 secret of customers: bank/db-' in shown,
+       shown)
 
 
 def moved():
@@ -197,5 +238,5 @@ def forged():
                bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'HPKE_OPEN')
 
 
-SCENARIOS = story, late, moved, forged
+SCENARIOS = story, late, guards, moved, forged
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

@@ -385,6 +385,10 @@ def remembered():
             ok(f'{reader} reports the loss, also after a repair', words in text, text)
     ok('the status fails', team.at('ann', 'status').returncode != 0)
     ok('the maintainer cannot give the key up', team.at('maintainer', *GIVE_UP).returncode == 1)
+    with team.without(successor):
+        done = team.at('ann', *GIVE_UP)
+        ok('nor can anybody while a vault that may have it is down',
+           done.returncode == 1 and 'may have one of these keys' in done.stderr, said(done))
     team.does('ann', *GIVE_UP)
     team.does('ann', 'repair', '--all')
     ok('an administrator acknowledges the loss',

@@ -558,6 +558,25 @@ TEST(a_holder_rebuilds_only_among_vaults_that_the_customer_accepts)
     check_refuses_unaccepted(THIRD);
 }
 
+/* TARGET has no share yet, and the other holders only bring their cards up to date. */
+static void open_exchange_with_successor(void)
+{
+    replace_vault();
+    run.has_lost = run.has_helpers = false;
+    for (enum vault_name i = SELF; i <= THIRD; i++)
+        CHECK_OK(step_at(i, PL_API_STEP_OPEN));
+}
+
+TEST(only_its_verified_evidence_leaves_a_successor_out_of_a_run)
+{
+    rows_of(open_exchange_with_successor, certify);
+    ROW(OK, UNCHANGED);
+    ROW(OK, runs_another_build(&claims_at[TARGET]));
+    ROW(TRANSFER_TARGET, offered_keys[LOST] = PL_LIT("{}"));
+    ROW(TRANSFER_TARGET, offered_keys[LOST] = import_offer_at[THIRD]);
+    ROW(TRANSFER_PROFILE, runs_another_build(&claims_at[THIRD]));
+}
+
 /* With `error`, the first helper contributes a wrong value. */
 static void make_parcel(uint8_t error)
 {

@@ -72,6 +72,14 @@ static struct pl_bytes json_bytes(const char *text)
     return pl_bytes_of(pl_span_str(TEXT("%s", text)));
 }
 
+static struct pl_policy *loaded(struct pl_bytes text, bool is_wide)
+{
+    static struct pl_policy *kept[2];
+    if (!kept[is_wide])
+        MUST(pl_policy_load(&kept[is_wide], c, pl_span_of(text), NULL));
+    return kept[is_wide];
+}
+
 static struct pl_approval *request_of(const struct row *row)
 {
     struct pl_approval *request = world_alloc(sizeof(*request));
@@ -80,6 +88,7 @@ static struct pl_approval *request_of(const struct row *row)
     *request = (struct pl_approval){.crypto = c, .content = content, .known_key = "key"};
     content->info = (struct pl_approval_info){
         .issued_s = NOW, .targets = row->omits_copy ? 3 : 4, .known_key = request->known_key};
+    content->file.vaults = content->info.targets;
     content->file.statement.op = content->file.at[0].act.op = row->op;
     if (row->op == PL_OP_ROTATE)
         MUST(pl_params_of_version(c, &content->file.at[0].act.params, row->op, 2));
@@ -87,8 +96,11 @@ static struct pl_approval *request_of(const struct row *row)
         struct pl_approval_target *target = &content->target[v];
         memcpy(target->vault_id, id_of_vault(v), PL_ID_BYTES);
         target->policy = json_bytes(row->narrows ? wide : narrow);
-        if (row->op == PL_OP_UPDATE_POLICY)
-            target->next = json_bytes(row->narrows ? narrow : wide);
+        content->file.at[v].policy = loaded(target->policy, row->narrows);
+        if (row->op != PL_OP_UPDATE_POLICY)
+            continue;
+        target->next = json_bytes(row->narrows ? narrow : wide);
+        content->file.at[v].next = loaded(target->next, !row->narrows);
     }
     content->target[3].handle[15] = row->has_other_handle;
     return request;
