@@ -1,5 +1,6 @@
 /* The customers that a roster admits or removes, as its signers read them. */
 #include "client/approvals/roster_display.h"
+#include "client/base/common.h"
 #include "policy/customer.h"
 #include "policy/team/annex.h"
 #include "policy/team/roster.h"

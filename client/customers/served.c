@@ -1,6 +1,7 @@
 /* The collateral that vaults have served to a customer's anchor. Each app that uses the anchor
  * verifies it under its own roots. */
 #include "client/customers/customer.h"
+#include "private/team_state.h"
 
 #include <string.h>
 

@@ -13,6 +13,7 @@
 #include "policy/team/annex.h"
 
 #include <search.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -8,11 +8,11 @@
  * is left to the next change of the vaults. */
 #include "pleiad/restore.h"
 #include "policy/config.h"
+#include "private/customers.h"
 #include "private/team_state.h"
 #include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
-#include "private/customers.h"
 #include "tools/constellation/terms.h"
 #include "tools/constellation/tpms.h"
 

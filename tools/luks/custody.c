@@ -1,4 +1,5 @@
 /* pleiad luks reshare, hand-over and set-descriptor: the descriptor is in the container's token. */
+#include "platform/platform.h"
 #include "tools/key/custody.h"
 #include "tools/luks.h"
 
