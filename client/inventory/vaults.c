@@ -178,6 +178,14 @@ static pl_err take_checkpoint(void *arg, struct pl_health_vault *v, const struct
     return PL_OK;
 }
 
+/* A customer does not ask such a vault, but the team's roster may accept it as a witness. */
+static bool is_only_unaccepted(const struct pl_health *h, const struct pl_health_vault *v)
+{
+    const enum pl_code code = pl_err_code(v->error);
+    return h->hsm->anchor->customer &&
+           (code == PL_E_PROFILE_MEASUREMENT || code == PL_E_VAULT_UNSEALED);
+}
+
 /* Vaults that witness each other need a quorum of themselves, whatever a key's threshold is. A
  * status does not name the witnesses, so each member that is down is assumed to be one. The quorum
  * counts as lost only if the witnesses are exactly as many as the other members. */
@@ -186,7 +194,8 @@ static void count_witnesses(struct pl_health *h)
     int members = 0, down = 0;
     for (size_t i = 0; i < h->vaults; i++) {
         members += h->vault[i]->member;
-        down += h->vault[i]->member && !h->vault[i]->answered;
+        down +=
+            h->vault[i]->member && !h->vault[i]->answered && !is_only_unaccepted(h, h->vault[i]);
     }
     for (size_t i = 0; i < h->vaults; i++) {
         const struct pl_health_vault *v = h->vault[i];

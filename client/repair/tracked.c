@@ -31,6 +31,8 @@ static void rebuild_shares(struct repair *r, struct pl_health_entry *e)
                                                                   r->run.hsm, &d, c->holder.handle);
         if (result == PL_OK)
             pl_job_on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
+        else if (e->customer && pl_err_code(result) == PL_E_TRANSFER_PROFILE)
+            lacks_copy = true; /* the status says what the customer must do */
         else
             pl_job_report_failure(&j, "cannot rebuild a share: ", result);
     }

@@ -230,6 +230,8 @@ PL_CHECKED pl_err profiles_write(const struct constellation *c, bool transition)
 bool profiles_have(const struct constellation *c, const char *measured);
 /* Whether they accept a build that no vault is known to run. */
 bool profiles_have_idle_build(const struct constellation *c);
+/* Whether they accept a build only for a vault that is being retired. */
+bool profiles_outlast_retiree(const struct record *r);
 /* Refuses unless they accept what each listed vault that stays runs now. */
 int profiles_check_builds(const struct constellation *c);
 
@@ -242,7 +244,9 @@ void profiles_free(struct profiles *p);
 /* Appends `text` with `with` in place of `part`, which lies within it. */
 void put_replaced(struct pl_wr *out, struct pl_span text, struct pl_span part, struct pl_span with);
 PL_CHECKED pl_err profiles_add(struct profiles *p, struct pl_span text);
-/* The same profiles in memory, with one for each of r->authorities in place of the TPM's. */
+/* The same profiles in memory, with one for each of r->authorities in place of the TPM's. In a
+ * transition they accept the retiring vaults' builds too, since those must still list their copies.
+ */
 PL_CHECKED pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition);
 /* Those of a canonical JSON array. With `root` they accept only that configuration. */
 PL_CHECKED pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root);

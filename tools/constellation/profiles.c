@@ -37,21 +37,22 @@ static const struct kind *kind_of(const struct member *m)
     return kind_in(pl_span_str(m->evidence));
 }
 
-static bool counts(const struct member *m, const struct kind *kind)
+static bool counts(const struct member *m, const struct kind *kind, bool with_retirees)
 {
-    return !m->leaves && kind_of(m) == kind;
+    return (!m->leaves || (with_retirees && m->retires)) && kind_of(m) == kind;
 }
 
 /* The distinct values of one fact among the members of a kind. */
 static void put_values(struct pl_jw *j, const struct record *r, const struct kind *kind,
-                       const char *name)
+                       const char *name, bool with_retirees)
 {
     pl_jw_open(j, '[');
     for (size_t i = 0; i < r->members; i++) {
         const struct pl_span value = fact(&r->member[i], name);
-        bool skip = !counts(&r->member[i], kind);
+        bool skip = !counts(&r->member[i], kind, with_retirees);
         for (size_t k = 0; k < i; k++)
-            skip |= counts(&r->member[k], kind) && pl_span_eq(fact(&r->member[k], name), value);
+            skip |= counts(&r->member[k], kind, with_retirees) &&
+                    pl_span_eq(fact(&r->member[k], name), value);
         if (!skip)
             pl_jw_raw(j, value);
     }
@@ -69,7 +70,7 @@ static void put_config_roots(struct pl_jw *j, const struct record *r, bool trans
 
 /* Unless `authority` is NULL, it takes the place of the members' own root of trust. */
 static void put_profile(struct pl_jw *j, const struct record *r, const struct member *first,
-                        const struct pl_authority *authority, bool transition)
+                        const struct pl_authority *authority, bool transition, bool with_retirees)
 {
     const struct kind *kind = kind_of(first);
     char tee[PL_TEE_NAME_MAX + 1];
@@ -84,12 +85,12 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
         pl_jw_close(j, ']');
     } else if (strncmp(tee, "sim-", 4) == 0 || strncmp(tee, "custom-", 7) == 0) {
         pl_jw_key(j, "roots");
-        put_values(j, r, kind, "root_spki_sha256");
+        put_values(j, r, kind, "root_spki_sha256", false);
     }
     pl_jw_put_open(j, "measurements", '{');
     for (size_t i = 0; i < CLAIMS_MAX && kind->claim[i]; i++) {
         pl_jw_key(j, kind->claim[i]);
-        put_values(j, r, kind, kind->claim[i]);
+        put_values(j, r, kind, kind->claim[i], with_retirees);
     }
     pl_jw_close(j, '}');
     if (!pl_span_is(fact(first, "tcb"), "\"NotRated\""))
@@ -115,7 +116,7 @@ static pl_err find_first(const struct member **out, const struct record *r, cons
     *out = NULL;
     for (const struct member *m = r->member; m < r->member + r->members; m++) {
         PL_REQUIRE(m->leaves || kind_of(m), TEE_UNSUPPORTED);
-        if (!counts(m, kind))
+        if (!counts(m, kind, false))
             continue;
         *out = *out ? *out : m;
         PL_REQUIRE(pl_span_eq(fact(m, "tee"), fact(*out, "tee")) ||
@@ -143,7 +144,7 @@ static pl_err write_one(const struct constellation *c, const struct member *firs
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     struct pl_jw j = pl_jw(&text);
-    put_profile(&j, &c->r, first, NULL, transition);
+    put_profile(&j, &c->r, first, NULL, transition, false);
     return write_file(c, path, &text, transition);
 }
 
@@ -248,7 +249,8 @@ pl_err profiles_draft(struct profiles *out, const struct record *r, bool transit
         for (size_t i = 0; i < (enrolled ? r->authorities.n : 1); i++) {
             PL_REQUIRE(out->n < PROFILES_MAX, JSON_LENGTH);
             struct pl_jw j = pl_jw(begin_profile(out));
-            put_profile(&j, r, first, enrolled ? &r->authorities.one[i] : NULL, transition);
+            put_profile(&j, r, first, enrolled ? &r->authorities.one[i] : NULL, transition,
+                        transition);
             PL_TRY(end_profile(out));
         }
     }
@@ -358,6 +360,22 @@ bool profiles_have_idle_build(const struct constellation *c)
         for (pl_json_array(&values); pl_json_item(&values) && pl_json_raw(&values, &value);)
             if (!is_run(&c->r, kind->claim[0], value))
                 return true;
+    }
+    return false;
+}
+
+bool profiles_outlast_retiree(const struct record *r)
+{
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        const struct kind *kind = m->retires ? kind_of(m) : NULL;
+        bool has_kind = false, has_build = false;
+        for (const struct member *v = r->member; kind && v < r->member + r->members; v++) {
+            has_kind |= counts(v, kind, false);
+            has_build |= counts(v, kind, false) &&
+                         pl_span_eq(fact(v, "main_measurement"), fact(m, "main_measurement"));
+        }
+        if (has_kind && !has_build)
+            return true;
     }
     return false;
 }

@@ -249,6 +249,10 @@ int roster_apply(struct constellation *c)
         code = losses_check_retirement(c);
     if (code >= 0)
         return code;
+    if (!c->order.builds && profiles_outlast_retiree(&c->r))
+        tool_note(c->t,
+                  "the roster accepts the old vault's build too, until the vaults next change or "
+                  "the quorum signs `pleiad constellation update --close`");
     retire(c);
     record_settle(&c->r);
     c->pending = c->same_config = false;
