@@ -116,7 +116,10 @@ pl_err pl_recovery_copy_open(struct pl_secret *out, const struct pl_descriptor *
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_secret_new(out, d->m.recovery.n - pl_hpke_overhead(k.priv.kem)));
     const pl_err e = pl_hpke_open(c, out->p, &k.priv, &binding, d->m.recovery);
-    if (e != PL_OK)
-        pl_secret_free(out);
-    return pl_hsm_explain(e, "%s is not the recovery key of this secret", key_file);
+    if (e == PL_OK)
+        return PL_OK;
+    pl_secret_free(out);
+    return pl_hsm_explain(
+        PL_FAIL(CALL_ARGUMENT),
+        "%s is not the recovery key of this secret, or the descriptor was altered", key_file);
 }

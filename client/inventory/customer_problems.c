@@ -39,8 +39,23 @@ static bool refuses(const struct pl_health_entry *e, const struct pl_health_vaul
     return false;
 }
 
+/* A machine without a saved roster needs half of the vaults to confirm it. */
+static bool loses_majority(const struct pl_accepted_builds *builds,
+                           const struct pl_vaults_change *change, size_t vaults)
+{
+    size_t before = 0,
+           after = change->joining - change->accepted(change->arg, builds->profiles, true);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+        const struct pl_health_vault *v = builds->refuses[i];
+        before += v && v->member;
+        after +=
+            v && v->member && !pl_place_find(change->leaves, change->leaving, v->place.vault_id);
+    }
+    return 2 * after > vaults && 2 * before <= vaults + change->leaving - change->joining;
+}
+
 struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
-                                               const struct pl_vaults_change *change)
+                                               const struct pl_vaults_change *change, size_t vaults)
 {
     const struct pl_health_entry *e = (const void *)item;
     struct pl_shares_left left = {.needed = e->need.to_survive};
@@ -59,7 +74,8 @@ struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
         else
             left.loses_share |= has_place;
     }
-    return left.loses_share ? left : (struct pl_shares_left){0};
+    left.stops = builds && loses_majority(e->accepted, change, vaults);
+    return left;
 }
 
 /* ---- Problems -------------------------------------------------------------------------------- */
@@ -127,7 +143,10 @@ static void say_lost(struct pl_problem *p, const struct pl_health_entry *e, unsi
             "dormant, with %u of %u shares and %u needed; the customer must accept the present "
             "vault builds, and run `pleiad key reshare --recovery`",
             shares, e->total, e->need.to_survive);
-        p->status = e->customer->is_caller ? p->status : PL_HEALTH_DEGRADED;
+        if (e->customer->is_caller)
+            return;
+        APPEND(p, "; if it has deleted the secret, run `pleiad key track --remove NAME`");
+        p->status = PL_HEALTH_DEGRADED;
         return;
     }
     say(p, "", "LOST, with %u of %u shares and %u needed", shares, e->total, e->need.to_survive);
@@ -182,16 +201,19 @@ static void advise_on_builds(struct pl_health *h)
         pl_health_problem(h, NULL, p);
         return;
     }
-    if (h->customers.caller)
-        say(&p, ACCEPT, "its policy lacks a vault build that you have accepted");
-    else
-        say(&p, "",
-            "the customer has not accepted the announced vault build, and must run `" ACCEPT "`");
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
-        if (e->accepted && e->accepted->is_outdated && !e->key.former && !e->ended &&
-            !e->customer->is_unlisted && e->key.verdict != PL_VERDICT_LOST && !pl_tally(e).deleted)
-            pl_health_problem(h, e->key.name, p);
+        if (!e->accepted || !e->accepted->is_outdated || e->key.former || e->ended ||
+            e->customer->is_unlisted || e->key.verdict == PL_VERDICT_LOST || pl_tally(e).deleted)
+            continue;
+        if (h->customers.caller)
+            say(&p, ACCEPT, "its policy lacks a vault build that you have accepted");
+        else /* with its name, so that each customer has a note of its own */
+            say(&p, "",
+                "the customer %s has not accepted the announced vault build, and must run `" ACCEPT
+                "`",
+                e->customer->name);
+        pl_health_problem(h, e->key.name, p);
     }
 }
 

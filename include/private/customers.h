@@ -33,13 +33,17 @@ bool pl_team_customer(const struct pl_team *team, size_t i, struct pl_listed_cus
 bool pl_inventory_is_customers(const struct pl_key_health *item);
 
 struct pl_shares_left {
-    bool loses_share; /* the change takes one that no successor can get; otherwise all is zero */
-    unsigned shares;  /* that the secret keeps, or that can be rebuilt */
+    bool loses_share; /* the change takes one that no successor can get */
+    bool
+        stops; /* too few accepted vaults will be left to confirm the roster to a booting machine */
+    unsigned shares; /* that the secret keeps, or that the new vaults can get */
     unsigned needed;
 };
-/* What a change of the vaults does to a customer's secret that can still be read. */
+/* What a change of the vaults does to a customer's secret that can still be read. The team will
+ * then have so many `vaults`. */
 struct pl_shares_left pl_inventory_shares_left(const struct pl_key_health *item,
-                                               const struct pl_vaults_change *change);
+                                               const struct pl_vaults_change *change,
+                                               size_t vaults);
 
 /* ---- The customer ---------------------------------------------------------------------------- */
 

@@ -347,6 +347,8 @@ int plan_unwitnessed(struct constellation *c);
 /* Refuses if an item cannot do without the vaults that leave, or if a running one holds copies that
  * no descriptor explains. With c->order.force, or after a lost quorum, it only names them. */
 int losses_check_removal(struct constellation *c);
+/* For a change in which no vault leaves: refuses likewise if it would stop a customer. */
+int losses_check_addition(struct constellation *c);
 /* The same just before vaults are retired, since keys may have been created meanwhile. */
 int losses_check_retirement(const struct constellation *c);
 /* Refuses to give this set of members builds that data owners have not accepted. It also

@@ -23,8 +23,9 @@ struct survey {
     size_t n;
     struct pl_health *health;
     size_t lost, doubts;
-    size_t deleted;  /* those of the lost keys that are deleted, and can still be restored */
-    size_t stranded; /* data owners' keys that will lack replicas */
+    size_t deleted;     /* those of the lost keys that are deleted, and can still be restored */
+    size_t stranded;    /* data owners' keys that will lack replicas */
+    size_t owners_lost; /* data owners' keys among the lost items, which are groups of them */
     const char *first_lost;
     size_t endangered, named; /* customers' secrets that will have no spare share */
     char names[NAMES_SIZE];   /* as many of those as a request's reason has room for */
@@ -240,6 +241,20 @@ static void note_endangered(struct survey *s, const char *name)
                        n, name);
 }
 
+static void tell_shares_left(const struct tool *t, const char *name, struct pl_shares_left left)
+{
+    if (left.loses_share)
+        tool_note(t,
+                  "%s: this customer's secret will have %u share%s, of which %u are needed, "
+                  "until a sealed successor runs a build that the customer has accepted",
+                  name, left.shares, left.shares == 1 ? "" : "s", left.needed);
+    if (left.stops)
+        tool_note(t,
+                  "%s: this customer's machines will not boot, because it has not accepted the "
+                  "builds of most vaults",
+                  name);
+}
+
 static int check_customers(struct survey *s, struct pl_vaults_change change)
 {
     const struct pl_key_health *item;
@@ -247,22 +262,21 @@ static int check_customers(struct survey *s, struct pl_vaults_change change)
     change.leaves = s->without;
     change.leaving = s->n;
     for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
-        const struct pl_shares_left left = pl_inventory_shares_left(item, &change);
-        if (!left.loses_share)
+        const struct pl_shares_left left =
+            pl_inventory_shares_left(item, &change, s->c->r.members - s->n);
+        if (!left.loses_share && !left.stops)
             continue;
-        if (left.shares <= left.needed)
+        if (left.stops || left.shares <= left.needed)
             note_endangered(s, item->name);
         if (named++ < NAMED_MAX || s->c->order.force)
-            tool_note(s->c->t,
-                      "%s: this customer's secret will have %u shares, of which %u are needed, "
-                      "until a sealed successor runs a build that the customer has accepted",
-                      item->name, left.shares, left.needed);
+            tell_shares_left(s->c->t, item->name, left);
     }
     if (!s->endangered || accepts_losses(s->c))
         return -1;
     tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
                  "the change is refused, because it would leave a customer's secret without a "
-                 "spare share; wait until these customers have run `pleiad vault-list accept`, "
+                 "spare share or stop its machines; wait until these customers have run `pleiad "
+                 "vault-list accept`, "
                  "replace the vault with a sealed one of an accepted build, or give --force");
     return TOOL_REFUSED;
 }
@@ -319,9 +333,15 @@ static void name_loss(struct survey *s, const struct pl_key_health *item, size_t
     const struct constellation *c = s->c;
     if (s->lost++ == 0)
         s->first_lost = item->name;
+    s->owners_lost += owners_lost;
     if (owners_lost)
         tool_note(c->t, "%s: this change loses the last current copy of %zu of these keys",
                   item->name, owners_lost);
+    else if (pl_inventory_is_customers(item) && (accepts_losses(c) || s->lost <= NAMED_MAX))
+        tool_note(c->t, "%s: this change %s", item->name,
+                  pl_inventory_has_recovery_copy(item)
+                      ? "leaves this secret to its customer's recovery key"
+                      : "loses this customer's secret for good");
     else if (accepts_losses(c))
         tool_note(c->t, "%s is lost with this change%s", item->name,
                   c->team.team ? ", unless a backup has it" : "");
@@ -557,6 +577,19 @@ static void warn_signers(struct constellation *c, const struct survey *s)
     c->team.caveat = caveat;
 }
 
+static void tell_of_others(struct constellation *c, const struct survey *s)
+{
+    if (s->owners_lost)
+        others_tell(c, "It LOSES %zu key%s of data owners.", s->owners_lost,
+                    s->owners_lost == 1 ? "" : "s");
+    others_tell_stranded(c, s->stranded);
+    if (s->endangered)
+        others_tell(
+            c, "This change STOPS or LEAVES NO SPARE SHARE for %zu secret%s of customers: %s%s.",
+            s->endangered, s->endangered == 1 ? "" : "s", s->names,
+            s->named < s->endangered ? " and others" : "");
+}
+
 int losses_check_removal(struct constellation *c)
 {
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
@@ -568,11 +601,7 @@ int losses_check_removal(struct constellation *c)
     if (code < 0 && s.lost && !c->team.caveat)
         warn_signers(c, &s);
     if (code < 0)
-        others_tell_stranded(c, s.stranded);
-    if (code < 0 && s.endangered)
-        others_tell(c, "This change LEAVES NO SPARE SHARE for %zu secret%s of customers: %s%s.",
-                    s.endangered, s.endangered == 1 ? "" : "s", s.names,
-                    s.named < s.endangered ? " and others" : "");
+        tell_of_others(c, &s);
     c->losses_named = accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;
@@ -581,6 +610,23 @@ int losses_check_removal(struct constellation *c)
         tool_note(c->t, "%zu %s will lack a copy; afterwards, `pleiad status` names the remedy",
                   weakened, weakened == 1 ? "key or secret" : "keys or secrets");
     return -1;
+}
+
+int losses_check_addition(struct constellation *c)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    struct pl_vaults_change change = {.accepted = count_accepted, .arg = &c->r};
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        change.joining += m->joins;
+    if (!change.joining || !c->team.team || !pl_team_has_customers(c->team.team))
+        return -1;
+    const pl_err e = take_inventory(&s, false);
+    if (e != PL_OK)
+        return stop_unchecked(c, e, accepts_losses(c), "whether the customers' machines will boot");
+    const int code = check_customers(&s, change);
+    if (code < 0)
+        tell_of_others(c, &s);
+    return code;
 }
 
 int losses_check_retirement(const struct constellation *c)

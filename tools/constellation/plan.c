@@ -354,8 +354,10 @@ static int check_members(struct constellation *c)
         code = providers_check(c);
     for (size_t i = 0; code < 0 && i < c->r.members; i++)
         code = check_member(c, &c->r.member[i]);
-    if (code >= 0 || record_staying(&c->r) == c->r.members)
+    if (code >= 0)
         return code;
+    if (record_staying(&c->r) == c->r.members)
+        return losses_check_addition(c);
     warn_of_anchors(c);
     warn_of_invitations(c);
     return c->order.restores ? -1 : losses_check_removal(c); /* its confirmation reports losses */

@@ -5,6 +5,8 @@
 #include "private/cleanup.h"
 #include "tools/policy_set.h"
 
+#include <string.h>
+
 enum { DAY_S = 86400 };
 
 static struct pl_bytes bytes_of(const struct pl_wr *w) { return (struct pl_bytes){w->p, w->n}; }
@@ -93,6 +95,10 @@ int tool_grant_amend(struct tool *t)
     if (policy && !pl_is_data_owners(bytes_of(&template)))
         return tool_fail_with(t, policy, PL_FAIL(JSON_MISSING),
                               "this is no template from `pleiad policy new --data-owner`");
+    if (tool_text(t, "only") && strcmp(tool_text(t, "only"), "application") == 0)
+        tool_note(
+            t, "warning: this declines any new vault build in the template, and you LOSE your key "
+               "when the provider has moved to that build");
     return sign(t,
                 &PL_DATA_GRANT_SPEC(.policy = bytes_of(&template), .previous = bytes_of(&previous),
                                     .state = state, .only = tool_text(t, "only")),

@@ -100,6 +100,7 @@ int tool_key_revive(struct tool *t)
                   "%s is the new descriptor; put it where the old one is used, which for a disk is "
                   "`pleiad luks set-descriptor --force DISK %s`",
                   out, out);
-    (void)puts(t->json ? "{\"changed\":true}" : "the secret is split again");
+    (void)puts(t->json ? "{\"changed\":true}"
+                       : "the secret is split again, and is active even if you had frozen it");
     return TOOL_DONE;
 }

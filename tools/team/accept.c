@@ -48,10 +48,12 @@ static void tell_cost(const struct tool *t, struct pl_hsm *hsm)
         secrets += !item->former;
         recoverable += !item->former && pl_inventory_has_recovery_copy(item);
     }
-    tool_note(t,
-              "If you decline, %zu secret%s working when the operator replaces its hosts. Your "
-              "recovery key can restore %zu.",
-              secrets, secrets == 1 ? " stops" : "s stop", recoverable);
+    tool_note(t, "If you decline, %zu secret%s working when the operator replaces its hosts.",
+              secrets, secrets == 1 ? " stops" : "s stop");
+    if (recoverable)
+        tool_note(t, "Your recovery key can restore %zu.", recoverable);
+    else if (secrets)
+        tool_note(t, "You have no recovery key for them, so they would be lost for good.");
 }
 
 /* There is no --yes, since a script would then accept whatever the operator announces. */

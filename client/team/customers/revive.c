@@ -39,6 +39,17 @@ pl_err pl_customer_open_copy(struct pl_secret *out, bool *out_confirmed, const c
     return pl_recovery_copy_open(out, &d, key_file);
 }
 
+/* The new shares are active. */
+static pl_err check_unrestricted(const struct pl_health_entry *e)
+{
+    const struct pl_tally shares = pl_tally(e);
+    if (!shares.suspended && !shares.deleted)
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(STATE), "this secret is %s; to use it again, first run `pleiad key %s`",
+        shares.deleted ? "deleted" : "frozen", shares.deleted ? "restore" : "unfreeze");
+}
+
 /* A copy is no way around a policy, a freeze or a deletion that the vaults still enforce. */
 static pl_err check_dormant(struct pl_hsm *hsm, const struct pl_descriptor *d)
 {
@@ -56,7 +67,7 @@ static pl_err check_dormant(struct pl_hsm *hsm, const struct pl_descriptor *d)
     for (size_t i = 0; i < h->entries; i++)
         if (pl_kinship(&h->entry[i]->lineage, &lineage) == PL_KIN_SAME &&
             pl_inventory_is_dormant(&h->entry[i]->key))
-            return PL_OK;
+            return check_unrestricted(h->entry[i]);
     return pl_hsm_explain(PL_FAIL(STATE), "this secret is not dormant, so it needs no recovery "
                                           "key; `pleiad status` shows its state");
 }

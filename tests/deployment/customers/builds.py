@@ -179,6 +179,39 @@ def guards():
        shown)
 
 
+def majority():
+    """Vaults without a share matter too, because a booting machine has half of all vaults confirm the roster."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit('--recovery', 'recovery.pem')
+    for name in 'db', 'stopped':
+        works('the customer splits a secret', bank.split(name))
+    bank.does('key', 'freeze', '--key', 'stopped')
+    team.does('maintainer', 'repair', '--all')
+    team.take_over_hosts()
+    build, profile = next_build(team)
+    announce(team, profile)
+    further = [Host(len(vault_host.hosts) + 1, build=build, sealed=True).endpoint for _ in range(5)]
+    add = 'constellation', 'add', '--yes', *team.quorum()
+    for endpoint in further[:4]:
+        works('the team adds a vault', team.at('ann', *add, endpoint))
+        team.vaults()
+    fails_with('a fifth of nine is refused', team.at('ann', *add, further[4]), 'will not boot', 'is refused')
+    team.vault_at = team.vaults()
+    team.new_host(0, build=build)
+    fails_with('and so is a fifth of eight', team.add_host(0), 'will have 3 shares', 'will not boot', 'is refused')
+    for place in 0, 1, 2:
+        if place:
+            team.new_host(place, build=build)
+        shown = works('it is forced', team.add_host(place, '--force'))
+    ok('which leaves the secrets dormant', "to its customer's recovery key" in shown, shown)
+    works('the customer accepts', bank.at('vault-list', 'accept', '--build', profile))
+    revive = ('key', 'reshare', '--key', 'stopped', '--recovery', 'recovery.pem', '--policy',
+              write('rules.json', bank.does('policy', 'new', 'secret')))
+    fails_with('its recovery key does not undo a freeze', bank.at(*revive), 'is frozen')
+    bank.at('key', 'unfreeze', '--key', 'stopped')
+    works('but works after the unfreeze', bank.at(*revive))
+
+
 def moved():
     """Every vault moves to another address while a customer is away."""
     team = Operator()
@@ -235,8 +268,8 @@ def forged():
     moved = json.loads(read('bank/keys/db.key'))
     moved['descriptor']['recovery'] = json.loads(read(planted))['descriptor']['recovery']
     fails_with('a copy does not open in another descriptor',
-               bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'HPKE_OPEN')
+               bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'was altered')
 
 
-SCENARIOS = story, late, guards, moved, forged
+SCENARIOS = story, late, guards, majority, moved, forged
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

@@ -123,7 +123,8 @@ DOUBLE(bool, pl_team_has_customers, UNUSED const struct pl_team *team) { return 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
 __typeof__(pl_inventory_shares_left) __wrap_pl_inventory_shares_left;
 struct pl_shares_left __wrap_pl_inventory_shares_left(UNUSED const struct pl_key_health *item,
-                                                      UNUSED const struct pl_vaults_change *change)
+                                                      UNUSED const struct pl_vaults_change *change,
+                                                      UNUSED size_t vaults)
 {
     return (struct pl_shares_left){0};
 }
