@@ -74,7 +74,7 @@ pl_err pl_admin_find_owned(struct pl_admin *a)
     if (!n)
         return pl_hsm_explain(PL_FAIL(DENIED),
                               "no vault that the grant accepts shows this key to this caller; if "
-                              "this is the owner's newest grant, the key has no copy left");
+                              "the owner asks with their newest grant, it has no copy left");
     key->replicas = a->info.vaults = n;
     a->info.k = 1;
     a->info.n = pl_policy_lifecycle(key->grant)->replicas;

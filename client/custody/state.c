@@ -464,7 +464,9 @@ static pl_err require_enough_shares(const struct pl_custody *c, const struct pl_
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
                      const struct pl_failure *sent, pl_err e, bool awaits_lease)
 {
-    if (sent->error == PL_OK || drop_settled_vaults(o->report, c))
+    if (sent->error == PL_OK)
+        return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+    if (drop_settled_vaults(o->report, c))
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : require_enough_shares(c, o);
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
     if (is_unrecorded(c, e) && !(excused && awaits_lease))

@@ -122,7 +122,7 @@ static size_t count(const struct fetch *f, unsigned state)
     return n;
 }
 
-/* Whether one of the first n sources has. */
+/* Whether any of the first n sources has answered. */
 static bool has_answered(const struct fetch *f, size_t n)
 {
     for (size_t i = 0; i < n; i++)

@@ -46,10 +46,10 @@ PL_CHECKED pl_err pl_customer_check_acceptance(struct pl_crypto *c, const struct
                                                struct pl_refusal *why);
 /* Whether each of its profiles pins a build that hides its memory from the operator. */
 PL_CHECKED pl_err pl_customer_check_builds(const struct pl_policy *p, struct pl_refusal *why);
-/* That, and whether it keeps the secret from the team while it lets the team rebuild shares. A
- * template without its owner's key can pass. */
+/* Checks its builds, and that it keeps the secret from the team while it lets the team rebuild
+ * shares. A template without its owner's key can pass. */
 PL_CHECKED pl_err pl_customer_check_terms(const struct pl_policy *p, struct pl_refusal *why);
-/* Its terms and its acceptance. */
+/* Checks both its terms and its acceptance. */
 PL_CHECKED pl_err pl_customer_check(struct pl_crypto *c, const struct pl_policy *p,
                                     struct pl_refusal *why);
 

@@ -99,6 +99,8 @@ class BuildDrawing(Drawing):
             self.at(self.dice.uniform(1, 3), 'announce')
         for secret in SECRET, RECOVERABLE:
             self.draw_customer(secret)
+        creations = [i for i, step in enumerate(self.steps) if step.event == 'create']
+        self.moments[min(creations, key=self.moments.__getitem__)] = -1  # Only a team with customers announces.
         steps = [step for _, step in sorted(zip(self.moments, self.steps), key=lambda pair: pair[0])]
         return History(tuple(steps), self.seed, self.pace, checks='lost', deployment='sealed', agents='none',
                        name=f'customers and builds of seed {self.seed}')
