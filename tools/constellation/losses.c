@@ -255,6 +255,16 @@ static void tell_shares_left(const struct tool *t, const char *name, struct pl_s
                   name);
 }
 
+/* The record of a request that is signed later has only the vaults that join or leave. */
+static size_t count_staying(const struct survey *s)
+{
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    size_t n = 0;
+    for (size_t i = 0; i < summary->members; i++)
+        n += !pl_place_find(s->without, s->n, summary->vault[i]->place->vault_id);
+    return n;
+}
+
 static int check_customers(struct survey *s, struct pl_vaults_change change)
 {
     const struct pl_key_health *item;
@@ -263,7 +273,7 @@ static int check_customers(struct survey *s, struct pl_vaults_change change)
     change.leaving = s->n;
     for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
         const struct pl_shares_left left =
-            pl_inventory_shares_left(item, &change, s->c->r.members - s->n);
+            pl_inventory_shares_left(item, &change, count_staying(s) + change.joining);
         if (!left.loses_share && !left.stops)
             continue;
         if (left.stops || left.shares <= left.needed)

@@ -190,19 +190,26 @@ def majority():
     team.take_over_hosts()
     build, profile = next_build(team)
     announce(team, profile)
-    further = [Host(len(vault_host.hosts) + 1, build=build, sealed=True).endpoint for _ in range(5)]
+    team.new_host(0, build=build)
+    endpoint = team.hosts[0].endpoint
+    team.at('ann', 'constellation', 'add', '--yes', endpoint, '--replace', team.vault_at[endpoint], '--out',
+            'first.json')
+    team.does('ben', 'approval', 'sign', 'first.json', '--yes', '--out', 'signed.json')
+    works('one of four may have the build, also for a later signer', team.at('ben', 'team', 'apply', 'signed.json'))
+    team.does('ann', 'constellation', 'resume')
+    team.vaults()
+    further = [Host(len(vault_host.hosts) + 1, build=build, sealed=True).endpoint for _ in range(3)]
     add = 'constellation', 'add', '--yes', *team.quorum()
-    for endpoint in further[:4]:
+    for endpoint in further[:2]:
         works('the team adds a vault', team.at('ann', *add, endpoint))
         team.vaults()
-    fails_with('a fifth of nine is refused', team.at('ann', *add, further[4]), 'will not boot', 'is refused')
+    fails_with('a fourth of seven is refused', team.at('ann', *add, further[2]), 'will not boot', 'is refused')
     team.vault_at = team.vaults()
-    team.new_host(0, build=build)
-    fails_with('and so is a fifth of eight', team.add_host(0), 'will have 3 shares', 'will not boot', 'is refused')
-    for place in 0, 1, 2:
-        if place:
-            team.new_host(place, build=build)
-        shown = works('it is forced', team.add_host(place, '--force'))
+    for place in 1, 2:
+        team.new_host(place, build=build)
+        if place == 1:
+            fails_with('and so is a fourth of six', team.add_host(place), 'will not boot', 'is refused')
+        shown = works('a replacement is forced', team.add_host(place, '--force'))
     ok('which leaves the secrets dormant', "to its customer's recovery key" in shown, shown)
     works('the customer accepts', bank.at('vault-list', 'accept', '--build', profile))
     revive = ('key', 'reshare', '--key', 'stopped', '--recovery', 'recovery.pem', '--policy',
