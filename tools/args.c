@@ -151,6 +151,8 @@ static bool is_option_with_dash(const struct tool *t, const char *word)
 
 static bool replaced(const struct tool *t, const struct tool_opt *o)
 {
+    if (strcmp(o->name, "key") == 0 && t->n_args && strcmp(t->cmd->args, TOOL_KEY_ARGS) == 0)
+        return true;
     if (strcmp(o->name, "key") == 0 && tool_takes(t, "all") && tool_flag(t, "all"))
         return true;
     if (strcmp(o->name, "key") == 0 &&

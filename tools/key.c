@@ -5,6 +5,7 @@
 #include "private/splits.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
+#include "tools/team/team.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
 #include "tools/key/given.h"
@@ -357,6 +358,17 @@ static const struct tool_opt recover_opts[] = {
         TOOL_HOME_OPT
 #define CHANGE_OPTS TOOL_KEYS_OPT(true), TOOL_CHANGE_OPTS, TOOL_YES_OPT, EACH_OPTS
 static const struct tool_opt each_opts[] = {CHANGE_OPTS, {0}};
+static const struct tool_opt restore_opts[] = {
+    CHANGE_OPTS,
+    {.name = "from",
+     .arg = TOOL_DIR,
+     .meta = "BACKUPS",
+     .help = "take the key out of a backup in this folder, which the custodians must open"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "with --from: leave out a vault that is down, and a damaged file of the backup"},
+    TOOL_SIGN_WITH_OPT,
+    {0}};
 static const struct tool_opt status_opts[] = {
     TOOL_KEY_OPT(true), EACH_OPTS, TOOL_APPROVAL_OPT, TOOL_REGISTRY_OPT, {0}};
 static const struct tool_opt unfreeze_opts[] = {
@@ -527,9 +539,10 @@ const struct tool_cmd tool_key[] = {
      .example = "pleiad key unfreeze " ONE,
      .run = unfreeze},
     {.verb = "restore",
-     .summary = "restore a key that was deleted within seven days; it comes back frozen",
-     .args = "",
-     .opts = each_opts,
+     .summary = "restore a key that was deleted within seven days, or any key from a backup",
+     .args = TOOL_KEY_ARGS,
+     .max_args = 16,
+     .opts = restore_opts,
      .example = "pleiad key restore " ONE,
      .run = tool_key_restore},
     {.verb = "destroy",

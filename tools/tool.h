@@ -68,6 +68,9 @@ enum { TOOL_VALUES_MAX = 64 }; /* options given on one command line */
 enum { TOOL_SPELLED_BYTES = 160 };
 
 /* One run. Read what is public here; the values through the functions below. */
+/* The `args` of a command that also takes its keys without --key. */
+#define TOOL_KEY_ARGS "[KEY...]"
+
 struct tool {
     const struct tool_noun *noun;
     const struct tool_cmd *cmd;

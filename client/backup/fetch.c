@@ -129,7 +129,8 @@ static pl_err take_contents(struct fetching *f, size_t i, const struct pl_api_ba
     f->source[i].described = true;
     PL_TRY(pl_sha256_one(f->d->crypto, digest, m->contents));
     PL_TRY(pl_backup_chain_contents(f->d->index.contents[i], f->d->crypto, digest));
-    return pl_saved_add(f->saved, i, m->contents, m->left_out);
+    PL_TRY(pl_saved_add(f->saved, i, m->contents, m->left_out));
+    return pl_saved_add_deleted(f->saved, i, m->deleted);
 }
 
 static pl_err take_batch(bool *out_more, struct fetching *f, size_t i, struct pl_span text)

@@ -36,6 +36,7 @@ struct restoring {
     struct pl_hold_set holds; /* of the folder and the backup */
     struct target target[PL_VAULTS_MAX];
     size_t targets;
+    bool listed;    /* the vaults take only listed copies, and their own backups too */
     bool empty;     /* a lost vault's file has neither keys nor records */
     pl_err failure; /* the first; NULL: none */
 };
@@ -160,7 +161,7 @@ static const struct pl_api_team_vault *successor_of(const struct pl_roster *rost
 static pl_err check_descent(const struct restoring *r, const struct pl_parts *parts)
 {
     const struct pl_chain *chain = &r->team->anchor->list->chain;
-    const bool descends = parts->m.serial < r->roster->m.serial &&
+    const bool descends = parts->m.serial < r->roster->m.serial + r->listed &&
                           (!r->set.roster || pl_chains_agree(chain, &r->set.list->chain) == PL_OK);
     if (pl_chain_has_basis(chain, parts->m.basis) && (descends || r->order.force))
         return PL_OK;
@@ -180,11 +181,12 @@ static pl_err inspect(const struct restoring *r, struct target *t, struct pl_spa
 {
     pl_parts_free(&t->parts);
     PL_TRY(pl_parts_load(&t->parts, r->team->app->crypto, parts));
-    const struct pl_api_team_vault *next = successor_of(r->roster, t->parts.m.vault_id);
+    const struct pl_api_team_vault *own = pl_roster_vault(r->roster, t->parts.m.vault_id);
+    const struct pl_api_team_vault *next = own ? own : successor_of(r->roster, t->parts.m.vault_id);
     t->event.vault_id = t->parts.m.vault_id;
     t->event.date_s = t->parts.m.date;
     t->event.quorum = (unsigned)t->parts.m.custodian_quorum;
-    PL_REQUIRE(next && !pl_roster_vault(r->roster, t->event.vault_id), BACKUP_SUCCESSOR);
+    PL_REQUIRE(next && (!own || r->listed), BACKUP_SUCCESSOR);
     t->event.successor = next->vault_id;
     t->event.endpoint = next->endpoint;
     PL_REQUIRE(pl_parts_are_backup(&t->parts, r->roster->team), ROSTER_TEAM);
@@ -195,7 +197,8 @@ static pl_err inspect(const struct restoring *r, struct target *t, struct pl_spa
     if (r->roster != pl_anchor_roster(r->team->anchor)) /* the successor does not serve yet */
         return PL_OK;
     pl_listed_place(&t->vault.place, pl_vault_list_find(r->team->anchor->list, next->vault_id));
-    PL_TRY(exchange(r, t, "/v1/restore", (struct pl_span){0}));
+    if (!r->listed)
+        PL_TRY(exchange(r, t, "/v1/restore", (struct pl_span){0}));
     if (t->status.has_date && memcmp(t->status.parts, t->parts.sha256, 32) != 0)
         return refuse_second_backup(t);
     return r->custodian ? fetch_import_key(r, t) : PL_OK;
@@ -267,8 +270,10 @@ static pl_err send_part(const struct restoring *r, struct target *t)
     struct pl_wr part PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     PL_TRY(pl_custodian_send(&part, r->custodian, &t->parts, &t->key, t->not_after_s));
-    PL_TRY(pl_api_write_restore_part(
-        &body, &(struct pl_api_restore_part){.part = pl_wr_span(&part), .parts = t->parts.text}));
+    PL_TRY(pl_api_write_restore_part(&body, &(struct pl_api_restore_part){.has_listed = r->listed,
+                                                                          .listed = true,
+                                                                          .part = pl_wr_span(&part),
+                                                                          .parts = t->parts.text}));
     return exchange(r, t, "/v1/restore/part", pl_wr_span(&body));
 }
 
@@ -504,7 +509,7 @@ static bool has_confirmed(const struct pl_team *team, const char *backup, bool s
         const struct pl_api_team_restore *done =
             next ? pl_roster_restored(now, next->vault_id) : NULL;
         if (done && pl_backup_reader_open(&file, &set, id) == PL_OK &&
-            same == (file.parts.m.date == done->date && file.parts.m.log_size == done->log_size))
+            same == (file.parts.m.date == done->date))
             return true;
     }
     return false;
@@ -543,7 +548,8 @@ pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
     struct restoring *r PL_CLEANUP(restoring_free) = NULL;
     PL_TRY(restoring_new(&r, custodian->team, order));
     r->custodian = custodian;
-    PL_EACH_ELEMENT(parts, pl_json_member(backup, "parts")) {
+    r->listed = pl_json_member(backup, "listed").n > 0;
+    PL_EACH_ELEMENT(parts, pl_json_member(backup, r->listed ? "listed" : "parts")) {
         if (r->targets == PL_VAULTS_MAX)
             break;
         struct target *t = &r->target[r->targets];

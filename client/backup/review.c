@@ -116,30 +116,10 @@ static bool is_reinstated(const struct review *r, const char *name, const struct
            memmem(r->reverted.p, r->reverted.n, name, PL_KV_ENTRY_NAME);
 }
 
-/* The next three return why a restored copy stays frozen, or NULL. */
-
-static const char *by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy)
-{
-    if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
-        return "stays frozen, because a surviving vault has deleted it; delete it again";
-    if (pl_copy_has_other_policy(copy, survivor->policy))
-        return "stays frozen, because a surviving vault has another policy; repeat that change";
-    if (copy->min_version && survivor->min_version > copy->min_version)
-        return "stays frozen, because a surviving vault has retired versions that it allows";
-    return survivor->state == PL_COPY_FROZEN ? "stays frozen, as it is in a surviving vault" : NULL;
-}
-
 /* The plan would give way to two restored copies that agree, so this reads the file itself. */
 static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *copy)
 {
-    const enum pl_hsm_change state = c->plan.state;
-    if (pl_is_removal(state))
-        return "stays frozen, because the team's record says that it was deleted; delete it again";
-    if (pl_copy_has_other_policy(copy, c->wanted.m.policy))
-        return "stays frozen, because the team's record has another policy; repeat that change";
-    if (copy->min_version && c->wanted.m.min_version > copy->min_version)
-        return "stays frozen, because the team's record retires versions that it allows";
-    return state && state != PL_HSM_UNFREEZE ? "stays frozen, as the team's record says" : NULL;
+    return pl_review_by_record(c->plan.state, c->wanted.m.policy, c->wanted.m.min_version, copy);
 }
 
 /* When a confirmation is repeated, the vaults that have already carried it out are no survivors. */
@@ -157,7 +137,7 @@ static const char *judge(const struct review *r, const struct pl_custody *c,
         if (other->role != PL_ROLE_HOLDER || is_restored(r, other) ||
             is_reinstated(r, c->name, other))
             continue;
-        const char *why = by_survivor(other, copy);
+        const char *why = pl_review_by_survivor(other, copy);
         if (why && !has_confirmed(r, other))
             return why;
         stopped_elsewhere |= why != NULL;

@@ -51,6 +51,29 @@ bool pl_review_is_restored(const struct pl_review_order *order, const uint8_t va
     return false;
 }
 
+const char *pl_review_by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy)
+{
+    if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
+        return "stays frozen, because a surviving vault has deleted it; delete it again";
+    if (pl_copy_has_other_policy(copy, survivor->policy))
+        return "stays frozen, because a surviving vault has another policy; repeat that change";
+    if (copy->min_version && survivor->min_version > copy->min_version)
+        return "stays frozen, because a surviving vault has retired versions that it allows";
+    return survivor->state == PL_COPY_FROZEN ? "stays frozen, as it is in a surviving vault" : NULL;
+}
+
+const char *pl_review_by_record(enum pl_hsm_change state, const uint8_t policy[static 32],
+                                uint64_t min_version, const struct pl_copy *copy)
+{
+    if (pl_is_removal(state))
+        return "stays frozen, because the team's record says that it was deleted; delete it again";
+    if (pl_copy_has_other_policy(copy, policy))
+        return "stays frozen, because the team's record has another policy; repeat that change";
+    if (copy->min_version && min_version > copy->min_version)
+        return "stays frozen, because the team's record retires versions that it allows";
+    return state && state != PL_HSM_UNFREEZE ? "stays frozen, as the team's record says" : NULL;
+}
+
 /* ---- Requests -------------------------------------------------------------------------------- */
 
 pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy)

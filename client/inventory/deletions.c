@@ -165,7 +165,7 @@ pl_err pl_deletions_track_restored(size_t *out_keys, struct pl_hsm *hsm, const s
         if (!has_unaccounted_copy(h, d) || pl_tracked_verify(hsm, d->of->key.descriptor) != PL_OK)
             continue;
         if (!dry_run)
-            PL_TRY(pl_deleted_track(hsm, pl_span_of(d->of->key.descriptor)));
+            PL_TRY(pl_deleted_track(hsm, pl_span_of(d->of->key.descriptor), true));
         ++*out_keys;
     }
     return PL_OK;
@@ -184,6 +184,26 @@ void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
     for (const struct pl_deletion *d = h->deletions; d; d = d->next)
         if (d->of && time(NULL) > d->deleted_s + PL_TOMBSTONE_S + SLACK_S && !may_exist(h, d))
             (void)!pl_deleted_remove(hsm, d->memo); /* or else a later repair does it */
+}
+
+static bool is_restorable(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    unsigned deleted = 0;
+    PL_EACH_HOLDER(c, e)
+        deleted += is_deleted(copy_at(h, c->vault, c->holder.handle));
+    return deleted && deleted >= e->need.to_survive && !e->key.is_path;
+}
+
+void pl_deletions_each_restorable(const struct pl_health *h,
+                                  void (*found)(void *arg, const struct pl_health_entry *e),
+                                  void *arg)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (d->of && is_restorable(h, d->of))
+            found(arg, d->of);
+    for (size_t i = 0; i < h->entries; i++)
+        if (is_restorable(h, h->entry[i]))
+            found(arg, h->entry[i]);
 }
 
 /* ---- Versions from Vault --------------------------------------------------------------------- */

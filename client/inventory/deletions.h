@@ -14,6 +14,10 @@ void pl_deletions_omit_tracked(struct pl_health *h);
 void pl_deletions_each_restored(struct pl_health *h);
 PL_CHECKED pl_err pl_deletions_track_restored(size_t *out_keys, struct pl_hsm *hsm,
                                               const struct pl_health *h, bool dry_run);
+/* Gives `found` each item and each key of a memo that has enough deleted copies to be restored. */
+void pl_deletions_each_restorable(const struct pl_health *h,
+                                  void (*found)(void *arg, const struct pl_health_entry *e),
+                                  void *arg);
 /* Warns of each destruction that is still to come. */
 void pl_health_deletions(struct pl_health *h);
 /* Removes the memos of keys that can no longer be restored, as far as the caller may. */

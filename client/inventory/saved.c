@@ -1,4 +1,5 @@
 #include "client/inventory/saved.h"
+#include "client/inventory/deletions.h"
 #include "client/inventory/sources.h"
 #include "client/vault_list/team.h"
 #include "vault/map.h"
@@ -11,7 +12,7 @@ enum { TABLE_BYTES = 1 << 30, GAP_BYTES = 64 * 1024 };
 struct copy {
     struct pl_api_backup_copy m;
     size_t vault;
-    bool left_out;
+    bool left_out, deleted;
 };
 
 /* A judgement changes its report, so each one builds a new report from this. */
@@ -128,6 +129,17 @@ pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span contents,
     return s->failure;
 }
 
+pl_err pl_saved_add_deleted(struct pl_saved *s, size_t vault, struct pl_span deleted)
+{
+    PL_REQUIRE(deleted.n % PL_SHA256_BYTES == 0, VAULT_ANSWER);
+    for (size_t at = 0; at < deleted.n; at += PL_SHA256_BYTES) {
+        struct copy c = {.vault = vault, .deleted = true};
+        memcpy(c.m.digest, deleted.p + at, sizeof(c.m.digest));
+        PL_TRY(keep_copy(s, &c));
+    }
+    return PL_OK;
+}
+
 /* ---- The report ------------------------------------------------------------------------------ */
 
 static void add_held(struct pl_health *h, const struct copy *c)
@@ -142,7 +154,11 @@ static void add_held(struct pl_health *h, const struct copy *c)
     struct pl_held held = {.live = true, .recoverable = !c->left_out};
     memcpy(item.membership, c->m.membership, sizeof(item.membership));
     memcpy(held.digest, c->m.digest, sizeof(held.digest));
-    held.item = c->m.has_frozen ? pl_health_copy(h, &item, sizeof(item)) : NULL;
+    if (c->deleted) {
+        item.state = "deleted";
+        held.live = held.recoverable = false;
+    }
+    held.item = c->m.has_frozen || c->deleted ? pl_health_copy(h, &item, sizeof(item)) : NULL;
     pl_wr_bytes(&h->vault[c->vault]->held, pl_span(&held, sizeof(held)));
 }
 
@@ -374,6 +390,16 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                                       : PL_OK;
 }
 
+/* A key that was created and deleted between two backups is in no other. The entry has no versions,
+ * so the last backup with the live key stays too. */
+static void report_deleted(void *order, const struct pl_health_entry *e)
+{
+    const struct pl_saved_order *o = order;
+    struct pl_saved_material m = {.name = e->key.name};
+    memcpy(m.subject, e->lineage.id, sizeof(m.subject));
+    o->material(o->arg, &m);
+}
+
 static void free_borrowing(struct pl_sources *s)
 {
     s->listing = s->guarded = (struct pl_listing){0};
@@ -400,5 +426,7 @@ pl_err pl_saved_judge(struct pl_saved *s, const struct pl_saved_order *order)
     for (size_t i = 0; i < h->entries; i++)
         PL_TRY(judge_item(s, &sources, h->entry[i], order));
     report_unrecorded(h, order);
+    struct pl_saved_order own = *order;
+    pl_deletions_each_restorable(h, report_deleted, &own);
     return PL_OK;
 }

@@ -16,6 +16,8 @@ void pl_saved_free(struct pl_saved *s); /* NULL is allowed */
 /* Adds the `contents` and `left_out` of a backup_batch. VAULT_ANSWER. */
 PL_CHECKED pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span contents,
                                struct pl_span left_out);
+/* Then adds its `deleted`. */
+PL_CHECKED pl_err pl_saved_add_deleted(struct pl_saved *s, size_t vault, struct pl_span deleted);
 
 /* Something that the backup can restore. */
 struct pl_saved_material {

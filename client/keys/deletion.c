@@ -3,6 +3,7 @@
 #include "client/holds/holds.h"
 #include "client/keys/keys.h"
 #include "client/records/kinds/deleted.h"
+#include "client/records/kinds/naming.h"
 #include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
 #include "private/deletions.h"
@@ -44,5 +45,5 @@ pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_a
     *out_named = false;
     pl_hsm_enter();
     PL_TRY(keeps_memos(&keeps, hsm));
-    return keeps ? pl_deleted_give_back(out_named, hsm, descriptor) : PL_OK;
+    return keeps ? pl_name_give_back(out_named, hsm, descriptor) : PL_OK;
 }

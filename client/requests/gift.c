@@ -4,6 +4,7 @@
 #include "client/inventory/origin.h"
 #include "client/keys/shares.h"
 #include "client/records/kinds/deleted.h"
+#include "client/records/kinds/naming.h"
 #include "client/records/register/pins.h"
 #include "client/records/sync/internal.h"
 #include "client/requests/request.h"
@@ -88,7 +89,7 @@ static pl_err name_read(struct name *n, struct pl_hsm *hsm, const char *stored)
 
 static bool name_is_taken(const struct name *n)
 {
-    return n->holder.n && pl_key_is_gone(n->record, pl_wr_span(&n->holder)) != PL_TRUE;
+    return pl_name_is_kept(n->record, pl_wr_span(&n->holder));
 }
 
 /* A vault that has missed the deletion of an earlier value would keep its pin, and so dispute the

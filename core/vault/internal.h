@@ -469,7 +469,9 @@ struct pl_vault {
     struct pl_archived archived;
     struct pl_backup backup;
     struct milestones milestones;
-    uint64_t confirm_order; /* where pl_restore_confirm() goes on; not part of a snapshot */
+    /* Where pl_restore_confirm() goes on, and the size of the log up to which it unfreezes copies.
+     * Neither is part of a snapshot. */
+    uint64_t confirm_order, confirm_size;
     uint64_t snapshot;      /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
      * the clock says later. It never goes back. */

@@ -1,11 +1,11 @@
-/* The routes that take a backup and restore one: see vault/backup/backup.h. */
+/* The routes that take a backup and rehearse one: see vault/backup/backup.h. */
 #include "policy/team/annex.h"
 #include "routes.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { SIGNED_WORK = 16, CONFIRM_STEPS = 256 };
+enum { SIGNED_WORK = 16 };
 
 static void wipe_entropy(struct worker **w) { pl_wipe((*w)->env.entropy, PL_TURN_ENTROPY); }
 
@@ -13,8 +13,6 @@ static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl
 {
     return pl_api_read(kind, out, &(struct pl_api_in){.body = text, .scratch = &w->secrets});
 }
-
-/* ---- Taking ---------------------------------------------------------------------------------- */
 
 /* The client adds the annexes to a backup. An older one would leave out their supplements, without
  * which no new vault takes the rosters. */
@@ -40,6 +38,8 @@ pl_err serve_backup(const struct routed *q, struct parked *p)
                                   .m = &m,
                                   .log_secret = vd->root->log[0].secret,
                                   .holds = &vd->backup_holds,
+                                  .takes_deleted =
+                                      pl_features_have(q->r->features, PL_FEATURE_DELETED_COPIES),
                                   .key_list = pl_wr_span(&vd->key_list)};
     PL_TRY(parse(&m, PL_API_backup_request, w, q->r->body));
     PL_REQUIRE(!would_lack_supplements(q), ROSTER_ANNEX);
@@ -127,122 +127,20 @@ pl_err serve_rehearsal(const struct routed *q, struct parked *p)
     return e;
 }
 
-/* ---- Restoring: under vd->restore.mutex ------------------------------------------------------ */
-
-static pl_err take_part(struct worker *w, struct pl_span body)
-{
-    struct vaultd *vd = w->vd;
-    struct pl_parts parts PL_CLEANUP(pl_parts_free) = {0};
-    struct pl_api_restore_part m;
-    struct pl_api_unlock_part sent;
-    PL_TRY(parse(&m, PL_API_restore_part, w, body));
-    PL_TRY(parse(&sent, PL_API_unlock_part, w, m.part));
-    PL_TRY(pl_parts_load(&parts, w->env.crypto, m.parts));
-    pthread_mutex_lock(&vd->mutex);
-    pl_err e = pl_restore_allowed(vd->vault, &parts, &sent);
-    pthread_mutex_unlock(&vd->mutex);
-    PL_TRY(e);
-    PL_TRY(pl_restore_share(&vd->restore.state, &w->env, &parts, &sent));
-    pthread_mutex_lock(&vd->mutex);
-    e = pl_restore_begin(&vd->restore.state, vd->vault, &vd->log, w->env.now);
-    pthread_mutex_unlock(&vd->mutex);
-    return e;
-}
-
-static pl_err take_page(struct worker *w, struct pl_span body)
-{
-    struct vaultd *vd = w->vd;
-    struct pl_restoring *r = &vd->restore.state;
-    bool more;
-    PL_TRY(pl_restore_page(&more, r, &w->env, body));
-    const bool ends_batch = more;
-    while (more) {
-        PL_TRY(pl_restore_prepare(r, &w->env));
-        pthread_mutex_lock(&vd->mutex);
-        const pl_err e = pl_restore_commit(&more, r, vd->vault, &vd->log, w->env.now);
-        pthread_mutex_unlock(&vd->mutex);
-        PL_TRY(e);
-    }
-    if (ends_batch && r->chain.complete)
-        pl_event(PL_LOG_INFO, "restored", "pages", pl_num(r->chain.pages), "keys",
-                 pl_num(r->page.m.keys), NULL);
-    return PL_OK;
-}
-
-typedef pl_err restore_step(struct worker *w, struct pl_span body);
-
-/* `step` is NULL if the caller only asks for the status. */
-static pl_err restore(const struct routed *q, struct parked *p, restore_step *step)
-{
-    struct worker *w = q->w;
-    struct vaultd *vd = w->vd;
-    struct pl_restoring *state = &vd->restore.state;
-    const uint64_t pages = state->chain.pages;
-    if (!state->secrets) {
-        PL_TRY(pl_locked_map(&vd->restore.locked, sizeof(*state->secrets)));
-        state->secrets = (void *)vd->restore.locked.base;
-    }
-    const pl_err e = step ? step(w, q->r->body) : PL_OK;
-    const bool advanced = state->chain.pages != pages;
-    if (q->r->body.n && !advanced)
-        pl_conn_budget(q->c, SIGNED_WORK);
-    PL_TRY(e);
-    pthread_mutex_lock(&vd->mutex);
-    p->on.witnessed =
-        (advanced && state->chain.complete) || witnesses_cosigned(vd) < vd->unfrozen_size;
-    const pl_err written = pl_restore_status(&p->body, &p->on.size, state, vd->vault);
-    pthread_mutex_unlock(&vd->mutex);
-    return written;
-}
-
-/* ---- The rest -------------------------------------------------------------------------------- */
-
-static pl_err restore_in_turn(const struct routed *q, struct parked *p, restore_step *step)
-{
-    pthread_mutex_lock(&q->w->vd->restore.mutex);
-    const pl_err e = restore(q, p, step);
-    pthread_mutex_unlock(&q->w->vd->restore.mutex);
-    return e;
-}
-
-pl_err serve_restore_status(const struct routed *q, struct parked *p)
-{
-    return restore_in_turn(q, p, NULL);
-}
-
-pl_err serve_restore_part(const struct routed *q, struct parked *p)
-{
-    return restore_in_turn(q, p, take_part);
-}
-
-pl_err serve_restore_page(const struct routed *q, struct parked *p)
-{
-    return restore_in_turn(q, p, take_page);
-}
-
 void backup_upkeep(struct vaultd *vd)
 {
-    bool more = true;
-    pl_err e = PL_OK;
     int64_t now_s;
     if (vaultd_about(vd, &now_s) != PL_OK)
         now_s = INT64_MAX;
     pthread_mutex_lock(&vd->mutex);
     pl_backup_holds_expire(&vd->backup_holds, now_s);
     pthread_mutex_unlock(&vd->mutex);
-    for (int i = 0; more && e == PL_OK && i < CONFIRM_STEPS; i++) {
-        pthread_mutex_lock(&vd->mutex);
-        e = pl_restore_confirm(&more, &vd->unfrozen_size, vd->vault, &vd->log, vaultd_now(vd));
-        pthread_mutex_unlock(&vd->mutex);
-    }
-    if (e != PL_OK && pl_err_code(e) != PL_E_LOG_FULL && pl_err_code(e) != PL_E_LOG_LOCKED)
-        pl_event_error("restore-confirm", NULL, e);
+    restoring_upkeep(vd, now_s);
 }
 
 void backup_stop(struct vaultd *vd)
 {
-    pl_restoring_free(&vd->restore.state);
+    restoring_stop(vd);
     pl_backup_holds_expire(&vd->backup_holds, INT64_MAX);
     pl_open_batches_free(&vd->rehearsals);
-    pl_locked_unmap(&vd->restore.locked);
 }

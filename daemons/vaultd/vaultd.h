@@ -265,9 +265,10 @@ struct vaultd {
     enum pl_api_unlock opened; /* how this start got the root; 0: it has not yet */
     int signals;
     struct {
-        pthread_mutex_t mutex; /* over both; taken before the state's */
+        pthread_mutex_t mutex; /* over the others; taken before the state's */
         struct pl_locked locked;
         struct pl_restoring state;
+        struct pl_listed_restore listed;
     } restore;
     uint64_t unfrozen_size; /* under the mutex: of the log, once a restore's keys were unfrozen */
     struct pl_open_batches rehearsals;   /* under the state's mutex */
@@ -599,7 +600,11 @@ void vaultd_metrics(void *arg, struct pl_wr *w);
 
 /* ---- backup.c ------------------------------------------------------------------------------- */
 
-void backup_upkeep(struct vaultd *vd); /* unfreezes restored keys once the roster confirms them */
+/* Unfreezes restored keys once the roster confirms them, and closes a backup that was left open. */
+void restoring_upkeep(struct vaultd *vd, int64_t now_s);
+void restoring_stop(struct vaultd *vd);
+/* These include the two above. */
+void backup_upkeep(struct vaultd *vd);
 void backup_stop(struct vaultd *vd);
 
 /* ---- reload.c ------------------------------------------------------------------------------- */

@@ -27,11 +27,6 @@ pl_err pl_backup_learn(const char *folder, const struct pl_backup_order *order,
 
 /* Whether the roster has replaced lost vaults, and confirms no restore of them. */
 bool pl_restore_is_due(const struct pl_team *team);
-/* For a team whose vaults have their quorum: finds the newest backup in `folder` that brings back
- * an item which was lost with a replaced vault. `out` is "" if nothing is lost, and the error is
- * BACKUP_SUCCESSOR if no backup helps. */
-pl_err pl_restore_find_lost(char out[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
-                            const char *folder);
 /* Whether the vaults' signatures show that this backup was taken after the other one. */
 bool pl_backup_is_later(const char *backup, const char *than);
 /* Whether this backup has a lost vault whose successor has a confirmed restore of another one. */
@@ -63,5 +58,44 @@ pl_err pl_restore_require_admin(const struct pl_hsm *hsm);
  * would drop the team's records as unreadable. TEAM_FOLDER if some records do not open with the
  * folder's id, and no restored one does. */
 pl_err pl_restore_check_instance(struct pl_hsm *hsm);
+
+/* ---- Single items, for a team whose vaults have their quorum ----------------------------------
+ */
+
+struct pl_listed_order {
+    const char *folder;      /* of backups, or one backup */
+    const char *const *name; /* of items, or paths of descriptors */
+    size_t names;            /* 0: all lost items */
+    bool force;              /* leave out a vault that does not answer, and a damaged file */
+    void (*tell)(void *arg, const char *name, const char *text); /* `name` may be NULL */
+    void *arg;
+};
+struct pl_listed_outcome {
+    enum {
+        PL_LISTED_NOTHING, /* is lost */
+        PL_LISTED_OPEN,    /* further custodians must open the backup */
+        PL_LISTED_CONFIRM, /* the items have their names, and await the quorum's confirmation */
+        PL_LISTED_WHOLE,   /* a whole restore has begun, or the vaults can do no other */
+    } next;
+    unsigned missing;            /* custodians */
+    char path[PL_HSM_PATH_SIZE]; /* of the chosen backup; may be "" */
+    struct pl_wr *plan;          /* the caller's; it gets the JSON for pl_restore_open() */
+};
+/* Takes each step that needs nobody else. It changes no other item, and can be repeated. Set
+ * out->plan first. BACKUP_SUCCESSOR or NAME_UNKNOWN if no backup has an item, and NAME_TAKEN if the
+ * item works. */
+pl_err pl_restore_listed(struct pl_listed_outcome *out, struct pl_hsm *hsm,
+                         const struct pl_listed_order *order);
+/* The vaults that have copies from such a restore, as a roster confirms them. A vault that has
+ * restarted since gives no date. One that does not answer is left out. */
+pl_err pl_restore_awaiting(struct pl_hsm *hsm, struct pl_restored out[PL_VAULTS_MAX],
+                           size_t *out_n);
+/* Whether the newest roster confirms all that this vault reports. */
+bool pl_restore_is_confirmed(const struct pl_hsm *hsm, const struct pl_restored *vault);
+/* Names each item with such copies, and counts the copies that belong to none. If another copy or
+ * the item's record shows a later restriction, the item stays frozen, and `why` says so. */
+pl_err pl_restore_review_listed(size_t *out_unnamed, struct pl_hsm *hsm,
+                                void (*tell)(void *arg, const char *name, const char *why),
+                                void *arg);
 
 #endif

@@ -58,8 +58,8 @@ class CustomersSecret(Thing):
         return self.connected(self.user)
 
     def connected(self, folder):
-        """A customer needs a new invitation once every vault has moved to another address."""
-        if not self.addresses & {host.endpoint for host in self.team.hosts}:
+        """A customer needs a new invitation once no vault runs at an address of the old one."""
+        if not self.addresses & {host.endpoint for host in self.team.hosts if host.process}:
             self.team.does(folder, 'join', self.invitation())
         return folder
 

@@ -1,10 +1,12 @@
 """An operator moves its sealed vaults to new builds, which each customer accepts or not. Every event ends by comparing
 the vaults and both parties' statuses with the model."""
+import glob
+
 import on_hosts
 from checks import lack_is_shown, must_refuse, must_work
 from harness import vault_host
 from harness.customers import next_build
-from harness.reference import Failed, Host
+from harness.reference import Failed, Host, read, write
 from user_model import ACTIVE, STRANDED, Violation
 
 
@@ -89,8 +91,17 @@ def is_endangered(thing, old, build):
     return loses_spare or len(thing.hosts - {old}) < thing.threshold()
 
 
+def reconnect(team, admin):
+    """A colleague who has run no command while all running vaults moved needs a new invitation."""
+    colleague = team.colleague(admin)
+    rosters = ''.join(map(read, glob.glob(team.folder(colleague) + '/rosters.*.json')))
+    if not any(host.process and f'"{host.endpoint}"' in rosters for host in team.hosts):
+        team.does(colleague, 'join', write(team.new_name('invitation'), team.does(admin, 'team', 'invite')))
+
+
 def move(life, admin, old, *options):
     team = life.team
+    reconnect(team, admin)
     new = Host(len(vault_host.hosts) + 1, None if old.process else old.endpoint, team.newest_build(),
                team.folder(admin), sealed=True)
     on_hosts.exchange(life, admin, [old], [new], options, approving=options)

@@ -704,7 +704,8 @@ static int approve(struct tool *t)
     if (pl_err_code(e) == PL_E_RECORD_FEW) {
         tool_fail_as(t, "the waiting requests", e,
                      "too few vaults answer; until they do, a change of the team travels as a "
-                     "file, for `pleiad approve FILE`");
+                     "file, for `pleiad approve FILE`. If all vaults have moved to new addresses, "
+                     "run `pleiad join` with a new invitation");
         return tool_exit_for(e);
     }
     if (e != PL_OK)

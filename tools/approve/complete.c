@@ -4,6 +4,7 @@
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "private/explain.h"
+#include "tools/team/restore.h"
 #include "tools/approve/approve.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
@@ -162,7 +163,7 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
 {
     struct pl_approval *request = pl_waiting_roster(w);
     const bool of_vaults = changes(request, "config") || changes(request, "vaults");
-    const bool confirms = pl_approval_losses(request).n > 0;
+    const bool confirms = tool_confirms_restore(request);
     const bool was_upgraded = pl_team_about(r->team)->upgraded;
     int code = publish(r, request);
     if (code < 0 && of_vaults)

@@ -47,6 +47,12 @@ struct member {
     pl_err unseen; /* why `evidence` is empty; 0 if it is not */
 };
 
+/* Whether the profiles must accept this vault. One that retires still serves as a witness. */
+static inline bool member_is_needed(const struct member *m, bool with_retirees)
+{
+    return !m->leaves || (with_retirees && m->retires);
+}
+
 struct record {
     char name[64];
     bool pin_witnesses;

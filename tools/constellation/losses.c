@@ -8,86 +8,13 @@
 #include "private/places.h"
 #include "tools/cli/pins.h"
 #include "tools/constellation/others.h"
+#include "tools/constellation/survey.h"
 #include "tools/team/leaving.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define KEEP_DELETED "first restore it with `pleiad key restore`, and run `pleiad repair --all`"
-
-enum { NAMED_MAX = 10, NAMES_SIZE = 320, WITHOUT_QUORUM_MS = 1000 };
-
-struct survey {
-    const struct constellation *c;
-    struct pl_place without[2 * MEMBERS_MAX];
-    size_t n;
-    struct pl_health *health;
-    size_t lost, doubts;
-    size_t deleted;     /* those of the lost keys that are deleted, and can still be restored */
-    size_t stranded;    /* data owners' keys that will lack replicas */
-    size_t owners_lost; /* data owners' keys among the lost items, which are groups of them */
-    const char *first_lost;
-    size_t endangered, named; /* customers' secrets that will have no spare share */
-    char names[NAMES_SIZE];   /* as many of those as a request's reason has room for */
-};
-
-static void survey_free(struct survey *s) { pl_health_free(s->health); }
-
-static pl_err leave_out(struct survey *s, const struct member *m)
-{
-    struct pl_place *p = &s->without[s->n++];
-    memcpy(p->endpoint, m->endpoint, sizeof(m->endpoint));
-    return pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(m->id));
-}
-
-static void show_progress(void *tool, const char *doing, uint64_t done)
-{
-    tool_progress(tool, doing, done, 0);
-}
-
-/* The vaults that leave may be the last to show the data owners' keys. */
-static void remember_owners(const struct survey *s, struct pl_hsm *hsm)
-{
-    const pl_err e = pl_inventory_remember_owners(s->health, hsm);
-    if (e != PL_OK)
-        tool_note(s->c->t,
-                  "the holders of the data owners' keys were not recorded, so `pleiad status` may "
-                  "not report a loss of these keys [%s]",
-                  pl_error_name(e));
-}
-
-/* Vaults that are about to be retired are `unlisted` already, and are asked too. */
-static pl_err take_inventory(struct survey *s, bool unlisted)
-{
-    const struct constellation *c = s->c;
-    char operator_key[PATH_MAX];
-    struct pl_hsm *hsm;
-    tool_path(operator_key, &c->h, "operator.pem");
-    const struct pl_inventory_order order =
-        PL_INVENTORY_ORDER(.deadline_ms = c->quorum_lost ? WITHOUT_QUORUM_MS : 0,
-                           .place = s->without, .places = unlisted ? s->n : 0,
-                           .progress = show_progress, .arg = c->t,
-                           .operator_key =
-                               !c->team.team && tool_exists(operator_key) ? operator_key : NULL);
-    PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)));
-    const pl_err e = pl_inventory_take(&s->health, hsm, &order);
-    tool_progress_end(c->t);
-    if (e == PL_OK && !unlisted && !c->quorum_lost)
-        remember_owners(s, hsm);
-    pl_hsm_close(hsm);
-    return e;
-}
-
-/* Refuses a change whose effect could not be checked, or only warns if it is forced. */
-static int stop_unchecked(const struct constellation *c, pl_err e, bool forced, const char *effect)
-{
-    if (!forced)
-        return tool_fail_with(c->t, c->h.dir, e,
-                              "it is unknown %s; see `pleiad status`, or give --force", effect);
-    tool_note(c->t, "it is unknown %s; run `pleiad status` afterwards [%s]", effect,
-              pl_error_name(e));
-    return -1;
-}
 
 /* Without a quorum no vault serves, so silence says nothing about the survivors' copies. */
 static struct pl_judgement judge(const struct survey *s, const struct pl_key_health *item)
@@ -128,9 +55,9 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     char when[sizeof(m->endpoint) + 32];
     snprintf(when, sizeof(when), "while %s restarts", m->endpoint);
-    pl_err e = leave_out(&s, m);
+    pl_err e = survey_leave_out(&s, m);
     if (e == PL_OK)
-        e = take_inventory(&s, false);
+        e = survey_take(&s, false);
     if (e == PL_OK)
         (void)name_interrupted(&s, when, false);
     else
@@ -175,137 +102,6 @@ static int refuse_recounting(const struct constellation *c)
     return TOOL_REFUSED;
 }
 
-/* In a folder that lacked the configuration, --force may have been meant only to replace that. */
-static bool accepts_losses(const struct constellation *c)
-{
-    return (c->order.force && !c->remade_config) || c->quorum_lost;
-}
-
-/* ---- Data owners ----------------------------------------------------------------------------- */
-
-static size_t name_stranded(const struct survey *s, struct pl_vaults_change change)
-{
-    const struct pl_key_health *item;
-    size_t all = 0;
-    change.leaves = s->without;
-    change.leaving = s->n;
-    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
-        const size_t n = pl_inventory_stranded(s->health, item, &change);
-        if (n)
-            tool_note(
-                s->c->t,
-                "%s: %zu of these keys will lack replicas until the owner agrees to the new vaults",
-                item->name, n);
-        all += n;
-    }
-    return all;
-}
-
-static int refuse_stranding(const struct constellation *c)
-{
-    tool_fail_as(
-        c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-        "the change is refused, because it would strand data owners; keep these vaults until "
-        "the owners have signed a new template with `pleiad grant amend`, or give --force");
-    return TOOL_REFUSED;
-}
-
-static bool follows_roster(const char *profiles) { return strstr(profiles, "{\"team\":") != NULL; }
-
-static unsigned count_accepted(const void *record, const char *profiles, bool sealed)
-{
-    const struct record *r = record;
-    unsigned n = 0;
-    for (const struct member *m = r->member; m < r->member + r->members; m++)
-        n += m->joins && (!sealed || member_is_sealed(m)) &&
-             (follows_roster(profiles) || profiles_accept(pl_span_str(profiles), m));
-    return n;
-}
-
-/* A request's reason must be printable, so a name is cut at its first other character. */
-static int printable_length(const char *name)
-{
-    int n = 0;
-    while (n < 64 && name[n] >= ' ' && name[n] <= '~')
-        n++;
-    return n;
-}
-
-static void note_endangered(struct survey *s, const char *name)
-{
-    const size_t used = strlen(s->names);
-    const int n = printable_length(name);
-    s->endangered++;
-    if (used + (size_t)n + sizeof(", ") <= sizeof(s->names))
-        (void)snprintf(s->names + used, sizeof(s->names) - used, "%s%.*s", s->named++ ? ", " : "",
-                       n, name);
-}
-
-static void tell_shares_left(const struct tool *t, const char *name, struct pl_shares_left left)
-{
-    if (left.loses_share)
-        tool_note(t,
-                  "%s: this customer's secret will have %u share%s, of which %u are needed, "
-                  "until a sealed successor runs a build that the customer has accepted",
-                  name, left.shares, left.shares == 1 ? "" : "s", left.needed);
-    if (left.stops)
-        tool_note(t,
-                  "%s: this customer's machines will not boot, because it has not accepted the "
-                  "builds of most vaults",
-                  name);
-}
-
-/* The record of a request that is signed later has only the vaults that join or leave. */
-static size_t count_staying(const struct survey *s)
-{
-    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
-    size_t n = 0;
-    for (size_t i = 0; i < summary->members; i++)
-        n += !pl_place_find(s->without, s->n, summary->vault[i]->place->vault_id);
-    return n;
-}
-
-static int check_customers(struct survey *s, struct pl_vaults_change change)
-{
-    const struct pl_key_health *item;
-    size_t named = 0;
-    change.leaves = s->without;
-    change.leaving = s->n;
-    for (size_t i = 0; s->health && (item = pl_health_key(s->health, i)); i++) {
-        const struct pl_shares_left left =
-            pl_inventory_shares_left(item, &change, count_staying(s) + change.joining);
-        if (!left.loses_share && !left.stops)
-            continue;
-        if (left.stops || left.shares <= left.needed)
-            note_endangered(s, item->name);
-        if (named++ < NAMED_MAX || s->c->order.force)
-            tell_shares_left(s->c->t, item->name, left);
-    }
-    if (!s->endangered || accepts_losses(s->c))
-        return -1;
-    tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                 "the change is refused, because it would leave a customer's secret without a "
-                 "spare share or stop its machines; wait until these customers have run `pleiad "
-                 "vault-list accept`, "
-                 "replace the vault with a sealed one of an accepted build, or give --force");
-    return TOOL_REFUSED;
-}
-
-/* To keep a vault that is down helps no owner, so its replacement gets only the warning. */
-static int check_owners(struct survey *s)
-{
-    const struct record *r = &s->c->r;
-    struct pl_vaults_change change = {.accepted = count_accepted, .arg = r};
-    bool retires = false;
-    for (const struct member *m = r->member; m < r->member + r->members; m++) {
-        change.joining += m->joins;
-        retires |= m->retires;
-    }
-    s->stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
-    return s->stranded && retires && !s->c->order.force ? refuse_stranding(s->c)
-                                                        : check_customers(s, change);
-}
-
 /* ---- Removal --------------------------------------------------------------------------------- */
 
 /* Whether none of the vaults that leave lists its copies. */
@@ -347,12 +143,12 @@ static void name_loss(struct survey *s, const struct pl_key_health *item, size_t
     if (owners_lost)
         tool_note(c->t, "%s: this change loses the last current copy of %zu of these keys",
                   item->name, owners_lost);
-    else if (pl_inventory_is_customers(item) && (accepts_losses(c) || s->lost <= NAMED_MAX))
+    else if (pl_inventory_is_customers(item) && (survey_accepts_losses(c) || s->lost <= NAMED_MAX))
         tool_note(c->t, "%s: this change %s", item->name,
                   pl_inventory_has_recovery_copy(item)
                       ? "leaves this secret to its customer's recovery key"
                       : "loses this customer's secret for good");
-    else if (accepts_losses(c))
+    else if (survey_accepts_losses(c))
         tool_note(c->t, "%s is lost with this change%s", item->name,
                   c->team.team ? ", unless a backup has it" : "");
     else if (s->lost <= NAMED_MAX)
@@ -406,7 +202,7 @@ static void count_deleted(void *survey, const char *name, bool is_avoidable)
     if (s->lost++ == 0)
         s->first_lost = name;
     s->deleted++;
-    if (accepts_losses(s->c))
+    if (survey_accepts_losses(s->c))
         tool_note(s->c->t, "the deleted key %s is lost with this change", name);
     else if (s->deleted <= NAMED_MAX)
         tool_note(s->c->t, "the deleted key %s could no longer be restored", name);
@@ -422,22 +218,10 @@ static void name_deleted(struct survey *s, bool retiring)
                                    refuses ? count_deleted : warn_of_deleted, s);
 }
 
-static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)
-{
-    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
-    char id[HEX_SIZE];
-    for (size_t i = 0; i < summary->vaults; i++) {
-        pl_hex(id, PL_ARR(summary->vault[i]->place->vault_id));
-        if (strcmp(id, m->id) == 0)
-            return summary->vault[i];
-    }
-    return NULL;
-}
-
 /* A vault that is down cannot say what it holds. That must not prevent its replacement. */
 static void name_unaccounted(struct survey *s, const struct member *m)
 {
-    const struct pl_inventory_vault *v = find_vault(s, m);
+    const struct pl_inventory_vault *v = survey_find_vault(s, m);
     const struct tool *t = s->c->t;
     if (!v || !v->listed) {
         s->doubts += m->retires;
@@ -462,7 +246,7 @@ static bool awaits_vault(const struct survey *s)
             !pl_place_find(s->without, s->n, summary->vault[i]->place->vault_id))
             return true;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        const struct pl_inventory_vault *v = find_vault(s, m);
+        const struct pl_inventory_vault *v = survey_find_vault(s, m);
         if (v && !v->listed && m->retires)
             return true;
     }
@@ -521,7 +305,7 @@ static int refuse(const struct survey *s, bool retiring)
 
 static int without_inventory(const struct constellation *c, pl_err e)
 {
-    return stop_unchecked(c, e, accepts_losses(c), "what would be lost");
+    return survey_stop_unchecked(c, e, survey_accepts_losses(c), "what would be lost");
 }
 
 static int without_records(const struct survey *s, const char *effect)
@@ -542,9 +326,9 @@ static int check(struct survey *s, bool retiring)
     const struct member *const end = c->r.member + c->r.members;
     pl_err e = PL_OK;
     for (const struct member *m = c->r.member; e == PL_OK && m < end; m++)
-        e = m->leaves ? leave_out(s, m) : PL_OK;
+        e = m->leaves ? survey_leave_out(s, m) : PL_OK;
     if (e == PL_OK)
-        e = take_inventory(s, retiring);
+        e = survey_take(s, retiring);
     if (e != PL_OK)
         return without_inventory(c, e);
     name_lost(s);
@@ -555,7 +339,7 @@ static int check(struct survey *s, bool retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     const char *unreadable = summary->unreadable;
-    if (summary->records_unread && !accepts_losses(c))
+    if (summary->records_unread && !survey_accepts_losses(c))
         return without_records(s, "what would be lost");
     if (*unreadable) {
         s->doubts++;
@@ -570,7 +354,7 @@ static int check(struct survey *s, bool retiring)
 static int conclude(const struct survey *s, bool retiring)
 {
     const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
-    if (!is_safe && !accepts_losses(s->c))
+    if (!is_safe && !survey_accepts_losses(s->c))
         return refuse(s, retiring);
     if (retiring || !s->health || !s->n || s->c->quorum_lost || !endangers_names(s))
         return -1;
@@ -583,21 +367,8 @@ static void warn_signers(struct constellation *c, const struct survey *s)
     (void)snprintf(
         caveat, sizeof(caveat),
         "This change LOSES %zu of the team's keys, secrets and disks, starting with %.*s.", s->lost,
-        printable_length(s->first_lost), s->first_lost);
+        survey_printable_length(s->first_lost), s->first_lost);
     c->team.caveat = caveat;
-}
-
-static void tell_of_others(struct constellation *c, const struct survey *s)
-{
-    if (s->owners_lost)
-        others_tell(c, "It LOSES %zu key%s of data owners.", s->owners_lost,
-                    s->owners_lost == 1 ? "" : "s");
-    others_tell_stranded(c, s->stranded);
-    if (s->endangered)
-        others_tell(
-            c, "This change STOPS or LEAVES NO SPARE SHARE for %zu secret%s of customers: %s%s.",
-            s->endangered, s->endangered == 1 ? "" : "s", s->names,
-            s->named < s->endangered ? " and others" : "");
 }
 
 int losses_check_removal(struct constellation *c)
@@ -605,14 +376,14 @@ int losses_check_removal(struct constellation *c)
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     int code = check(&s, false);
     if (code < 0)
-        code = check_owners(&s);
+        code = owners_check(&s);
     if (code < 0)
         code = conclude(&s, false);
     if (code < 0 && s.lost && !c->team.caveat)
         warn_signers(c, &s);
     if (code < 0)
-        tell_of_others(c, &s);
-    c->losses_named = accepts_losses(c);
+        owners_tell_signers(c, &s);
+    c->losses_named = survey_accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;
     const size_t weakened = name_interrupted(&s, "until it has been repaired", true);
@@ -620,23 +391,6 @@ int losses_check_removal(struct constellation *c)
         tool_note(c->t, "%zu %s will lack a copy; afterwards, `pleiad status` names the remedy",
                   weakened, weakened == 1 ? "key or secret" : "keys or secrets");
     return -1;
-}
-
-int losses_check_addition(struct constellation *c)
-{
-    struct survey s PL_CLEANUP(survey_free) = {.c = c};
-    struct pl_vaults_change change = {.accepted = count_accepted, .arg = &c->r};
-    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
-        change.joining += m->joins;
-    if (!change.joining || !c->team.team || !pl_team_has_customers(c->team.team))
-        return -1;
-    const pl_err e = take_inventory(&s, false);
-    if (e != PL_OK)
-        return stop_unchecked(c, e, accepts_losses(c), "whether the customers' machines will boot");
-    const int code = check_customers(&s, change);
-    if (code < 0)
-        tell_of_others(c, &s);
-    return code;
 }
 
 int losses_check_retirement(const struct constellation *c)
@@ -666,7 +420,7 @@ static unsigned count_updated(const void *arg, const char *profiles, bool sealed
 {
     const struct updating *u = arg;
     bool accepted = !sealed;
-    for (size_t i = 0; i < u->builds->n && !follows_roster(profiles); i++)
+    for (size_t i = 0; i < u->builds->n && !owners_follow_roster(profiles); i++)
         accepted &= profiles_list(pl_span_str(profiles), &u->builds->build[i]);
     return accepted ? u->vaults : 0;
 }
@@ -694,7 +448,7 @@ static int check_complete(const struct survey *s)
     if (*summary->unreadable)
         tool_note(s->c->t, "it is unknown " UPDATE_EFFECT ": %s", summary->unreadable);
     const pl_err gap = require_answers(s->health);
-    return gap == PL_OK ? -1 : stop_unchecked(s->c, gap, forced, UPDATE_EFFECT);
+    return gap == PL_OK ? -1 : survey_stop_unchecked(s->c, gap, forced, UPDATE_EFFECT);
 }
 
 int losses_check_update(struct constellation *c, uint64_t due, const struct builds *builds)
@@ -702,65 +456,25 @@ int losses_check_update(struct constellation *c, uint64_t due, const struct buil
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     pl_err e = PL_OK;
     for (size_t i = 0; e == PL_OK && i < c->r.members; i++)
-        e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
+        e = due >> i & 1 ? survey_leave_out(&s, &c->r.member[i]) : PL_OK;
     if (e == PL_OK)
-        e = take_inventory(&s, false);
+        e = survey_take(&s, false);
     others_tell_update(c, s.health);
     if (e != PL_OK)
-        return stop_unchecked(c, e, c->order.force, UPDATE_EFFECT);
+        return survey_stop_unchecked(c, e, c->order.force, UPDATE_EFFECT);
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};
     const size_t recounted = name_recounted(&s);
-    const size_t stranded = name_stranded(&s, change);
+    const size_t stranded = owners_name_stranded(&s, change);
     if (stranded && !c->order.force)
-        return refuse_stranding(c);
+        return owners_refuse_stranding(c);
     others_tell_stranded(c, stranded);
     const int code = check_complete(&s);
     return code < 0 && recounted && !c->order.force ? refuse_recounting(c) : code;
 }
 
 /* ---- A request that was signed later --------------------------------------------------------- */
-
-static bool has_other_owners(const struct pl_health *health)
-{
-    const struct pl_key_health *item;
-    for (size_t i = 0; health && (item = pl_health_key(health, i)); i++)
-        if (pl_inventory_owners(item).count || pl_inventory_is_customers(item))
-            return true;
-    return false;
-}
-
-/* A vault that shows no evidence counts only for owners who follow the roster. */
-static void add_joining(struct constellation *c, struct pl_span vaults)
-{
-    struct pl_span item;
-    struct pl_json j;
-    pl_json_init(&j, vaults);
-    for (pl_json_array(&j);
-         c->r.members < MEMBERS_MAX && pl_json_item(&j) && pl_json_raw(&j, &item);) {
-        struct member *m = &c->r.member[c->r.members];
-        tool_json_text(m->id, sizeof(m->id), item, "vault_id");
-        if (pl_span_contains(tool_roster_field(&c->team, "vaults"), m->id))
-            continue;
-        tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
-        if (member_inspect(m, c->team.app, true) != PL_OK || !pl_span_contains(item, m->id))
-            *m->evidence = '\0';
-        m->joins = true;
-        c->r.members++;
-    }
-}
-
-/* Owners may have enrolled, or withdrawn their consent, since the request was made. */
-static int recheck_owners(struct constellation *c, struct survey *s, struct pl_span next)
-{
-    for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        const struct pl_inventory_vault *v = find_vault(s, m);
-        m->retires = v && v->listed;
-    }
-    add_joining(c, pl_json_member(next, "vaults"));
-    return check_owners(s);
-}
 
 int tool_check_losses(struct tool *t, const struct tool_team *team,
                       const struct pl_approval *request)
@@ -789,7 +503,7 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
     if (e != PL_OK)
         return without_inventory(c, e);
     int code = c->r.members ? check(&s, false) : -1;
-    if (code < 0 && has_other_owners(s.health))
-        code = recheck_owners(c, &s, next);
+    if (code < 0)
+        code = owners_recheck(c, &s, next);
     return code < 0 ? conclude(&s, false) : code;
 }

@@ -39,7 +39,7 @@ static const struct kind *kind_of(const struct member *m)
 
 static bool counts(const struct member *m, const struct kind *kind, bool with_retirees)
 {
-    return (!m->leaves || (with_retirees && m->retires)) && kind_of(m) == kind;
+    return member_is_needed(m, with_retirees) && kind_of(m) == kind;
 }
 
 /* The distinct values of one fact among the members of a kind. */

@@ -96,6 +96,7 @@ struct confirmation {
     struct pl_backup_index *index;
     struct pl_restored vault[PL_VAULTS_MAX]; /* those that are not confirmed */
     size_t vaults, confirmed;
+    bool is_listed;  /* those vaults have taken only listed copies */
     size_t proposed; /* the vaults that this run asks the quorum to confirm */
 };
 
@@ -116,6 +117,9 @@ static pl_err ask_vaults(struct confirmation *c)
         if (!all[i].confirmed)
             c->vault[c->vaults++] = all[i];
     c->confirmed = n - c->vaults;
+    c->is_listed = !c->vaults && !pl_hsm_awaits_restore(c->hsm);
+    if (c->is_listed)
+        PL_TRY(pl_restore_awaiting(c->hsm, c->vault, &c->vaults));
     return PL_OK;
 }
 
@@ -178,6 +182,35 @@ static int propose(struct confirmation *c)
     return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
 }
 
+/* Listed copies that came after the roster's confirmation await another one. */
+static size_t count_unfreezing(const struct confirmation *c)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < c->vaults; i++)
+        n += !c->is_listed || pl_restore_is_confirmed(c->hsm, &c->vault[i]);
+    return n;
+}
+
+static int propose_listed(struct confirmation *c)
+{
+    char names[TOOL_RETURNING_SIZE];
+    const int code = tool_review_listed(names, c->t, c->hsm);
+    if (code >= 0)
+        return code;
+    pl_err e = pl_restore_awaiting(c->hsm, c->vault, &c->vaults);
+    if (e != PL_OK)
+        return tool_use_fail(c->t, c->team.h.dir, e);
+    c->proposed = c->vaults;
+    if (count_unfreezing(c) == c->vaults)
+        return -1;
+    c->team.caveat = names;
+    e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults));
+    const int outcome =
+        e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
+    c->team.caveat = NULL;
+    return outcome;
+}
+
 static int await_vaults(struct confirmation *c)
 {
     const uint64_t wait_s = tool_takes(c->t, "wait") ? tool_number(c->t, "wait", WAIT_S) : WAIT_S;
@@ -186,7 +219,7 @@ static int await_vaults(struct confirmation *c)
         const pl_err e = ask_vaults(c);
         if (e != PL_OK)
             return tool_use_fail(c->t, c->team.h.dir, e);
-        if (c->vaults == 0)
+        if (count_unfreezing(c) == 0)
             return -1;
         if (pl_clock_mono_ms() >= until_ms)
             return tool_fail_with(c->t, c->team.h.dir, PL_FAIL(NET_DEADLINE),
@@ -210,7 +243,7 @@ static int check_order(const struct confirmation *c, bool awaited)
     if (tool_flag(c->t, "no-restore"))
         return c->vaults ? tool_usage(c->t, "the vaults have restored a backup; omit --no-restore")
                          : -1;
-    if (c->vaults || (c->confirmed && !awaited))
+    if (c->vaults || ((c->confirmed || c->team.courier.take) && !awaited))
         return -1;
     if (awaited)
         tool_note(c->t, "if there is no backup, --no-restore goes on without one");
@@ -234,15 +267,17 @@ static int confirm(struct confirmation *c)
         e = pl_hsm_open(&c->hsm, &PL_HSM_CONFIG(.folder = c->team.h.dir, .as_owner = true));
     if (e == PL_OK)
         e = ask_vaults(c);
-    if (e == PL_OK && c->vaults)
+    if (e == PL_OK && c->vaults && !c->is_listed)
         e = check_instance(c);
     if (e != PL_OK)
         return tool_use_fail(c->t, c->team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c->hsm);
     code = check_order(c, awaited);
     if (code < 0 && (c->vaults || awaited))
-        code = propose(c);
-    return code < 0 ? await_vaults(c) : code;
+        code = c->is_listed ? propose_listed(c) : propose(c);
+    if (code >= 0)
+        return code;
+    return c->is_listed ? tool_await_confirmation(c->t) : await_vaults(c);
 }
 
 int tool_confirm_by(struct tool *t, struct tool_courier courier)

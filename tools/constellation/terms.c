@@ -260,11 +260,6 @@ static struct pl_span fact(const struct member *v, const char *name)
     return pl_json_member(pl_span_str(v->evidence), name);
 }
 
-static bool is_needed(const struct member *v, bool with_retirees)
-{
-    return !v->leaves || (with_retirees && v->retires);
-}
-
 static bool knows_all_vaults(const struct record *r)
 {
     for (const struct member *v = r->member; v < r->member + r->members; v++)
@@ -276,7 +271,8 @@ static bool knows_all_vaults(const struct record *r)
 static bool needs_debug(const struct record *r, const struct kind *kind, bool with_retirees)
 {
     for (const struct member *v = r->member; v < r->member + r->members; v++)
-        if (is_needed(v, with_retirees) && (!kind || kind_in(pl_span_str(v->evidence)) == kind) &&
+        if (member_is_needed(v, with_retirees) &&
+            (!kind || kind_in(pl_span_str(v->evidence)) == kind) &&
             pl_span_is(fact(v, "debug"), "true"))
             return true;
     return !knows_all_vaults(r);
@@ -298,7 +294,7 @@ static bool has_departed(const struct constellation *c, struct pl_span machine, 
     for (const struct member *v = c->r.member; v < c->r.member + c->r.members; v++) {
         if (!runs_on(v, machine))
             continue;
-        if (is_needed(v, with_retirees))
+        if (member_is_needed(v, with_retirees))
             return false;
         departed = true;
     }

@@ -3,6 +3,7 @@
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "tools/key/custody.h"
+#include "tools/restore/restore.h"
 
 #include <glob.h>
 #include <string.h>
@@ -75,7 +76,19 @@ static bool is_for_one_key(const struct tool *t)
     return (approval && !tool_is_folder(approval)) || tool_nth_if_taken(t, "name", 0);
 }
 
-int tool_key_restore(struct tool *t)
+static int restore_from_backup(struct tool *t)
+{
+    struct tool_key_items items PL_CLEANUP(tool_key_items_free) = {0};
+    const pl_err e = tool_key_items_read(&items, t);
+    if (e != PL_OK)
+        return tool_fail(t, "--key", e);
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
+                              "only a team has backups");
+    return restore_items(t, tool_text(t, "from"), (const char *const *)items.item, items.n);
+}
+
+static int restore_from_vaults(struct tool *t)
 {
     struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(NAMES_BYTES);
     const pl_err e = find_versions(&found, t);
@@ -97,4 +110,19 @@ int tool_key_restore(struct tool *t)
         code = tool_add_value(t, "key", names);
     }
     return code < 0 ? tool_key_change_state(t, PL_HSM_RESTORE) : code;
+}
+
+int tool_key_restore(struct tool *t)
+{
+    for (unsigned i = 0; i < t->n_args; i++) {
+        const int code = tool_add_value(t, "key", t->args[i]);
+        if (code >= 0)
+            return code;
+    }
+    t->n_args = 0;
+    if (tool_text(t, "from"))
+        return restore_from_backup(t);
+    if (tool_flag(t, "force") || tool_text(t, "sign-with"))
+        return tool_usage(t, "--force and --sign-with go with --from");
+    return restore_from_vaults(t);
 }

@@ -6,6 +6,8 @@
 #include "tools/custodian/custodian.h"
 #include "tools/restore/restore.h"
 
+#include <string.h>
+
 static int restore(struct tool *t)
 {
     static const char *const leaders[] = {"from",        "out",   "ssh",       "list-tpms",
@@ -15,7 +17,7 @@ static int restore(struct tool *t)
         return tool_usage(t, "--custodian goes with --open");
     if (!tool_text(t, "open"))
         return t->n_args && (tool_is_folder(t->args[0]) || !tool_exists(t->args[0]))
-                   ? restore_lead(t)
+                   ? restore_lead(t, NULL, 0)
                    : tool_usage(t, "name the folder of backups, or as a custodian, give "
                                    "--open with the restore file");
     for (size_t i = 0; i < sizeof(leaders) / sizeof(*leaders); i++)
@@ -87,3 +89,29 @@ const struct tool_cmd tool_restore[] = {
      .run = restore},
     {0},
 };
+
+int restore_items(const struct tool *t, const char *backups, const char *const *name, size_t names)
+{
+    char folder[PATH_MAX], *args[] = {folder, NULL};
+    struct tool_cmd command = *t->cmd;
+    struct tool inner = *t;
+    (void)snprintf(folder, sizeof(folder), "%s", backups);
+    command.opts = restore_opts;
+    inner.cmd = &command;
+    inner.args = args;
+    inner.n_args = 1;
+    inner.n_given = 0;
+    for (unsigned i = 0; i < t->n_given; i++) {
+        const char *given = t->given[i].opt->name;
+        const struct tool_opt *option = restore_opts;
+        if (strcmp(given, "key") == 0 || strcmp(given, "from") == 0)
+            continue;
+        while (option->name && strcmp(option->name, given) != 0)
+            option++;
+        if (!option->name || strcmp(given, "identity") == 0)
+            return tool_usage(t, "--%s does not go with --from", given);
+        inner.given[inner.n_given] = t->given[i];
+        inner.given[inner.n_given++].opt = option;
+    }
+    return restore_lead(&inner, name, names);
+}

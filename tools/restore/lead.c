@@ -3,7 +3,8 @@
  *
  *  1. Verify the backup, and take the newest roster that any source has.
  *  2. Replace the lost vaults, unless the others have their quorum. The quorum approves that.
- *  3. Send the pages, once the custodians have sent their parts.
+ *  3. Send the pages, once the custodians have sent their parts. Vaults that have kept their quorum
+ *     take only the lost or named items out of them.
  *  4. Confirm the restore. The quorum approves that too.
  *  5. Repair the keys. */
 #include "platform/failure.h"
@@ -30,7 +31,9 @@ struct lead {
     struct pl_backup_source source;
     struct pl_restore_plan plan;
     struct pl_wr parts;              /* plan.backup */
-    char for_lost[PL_HSM_PATH_SIZE]; /* the backup for vaults that have kept their quorum */
+    const char *const *name;         /* of the items that the user wants back */
+    size_t names;                    /* 0: whatever is lost */
+    struct pl_listed_outcome listed; /* for vaults that have kept their quorum */
     unsigned missing;                /* custodians */
     bool was_confirmed;              /* before this run came to that step */
 };
@@ -201,7 +204,9 @@ static int leave_request(void *arg, struct tool_team *team, const struct pl_appr
     const struct pl_approval *earlier = waiting_request(l, team);
     if (earlier && pl_team_missing(request, NULL) && is_same_change(earlier, request))
         request = earlier;
-    pl_err e = l->parts.n ? PL_OK : pl_restore_plan(&l->plan, team->team, request, &l->order);
+    pl_err e = l->parts.n || l->listed.next == PL_LISTED_CONFIRM
+                   ? PL_OK
+                   : pl_restore_plan(&l->plan, team->team, request, &l->order);
     if (e != PL_OK)
         return tool_use_fail(l->t, l->order.folder, e);
     e = pl_team_keep_rosters(team->team);
@@ -212,9 +217,11 @@ static int leave_request(void *arg, struct tool_team *team, const struct pl_appr
     if (!l->plan.has_instance && pl_team_require_instance(l->h.dir) != PL_OK)
         tool_note(l->t, "this older backup lacks the team's instance id, so one participant needs "
                         "their folder, or you need any invitation for --from");
-    tool_note(l->t, "this restores %s%s", l->plan.path,
-              strcmp(l->plan.path, l->source.path) != 0 ? ", which is NOT the newest backup there"
-                                                        : "");
+    if (*l->plan.path)
+        tool_note(l->t, "this restores %s%s", l->plan.path,
+                  strcmp(l->plan.path, l->source.path) != 0
+                      ? ", which is NOT the newest backup there"
+                      : "");
     return pl_team_missing(request, NULL) ? ask_signers(l, request) : -1;
 }
 
@@ -291,6 +298,10 @@ static int bring_up_vaults(struct lead *l)
         code = roster_check(c);
     if (code >= 0)
         return code;
+    if (c->quorum_lost && l->names)
+        return tool_fail_with(
+            l->t, l->h.dir, PL_FAIL(RECORD_FEW),
+            "start the vaults that are down; if they are lost, run `pleiad restore`");
     if (c->quorum_lost)
         return replace_lost(l, c);
     if (!tool_roster_field(&c->team, "lost").n && !pl_restore_is_due(c->team.team))
@@ -359,27 +370,61 @@ static int check_unused(const struct lead *l, const struct tool_team *team)
     if (!pl_restore_has_passed_over(team->team, l->source.path))
         return is_used ? -1 : refuse_needless(l);
     tool_fail_as(l->t, l->source.path, PL_FAIL(BACKUP_RESTORED),
-                 "nothing comes from this backup, because the vaults have restored another one; to "
-                 "use it, erase the vaults and restore again, which loses all later changes");
+                 "nothing comes from this backup, because the vaults have restored another one; "
+                 "`pleiad key restore --from` and `pleiad kv restore` take single items out of it");
     return !is_used || strcmp(l->source.path, l->order.folder) == 0 ? TOOL_REFUSED : -1;
 }
 
-/* Vaults that have kept their quorum need a restore only for items that were lost all the same. */
-static int find_lost(struct lead *l, const struct tool_team *team)
+static void on_item(void *lead, const char *name, const char *text)
+{
+    const struct lead *l = lead;
+    tool_note(l->t, "%s%s%s", name ? name : "", name ? " " : "", text);
+}
+
+/* Vaults that have kept their quorum take only the items that are named, or lost all the same. */
+static int list_items(struct lead *l, const struct tool_team *team)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    const struct pl_listed_order order = {.folder = l->order.folder,
+                                          .name = l->name,
+                                          .names = l->names,
+                                          .force = l->order.force,
+                                          .tell = on_item,
+                                          .arg = l};
     pl_err e = tool_member_hsm(&hsm, l->t);
     if (e == PL_OK)
-        e = pl_restore_find_lost(l->for_lost, hsm, l->order.folder);
-    if (*l->for_lost)
-        l->order.folder = l->for_lost;
+        e = pl_restore_listed(&l->listed, hsm, &order);
+    if (e == PL_OK)
+        return -1;
     /* A confirmed restore may have left items lost, and must still be finished. */
     const struct pl_failure failure = *pl_failure_last();
-    if (e == PL_OK || pl_restore_has_used(team->team, l->order.folder) ||
-        pl_restore_has_passed_over(team->team, l->source.path))
+    if (!l->names && !*l->listed.path &&
+        (pl_restore_has_used(team->team, l->order.folder) ||
+         pl_restore_has_passed_over(team->team, l->source.path)))
         return -1;
     pl_failure_restore(&failure);
     return tool_use_fail(l->t, l->order.folder, e);
+}
+
+static int ask_custodians(const struct lead *l)
+{
+    const pl_err e = restore_write(l->t, l->path, NULL, pl_wr_span(&l->parts));
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->path, e);
+    tool_note(l->t, "this takes %s out of %s, and changes nothing else",
+              l->names ? "what you have named" : "the lost items", l->listed.path);
+    return restore_ask_custodians(l->t, l->path, l->listed.missing);
+}
+
+static int restore_whole(struct lead *l, const struct tool_team *team)
+{
+    if (*l->listed.path) {
+        l->order.folder = l->listed.path;
+        tool_note(l->t, "WARNING: these vaults can only restore a whole backup, which also brings "
+                        "back what was removed since; newer vaults take just the lost items");
+    }
+    const int code = upload(l, team);
+    return code < 0 ? confirm(l) : code;
 }
 
 static int restore_keys(struct lead *l)
@@ -389,13 +434,16 @@ static int restore_keys(struct lead *l)
     if (code >= 0)
         return code;
     const bool is_due = pl_restore_is_due(team.team);
-    code = is_due ? -1 : find_lost(l, &team);
+    if (is_due && l->names)
+        return tool_fail_with(l->t, l->h.dir, PL_FAIL(RESTORE_AWAITED),
+                              "first restore the lost vaults, with `pleiad restore`");
+    code = is_due ? -1 : list_items(l, &team);
     if (code >= 0)
         return code;
-    if (is_due || *l->for_lost) {
-        code = upload(l, &team);
-        return code < 0 ? confirm(l) : code;
-    }
+    if (is_due || l->listed.next == PL_LISTED_WHOLE)
+        return restore_whole(l, &team);
+    if (l->listed.next != PL_LISTED_NOTHING)
+        return l->listed.next == PL_LISTED_OPEN ? ask_custodians(l) : confirm(l);
     l->was_confirmed = true;
     code = check_unused(l, &team);
     if (code >= 0)
@@ -404,14 +452,17 @@ static int restore_keys(struct lead *l)
     return e == PL_OK ? tool_await_confirmation(l->t) : tool_use_fail(l->t, l->h.dir, e);
 }
 
-int restore_lead(struct tool *t)
+int restore_lead(struct tool *t, const char *const *name, size_t names)
 {
     static int (*const steps[])(struct lead *) = {verify_sources, fill_folder, find_roster,
                                                   bring_up_vaults, restore_keys};
-    struct lead l PL_CLEANUP(lead_free) = {
-        .t = t, .path = tool_text(t, "out") ? tool_text(t, "out") : "restore.json"};
+    struct lead l PL_CLEANUP(lead_free) = {.t = t,
+                                           .name = name,
+                                           .names = names,
+                                           .path = tool_text(t, "out") ? tool_text(t, "out")
+                                                                       : "restore.json"};
     l.parts = pl_wr_heap(PL_TEAM_STATE_BYTES);
-    l.plan.backup = &l.parts;
+    l.plan.backup = l.listed.plan = &l.parts;
     l.order = PL_BACKUP_ORDER(.folder = t->args[0], .force = tool_flag(t, "force"),
                               .report = on_event, .arg = &l);
     int code = -1;
@@ -421,6 +472,8 @@ int restore_lead(struct tool *t)
         code = approve_repair(t);
     if (code >= 0)
         return code;
+    if (l.listed.next == PL_LISTED_CONFIRM)
+        return restore_say_next(t, "done", "The restore is complete.");
     return restore_say_next(
         t, "done", "%s `pleiad status` shows what was lost.",
         l.was_confirmed ? "The last restore was already confirmed, so nothing more was restored."

@@ -77,7 +77,7 @@ static int pass_on(const struct opening *o)
         return restore_ask_custodians(o->t, o->path, o->missing);
     return restore_say_next(o->t, "restore",
                             "The backup is open. Send %s back to the administrator, who repeats "
-                            "their `pleiad restore`.",
+                            "their command.",
                             o->path);
 }
 

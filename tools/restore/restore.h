@@ -14,8 +14,12 @@
 
 /* ---- lead.c, open.c: these always return an exit code ---------------------------------------- */
 
-int restore_lead(struct tool *t);
+/* With names, it brings only those items back. */
+int restore_lead(struct tool *t, const char *const *name, size_t names);
 int restore_open(struct tool *t);
+
+/* command.c: runs `pleiad restore BACKUPS` for these items, with the options that both have. */
+int restore_items(const struct tool *t, const char *backups, const char *const *name, size_t names);
 
 /* ---- output.c -------------------------------------------------------------------------------- */
 

@@ -2,8 +2,10 @@
 #include "platform/failure.h"
 #include "policy/team/roster.h"
 #include "private/cleanup.h"
+#include "private/restoring.h"
 #include "tools/home.h"
 #include "tools/job.h"
+#include "tools/seats.h"
 
 #include <glob.h>
 #include <libgen.h>
@@ -11,6 +13,8 @@
 #include <string.h>
 
 #define WANTED ".key.wanted"
+
+enum { REASON_WORDS_SIZE = 80 }; /* around the names of the items that come back */
 
 static pl_err open_folder(struct pl_hsm **out, const char *folder)
 {
@@ -112,6 +116,128 @@ static int review_folder(struct tool *t, const char *folder, struct pl_bytes rep
     return TOOL_REFUSED;
 }
 
+/* ---- Listed copies --------------------------------------------------------------------------- */
+
+struct returning {
+    const struct tool *t;
+    struct pl_wr names;
+    size_t omitted;
+};
+
+static void tell_item(void *returning, const char *name, const char *why)
+{
+    struct returning *r = returning;
+    size_t n = 0;
+    tool_note(r->t, "%s %s", name, why ? why : "comes back from the backup");
+    if (why)
+        return;
+    while (name[n] >= ' ' && name[n] <= '~') /* a reason must be printable */
+        n++;
+    if (name[n] || r->names.n + n + sizeof(", ") > TOOL_RETURNING_SIZE - REASON_WORDS_SIZE) {
+        r->omitted++;
+        return;
+    }
+    pl_wr_str(&r->names, r->names.n ? ", " : "");
+    pl_wr_str(&r->names, name);
+}
+
+int tool_review_listed(char out[static TOOL_RETURNING_SIZE], struct tool *t, struct pl_hsm *hsm)
+{
+    char names[TOOL_RETURNING_SIZE];
+    struct returning r = {.t = t, .names = pl_wr_fixed(names, sizeof(names))};
+    size_t unnamed;
+    const pl_err e = pl_restore_review_listed(&unnamed, hsm, tell_item, &r);
+    if (e != PL_OK)
+        return tool_use_fail(t, "the restored keys", e);
+    if (unnamed)
+        tool_note(t, "WARNING: this also unfreezes %zu restored %s that no record describes",
+                  unnamed, unnamed == 1 ? "copy" : "copies");
+    (void)snprintf(out, TOOL_RETURNING_SIZE, "This brings back from a backup: %.*s%s.",
+                   (int)r.names.n, names,
+                   !r.omitted && !unnamed ? ""
+                   : r.names.n            ? " and others"
+                                          : "keys that `pleiad approve` shows");
+    return -1;
+}
+
+static const struct pl_restored *find_vault(const struct pl_restored *all, size_t n,
+                                            struct pl_span entry)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    for (size_t i = 0; i < n; i++) {
+        pl_hex(id, PL_ARR(all[i].vault_id));
+        if (pl_span_contains(pl_json_member(entry, "vault_id"), id))
+            return &all[i];
+    }
+    return NULL;
+}
+
+static struct pl_span restored_in(const struct pl_approval *request, const char *roster)
+{
+    const struct pl_span file = tool_span(pl_approval_bytes(request));
+    return pl_json_member(pl_json_member(pl_json_member(file, roster), "roster"), "restored");
+}
+
+/* Finds the next confirmation that the request adds. */
+static bool next_added(struct pl_span *out, struct pl_json *j, const struct pl_approval *request)
+{
+    const struct pl_span before = restored_in(request, "current");
+    while (pl_json_item(j) && pl_json_raw(j, out))
+        if (!before.n || !memmem(before.p, before.n, out->p, out->n))
+            return true;
+    return false;
+}
+
+static struct pl_json *begin_added(struct pl_json *j, const struct pl_approval *request)
+{
+    pl_json_init(j, restored_in(request, "next"));
+    pl_json_array(j);
+    return j;
+}
+
+/* A larger size than the vault reports would also confirm copies that it has yet to take. */
+static pl_err check_sizes(const struct pl_approval *request, struct pl_hsm *hsm)
+{
+    struct pl_restored whole[PL_VAULTS_MAX], listed[PL_VAULTS_MAX];
+    struct pl_span entry;
+    struct pl_json j;
+    size_t wholes, listeds;
+    uint64_t size;
+    PL_TRY(pl_backup_restored(hsm, true, whole, &wholes));
+    PL_TRY(pl_restore_awaiting(hsm, listed, &listeds));
+    for (begin_added(&j, request); next_added(&entry, &j, request);) {
+        const struct pl_restored *vault = find_vault(whole, wholes, entry);
+        if (vault && !vault->confirmed)
+            continue;
+        vault = find_vault(listed, listeds, entry);
+        PL_TRY(pl_undecimal(&size, pl_json_member(entry, "log_size")));
+        PL_REQUIRE(vault && size <= vault->log_size, CHANGE_OVERTAKEN);
+    }
+    return PL_OK;
+}
+
+static int review_listed(struct tool *t, const struct pl_approval *request)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    char names[TOOL_RETURNING_SIZE];
+    pl_err e = open_folder(&hsm, tool_home_name(t));
+    if (e == PL_OK)
+        e = check_sizes(request, hsm);
+    if (pl_err_code(e) == PL_E_CHANGE_OVERTAKEN)
+        return tool_fail_with(t, "the restore", e,
+                              "nothing was signed, because a vault does not show the restored "
+                              "copies that this confirms; have the leader repeat their command");
+    return e == PL_OK ? tool_review_listed(names, t, hsm) : tool_use_fail(t, tool_home_name(t), e);
+}
+
+bool tool_confirms_restore(const struct pl_approval *request)
+{
+    struct pl_span entry;
+    struct pl_json j;
+    return pl_approval_losses(request).n > 0 ||
+           next_added(&entry, begin_added(&j, request), request);
+}
+
 /* ---- Signers --------------------------------------------------------------------------------- */
 
 void tool_warn_of_freezes(const struct tool *t, const struct pl_approval *request)
@@ -130,7 +256,9 @@ int tool_review_as_signer(struct tool *t, const struct pl_approval *request)
     if (!pl_team_is_folder(tool_home_name(t)))
         return -1;
     tool_warn_of_freezes(t, request);
-    return report.n ? review_folder(t, tool_home_name(t), report) : -1;
+    if (report.n)
+        return review_folder(t, tool_home_name(t), report);
+    return tool_confirms_restore(request) ? review_listed(t, request) : -1;
 }
 
 /* Whether the key is a file in another member's folder. */

@@ -60,6 +60,17 @@ static pl_err read_memo_of(struct memo *m, struct pl_hsm *hsm, struct pl_span de
     return read_memo(m, hsm);
 }
 
+pl_err pl_deleted_copy_files(struct pl_bundle *out, struct pl_crypto *c,
+                             const struct pl_bundle *from)
+{
+    for (size_t i = 0; i < AGENTS_FILES; i++) {
+        const struct pl_bundled *f = pl_bundle_file(from, agents_files[i]);
+        if (f)
+            PL_TRY(pl_bundle_put(out, c, f->suffix, pl_wr_span(&f->bytes)));
+    }
+    return PL_OK;
+}
+
 static pl_err add_file(struct memo *m, const char *folder, enum pl_store_kind kind)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
@@ -71,103 +82,85 @@ static pl_err add_file(struct memo *m, const char *folder, enum pl_store_kind ki
     return pl_bundle_put(&m->files, m->reg.crypto, pl_store_row(kind)->suffix, pl_wr_span(&text));
 }
 
+static pl_err begin_memo(struct memo *m, struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    char suffix[PL_SUFFIX_SIZE];
+    PL_TRY(read_memo_of(m, hsm, descriptor));
+    if (pl_bundle_has_key(&m->files))
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", m->cell.name);
+    pl_bundle_free(&m->files);
+    m->files.version = (uint64_t)time(NULL);
+    descriptor_suffix(suffix);
+    return pl_bundle_put(&m->files, m->reg.crypto, suffix, descriptor);
+}
+
 pl_err pl_deleted_keep(struct pl_hsm *hsm, struct pl_span descriptor)
 {
     struct memo m PL_CLEANUP(memo_free) = {0};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    char suffix[PL_SUFFIX_SIZE];
-    PL_TRY(read_memo_of(&m, hsm, descriptor));
-    if (pl_bundle_has_key(&m.files))
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", m.cell.name);
-    pl_bundle_free(&m.files);
-    m.files.version = (uint64_t)time(NULL);
+    PL_TRY(begin_memo(&m, hsm, descriptor));
     for (size_t i = 0; i < AGENTS_FILES; i++)
         PL_TRY(add_file(&m, hsm->folder, agents_files[i]));
-    descriptor_suffix(suffix);
-    PL_TRY(pl_bundle_put(&m.files, m.reg.crypto, suffix, descriptor));
     PL_TRY(pl_bundle_write(&payload, &m.files));
     return pl_memo_store(&m.reg, &m.cell, pl_wr_span(&payload));
 }
 
-/* Folders refuse a lower version than they have seen, and none has counted up to the time. */
-static pl_err write_named(struct pl_wr *out, const struct memo *m, struct pl_span descriptor)
+pl_err pl_deleted_store(struct pl_hsm *hsm, struct pl_span descriptor,
+                        const struct pl_bundle *files, const uint8_t *maker)
 {
-    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = (uint64_t)time(NULL)};
-    for (size_t i = 0; i < AGENTS_FILES; i++) {
-        const struct pl_bundled *f = pl_bundle_file(&m->files, agents_files[i]);
-        PL_TRY(f ? pl_bundle_put(&b, m->reg.crypto, f->suffix, pl_wr_span(&f->bytes)) : PL_OK);
-    }
-    PL_TRY(pl_bundle_put(&b, m->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));
-    return pl_bundle_write(out, &b);
-}
-
-/* The record gets the memo's maker, so that the agents can manage the key again. */
-static pl_err take_name(struct memo *m, struct pl_span descriptor)
-{
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {.pinning = PL_PIN_AT_HOLDERS};
+    struct memo m PL_CLEANUP(memo_free) = {0};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     struct pl_value next = {.hold_s = PL_HOLD_FOREVER};
-    (void)snprintf(cell.name, sizeof(cell.name), "%s", m->d.m.name);
-    PL_TRY(pl_register_read_until(&m->reg, &cell, 0));
-    if (pl_is_same_key(pl_payload_file(cell.value.payload, PL_STORE_KEY), descriptor))
-        return PL_OK;
-    PL_REQUIRE(cell.value.removed && cell.pins.state == PL_PINS_NONE, NAME_TAKEN);
-    PL_TRY(write_named(&payload, m, descriptor));
+    PL_TRY(begin_memo(&m, hsm, descriptor));
+    PL_TRY(pl_deleted_copy_files(&m.files, m.reg.crypto, files));
+    PL_TRY(pl_bundle_write(&payload, &m.files));
     next.payload = pl_wr_span(&payload);
-    memcpy(next.maker, m->cell.value.maker, sizeof(next.maker));
+    memcpy(next.maker, maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    return pl_register_swap_until(&m->reg, &cell, &next, 0);
+    return pl_register_swap_until(&m.reg, &m.cell, &next, 0);
 }
 
-/* A record that exists already may have a later descriptor, and stays as it is. */
-static pl_err set_tracked(struct memo *m, bool is_tracked)
-{
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    char room[PL_TRACKED_LABEL_MAX];
-    struct pl_wr label = pl_wr_fixed(room, sizeof(room));
-    struct pl_tracked t;
-    pl_tracked_name(cell.name, &m->d);
-    PL_TRY(pl_tracked_read(&t, &m->reg, &cell));
-    if (is_tracked == (t.label.n > 0))
-        return PL_OK;
-    pl_tracked_deleted_label(&label, m->d.m.name, pl_wanted_id(&m->d));
-    t = (struct pl_tracked){.label = pl_wr_span(&label), .descriptor = pl_wr_span(&m->d.copy)};
-    return pl_tracked_write(&m->reg, &cell, is_tracked ? &t : NULL);
-}
-
-pl_err pl_deleted_track(struct pl_hsm *hsm, struct pl_span descriptor)
+pl_err pl_deleted_read(struct pl_bundle *out, uint8_t out_maker[static PL_RECORD_MAKER],
+                       struct pl_hsm *hsm, struct pl_span descriptor)
 {
     struct memo m PL_CLEANUP(memo_free) = {0};
-    PL_TRY(read_memo_of(&m, hsm, descriptor));
-    return set_tracked(&m, true);
-}
-
-static pl_err explain_taken(pl_err e, const struct pl_descriptor *d)
-{
-    char label[PL_TRACKED_LABEL_MAX + 1] = "";
-    struct pl_wr w = pl_wr_fixed(label, sizeof(label) - 1);
-    pl_tracked_deleted_label(&w, d->m.name, pl_wanted_id(d));
-    return pl_hsm_explain(e, "another key is now called %s, so this one stays %s", d->m.name,
-                          label);
-}
-
-pl_err pl_deleted_give_back(bool *out_named, struct pl_hsm *hsm, struct pl_span descriptor)
-{
-    struct memo m PL_CLEANUP(memo_free) = {0};
-    *out_named = false;
     PL_TRY(read_memo_of(&m, hsm, descriptor));
     if (!pl_is_same_key(pl_deleted_descriptor(m.cell.name, &m.files), descriptor))
         return PL_OK;
-    const pl_err e = take_name(&m, descriptor);
-    if (pl_err_code(e) == PL_E_NAME_TAKEN) {
-        PL_TRY(set_tracked(&m, true));
-        return explain_taken(e, &m.d);
-    }
-    PL_TRY(e);
-    PL_TRY(set_tracked(&m, false));
-    *out_named = true;
-    (void)!pl_memo_store(&m.reg, &m.cell, (struct pl_span){0}); /* it is harmless if it stays */
-    return PL_OK;
+    memcpy(out_maker, m.cell.value.maker, PL_RECORD_MAKER);
+    return pl_bundle_parse(out, m.reg.crypto, m.cell.value.payload);
+}
+
+/* A record that exists already may have a later descriptor, and stays as it is. */
+pl_err pl_deleted_track(struct pl_hsm *hsm, struct pl_span descriptor, bool is_tracked)
+{
+    struct memo m PL_CLEANUP(memo_free) = {0};
+    char room[PL_TRACKED_LABEL_MAX];
+    struct pl_wr label = pl_wr_fixed(room, sizeof(room));
+    struct pl_tracked t;
+    PL_TRY(pl_descriptor_read(&m.d, NULL, descriptor));
+    PL_TRY(pl_register_open(&m.reg, hsm, 0));
+    pl_tracked_name(m.cell.name, &m.d);
+    PL_TRY(pl_tracked_read(&t, &m.reg, &m.cell));
+    if (is_tracked == (t.label.n > 0))
+        return PL_OK;
+    pl_tracked_deleted_label(&label, m.d.m.name, pl_wanted_id(&m.d));
+    t = (struct pl_tracked){.label = pl_wr_span(&label), .descriptor = pl_wr_span(&m.d.copy)};
+    return pl_tracked_write(&m.reg, &m.cell, is_tracked ? &t : NULL);
+}
+
+static pl_err remove_memo(struct memo *m)
+{
+    if (!pl_deleted_descriptor(m->cell.name, &m->files).n)
+        return PL_OK;
+    return pl_memo_store(&m->reg, &m->cell, (struct pl_span){0});
+}
+
+pl_err pl_deleted_forget(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct memo m PL_CLEANUP(memo_free) = {0};
+    PL_TRY(read_memo_of(&m, hsm, descriptor));
+    return remove_memo(&m);
 }
 
 pl_err pl_deleted_remove(struct pl_hsm *hsm, const char *name)
@@ -175,7 +168,5 @@ pl_err pl_deleted_remove(struct pl_hsm *hsm, const char *name)
     struct memo m PL_CLEANUP(memo_free) = {0};
     (void)snprintf(m.cell.name, sizeof(m.cell.name), "%s", name);
     PL_TRY(read_memo(&m, hsm));
-    return pl_deleted_descriptor(name, &m.files).n
-               ? pl_memo_store(&m.reg, &m.cell, (struct pl_span){0})
-               : PL_OK;
+    return remove_memo(&m);
 }

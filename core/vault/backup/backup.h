@@ -7,6 +7,8 @@
  *
  *     1   a cell, as in register_state.c
  *     2   vec the body of a RETURNED entry, vec the material, sealed under a key of the backup
+ *     3   a cell with its pin
+ *     4   as 2, for a deleted copy that the team alone owns
  *
  * The first pass takes all records, and then all keys. A caller who keeps the backup `open` can add
  * passes over what has changed since. After such a pass, the backup has everything that the vault
@@ -49,6 +51,7 @@ struct pl_backup_call {
     struct pl_span key_list;
     int64_t now_s;
     struct pl_backup_holds *holds; /* for a request with keys_from */
+    bool takes_deleted;
 
     uint64_t wait, roster_serial; /* for struct pl_wait, after pl_backup_end() */
 
@@ -140,11 +143,53 @@ PL_CHECKED pl_err pl_restore_commit(bool *out_more, struct pl_restoring *r, stru
 PL_CHECKED pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait,
                                     const struct pl_restoring *r, const struct pl_vault *v);
 
-/* Under the mutex: if the roster confirms the restored backup, unfreezes a few more of the keys
- * that the team alone owns, that were active in the backup and that nobody has changed since.
+/* Under the mutex: if the roster confirms a restore, unfreezes a few more of its keys that the
+ * team alone owns, that were active in the backup and that nobody has changed since.
  * After the last of them it sets *wait to the size of the log that witnesses must cosign. */
 PL_CHECKED pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
                                      const struct pl_log *log, struct pl_interval now);
+
+/* ---- Restoring listed copies ----------------------------------------------------------------- */
+
+/* A serving vault takes single copies out of its own backup or a predecessor's, as often as the
+ * custodians open one. The log gets only those copies, and a roster confirms all that await it
+ * below some size of the log. One thread at a time may use this. Zeroed: nothing has arrived. */
+struct pl_listed_restore {
+    struct pl_restoring pages;
+    int64_t closes_s;
+    bool is_passing;
+    struct pl_wr handles; /* sorted */
+    char application[PL_POLICY_NAME + 1];
+    uint64_t began; /* the size of the log when the pass began */
+};
+/* Forgets the backup's key, if it was opened more than a day before `now_s`. */
+void pl_listed_expire(struct pl_listed_restore *l, int64_t now_s);
+void pl_listed_close(struct pl_listed_restore *l);
+/* Under the mutex: like pl_restore_allowed(), and BACKUP_UNRESTORED during a whole restore. */
+PL_CHECKED pl_err pl_listed_allowed(const struct pl_vault *v, const struct pl_parts *parts,
+                                    const struct pl_api_unlock_part *sent);
+/* Like pl_restore_share(), but a valid share of another backup also closes an open one. */
+PL_CHECKED pl_err pl_listed_share(struct pl_listed_restore *l, const struct pl_env *env,
+                                  struct pl_parts *parts, const struct pl_api_unlock_part *sent);
+/* Appends the restore_status that answers a share. */
+PL_CHECKED pl_err pl_listed_write_shares(struct pl_wr *out, const struct pl_listed_restore *l);
+
+/* One listed_request. `lock` takes or releases the vault's mutex, which the caller does not hold.
+ */
+struct pl_listed_call {
+    const struct pl_env *env;
+    const struct pl_peer *peer;
+    const struct pl_api_listed_request *m;
+    struct pl_vault *vault;
+    const struct pl_log *log;
+    void (*lock)(void *arg, bool takes);
+    void *arg;
+    uint64_t wait; /* out: the answer is durable once so many entries are */
+};
+/* Appends a listed_status. Errors: DENIED, BACKUP_CLOSED, and those of pl_restore_page(). After an
+ * error, the pass must begin again. */
+PL_CHECKED pl_err pl_listed_serve(struct pl_wr *out, struct pl_listed_call *call,
+                                  struct pl_listed_restore *l);
 
 /* ---- Rehearsing ------------------------------------------------------------------------------ */
 

@@ -3,12 +3,14 @@
 #define PL_VAULT_BACKUP_INTERNAL_H
 
 #include "vault/backup/backup.h"
+#include "vault/data_owner.h"
 #include "vault/records/register_state.h"
 
 enum {
     ITEM_CELL = 1,
     ITEM_KEY = 2,
     ITEM_PINNED_CELL = 3,
+    ITEM_DELETED_KEY = 4,
     BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN,
     CONTENTS_BYTES = 2 * BATCH_BYTES,
 };
@@ -51,6 +53,25 @@ static inline struct record **pl_held_keys(const struct pl_held_changes *held)
     return (struct record **)(void *)held->keys.p;
 }
 
+/* ---- confirm.c: under the mutex -------------------------------------------------------------- */
+
+/* Whether a confirmation would unfreeze this copy. */
+bool pl_record_awaits_roster(const struct pl_vault *v, const struct record *r);
+/* Logs and applies an unfreeze or a deletion that is part of a restore, and has no caller. */
+PL_CHECKED pl_err pl_restored_change(struct pl_vault *v, const struct pl_log *log,
+                                     struct pl_interval now, const uint8_t *handle, enum pl_op op);
+
+static inline bool pl_restore_is_unconfirmed(const struct pl_vault *v)
+{
+    return v->backup.online && !v->backup.confirmed;
+}
+
+/* A data owner's key is deleted by a grant, which a vault cannot write. */
+static inline bool pl_record_is_teams_deleted(const struct record *r)
+{
+    return r->state == PL_STATE_DELETED && !pl_record_grant(r) && pl_record_is_authoritys(r);
+}
+
 /* ---- contents.c ------------------------------------------------------------------------------ */
 
 /* A backup_contents that is being built. Zero it. It borrows the values of its cells. */
@@ -75,6 +96,23 @@ struct returning {
     struct change change;
     struct record *fresh;
 };
+
+/* pl_restore_share(), even if a backup is open. */
+PL_CHECKED pl_err pl_restore_add_share(struct pl_restoring *r, const struct pl_env *env,
+                                       struct pl_parts *parts,
+                                       const struct pl_api_unlock_part *sent);
+/* The next four need the mutex. */
+PL_CHECKED pl_err pl_restore_log_progress(struct pl_vault *v, const struct pl_log *log,
+                                          struct pl_interval now, const struct pl_backup *b);
+/* Removes a copy, so that another with its handle can return. */
+PL_CHECKED pl_err pl_restore_drop(struct pl_vault *v, const struct pl_log *log,
+                                  struct pl_interval now, const uint8_t *handle);
+/* Logs the item's key, unless the vault has its handle or does not admit its policy. */
+PL_CHECKED pl_err pl_restore_take_key(struct returning *item, struct pl_vault *v,
+                                      const struct pl_log *log);
+/* The checks of a share that whole and listed restores have in common. */
+PL_CHECKED pl_err pl_restore_admits(const struct pl_vault *v, const struct pl_parts *parts,
+                                    bool may_be_own);
 
 /* Reads the rest of an item of this kind into a zeroed cell. BACKUP_DAMAGED. */
 PL_CHECKED pl_err pl_backup_read_cell(struct cell *cell, uint8_t kind, struct pl_rd *in);

@@ -87,23 +87,25 @@ static pl_err take_keys(size_t *out_taken, struct pl_backup_call *call, const st
     size_t bytes = call->items.n;
     for (*out_taken = 0; *out_taken < n; ++*out_taken) {
         struct record *r = found[*out_taken];
-        if (!pl_record_is_live(r))
-            continue;
-        if (!pl_policy_lifecycle(r->policy->policy)->recoverable) {
+        const bool is_recoverable = pl_policy_lifecycle(r->policy->policy)->recoverable;
+        const bool is_live = pl_record_is_live(r);
+        if (is_live && !is_recoverable) {
             pl_wr_bytes(&call->left_out, PL_ARR(r->handle));
             h->left_out++;
-            continue;
         }
+        if (!is_recoverable || !(is_live || (call->takes_deleted && pl_record_is_teams_deleted(r))))
+            continue;
         uses.n = 0;
         PL_TRY(pl_uses_write(&uses, v, r->handle));
         bytes += r->sealed_n + pl_policy_text(r->policy->policy).n + uses.n + ITEM_OVERHEAD;
         if (!fits(call, bytes, call->shown))
             return PL_OK;
-        pl_wr_u8(&call->uses, pl_record_state(r, v->since) == PL_STATE_ACTIVE);
+        pl_wr_u8(&call->uses, is_live ? pl_record_state(r, v->since) == PL_STATE_ACTIVE
+                                      : !r->birth.deleted_frozen);
         pl_wr_vec(&call->uses, pl_wr_span(&uses));
         pl_record_get(r);
         call->key[call->keys++] = r;
-        h->keys++;
+        h->keys += is_live;
     }
     return PL_OK;
 }
@@ -256,9 +258,10 @@ static pl_err write_key(struct pl_backup_call *call, const struct resealing *how
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     struct change ch = pl_change_returning(r, call->env->now);
     ch.birth.awaits_confirmation = pl_rd_u8(taken) != 0;
+    ch.birth.deleted_frozen = false;
     ch.uses = pl_rd_vec(taken, USES_BYTES);
     PL_TRY(pl_change_write(&body, &ch));
-    pl_wr_u8(&call->items, ITEM_KEY);
+    pl_wr_u8(&call->items, pl_record_is_live(r) ? ITEM_KEY : ITEM_DELETED_KEY);
     pl_wr_vec(&call->items, pl_wr_span(&body));
     pl_wr_be32(&call->items, r->sealed_n);
     uint8_t *sealed = pl_wr_take(&call->items, r->sealed_n);
@@ -295,7 +298,7 @@ static pl_err write_page(struct pl_wr *out, struct pl_backup_call *call, const u
 }
 
 struct batch {
-    struct pl_wr parts, contents, left_out, page[PL_BATCH_PAGES];
+    struct pl_wr parts, contents, left_out, deleted, page[PL_BATCH_PAGES];
     struct pl_span text[PL_BATCH_PAGES];
     size_t pages;
 };
@@ -305,6 +308,7 @@ static void batch_free(struct batch *b)
     pl_wr_free(&b->parts);
     pl_wr_free(&b->contents);
     pl_wr_free(&b->left_out);
+    pl_wr_free(&b->deleted);
     for (size_t i = 0; i < b->pages; i++)
         pl_wr_free(&b->page[i]);
 }
@@ -358,13 +362,20 @@ static pl_err write_start(struct batch *b, struct pl_backup_call *call)
     return write_pages(b, call, key);
 }
 
+static pl_err add_digest(struct pl_wr *out, const struct pl_env *env, const uint8_t *handle)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_holding_digest(env->crypto, digest, env->self->vault_id, handle));
+    pl_wr_bytes(out, PL_ARR(digest));
+    return pl_wr_end(out);
+}
+
 /* Before the keys are written, call->items has only cells. */
 static pl_err describe(struct batch *b, const struct pl_backup_call *call)
 {
     struct contents *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     const struct pl_env *env = call->env;
     struct pl_rd taken = pl_rd(pl_wr_span(&call->uses));
-    uint8_t digest[PL_SHA256_BYTES];
     PL_REQUIRE(c, NO_MEMORY);
     for (struct pl_rd in = pl_rd(pl_wr_span(&call->items)); pl_rd_left(&in);) {
         struct cell cell = {0};
@@ -372,14 +383,15 @@ static pl_err describe(struct batch *b, const struct pl_backup_call *call)
         PL_TRY(pl_contents_add_cell(c, &cell));
     }
     for (size_t i = 0; i < call->keys; i++) {
-        PL_TRY(pl_contents_add_key(c, env, call->roster->team, call->key[i], pl_rd_u8(&taken)));
+        const bool is_active = pl_rd_u8(&taken);
         (void)pl_rd_vec(&taken, USES_BYTES);
+        if (pl_record_is_live(call->key[i]))
+            PL_TRY(pl_contents_add_key(c, env, call->roster->team, call->key[i], is_active));
+        else
+            PL_TRY(add_digest(&b->deleted, env, call->key[i]->handle));
     }
-    for (size_t at = 0; at < call->left_out.n; at += PL_HANDLE_BYTES) {
-        PL_TRY(pl_holding_digest(env->crypto, digest, env->self->vault_id, call->left_out.p + at));
-        pl_wr_bytes(&b->left_out, PL_ARR(digest));
-    }
-    PL_TRY(pl_wr_end(&b->left_out));
+    for (size_t at = 0; at < call->left_out.n; at += PL_HANDLE_BYTES)
+        PL_TRY(add_digest(&b->left_out, env, call->left_out.p + at));
     return pl_contents_write(&b->contents, c);
 }
 
@@ -403,7 +415,8 @@ pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out)
 {
     struct batch b PL_CLEANUP(batch_free) = {.parts = pl_wr_heap(PL_PARTS_BYTES),
                                              .contents = pl_wr_heap(CONTENTS_BYTES),
-                                             .left_out = pl_wr_heap(BATCH_BYTES)};
+                                             .left_out = pl_wr_heap(BATCH_BYTES),
+                                             .deleted = pl_wr_heap(BATCH_BYTES)};
     struct pl_api_backup_batch m = call->answer;
     const size_t mark = pl_arena_mark(call->env->secrets);
     const pl_err e = call->m->has_after ? write_batch(&b, call) : write_start(&b, call);
@@ -415,6 +428,8 @@ pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out)
     m.parts = pl_wr_span(&b.parts);
     m.has_contents = b.contents.n > 0;
     m.contents = pl_wr_span(&b.contents);
+    m.has_deleted = b.deleted.n > 0;
+    m.deleted = pl_wr_span(&b.deleted);
     m.has_left_out = b.left_out.n > 0;
     m.left_out = pl_wr_span(&b.left_out);
     return pl_api_write_backup_batch(out, &m);

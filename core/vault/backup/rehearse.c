@@ -49,6 +49,8 @@ static pl_err open_items(uint8_t out_sha256[static 32], struct pl_rehearsal *cal
     while (pl_rd_left(&r->unread)) {
         PL_TRY(pl_restore_prepare(r, call->env));
         const struct record *key = r->item->fresh;
+        if (r->item->kind == ITEM_DELETED_KEY)
+            continue;
         PL_TRY(
             key ? pl_contents_add_key(c, call->env, call->team, key, key->birth.awaits_confirmation)
                 : pl_contents_add_cell(c, &r->item->cell));

@@ -1,6 +1,5 @@
-/* Restoring a backup that arrives over the network, and its confirmation: see backup.h. */
+/* Restoring a backup that arrives over the network: see backup.h. */
 #include "vault/backup/internal.h"
-#include "vault/data_owner.h"
 #include "vault/ops/ops.h"
 #include "vault/backup/unlock.h"
 
@@ -23,8 +22,8 @@ void pl_restoring_free(struct pl_restoring *r)
     pl_wr_free(&r->batch);
 }
 
-static pl_err write_progress(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
-                             const struct pl_backup *b)
+pl_err pl_restore_log_progress(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
+                               const struct pl_backup *b)
 {
     struct change ch = {.kind = PL_ENTRY_BACKUP, .now = now, .backup = *b};
     return pl_vault_write(v, log, &ch);
@@ -33,16 +32,25 @@ static pl_err write_progress(struct pl_vault *v, const struct pl_log *log, struc
 /* ---- Shares ---------------------------------------------------------------------------------- */
 
 /* While the roster lists the predecessor, a restore would only add copies of its keys. */
-pl_err pl_restore_allowed(const struct pl_vault *v, const struct pl_parts *parts,
-                          const struct pl_api_unlock_part *sent)
+pl_err pl_restore_admits(const struct pl_vault *v, const struct pl_parts *parts, bool may_be_own)
 {
     const struct pl_roster *roster = pl_chain_head(&v->rosters);
     const uint8_t *from = parts->m.vault_id;
     PL_REQUIRE(roster && pl_config_unlocks(v->config, &v->self), BACKUP_SEALED);
-    PL_REQUIRE(pl_parts_are_backup(parts, roster->team) && !pl_roster_vault(roster, from) &&
-                   pl_roster_vault(roster, v->self.vault_id) &&
-                   pl_roster_succeeds(roster, from, v->self.vault_id),
+    PL_REQUIRE(pl_parts_are_backup(parts, roster->team) &&
+                   pl_roster_vault(roster, v->self.vault_id),
                BACKUP_SUCCESSOR);
+    if (may_be_own && memcmp(from, v->self.vault_id, sizeof(v->self.vault_id)) == 0)
+        return PL_OK;
+    PL_REQUIRE(!pl_roster_vault(roster, from) && pl_roster_succeeds(roster, from, v->self.vault_id),
+               BACKUP_SUCCESSOR);
+    return PL_OK;
+}
+
+pl_err pl_restore_allowed(const struct pl_vault *v, const struct pl_parts *parts,
+                          const struct pl_api_unlock_part *sent)
+{
+    PL_TRY(pl_restore_admits(v, parts, false));
     PL_REQUIRE(v->backup.size == 0 || memcmp(v->backup.parts, parts->sha256, 32) == 0,
                BACKUP_RESTORED);
     PL_REQUIRE(sent->hybrid || !v->config->post_quantum, HYBRID_REQUIRED);
@@ -72,13 +80,19 @@ static pl_err take_share(struct pl_restoring *r, const struct pl_env *env, struc
     return pl_shares_combine(r->secrets->key, shares, &r->parts, env->secrets);
 }
 
+pl_err pl_restore_add_share(struct pl_restoring *r, const struct pl_env *env,
+                            struct pl_parts *parts, const struct pl_api_unlock_part *sent)
+{
+    const size_t mark = pl_arena_mark(env->secrets);
+    const pl_err e = take_share(r, env, parts, sent);
+    pl_arena_release(env->secrets, mark);
+    return e;
+}
+
 pl_err pl_restore_share(struct pl_restoring *r, const struct pl_env *env, struct pl_parts *parts,
                         const struct pl_api_unlock_part *sent)
 {
-    const size_t mark = pl_arena_mark(env->secrets);
-    const pl_err e = r->opened || r->chain.complete ? PL_OK : take_share(r, env, parts, sent);
-    pl_arena_release(env->secrets, mark);
-    return e;
+    return r->opened || r->chain.complete ? PL_OK : pl_restore_add_share(r, env, parts, sent);
 }
 
 static void close_if_complete(struct pl_restoring *r)
@@ -98,7 +112,7 @@ pl_err pl_restore_begin(struct pl_restoring *r, struct pl_vault *v, const struct
     struct pl_backup b = {.size = r->parts.m.log_size, .online = true, .date_s = r->parts.m.date};
     memcpy(b.vault_id, r->parts.m.vault_id, sizeof(b.vault_id));
     memcpy(b.parts, r->parts.sha256, sizeof(b.parts));
-    PL_TRY(v->backup.size ? PL_OK : write_progress(v, log, now, &b));
+    PL_TRY(v->backup.size ? PL_OK : pl_restore_log_progress(v, log, now, &b));
     r->opened = true;
     r->chain = (struct pl_page_chain){.pages = v->backup.pages, .complete = v->backup.complete};
     memcpy(r->chain.sha256, v->backup.page, sizeof(r->chain.sha256));
@@ -190,7 +204,7 @@ pl_err pl_restore_prepare(struct pl_restoring *r, const struct pl_env *env)
     r->item = calloc(1, sizeof(*r->item));
     PL_REQUIRE(r->item, NO_MEMORY);
     r->item->kind = pl_rd_u8(&r->unread);
-    if (r->item->kind == ITEM_KEY) {
+    if (r->item->kind == ITEM_KEY || r->item->kind == ITEM_DELETED_KEY) {
         const size_t mark = pl_arena_mark(env->secrets);
         const pl_err e = prepare_key(r->item, env, r->secrets->key, &r->unread);
         pl_arena_release(env->secrets, mark);
@@ -226,22 +240,17 @@ static pl_err commit_cell(const struct cell *cell, struct pl_vault *v, const str
     return pl_cell_write(v, log, cell->value.n ? PL_REGISTER_ACCEPT : PL_REGISTER_DROP, *cell, now);
 }
 
-/* A backup has a key again if that changed meanwhile. The earlier copy gives way, unless somebody
- * has changed it here. If the vault stops before it logs the later one, the batch is sent again. */
-static pl_err drop_earlier(const struct change *later, struct pl_vault *v, const struct pl_log *log)
+pl_err pl_restore_drop(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
+                       const uint8_t *handle)
 {
-    const struct record *r = pl_vault_find(v, later->handle);
-    struct change ch = pl_lapse_entry(v, later->now, INT64_MIN);
-    ch.lapsed = PL_ARR(later->handle);
-    return r && r->accepted == 0 && r->version == 1 ? pl_vault_write(v, log, &ch) : PL_OK;
+    struct change ch = pl_lapse_entry(v, now, INT64_MIN);
+    ch.lapsed = pl_span(handle, PL_HANDLE_BYTES);
+    return pl_vault_write(v, log, &ch);
 }
 
-/* A copy that a survivor has sent stays. */
-static pl_err commit_key(struct returning *item, struct pl_vault *v, const struct pl_log *log)
+pl_err pl_restore_take_key(struct returning *item, struct pl_vault *v, const struct pl_log *log)
 {
     struct record *fresh = item->fresh;
-    if (pl_vault_admits(v, fresh->policy->policy))
-        PL_TRY(drop_earlier(&item->change, v, log));
     struct policy_ref *known = pl_vault_policy(v, pl_policy_sha256(fresh->policy->policy));
     item->fresh = NULL;
     if (known) {
@@ -260,19 +269,39 @@ static pl_err commit_key(struct returning *item, struct pl_vault *v, const struc
     return e;
 }
 
+/* A backup has a key again if that changed meanwhile. The earlier copy gives way, unless somebody
+ * has changed it here. If the vault stops before it logs the later one, the batch is sent again. A
+ * copy that a survivor has sent stays. */
+static pl_err commit_key(struct returning *item, struct pl_vault *v, const struct pl_log *log)
+{
+    const struct change *ch = &item->change;
+    const struct record *earlier = pl_vault_find(v, ch->handle);
+    if (!pl_vault_admits(v, item->fresh->policy->policy))
+        return PL_OK;
+    if (earlier &&
+        (earlier->accepted || (earlier->version > 1 && !pl_record_is_teams_deleted(earlier))))
+        return PL_OK;
+    if (earlier)
+        PL_TRY(pl_restore_drop(v, log, ch->now, ch->handle));
+    PL_TRY(pl_restore_take_key(item, v, log));
+    if (item->kind == ITEM_DELETED_KEY)
+        PL_TRY(pl_restored_change(v, log, ch->now, ch->handle, PL_OP_DELETE));
+    return PL_OK;
+}
+
 pl_err pl_restore_commit(bool *out_more, struct pl_restoring *r, struct pl_vault *v,
                          const struct pl_log *log, struct pl_interval now)
 {
     struct pl_backup b = v->backup;
     *out_more = r->item != NULL;
     if (r->item)
-        return r->item->kind == ITEM_KEY ? commit_key(r->item, v, log)
-                                         : commit_cell(&r->item->cell, v, log, now);
+        return r->item->fresh ? commit_key(r->item, v, log)
+                              : commit_cell(&r->item->cell, v, log, now);
     b.pages = r->page.m.number;
     b.keys = r->page.m.keys;
     b.complete = r->page.m.last;
     memcpy(b.page, r->page.sha256, sizeof(b.page));
-    PL_TRY(write_progress(v, log, now, &b));
+    PL_TRY(pl_restore_log_progress(v, log, now, &b));
     r->batch.n = 0;
     PL_TRY(pl_page_chain_add(&r->chain, &r->page));
     close_if_complete(r);
@@ -298,72 +327,4 @@ pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait, const struct pl_
     memcpy(m.parts, b->online ? b->parts : r->parts.sha256, sizeof(m.parts));
     *out_wait = v->applied;
     return pl_api_write_restore_status(out, &m);
-}
-
-/* ---- Confirmation ---------------------------------------------------------------------------- */
-
-/* Administrators sign the date that the roster shows them, so it must be the backup's. */
-static bool is_confirmed(const struct pl_vault *v)
-{
-    const struct pl_api_team_restore *said =
-        pl_roster_restored(pl_chain_head(&v->rosters), v->self.vault_id);
-    return said && said->date == v->backup.date_s && said->log_size == v->backup.size;
-}
-
-static bool is_due(const struct pl_vault *v, const struct record *r)
-{
-    const struct pl_policy *p = r->policy->policy;
-    const uint64_t team = pl_policy_team_owner(p, pl_chain_head(&v->rosters)->team);
-    if (pl_record_grant(r)) /* it returns to the state of its grant */
-        return r->accepted == 0;
-    return r->birth.awaits_confirmation && r->accepted == 0 && r->state == PL_STATE_FROZEN &&
-           team == pl_policy_group(p, PL_GROUP_OWNER) && (r->birth.consents & team);
-}
-
-static pl_err unfreeze(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
-                       const struct record *r)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
-    struct change ch = {.kind = PL_ENTRY_UNFREEZE,
-                        .op = PL_OP_UNFREEZE,
-                        .now = now,
-                        .rule = PL_LIT("roster.restored"),
-                        .has_handle = true};
-    struct record *next;
-    memcpy(ch.handle, r->handle, sizeof(ch.handle));
-    PL_TRY(pl_change_write(&w, &ch));
-    PL_TRY(log->room(log->ctx, 1, w.n));
-    PL_TRY(pl_vault_next_record(v, &next, &ch, 0, NULL));
-    const pl_err e = pl_vault_reserve(v, &ch, next);
-    if (e != PL_OK) {
-        pl_record_put(next);
-        return e;
-    }
-    const uint64_t index = log->append(log->ctx, ch.kind, pl_wr_span(&w));
-    pl_record_date(next, &ch, index);
-    pl_vault_apply(v, &ch, index, next);
-    return PL_OK;
-}
-
-pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
-                          const struct pl_log *log, struct pl_interval now)
-{
-    struct record *r[SWEEP_STEP];
-    struct pl_backup b = v->backup;
-    *out_more = false;
-    if (!b.complete || b.confirmed || !is_confirmed(v))
-        return PL_OK;
-    const size_t n = pl_order_from(&v->order, r, SWEEP_STEP, v->confirm_order);
-    for (size_t i = 0; i < n; i++) {
-        const uint64_t born = r[i]->born;
-        PL_TRY(is_due(v, r[i]) ? unfreeze(v, log, now, r[i]) : PL_OK);
-        v->confirm_order = born + 1;
-    }
-    *out_more = n > 0;
-    if (*out_more)
-        return PL_OK;
-    b.confirmed = true;
-    PL_TRY(write_progress(v, log, now, &b));
-    *wait = v->applied;
-    return PL_OK;
 }

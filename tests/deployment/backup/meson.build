@@ -32,6 +32,10 @@ test('backup_contested', simulated, args: files('contested.py'),
   suite: ['e2e', 'plain'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e'],
   depends: reference_programs, protocol: 'tap', timeout: 900)
+foreach story : ['kinds', 'names', 'guards', 'reshared']
+  test('single_items_' + story, simulated, args: [files('single_items.py'), story], env: reference_env,
+    suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
 foreach part : ['vanished', 'full_disk', 'off_site']

@@ -11,7 +11,7 @@ static void leave_inventory(struct pl_health **unowned) { (void)unowned; }
 #define pl_health_cleanup leave_inventory
 /* The key has the versions up to 3, and can derive those up to 5. */
 #define pl_entry_reach(e) ((struct pl_reach){.held = 3, .derivable = 5})
-#include "client/backup/lost_items.c"     // NOLINT(bugprone-suspicious-include)
+#include "client/backup/listed_choice.c"  // NOLINT(bugprone-suspicious-include)
 #include "client/backup/restore_report.c" // NOLINT(bugprone-suspicious-include)
 
 struct item {
@@ -79,45 +79,39 @@ TEST(the_report_names_each_lost_item_and_version)
             .index_is_newer = true);
 }
 
-/* Version 2 of the items 1 and 2 was lost with vault 1. Returns the chosen backup, '-' if there is
- * none, and '?' if a person must choose. */
+/* The items 1 and 2 were lost with vault 1. Returns the chosen backup, or '-' if there
+ * is none. */
 static int backup_for_lost(void)
 {
-    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
     struct pl_copy_health copy = {.is = &(struct pl_copy){0},
                                   .vault = &(struct pl_health_vault){.place.vault_id = {11}}};
     struct pl_health_entry e[2], *entry[] = {e, e + 1};
-    char path[PL_HSM_PATH_SIZE] = "";
     for (uint8_t n = 1; n <= 2; n++)
         e[n - 1] = (struct pl_health_entry){
             .key = {.name = "key", .holders = 1, .verdict = PL_VERDICT_LOST},
             .copy = &copy,
-            .lineage.id = {[15] = n},
-            .value_version = 2};
+            .lineage.id = {[15] = n}};
     shelf_lose(2);
-    CHECK_OK(pl_backup_list(&list, "backups"));
-    if (choose(path, &list, &(struct pl_health){.hsm = &shelf.hsm, .entry = entry, .entries = 2}) !=
-        PL_OK)
-        return '?';
-    if (!*path)
+    struct pl_listed_choice c = {
+        .inventory = &(struct pl_health){.entry = entry, .entries = 2},
+        .vaults = &(struct pl_listed_vaults){.hsm = &shelf.hsm, .roster = &shelf.roster}};
+    CHECK_OK(pl_listed_choose(&c, &(struct pl_listed_order){.folder = "backups"}));
+    free(c.item);
+    if (!*c.path)
         return '-';
-    return strcmp(path, shelf_path('a')) == 0 ? 'a' : 'b';
+    return strcmp(c.path, shelf_path('a')) == 0 ? 'a' : 'b';
 }
 #define TAKES(backup, ...) (SHELF(__VA_ARGS__), CHECK(backup_for_lost() == (backup)))
 #define BOTH               .has = {{1, 1, 2, 0}, {2, 1, 2, 0}}
 
-TEST(the_only_restore_goes_to_a_backup_with_the_lost_items)
+TEST(lost_items_come_from_the_newest_backup_that_has_one)
 {
     TAKES('a', {BOTH}, {BOTH});
     shelf_confirm('a', 1);
-    CHECK(backup_for_lost() == '-');
+    CHECK(backup_for_lost() == 'a');
     TAKES('b', {.has = {{3, 1, 2, 0}}}, {BOTH});
-    TAKES('b', {.has = {{1, 1, 1, 0}}}, {BOTH});
-    TAKES('?', {.has = {{2, 1, 2, 0}}}, {BOTH});
-    TAKES('a', {BOTH}, {.has = {{2, 1, 2, 0}}});
+    TAKES('a', {.has = {{2, 1, 2, 0}}}, {BOTH});
     TAKES('a', {.no_ledger = true}, {.no_ledger = true});
-    TAKES('?', {.has = {{1, 1, 2, 0}}}, {BOTH});
-    TAKES('b', {BOTH, .down = 1}, {BOTH});
     TAKES('b', {.no_ledger = true}, {BOTH});
     TAKES('b', {0}, {.no_ledger = true});
     TAKES('-', {0}, {0});

@@ -1,0 +1,92 @@
+/* Unfreezing restored copies once a roster confirms them: see backup.h. */
+#include "vault/backup/internal.h"
+#include "vault/ops/ops.h"
+
+#include <string.h>
+
+bool pl_record_awaits_roster(const struct pl_vault *v, const struct record *r)
+{
+    const struct pl_policy *p = r->policy->policy;
+    if (r->accepted != 0)
+        return false;
+    if (pl_record_grant(r)) /* it returns to the state of its grant */
+        return true;
+    const uint64_t team = pl_policy_team_owner(p, pl_chain_head(&v->rosters)->team);
+    return r->birth.awaits_confirmation && r->state == PL_STATE_FROZEN &&
+           team == pl_policy_group(p, PL_GROUP_OWNER) && (r->birth.consents & team);
+}
+
+pl_err pl_restored_change(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
+                          const uint8_t *handle, enum pl_op op)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
+    struct change ch = {.kind = pl_change_kind(op),
+                        .op = op,
+                        .now = now,
+                        .rule = PL_LIT("roster.restored"),
+                        .has_handle = true};
+    struct record *next;
+    memcpy(ch.handle, handle, sizeof(ch.handle));
+    PL_TRY(pl_change_write(&w, &ch));
+    PL_TRY(log->room(log->ctx, 1, w.n));
+    PL_TRY(pl_vault_next_record(v, &next, &ch, 0, NULL));
+    const pl_err e = pl_vault_reserve(v, &ch, next);
+    if (e != PL_OK) {
+        pl_record_put(next);
+        return e;
+    }
+    const uint64_t index = log->append(log->ctx, ch.kind, pl_wr_span(&w));
+    pl_record_date(next, &ch, index);
+    pl_vault_apply(v, &ch, index, next);
+    return PL_OK;
+}
+
+/* The size of the log below which the roster confirms restored copies; 0 if it confirms none. For a
+ * whole backup, administrators sign the date that the roster shows them, so it must be the
+ * backup's. Any other entry is for listed copies, and covers only those that the log had then. */
+static uint64_t confirmed_size(const struct pl_vault *v)
+{
+    const struct pl_api_team_restore *said =
+        pl_roster_restored(pl_chain_head(&v->rosters), v->self.vault_id);
+    if (!said)
+        return 0;
+    const bool is_whole = said->date == v->backup.date_s && said->log_size == v->backup.size;
+    if (pl_restore_is_unconfirmed(v))
+        return is_whole && v->backup.complete ? UINT64_MAX : 0;
+    return !is_whole && said->log_size <= v->applied ? said->log_size : 0;
+}
+
+static pl_err finish(uint64_t *wait, struct pl_vault *v, const struct pl_log *log,
+                     struct pl_interval now)
+{
+    struct pl_backup b = v->backup;
+    b.confirmed = true;
+    if (pl_restore_is_unconfirmed(v)) {
+        PL_TRY(pl_restore_log_progress(v, log, now, &b));
+        *wait = v->applied;
+    }
+    v->confirm_order = UINT64_MAX;
+    return PL_OK;
+}
+
+pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
+                          const struct pl_log *log, struct pl_interval now)
+{
+    struct record *r[SWEEP_STEP];
+    const uint64_t size = confirmed_size(v);
+    *out_more = false;
+    if (size != v->confirm_size)
+        v->confirm_order = 0;
+    v->confirm_size = size;
+    if (v->confirm_order >= size)
+        return PL_OK;
+    const size_t n = pl_order_from(&v->order, r, SWEEP_STEP, v->confirm_order);
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t born = r[i]->born;
+        if (born < size && pl_record_awaits_roster(v, r[i]))
+            PL_TRY(pl_restored_change(v, log, now, r[i]->handle, PL_OP_UNFREEZE));
+        v->confirm_order = born + 1;
+    }
+    *out_more = n > 0;
+    return *out_more ? PL_OK : finish(wait, v, log, now);
+}

@@ -1,0 +1,238 @@
+#!/usr/bin/python3
+"""`pleiad key restore --from` brings single items back, and nothing else.
+
+usage: single_items.py STORY
+"""
+import glob
+import json
+import shutil
+import sys
+
+from harness.constellation import stop, vaults
+from harness.reference import APP, CUSTODIANS, Reference, end, ok, play, policy, read, refused, said, works
+
+FILE = 'restore.json'
+
+
+class Team(Reference):
+    def back_up(self):
+        self.at('maintainer', 'constellation', 'backup', 'backups')
+        return max(glob.glob('backups/2*'))
+
+    def by_quorum(self, *command):
+        if self.at('ann', *command, '--yes').returncode:
+            request, = json.loads(self.does('ben', 'approve', '--json'))
+            self.does('ben', 'approve', request['id'], '--yes')
+
+    def destroy(self, *names):
+        for verb in 'delete', 'destroy':
+            self.by_quorum('key', verb, '--key', ','.join(names))
+
+    def lead(self, *names, who='ann', backups='backups'):
+        return self.at(who, 'key', 'restore', *names, '--from', backups, '--yes', '--json')
+
+    def open(self, custodians=CUSTODIANS[:2]):
+        for custodian in custodians:
+            self.does(custodian, 'restore', '--open', FILE, '--yes')
+
+    def fetch(self, *names, **more):
+        """Takes every step but the confirmation."""
+        turn('open', self.lead(*names, **more))
+        self.open()
+        return turn('approve', self.lead(*names, **more))
+
+    def bring_back(self, *names, **more):
+        told = self.fetch(*names, **more)
+        return told + self.confirm()
+
+    def confirm(self):
+        return works('a colleague confirms the restore', self.at('ben', 'approve', FILE, '--yes'))
+
+    def signer(self, name, *options):
+        self.does('ann', 'key', 'create', '--type=ed25519', '--name', name, *options)
+
+    def signs(self, name):
+        return self.at('ann', 'sign', '--key', name, input='text').returncode == 0
+
+    def items(self):
+        return {item['name']: item['verdict'] for item in self.status()['items']}
+
+    def restart(self, *which):
+        for vault in which:
+            stop(vault)
+        self.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+
+    def require_health(self):
+        self.does('ann', 'repair', '--all')
+        self.back_up()
+        status = self.status()
+        ok('nothing is left to do', status['status'] == 'ok', status['advice'])
+
+
+def turn(step, done):
+    ok(f'the next step is "{step}"', done.returncode == 0 and json.loads(done.stdout) == {'next': step}, said(done))
+    return said(done)
+
+
+# ---- Each of these creates an item, and returns its name and a function that says whether it works.
+
+def cipher(who, *options):
+    def create(team, name):
+        team.does(who, 'key', 'create', '--type=aes256_gcm', '--name', name, *options)
+        blob = team.does(who, 'wrap', '--key', name, input='text')
+        return ('billing/' * (who == APP) + name,
+                lambda: team.at(who, 'unwrap', '--key', name, input=blob).stdout == 'text')
+    return create
+
+
+def secret(*options):
+    def create(team, name):
+        team.does('ann', 'key', 'split', '--name', name, *options, input='value')
+        return name, lambda: team.at('ann', 'key', 'recover', '--key', name).stdout == 'value'
+    return create
+
+
+def disk(team, name):
+    team.does(APP, 'luks', 'format', '--name', name, '--grant', policy('disk'), '--size', '17', 'disk.img')
+    label, = (label for label in team.items() if label.startswith('billing/' + name))
+    return label, lambda: team.at(APP, 'luks', 'open', '--key', name, 'disk.img').returncode == 0
+
+
+def given(team, name):
+    team.at('ann', 'key', 'split', '--name', name, '--app', 'billing', '--yes', input='value')
+    request, = json.loads(team.does('ben', 'approve', '--json'))
+    team.does('ben', 'approve', request['id'], '--yes')
+    return 'billing/' + name, lambda: team.at(APP, 'key', 'recover', '--key', name).stdout == 'value'
+
+
+KINDS = {
+    'replicas': cipher('ann', '--replicas=3'),
+    'threshold': cipher('ann', '--threshold=2'),
+    'split': secret(),
+    'unlinkable': secret('--unlinkable'),
+    'disk': disk,
+    'given': given,
+    'applications': cipher(APP, '--grant', policy('encryption')),
+}
+
+
+def kinds():
+    """Every kind comes back after its destruction, and again while the vaults still have it as deleted."""
+    team = Team()
+    items = dict(create(team, name) for name, create in KINDS.items())
+    team.signer('shredded')
+    team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "old"}')
+    team.back_up()
+    team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "new"}')
+    team.destroy('shredded', *items)
+    for round_ in 'destroyed', 'deleted':
+        team.fetch(*items)
+        for name, is_working in items.items():
+            ok(f'{name} stays unusable until the quorum confirms it', not is_working())
+        told = team.confirm()
+        for name, is_working in items.items():
+            ok(f'the signer is told of {name}', f'{name} comes back' in told, told)
+            ok(f'the {round_} {name} works again', is_working())
+        ok('no other key is back', 'shredded' not in team.items() and not team.status()['unaccounted'])
+        ok('and no earlier value', 'new' in team.does('agent1', 'kv', 'get', 'secret/db'))
+        team.require_health()
+        if round_ == 'destroyed':
+            team.by_quorum('key', 'delete', '--key', ','.join(items))
+
+
+def names():
+    team = Team()
+    agent = team.agent()
+
+    def transit(method, route, body=None):
+        return agent.http(method, '/v1/transit/' + route, body and json.dumps(body))
+
+    def delete_orders():
+        transit('POST', 'keys/orders/config', {'deletion_allowed': True})
+        ok('an agent deletes its key', transit('DELETE', 'keys/orders')[0] == 204)
+
+    def encrypt():
+        return {'ciphertext': transit('POST', 'encrypt/orders', {'plaintext': 'aGk='})[1]['data']['ciphertext']}
+
+    encrypt()
+    team.back_up()
+    transit('POST', 'keys/orders/rotate')
+    blob = encrypt()
+    delete_orders()
+    team.bring_back('orders')
+    ok('a deleted key keeps the version that no backup has', transit('POST', 'decrypt/orders', blob)[0] == 200)
+    refused('a key that works is left alone', team.lead('orders'), 'neither deleted nor lost')
+    refused('an unknown name is refused', team.lead('typo'), 'no backup there has typo')
+    team.back_up()
+    delete_orders()
+    other = encrypt()
+    told = team.bring_back('orders')
+    loser, = (name for name in team.items() if name.startswith('orders.deleted-'))
+    ok('a live key keeps its name', transit('POST', 'decrypt/orders', other)[0] == 200 and loser in told, told)
+    ok('and the restored one works under another', team.items()[loser] == 'ok')
+
+    team.does('ann', 'key', 'split', '--name', 'db', input='value')
+    team.back_up()
+    team.does('ann', 'key', 'reshare', '--key', 'db')
+    refused('superseded shares do not return', team.lead('db'), 'neither deleted nor lost')
+
+    team.signer('brief')
+    team.by_quorum('key', 'delete', '--key', 'brief')
+    team.back_up()
+    team.by_quorum('key', 'destroy', '--key', 'brief')
+    team.bring_back('brief')
+    ok('a key that a backup has only as deleted comes back', team.signs('brief'))
+
+
+def guards():
+    team = Team()
+    for name in 'first', 'second', 'third':
+        team.signer(name)
+    team.back_up()
+    team.destroy('first', 'second', 'third')
+    refused('an agent leads no restore', team.lead('first', who='agent1'))
+    turn('open', team.lead('first'))
+    team.open(CUSTODIANS[:1])
+    turn('open', team.lead('first'))
+    ok('one custodian opens nothing', 'first' not in team.items())
+    team.open(CUSTODIANS[1:2])
+    turn('approve', team.lead('first'))
+    request = json.loads(read(FILE))['request']
+    turn('approve', team.lead('first'))
+    ok('a repeated command keeps its request', json.loads(read(FILE))['request'] == request)
+
+    shutil.move(FILE, 'abandoned.json')
+    told = team.fetch('second')
+    ok('the leader is told of an abandoned restore', 'never confirmed' in told, told)
+    refused('whose request nobody can sign any more', team.at('ben', 'approve', 'abandoned.json', '--yes'),
+            'does not show the restored copies')
+    team.restart(*vaults())
+    team.confirm()
+    ok('a confirmation outlasts restarts, and covers only its own key', team.signs('second') and not team.signs('first'))
+
+    team.fetch('third')
+    team.restart(*vaults())
+    ok('an earlier confirmation does not unfreeze later copies', not team.signs('third'))
+    team.does('cy', 'key', 'freeze', '--key', 'third')
+    team.at('ben', 'approve', FILE, '--yes')
+    ok('a freeze after the request stays', not team.signs('third'))
+
+
+def reshared():
+    """The shares from after the backup are lost with three hosts."""
+    team = Team()
+    team.does('ann', 'key', 'split', '--name', 'db', input='value')
+    team.back_up()
+    team.does('ann', 'key', 'reshare', '--key', 'db')
+    team.does('ann', 'dev', 'lose', '1', '2', '3')
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.open()
+    team.does('ann', 'restore', 'backups', '--yes')
+    team.confirm()
+    ok("the name has the backup's shares", team.at('ann', 'key', 'recover', '--key', 'db').stdout == 'value',
+       team.at('ann', 'status').stdout)
+    team.follow_restore()
+    team.require_health()
+
+
+play(globals()[sys.argv[1]], end)
