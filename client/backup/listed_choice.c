@@ -227,7 +227,8 @@ static bool find_saved(struct pl_saved_material *out, struct pl_span ledger,
     return found;
 }
 
-static pl_err add_older_versions(struct pl_listed_choice *c, struct pl_span ledger, const char *name)
+static pl_err add_older_versions(struct pl_listed_choice *c, struct pl_span ledger,
+                                 const char *name)
 {
     struct pl_saved_material m;
     for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);) {

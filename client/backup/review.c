@@ -4,6 +4,7 @@
 #include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
 #include "client/inventory/holds.h"
+#include "client/records/kinds/naming.h"
 #include "client/records/sync/internal.h"
 #include "client/shares/tracking.h"
 #include "client/store/kv_names.h"
@@ -129,13 +130,26 @@ static bool has_confirmed(const struct review *r, const struct pl_copy *other)
            pl_roster_restored(pl_anchor_roster(r->run.hsm->anchor), other->vault_id);
 }
 
+/* Whether only a reshare has stopped this share. Its vault then still serves one of the secret's
+ * newer shares, which `c` has as holders, or as former ones once the backup's have the name. */
+static bool is_superseded(const struct pl_copy *share, const struct pl_custody *c)
+{
+    if (!pl_plan_has_own_handles(&c->plan))
+        return false;
+    PL_EACH_COPY(other, &c->plan)
+        if (other->state == PL_COPY_ACTIVE &&
+            memcmp(other->vault_id, share->vault_id, PL_ID_BYTES) == 0)
+            return share->state != PL_COPY_ACTIVE;
+    return false;
+}
+
 static const char *judge(const struct review *r, const struct pl_custody *c,
-                         const struct pl_copy *copy)
+                         const struct pl_custody *newer, const struct pl_copy *copy)
 {
     bool stopped_elsewhere = false;
     PL_EACH_COPY(other, &c->plan) {
         if (other->role != PL_ROLE_HOLDER || is_restored(r, other) ||
-            is_reinstated(r, c->name, other))
+            is_reinstated(r, c->name, other) || is_superseded(other, newer))
             continue;
         const char *why = pl_review_by_survivor(other, copy);
         if (why && !has_confirmed(r, other))
@@ -177,11 +191,12 @@ static pl_err survey(struct pl_custody *c, struct review *r, const char *name, s
     return PL_OK;
 }
 
-static const char *verdict(const struct review *r, const struct pl_custody *c)
+static const char *verdict(const struct review *r, const struct pl_custody *c,
+                           const struct pl_custody *newer)
 {
     const char *why = NULL;
     PL_EACH_COPY(copy, &c->plan)
-        why = why || !awaits(r, copy) ? why : judge(r, c, copy);
+        why = why || !awaits(r, copy) ? why : judge(r, c, newer, copy);
     return why;
 }
 
@@ -206,7 +221,7 @@ static pl_err review_key(struct pl_each_key *each, const char *name)
     pl_hsm_enter();
     pl_err e = survey(&c, r, name, (struct pl_span){0});
     if (e == PL_OK)
-        e = keep_frozen(r, &c, verdict(r, &c));
+        e = keep_frozen(r, &c, verdict(r, &c, &c));
     note_failure(r, name, e);
     return PL_OK;
 }
@@ -217,7 +232,7 @@ static pl_err review_descriptor(struct review *r, struct pl_span text)
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(pl_descriptor_read(&d, NULL, text));
     PL_TRY(survey(&c, r, d.m.name, text));
-    return keep_frozen(r, &c, verdict(r, &c));
+    return keep_frozen(r, &c, verdict(r, &c, &c));
 }
 
 /* Only a tracked item has a descriptor in the inventory. */
@@ -387,7 +402,7 @@ static pl_err review_rival(struct review *r, const struct difference *d,
 }
 
 /* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
-static pl_err review_earlier(struct review *r, const struct difference *d)
+static pl_err review_earlier(struct review *r, struct difference *d)
 {
     const struct pl_span text = saved_key(d), known = d->known;
     const char *name = d->name;
@@ -400,17 +415,20 @@ static pl_err review_earlier(struct review *r, const struct difference *d)
         return PL_OK;
     PL_TRY(survey(&now, r, name, (struct pl_span){0}));
     const bool reshared = pl_kin_is_reshared(pl_kinship_of(text, known));
-    const char *why = reshared && is_usable(&now) ? "has newer shares, so the restored ones stay "
-                                                    "frozen"
-                      : reshared                  ? verdict(r, &then)
-                                                  : NULL;
+    const char *why = NULL;
+    if (reshared && is_usable(&now))
+        why = "has newer shares, so the restored ones stay frozen";
+    else if (reshared)
+        why = verdict(r, &then, &now);
     PL_EACH_COPY(copy, &then.plan)
-        why = why || !awaits(r, copy) ? why : judge(r, &now, copy);
+        why = why || !awaits(r, copy) ? why : judge(r, &now, &now, copy);
     PL_TRY(keep_frozen(r, &then, why));
     if (!reshared || is_usable(&now))
         return PL_OK;
-    if (!why && is_all_known(&now))
+    if (is_all_known(&now) && !pl_is_removal(now.plan.state)) {
+        PL_TRY(pl_name_retire_holder(&d->backup, r->inventory->crypto, known));
         return reinstate(r, d, "has the backup's shares again, because its newer ones are lost");
+    }
     return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
 }
 

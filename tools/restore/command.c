@@ -90,6 +90,19 @@ const struct tool_cmd tool_restore[] = {
     {0},
 };
 
+static const struct tool_opt *find_option(const struct tool_opt *option, const char *name)
+{
+    while (option->name && strcmp(option->name, name) != 0)
+        option++;
+    return option->name ? option : NULL;
+}
+
+/* A restore always acts as the folder's member, which is also the default of --as. */
+static bool is_consumed(const char *option)
+{
+    return strcmp(option, "key") == 0 || strcmp(option, "from") == 0 || strcmp(option, "as") == 0;
+}
+
 int restore_items(const struct tool *t, const char *backups, const char *const *name, size_t names)
 {
     char folder[PATH_MAX], *args[] = {folder, NULL};
@@ -103,12 +116,10 @@ int restore_items(const struct tool *t, const char *backups, const char *const *
     inner.n_given = 0;
     for (unsigned i = 0; i < t->n_given; i++) {
         const char *given = t->given[i].opt->name;
-        const struct tool_opt *option = restore_opts;
-        if (strcmp(given, "key") == 0 || strcmp(given, "from") == 0)
+        const struct tool_opt *option = find_option(restore_opts, given);
+        if (is_consumed(given) || !find_option(t->cmd->opts, given))
             continue;
-        while (option->name && strcmp(option->name, given) != 0)
-            option++;
-        if (!option->name || strcmp(given, "identity") == 0)
+        if (!option || strcmp(given, "identity") == 0)
             return tool_usage(t, "--%s does not go with --from", given);
         inner.given[inner.n_given] = t->given[i];
         inner.given[inner.n_given++].opt = option;

@@ -195,7 +195,7 @@ static struct pl_json *begin_added(struct pl_json *j, const struct pl_approval *
     return j;
 }
 
-/* A larger size than the vault reports would also confirm copies that it has yet to take. */
+/* Any other size than the vault reports would confirm other copies than the signer is shown. */
 static pl_err check_sizes(const struct pl_approval *request, struct pl_hsm *hsm)
 {
     struct pl_restored whole[PL_VAULTS_MAX], listed[PL_VAULTS_MAX];
@@ -211,7 +211,7 @@ static pl_err check_sizes(const struct pl_approval *request, struct pl_hsm *hsm)
             continue;
         vault = find_vault(listed, listeds, entry);
         PL_TRY(pl_undecimal(&size, pl_json_member(entry, "log_size")));
-        PL_REQUIRE(vault && size <= vault->log_size, CHANGE_OVERTAKEN);
+        PL_REQUIRE(vault && size == vault->log_size, CHANGE_OVERTAKEN);
     }
     return PL_OK;
 }

@@ -30,6 +30,15 @@ bool pl_name_is_kept(const struct pl_sync *record, struct pl_span holder)
     return holder.n && pl_key_is_gone(record, holder) != PL_TRUE;
 }
 
+pl_err pl_name_retire_holder(struct pl_bundle *files, struct pl_crypto *c, struct pl_span holder)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    char suffix[PL_SUFFIX_SIZE];
+    PL_TRY(pl_descriptor_read(&d, NULL, holder));
+    pl_store_former_suffix(suffix, PL_STORE_RETIRED, d.m.split_id);
+    return pl_bundle_put(files, c, suffix, holder);
+}
+
 static pl_err read_name(struct naming *n)
 {
     char path[PL_HSM_PATH_SIZE];
@@ -74,11 +83,16 @@ static pl_err withdraw_deletion(struct naming *n)
     return write_record(n, &n->present, n->cell.value.maker, n->cell.value.vouched);
 }
 
+static bool is_outlasted(const struct naming *n, struct pl_span holder)
+{
+    return holder.n && n->claimant->outlasts_holder &&
+           pl_kinship_of(n->claimant->descriptor, holder) == PL_KIN_LATER;
+}
+
 /* Pins without a record are those of a key whose name somebody has tried to free. */
 static bool is_taken(const struct naming *n, struct pl_span holder)
 {
-    if (pl_kinship_of(n->claimant->descriptor, holder) == PL_KIN_LATER &&
-        n->claimant->outlasts_holder)
+    if (is_outlasted(n, holder))
         return false;
     if (n->cell.pins.state != PL_PINS_NONE || pl_lease_runs(&n->present.lease, time(NULL)))
         return true;
@@ -93,12 +107,15 @@ static pl_err take_name(struct naming *n)
     if (holder.n && pl_is_same_key(holder, c->descriptor))
         return withdraw_deletion(n);
     PL_REQUIRE(!is_taken(n, holder), NAME_TAKEN);
-    if (holder.n)
+    const bool is_retired = is_outlasted(n, holder);
+    if (is_retired)
+        PL_TRY(pl_name_retire_holder(&next, n->record->reg.crypto, holder));
+    else if (holder.n)
         PL_TRY(pl_deleted_store(n->hsm, holder, &n->present, n->cell.value.maker));
     PL_TRY(pl_deleted_copy_files(&next, n->record->reg.crypto, c->files));
     PL_TRY(pl_bundle_put(&next, n->record->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix,
                          c->descriptor));
-    return write_record(n, &next, c->maker, false);
+    return write_record(n, &next, c->maker, is_retired);
 }
 
 static pl_err explain_taken(pl_err e, const struct pl_descriptor *d)

@@ -10,6 +10,11 @@
  * name unless most of its vaults say that it is deleted or gone, and none says otherwise. */
 bool pl_name_is_kept(const struct pl_sync *record, struct pl_span holder);
 
+/* For the files of earlier shares that get a name back: lists the later shares that are left as
+ * former ones, so that restrictions reach them and a repair ends them. */
+PL_CHECKED pl_err pl_name_retire_holder(struct pl_bundle *files, struct pl_crypto *c,
+                                        struct pl_span holder);
+
 struct pl_claimant {
     struct pl_span descriptor;
     const struct pl_bundle *files; /* the agent's files are taken from these */

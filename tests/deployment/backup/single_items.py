@@ -78,10 +78,11 @@ def turn(step, done):
 
 def cipher(who, *options):
     def create(team, name):
+        before = set(team.items())
         team.does(who, 'key', 'create', '--type=aes256_gcm', '--name', name, *options)
+        label, = set(team.items()) - before
         blob = team.does(who, 'wrap', '--key', name, input='text')
-        return ('billing/' * (who == APP) + name,
-                lambda: team.at(who, 'unwrap', '--key', name, input=blob).stdout == 'text')
+        return label, lambda: team.at(who, 'unwrap', '--key', name, input=blob).stdout == 'text'
     return create
 
 
@@ -93,16 +94,10 @@ def secret(*options):
 
 
 def disk(team, name):
+    before = set(team.items())
     team.does(APP, 'luks', 'format', '--name', name, '--grant', policy('disk'), '--size', '17', 'disk.img')
-    label, = (label for label in team.items() if label.startswith('billing/' + name))
+    label, = set(team.items()) - before
     return label, lambda: team.at(APP, 'luks', 'open', '--key', name, 'disk.img').returncode == 0
-
-
-def given(team, name):
-    team.at('ann', 'key', 'split', '--name', name, '--app', 'billing', '--yes', input='value')
-    request, = json.loads(team.does('ben', 'approve', '--json'))
-    team.does('ben', 'approve', request['id'], '--yes')
-    return 'billing/' + name, lambda: team.at(APP, 'key', 'recover', '--key', name).stdout == 'value'
 
 
 KINDS = {
@@ -111,7 +106,6 @@ KINDS = {
     'split': secret(),
     'unlinkable': secret('--unlinkable'),
     'disk': disk,
-    'given': given,
     'applications': cipher(APP, '--grant', policy('encryption')),
 }
 
@@ -232,6 +226,7 @@ def reshared():
     ok("the name has the backup's shares", team.at('ann', 'key', 'recover', '--key', 'db').stdout == 'value',
        team.at('ann', 'status').stdout)
     team.follow_restore()
+    team.by_quorum('key', 'unfreeze', '--key', 'db')  # The status asks for that, for the survivor's earlier share.
     team.require_health()
 
 

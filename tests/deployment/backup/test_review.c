@@ -1,5 +1,6 @@
 /* Which restored copies of a recorded key stay frozen, and when the review refuses to go on. */
 #include "shelf.h"
+#include "client/records/kinds/naming.h"
 #include "client/backup/restore_report.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/custody.h"
@@ -160,6 +161,7 @@ static enum review_step {
 #define pl_bundle_distrust(...) (given = (struct later){0}, PL_OK)
 #define pl_bundle_put_wanted(b, c, m) (distrusted = (m), PL_OK)
 #define pl_owners_repair(order, h, e) repair_grants(order)
+#define pl_name_retire_holder(...) PL_OK
 #include "client/backup/review.c" // NOLINT(bugprone-suspicious-include)
 
 enum outcome { SERVES, STAYS_FROZEN = 2, UNCHECKED = 9 };
@@ -210,10 +212,10 @@ static enum outcome review_name(struct later facts)
     struct review r = {.run.hsm = &shelf.hsm,
                        .lock = PTHREAD_MUTEX_INITIALIZER,
                        .order = {.vault = vault, .vaults = 2}};
-    const struct difference d = {.name = "key",
-                                 .known = pl_span_str(facts.is_name_free ? "" : "other"),
-                                 .maker = ID(0),
-                                 .cell.pins.state = facts.is_pinned ? PL_PINS_AGREE : PL_PINS_NONE};
+    struct difference d = {.name = "key",
+                           .known = pl_span_str(facts.is_name_free ? "" : "other"),
+                           .maker = ID(0),
+                           .cell.pins.state = facts.is_pinned ? PL_PINS_AGREE : PL_PINS_NONE};
     given = facts;
     frozen = 0;
     has_name_again = false;
@@ -246,9 +248,11 @@ TEST(earlier_shares_return_only_if_the_later_ones_are_lost)
     NAME(STAYS_FROZEN, false, .is_reshared = true, .other = {PL_COPY_ACTIVE, PL_COPY_ACTIVE});
     NAME(SERVES, true, .is_reshared = true, .other = {PL_COPY_ACTIVE});
     NAME(SERVES, false, .is_reshared = true, .other = {PL_COPY_ACTIVE, PL_COPY_HIDDEN});
-    NAME(STAYS_FROZEN, false, .is_reshared = true, .other = {PL_COPY_FROZEN});
-    NAME(STAYS_FROZEN, false, .is_reshared = true, .survivor = PL_COPY_FROZEN);
-    NAME(STAYS_FROZEN, false, .is_reshared = true, .wanted = PL_HSM_FREEZE);
+    NAME(STAYS_FROZEN, true, .is_reshared = true, .other = {PL_COPY_FROZEN});
+    NAME(STAYS_FROZEN, true, .is_reshared = true, .survivor = PL_COPY_FROZEN);
+    NAME(SERVES, true, .is_reshared = true, .survivor = PL_COPY_FROZEN, .other = {PL_COPY_ACTIVE});
+    NAME(STAYS_FROZEN, true, .is_reshared = true, .wanted = PL_HSM_FREEZE);
+    NAME(STAYS_FROZEN, false, .is_reshared = true, .wanted = PL_HSM_DELETE);
 }
 
 TEST(a_retirement_by_the_creator_outlasts_the_restore)
@@ -347,11 +351,11 @@ TEST(a_restriction_in_a_confirmed_vault_outlasts_a_repeated_confirmation)
     struct review r = {.run.hsm = &shelf.hsm};
     SHELF({0});
     shelf_confirm('a', 1);
-    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "surviving"));
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &c, &restored)), "surviving"));
     r.is_signed = true;
-    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "already confirmed"));
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &c, &restored)), "already confirmed"));
     other.vault_id[0] = 3;
-    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &restored)), "surviving"));
+    CHECK(pl_span_contains(pl_span_str(judge(&r, &c, &c, &restored)), "surviving"));
 }
 
 static enum outcome review_all(struct pl_health *inventory, struct saved_record record)
