@@ -7,6 +7,8 @@
  *     index, ledger        see index.c and ledger.c; older backups have neither
  *     secrets              see secrets.c; older backups and those without KV secrets lack it
  *     needed-since         see retention.c
+ *     log-positions        see vanished.c; older backups lack it
+ *     replaced/            see replaced.h; only a backup that is uploaded may have it
  */
 #ifndef PL_CLIENT_BACKUP_BACKUP_H
 #define PL_CLIENT_BACKUP_BACKUP_H
@@ -23,6 +25,7 @@
 #define PL_INDEX_FILE    "/index"
 #define PL_SECRETS_FILE "/secrets"
 #define PL_UNFINISHED    "/.unfinished" /* a backup that is being written or removed */
+#define PL_BACKUP_NAME_FORMAT "%Y%m%dT%H%M%SZ"
 enum { PL_MANIFEST_BYTES = 256 * 1024, PL_MANIFEST_FILES = 260, PL_BACKUP_REQUEST_MS = 20000 };
 
 /* ---- file.c ---------------------------------------------------------------------------------- */
@@ -180,14 +183,20 @@ bool pl_ledger_next(struct pl_saved_material *out, struct pl_rd *r);
 
 struct pl_value;
 void pl_secrets_add(struct pl_wr *secrets, const struct pl_value *record);
-/* Sets the name, policy and payload of *out, which borrows from `secrets`. NAME_UNKNOWN,
- * BACKUP_DAMAGED. */
+/* Reads the next record's name, policy and payload, which borrows from `r`. BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_secrets_next(struct pl_value *out, struct pl_rd *r);
+/* The same for the first record with this name. NAME_UNKNOWN if there is none. */
 PL_CHECKED pl_err pl_secrets_find(struct pl_value *out, struct pl_span secrets, const char *name);
+/* Decrypts the file, and leaves *out empty if the backup has none. Free a zeroed *out in any case.
+ * The errors name the backup. */
+PL_CHECKED pl_err pl_secrets_read(struct pl_wr *out, const char *backup, const struct pl_hsm *hsm);
 
 /* ---- folder.c: the caller has locked the folder ---------------------------------------------- */
 
 PL_CHECKED pl_err pl_backup_append(const char *path, struct pl_span bytes, bool line);
 PL_CHECKED pl_err pl_backup_remove(const char *path); /* a file or a tree, if it exists */
+/* Writes a whole file durably, by way of the path `temporary`. */
+PL_CHECKED pl_err pl_backup_replace(const char *path, const char *temporary, struct pl_span bytes);
 /* The path for a new backup, which the following functions take as `backup`. */
 PL_CHECKED pl_err pl_backup_name(char out[static PL_HSM_PATH_SIZE], const char *folder,
                                  int64_t date_s);

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #define UNCONFIRMED_FILE "/.unconfirmed"
-#define NAME_FORMAT      "%Y%m%dT%H%M%SZ"
 enum { OPEN_FOLDERS = 8, NAME_LEAD_S = 3600, NAMES_BYTES = 1 << 20 };
 
 /* ---- Files ----------------------------------------------------------------------------------- */
@@ -64,6 +63,13 @@ static pl_err move_durably(const char *from, const char *to)
     if (nftw(from, sync_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS) != 0 || rename(from, to) != 0)
         return pl_hsm_explain(pl_file_err(errno), "%s", to);
     return pl_hsm_explain(pl_folder_sync(to), "%s", to);
+}
+
+pl_err pl_backup_replace(const char *path, const char *temporary, struct pl_span bytes)
+{
+    PL_TRY(pl_backup_remove(temporary));
+    PL_TRY(pl_backup_append(temporary, bytes, false));
+    return move_durably(temporary, path);
 }
 
 /* ---- Adding ---------------------------------------------------------------------------------- */
@@ -118,11 +124,10 @@ pl_err pl_backup_confirm(const char *folder, const char *backup, bool confirmed)
     PL_TRY(pl_wr_end(&names));
     PL_TRY(pl_hsm_join(path, folder, UNCONFIRMED_FILE));
     PL_TRY(pl_hsm_join(next, path, ".next"));
+    if (names.n)
+        return pl_backup_replace(path, next, pl_wr_span(&names));
     PL_TRY(pl_backup_remove(next));
-    if (!names.n)
-        return pl_backup_remove(path);
-    PL_TRY(pl_backup_append(next, pl_wr_span(&names), false));
-    return move_durably(next, path);
+    return pl_backup_remove(path);
 }
 
 /* For people and for older programs, a new name sorts after the others unless those are far ahead.
@@ -135,11 +140,13 @@ pl_err pl_backup_name(char out[static PL_HSM_PATH_SIZE], const char *folder, int
     struct tm tm = {0};
     PL_TRY(pl_backup_folder_read(&f, folder));
     for (size_t i = 0; i < f.list.n; i++) {
-        const time_t named = strptime(name_of(&f, i), NAME_FORMAT, &tm) ? timegm(&tm) : 0;
+        const time_t named = strptime(name_of(&f, i), PL_BACKUP_NAME_FORMAT, &tm) ? timegm(&tm) : 0;
         s = named >= s && named < date_s + NAME_LEAD_S ? named + 1 : s;
     }
     for (*out = '\0'; !*out || pl_file_there(out); s++) {
-        PL_REQUIRE(gmtime_r(&s, &tm) && strftime(name, sizeof(name), "/" NAME_FORMAT, &tm), CLOCK);
+        PL_REQUIRE(gmtime_r(&s, &tm) &&
+                       strftime(name, sizeof(name), "/" PL_BACKUP_NAME_FORMAT, &tm),
+                   CLOCK);
         PL_TRY(pl_hsm_join(out, folder, name));
     }
     return PL_OK;

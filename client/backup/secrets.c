@@ -4,10 +4,12 @@
  *
  *     for each record: vec name, vec policy, vec payload */
 #include "private/saved_secret.h"
-#include "client/backup/backup.h"
+#include "client/backup/replaced.h"
 #include "client/kv/wrapped.h"
+#include "vault/map.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 void pl_secrets_add(struct pl_wr *secrets, const struct pl_value *record)
@@ -17,31 +19,200 @@ void pl_secrets_add(struct pl_wr *secrets, const struct pl_value *record)
     pl_wr_vec(secrets, record->payload);
 }
 
+pl_err pl_secrets_next(struct pl_value *out, struct pl_rd *r)
+{
+    const struct pl_span name = pl_rd_vec(r, sizeof(out->name) - 1);
+    const struct pl_span policy = pl_rd_vec(r, sizeof(out->policy) - 1);
+    *out = (struct pl_value){.payload = pl_rd_vec(r, PL_LIMIT_RECORD_BYTES)};
+    PL_REQUIRE(!r->bad && name.n && policy.n && policy.p[0], BACKUP_DAMAGED);
+    memcpy(out->name, name.p, name.n);
+    memcpy(out->policy, policy.p, policy.n);
+    return PL_OK;
+}
+
 pl_err pl_secrets_find(struct pl_value *out, struct pl_span secrets, const char *name)
 {
-    *out = (struct pl_value){0};
     for (struct pl_rd r = pl_rd(secrets); pl_rd_left(&r);) {
-        const struct pl_span own = pl_rd_vec(&r, sizeof(out->name) - 1);
-        const struct pl_span policy = pl_rd_vec(&r, sizeof(out->policy) - 1);
-        out->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
-        PL_REQUIRE(!r.bad && own.n && policy.n && policy.p[0], BACKUP_DAMAGED);
-        if (!pl_span_is(own, name))
-            continue;
-        memcpy(out->name, own.p, own.n);
-        memcpy(out->policy, policy.p, policy.n);
-        return PL_OK;
+        PL_TRY(pl_secrets_next(out, &r));
+        if (strcmp(out->name, name) == 0)
+            return PL_OK;
     }
     return PL_FAIL(NAME_UNKNOWN);
 }
 
-/* The slot of this version, or with 0 of the highest one. NULL if it has no value. */
-static const struct pl_kv_slot *choose_slot(const struct pl_kv_entry *entry, uint32_t version)
+pl_err pl_secrets_read(struct pl_wr *out, const char *backup, const struct pl_hsm *hsm)
 {
-    uint32_t highest = 0;
-    PL_EACH_SLOT(slot, &entry->slots)
-        highest = slot->version > highest ? slot->version : highest;
-    return pl_kv_slot_of(entry, version ? version : highest);
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_index_head head;
+    PL_TRY(pl_backup_open(&set, backup));
+    PL_TRY(pl_backup_require_team(&set, hsm));
+    if (!pl_hsm_has_file(backup, PL_SECRETS_FILE))
+        return PL_OK;
+    return pl_hsm_explain(pl_sealed_read(out, &head, PL_SEALED_SECRETS, &set, hsm),
+                          "%s" PL_SECRETS_FILE, backup);
 }
+
+/* ---- Searching for a path's values ----------------------------------------------------------- */
+
+struct candidate {
+    uint64_t created_us; /* of its secret, which tells the uses of one path apart */
+    uint32_t version;
+    struct pl_ballot ballot;
+    size_t record, slot; /* the offset in the search's `records`, and the index in that entry */
+    size_t source;       /* the offset in its `sources` */
+    size_t backup;       /* the newest that has the value, counted from 1; 0: none has */
+};
+
+struct search {
+    const struct pl_saved_query *query;
+    struct pl_kv_entry *entry;
+    struct pl_wr records; /* the matching entries and all parts, as in the file `secrets` */
+    struct pl_wr sources; /* paths, each with a NUL */
+    struct pl_map seen;   /* a value's digest -> size_t, the index of its candidate */
+    struct candidate *candidate;
+    size_t candidates, capacity;
+    size_t backup;     /* that is being searched; 0: replaced values are */
+    size_t in_backups; /* candidates */
+};
+
+static void search_free(struct search **search)
+{
+    struct search *s = *search;
+    if (!s)
+        return;
+    pl_wr_free(&s->records);
+    pl_wr_free(&s->sources);
+    pl_map_free(&s->seen);
+    free(s->candidate);
+    free(s);
+}
+
+static pl_err add_candidate(struct search *s, const struct pl_value *record,
+                            const struct pl_kv_slot *slot)
+{
+    if (s->candidates == s->capacity) {
+        struct candidate *more = reallocarray(s->candidate, 2 * s->capacity + 8, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        s->candidate = more;
+        s->capacity = 2 * s->capacity + 8;
+    }
+    s->candidate[s->candidates++] = (struct candidate){.created_us = pl_kv_created_us(s->entry),
+                                                       .version = slot->version,
+                                                       .ballot = record->ballot,
+                                                       .record = s->records.n,
+                                                       .slot = (size_t)(slot - s->entry->slots.at)};
+    return PL_OK;
+}
+
+/* Notes one value of an entry, or with a NULL slot one part. Sets *is_needed if it is new. */
+static pl_err note_value(bool *is_needed, struct search *s, const char *source,
+                         const struct pl_value *record, const struct pl_kv_slot *slot)
+{
+    uint8_t digest[PL_MAP_KEY_BYTES];
+    PL_TRY(pl_replaced_digest(digest, s->entry->reg.crypto, record, slot));
+    PL_TRY(pl_map_reserve(&s->seen, digest, 0));
+    const bool is_new = !pl_map_get(&s->seen, digest);
+    size_t *index = pl_map_put(&s->seen, digest);
+    *is_needed |= is_new;
+    if (!slot)
+        return PL_OK;
+    if (is_new) {
+        *index = s->candidates;
+        PL_TRY(add_candidate(s, record, slot));
+    }
+    struct candidate *c = &s->candidate[*index];
+    if (!is_new && (c->backup || !s->backup))
+        return PL_OK;
+    c->source = s->sources.n;
+    c->backup = s->backup;
+    s->in_backups += s->backup > 0;
+    pl_wr_bytes(&s->sources, pl_span(source, strlen(source) + 1));
+    return pl_wr_end(&s->sources);
+}
+
+static pl_err note_entry(bool *is_needed, struct search *s, const char *source,
+                         const struct pl_value *record)
+{
+    const uint32_t version = s->query->version;
+    PL_TRY(pl_kv_entry_parse(s->entry, record));
+    PL_EACH_SLOT(slot, &s->entry->slots)
+        if (slot->version && (!version || slot->version == version))
+            PL_TRY(note_value(is_needed, s, source, record, slot));
+    return PL_OK;
+}
+
+/* A writer can store a malformed entry, which must not hide the path's earlier values. */
+static pl_err note_record(void *arg, const char *source, const struct pl_value *record)
+{
+    struct search *s = arg;
+    bool is_needed = false;
+    if (strncmp(record->name, s->entry->cell.name, PL_KV_ENTRY_NAME) != 0)
+        return PL_OK;
+    const pl_err e = record->name[PL_KV_ENTRY_NAME]
+                         ? note_value(&is_needed, s, source, record, NULL)
+                         : note_entry(&is_needed, s, source, record);
+    s->entry->slots.n = 0; /* they borrow from the record */
+    if (e != PL_OK && pl_err_code(e) != PL_E_RECORD_ALTERED)
+        return e;
+    if (is_needed)
+        pl_secrets_add(&s->records, record);
+    return pl_wr_end(&s->records);
+}
+
+static pl_err search_backup(struct search *s, const char *backup)
+{
+    struct pl_wr secrets PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_value record;
+    PL_TRY(pl_secrets_read(&secrets, backup, s->entry->hsm));
+    for (struct pl_rd r = pl_rd(pl_wr_span(&secrets)); pl_rd_left(&r);) {
+        PL_TRY(pl_hsm_explain(pl_secrets_next(&record, &r), "%s" PL_SECRETS_FILE, backup));
+        record.ballot.serial = UINT64_MAX;
+        PL_TRY(note_record(s, backup, &record));
+    }
+    return PL_OK;
+}
+
+/* Replaced values go first, from the oldest on. A part is written only once, so the first with its
+ * name is then the true one. Sets *out_skipped if a backup has no file `secrets`. */
+static pl_err search_folder(bool *out_skipped, struct search *s)
+{
+    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    const pl_err e = pl_backup_list(&list, s->query->folder);
+    if (e != PL_OK && !pl_hsm_has_file(s->query->folder, PL_REPLACED_FOLDER))
+        return e;
+    PL_TRY(pl_replaced_each(s->query->folder, &s->entry->reg, note_record, s));
+    for (size_t i = list.n; list.entry && i-- > 0;) {
+        PL_TRY(pl_backup_list_path(path, &list, i));
+        PL_TRY(pl_replaced_each(path, &s->entry->reg, note_record, s));
+    }
+    for (size_t i = 0; i < list.n && s->in_backups <= s->query->earlier; i++) {
+        PL_TRY(pl_backup_list_path(path, &list, i));
+        s->backup = i + 1;
+        if (pl_hsm_has_file(path, PL_SECRETS_FILE))
+            PL_TRY(search_backup(s, path));
+        else
+            *out_skipped = true;
+    }
+    return PL_OK;
+}
+
+/* Among values with one number, the ballot puts a write that has failed behind the one that has
+ * succeeded. A re-encrypted value comes before its former self, whose key may be retired. */
+static int last_first(const void *left, const void *right)
+{
+    const struct candidate *a = left, *b = right;
+    if (a->created_us != b->created_us)
+        return a->created_us > b->created_us ? -1 : 1;
+    if (a->version != b->version)
+        return a->version > b->version ? -1 : 1;
+    if (a->backup != b->backup)
+        return a->backup && (!b->backup || a->backup < b->backup) ? -1 : 1;
+    const int order = pl_ballot_compare(b->ballot, a->ballot);
+    return order ? order : (a->record < b->record) - (a->record > b->record);
+}
+
+/* ---- Reading one ----------------------------------------------------------------------------- */
 
 static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struct pl_span secrets)
 {
@@ -75,55 +246,57 @@ static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struc
     return pl_result_of(&out->value, &value, slot.version);
 }
 
-/* Leaves out->value NULL if the backup lacks the version. */
-static pl_err search(struct pl_saved_secret *out, uint32_t version)
+static pl_err read_candidate(struct pl_saved_secret *out, const struct search *s,
+                             const struct candidate *c)
 {
-    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_wr secrets PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_kv_entry *entry = out->entry;
-    struct pl_index_head head;
+    const struct pl_span records = pl_wr_span(&s->records);
+    struct pl_rd r = pl_rd(pl_span_sub(records, c->record, records.n - c->record));
     struct pl_value record;
-    PL_TRY(pl_backup_open(&set, out->backup));
-    PL_TRY(pl_backup_require_team(&set, entry->hsm));
-    pl_err e = pl_sealed_read(&secrets, &head, PL_SEALED_SECRETS, &set, entry->hsm);
-    if (e == PL_OK)
-        e = pl_secrets_find(&record, pl_wr_span(&secrets), entry->cell.name);
-    if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
-        return PL_OK;
-    if (e == PL_OK)
-        e = pl_kv_entry_parse(entry, &record);
-    if (e != PL_OK)
-        return pl_hsm_explain(e, "%s" PL_SECRETS_FILE, out->backup);
-    const struct pl_kv_slot *slot = choose_slot(entry, version);
-    e = slot ? decrypt(out, *slot, pl_wr_span(&secrets)) : PL_OK;
-    entry->slots.n = 0; /* they borrow from the file */
-    return e;
+    (void)snprintf(out->backup, sizeof(out->backup), "%s", (const char *)s->sources.p + c->source);
+    out->is_in_newest = c->backup == 1;
+    PL_TRY(pl_secrets_next(&record, &r));
+    PL_TRY(pl_kv_entry_parse(out->entry, &record));
+    out->entry->slots.n = 0; /* they borrow from the search */
+    return decrypt(out, out->entry->slots.at[c->slot], records);
 }
 
-pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv, const char *folder,
-                            const char *path, uint32_t version)
+static pl_err explain_absence(const struct search *s, bool has_skipped)
 {
-    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    size_t searched = 0;
-    pl_hsm_enter();
-    PL_TRY(pl_kv_entry_open(&out->entry, kv, path, NULL));
-    PL_TRY(pl_backup_list(&list, folder));
-    for (size_t i = 0; i < list.n && !out->value; i++) {
-        PL_TRY(pl_backup_list_path(out->backup, &list, i));
-        if (!pl_hsm_has_file(out->backup, PL_SECRETS_FILE))
-            continue;
-        searched++;
-        PL_TRY(search(out, version));
-    }
-    if (out->value)
-        return PL_OK;
+    const struct pl_saved_query *q = s->query;
+    if (s->candidates)
+        return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
+                              "%s has only %zu such value%s; give a lower --earlier, or none",
+                              q->folder, s->candidates, s->candidates == 1 ? "" : "s");
     return pl_hsm_explain(
         PL_FAIL(NAME_UNKNOWN),
-        "no backup in %s has this %s; check the path, or give older backups%s", folder,
-        version ? "version" : "secret",
-        searched < list.n
+        "no backup in %s has this %s; if it is newer than the last backup, have an administrator "
+        "run `pleiad constellation backup %s`, and repeat this command%s",
+        q->folder, q->version ? "version" : "secret", q->folder,
+        has_skipped
             ? ". Only a full restore reads old mounts, or backups without the file `secrets`"
             : "");
+}
+
+pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv,
+                            const struct pl_saved_query *query)
+{
+    struct search *s PL_CLEANUP(search_free) = calloc(1, sizeof(*s));
+    bool has_skipped = false;
+    uint64_t seed[2];
+    pl_hsm_enter();
+    PL_REQUIRE(s, NO_MEMORY);
+    PL_TRY(pl_entropy(seed, sizeof(seed)));
+    pl_map_init(&s->seen, sizeof(size_t), seed);
+    PL_TRY(pl_kv_entry_open(&out->entry, kv, query->path, NULL));
+    s->query = query;
+    s->entry = out->entry;
+    s->records = pl_wr_heap((size_t)3 * PL_REPLACED_BYTES);
+    s->sources = pl_wr_heap(PL_REPLACED_BYTES);
+    PL_TRY(search_folder(&has_skipped, s));
+    if (s->candidates <= query->earlier)
+        return explain_absence(s, has_skipped);
+    qsort(s->candidate, s->candidates, sizeof(*s->candidate), last_first);
+    return read_candidate(out, s, &s->candidate[query->earlier]);
 }
 
 void pl_saved_secret_free(struct pl_saved_secret *s)

@@ -7,6 +7,7 @@
 #include "client/team/documents.h"
 #include "client/backup/backup.h"
 #include "client/backup/instance.h"
+#include "client/backup/replaced.h"
 #include "platform/lock.h"
 #include "private/team_state.h"
 #include "private/holds.h"
@@ -345,23 +346,48 @@ static bool has_failed_attempt(const char *folder)
            pl_backup_open_graded(&newest, &f, 0) < PL_GRADE_SUFFICIENT;
 }
 
+/* A fault here must not prevent the backup of the keys, so the order only hears of it. Returns
+ * whether the backup has all replaced values that await their upload. */
+static bool keep_replaced(const struct taking *t)
+{
+    const struct pl_backup_order *order = &t->order;
+    struct pl_failure fault;
+    pl_hsm_enter();
+    pl_failure_keep(&fault, pl_vanished_collect(&t->d, order->folder, t->manifest.date));
+    const pl_err e = order->stored ? pl_replaced_enclose(order->folder, t->d.path) : PL_OK;
+    if (e != PL_OK)
+        pl_failure_keep(&fault, e);
+    if (order->replaced)
+        order->replaced(order->arg, fault.error == PL_OK ? NULL : fault.error, fault.detail);
+    pl_hsm_enter();
+    return e == PL_OK;
+}
+
+static pl_err hand_to_order(const struct taking *t, bool is_retry, bool has_replaced)
+{
+    const struct pl_backup_order *order = &t->order;
+    /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
+    if (is_retry)
+        (void)!pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
+    pl_hsm_enter();
+    PL_TRY(order->stored(order->arg, t->path));
+    if (has_replaced)
+        pl_replaced_mark_sent(order->folder);
+    return pl_backup_confirm(order->folder, t->path, true);
+}
+
 static pl_err store(struct taking *t)
 {
     const struct pl_backup_order *order = &t->order;
     const bool faultless = explain_faults(t) == PL_OK;
     const bool suffices = is_indexed(&t->d) && !t->d.index.lacking && !*t->unrehearsed;
     const bool is_retry = order->stored && has_failed_attempt(order->folder);
+    const bool has_replaced = is_indexed(&t->d) && keep_replaced(t);
     PL_TRY(pl_backup_name(t->path, order->folder, t->manifest.date));
     PL_TRY(pl_backup_publish(order->folder, t->path, !order->stored && !*t->unrehearsed));
     t->published = true;
-    if (order->stored && (faultless || suffices)) {
-        /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
-        if (is_retry)
-            (void)!pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
-        pl_hsm_enter();
-        PL_TRY(order->stored(order->arg, t->path));
-        PL_TRY(pl_backup_confirm(order->folder, t->path, true));
-    }
+    if (order->stored && (faultless || suffices))
+        PL_TRY(hand_to_order(t, is_retry, has_replaced));
     if (faultless)
         send_receipts(&t->d);
     return pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);

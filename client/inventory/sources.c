@@ -372,9 +372,7 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     if (named->guarded)
         condense(s, &s->reader->slots);
     named->added_s = s->reader->added_s;
-    const struct pl_span created = pl_json_member(pl_wr_span(&s->reader->metadata), "created");
-    if (pl_undecimal(&named->created_us, created) != PL_OK)
-        named->created_us = 0;
+    named->created_us = pl_kv_created_us(s->reader);
     named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),
                                  strlen(s->reader->path) + 1);
     named->sets = pl_health_keep(s->report, v->sets);

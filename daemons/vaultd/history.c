@@ -230,7 +230,9 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job,
 static void run_job(struct vaultd *vd, struct pl_crypto *c, struct job *job,
                     struct auditors *auditors)
 {
-    const pl_err e = c ? answer(vd, c, job, auditors) : PL_FAIL(NO_MEMORY);
+    pl_err e = PL_FAIL(NO_MEMORY);
+    if (c)
+        e = job->wants_values ? logged_values_answer(vd, c, job) : answer(vd, c, job, auditors);
     if (e != PL_OK)
         pl_event_error("key-log", NULL, e);
     jobs_done(vd, job, e);

@@ -5,7 +5,7 @@ vaultd_sources = ['advertise.c', 'archive.c', 'auditors.c', 'collateral.c', 'con
 openapi = custom_target('openapi', input: meson.project_source_root() / 'docs/openapi.json',
   output: 'openapi.c', command: [find_program('embed.py'), '@INPUT@', '@OUTPUT@', 'vaultd_openapi'])
 vaultd_sources += ['backup.c', 'restoring.c']
-vaultd_sources += ['countersign.c', 'generation.c', 'health.c', 'holds.c', 'lines.c', 'routes.c']
+vaultd_sources += ['countersign.c', 'generation.c', 'health.c', 'holds.c', 'lines.c', 'logged_values.c', 'routes.c']
 lib_vaultd = static_library('pl_vaultd', vaultd_sources, openapi, c_pch: pch / 'programs.h', include_directories: root_inc,
   dependencies: threads)
 vaultd_deps = crypto_deps + [net_dep, store_dep, platform_dep, threads]

@@ -103,6 +103,8 @@ struct job {
     uint8_t auditor[32];
     uint32_t features; /* that the caller can read */
     uint64_t from;
+    bool wants_values; /* instead of a key's log, the guarded values before the entry `to` */
+    uint64_t to;
     struct pl_wait on;
     struct pl_locked generation; /* a key, for generator.c */
     /* A parcel, for confirm.c. Only such a job has a verdict. */
@@ -500,6 +502,9 @@ void history_release(struct vaultd *vd);
 /* For an AUDIT turn that was allowed, and has a place: answered when `on` is over. */
 PL_CHECKED pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream,
                                 const struct pl_turn *t, const struct pl_wait *on);
+
+/* logged_values.c: writes the answer to a job that `wants_values`. History thread only. */
+PL_CHECKED pl_err logged_values_answer(struct vaultd *vd, struct pl_crypto *c, struct job *job);
 
 /* advertise.c: nothing happens without --advertise, or before the birth. Main thread only. */
 PL_CHECKED pl_err advertise_start(struct vaultd *vd); /* needs the first leaf */

@@ -77,6 +77,10 @@ struct pl_backup_order {
     /* After DISK_FULL, removes the backups that have expired, and those of which later ones have
      * everything, even if `keep`, `keep_days` or `keep_hours` would keep them. */
     bool makes_room;
+    /* Called once for a backup that has an index. `error` is NULL if the folder's `replaced` has
+     * taken every KV value that has vanished since the previous backup, and DISK_FULL if it has
+     * reached its limit. The backup is valid in either case. May be NULL. */
+    void (*replaced)(void *arg, pl_err error, const char *detail);
 };
 #define PL_BACKUP_ORDER(...)                                                                       \
     ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})
@@ -86,7 +90,8 @@ struct pl_backup_order {
  * `stored`. Only then does each vault get a receipt, and are older good backups removed. Of the
  * others, only the newest of each kind stays. The last backup of a vault stays until its successor
  * has a confirmed restore. The last backup of a key, key version or secret that later ones lack
- * stays for 30 days, or for `keep_days` if that is longer. Errors:
+ * stays for 30 days, or for `keep_days` if that is longer. KV values that have vanished since the
+ * previous backup stay for 30 days in the subfolder `replaced`. Errors:
  *
  *     BACKUP_PARTIAL      only some vaults answered; `stored` was called if they have everything
  *     BACKUP_INCOMPLETE   some items kept changing, and the index names them

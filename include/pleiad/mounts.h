@@ -57,7 +57,8 @@ struct pl_kv_migration {
 PL_API_CHECKED pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
                                     const struct pl_kv_migration *order);
 /* Frees the room of removed paths and interrupted writes in new mounts, as far as the handle's
- * policy lets the caller write them. A writer should call it every few minutes. */
+ * policy lets the caller write them. The vaults keep a removal for 37 days unless room is short. A
+ * writer should call it every few minutes. */
 PL_API_CHECKED pl_err pl_kv_tidy(struct pl_kv *kv);
 
 #ifdef __cplusplus

@@ -5,19 +5,27 @@
 #include "pleiad/kv.h"
 
 struct pl_saved_secret {
-    char backup[4096];           /* the path of the backup that had it */
+    char backup[4096];           /* the path of the backup or file that had it */
     struct pl_kv_entry *entry;   /* it has only the metadata */
     struct pl_hsm_result *value; /* with the number that it had */
+    bool is_in_newest;           /* the newest backup that was searched still had this value */
 };
 
-/* Finds the newest backup in `folder` that has this version, or with 0 any, and has the vaults
- * unwrap that value or the highest one. They decide and log that like any read. `folder` may be one
- * backup, and `kv` must have the secret's policy. Free a zeroed *out in any case. Blocks.
+struct pl_saved_query {
+    const char *folder; /* of backups, or one backup */
+    const char *path;
+    uint32_t version; /* 0: any */
+    uint32_t earlier; /* so many of the last values with that version are passed over */
+};
+
+/* Finds the path's last value in the folder's backups and replaced values, and has the vaults
+ * unwrap it. They decide and log that like any read. `kv` must have the secret's policy. Free a
+ * zeroed *out in any case. Blocks.
  *
  * NAME_UNKNOWN, RECORD_WRITER, ROSTER_TEAM, FILE_*, the vaults' refusal, and BACKUP_* for a damaged
- * backup, which might have had a newer value. */
-pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv, const char *folder,
-                            const char *path, uint32_t version);
+ * file, which might have had a newer value. */
+pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv,
+                            const struct pl_saved_query *query);
 void pl_saved_secret_free(struct pl_saved_secret *s);
 
 #endif

@@ -282,6 +282,14 @@ groups:
           summary: "{{ $labels.instance }} cannot take a complete backup. Read the journal of pleiad-maintain."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadbackupfailing
 
+      - alert: PleiadReplacedValuesNotKept
+        expr: pleiad_maintain_failing{step="replaced"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not kept all overwritten KV values. Read the journal of pleiad-maintain."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadreplacedvaluesnotkept
+
       - alert: PleiadRehearsalFailing
         expr: pleiad_maintain_failing{step="rehearsal"} == 1
         for: 5m

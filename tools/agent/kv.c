@@ -320,10 +320,33 @@ static pl_err check_replaceable(const struct tool *t, const struct kv_secret *li
     if (live->unversioned)
         return TRANSIT_INVALID(
             "the secret exists, and keeps no earlier values; --force overwrites it");
-    if (!tool_text(t, "version"))
+    if (!tool_text(t, "version") && !tool_text(t, "earlier"))
         return TRANSIT_INVALID(
             "the secret exists; name the --version that is to become the current one");
     return PL_OK;
+}
+
+/* Tells a user who may have wanted another value how to get it. */
+static void advise_restorer(const struct tool *t, const struct pl_saved_secret *found,
+                            const struct kv_secret *saved, const struct kv_secret *live)
+{
+    const uint32_t version = pl_hsm_result_version(found->value);
+    const bool is_same_secret = live->exists && saved->created_us == live->created_us;
+    const bool is_current = is_same_secret && version == live->current;
+    const bool wants_last = !tool_text(t, "version") && !tool_text(t, "earlier");
+    if (is_current && kv_version_is_readable(kv_version_find(live, version)))
+        tool_note(t, "warning: the secret had that value already; --earlier 1 gives the one before "
+                     "it, even if the secret was removed and written again");
+    else if (wants_last && is_same_secret && !is_current && !live->unversioned)
+        tool_note(t,
+                  "warning: no backup has version %u yet; to get it, have an administrator run "
+                  "`pleiad constellation backup %s`, and restore with --version %u",
+                  live->current, tool_text(t, "from"), live->current);
+    else if (wants_last && !is_current && found->is_in_newest)
+        tool_note(t,
+                  "if the secret was written after that backup, have an administrator run `pleiad "
+                  "constellation backup %s`, and restore again with --earlier",
+                  tool_text(t, "from"));
 }
 
 /* The metadata goes first, so that its settings apply to the value, and an interrupted command can
@@ -336,8 +359,11 @@ static pl_err restore(struct command *c)
     PL_TRY(require_policy(c));
     PL_TRY(kv_secret_read(&live, &entry, &c->x, c->x.path));
     PL_TRY(check_replaceable(c->t, &live));
-    PL_TRY(agent_sdk(pl_saved_secret_read(&found, c->x.store, tool_text(c->t, "from"), c->x.path,
-                                          (uint32_t)tool_number(c->t, "version", 0))));
+    const struct pl_saved_query query = {.folder = tool_text(c->t, "from"),
+                                         .path = c->x.path,
+                                         .version = (uint32_t)tool_number(c->t, "version", 0),
+                                         .earlier = (uint32_t)tool_number(c->t, "earlier", 0)};
+    PL_TRY(agent_sdk(pl_saved_secret_read(&found, c->x.store, &query)));
     PL_TRY(kv_secret_parse(&saved, found.entry));
     c->x.restores = true;
     PL_REQUIRE(kv_value_is_valid(agent_result_span(found.value)), RECORD_ALTERED);
@@ -349,11 +375,7 @@ static pl_err restore(struct command *c)
     PL_TRY(write_value(c, agent_result_span(found.value), versioned ? &current : NULL));
     tool_note(c->t, "the value is that of version %u in %s",
               (unsigned)pl_hsm_result_version(found.value), found.backup);
-    if (live.exists && saved.created_us == live.created_us &&
-        pl_hsm_result_version(found.value) == current &&
-        kv_version_is_readable(kv_version_find(&live, live.current)))
-        tool_note(c->t, "warning: the secret had that value already; if it was removed and written "
-                        "again, give --from a backup from before that");
+    advise_restorer(c->t, &found, &saved, &live);
     return print_written(c);
 }
 

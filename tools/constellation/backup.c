@@ -388,6 +388,14 @@ static void on_needed(void *arg, const char *path, const char *name, size_t coun
     tool_note(out->t, "%s %s", path, text);
 }
 
+static void on_replaced(void *arg, pl_err error, const char *detail)
+{
+    const struct tool_backup_output *out = arg;
+    if (error)
+        tool_note(out->t, "warning: %s [%s]", pl_error_message(error, detail),
+                  pl_error_name(error));
+}
+
 static int take(struct tool *t, struct pl_hsm *hsm)
 {
     struct tool_backup_output out;
@@ -401,6 +409,7 @@ static int take(struct tool *t, struct pl_hsm *hsm)
     out.has_summary = true;
     order.report = on_taken;
     order.needed = on_needed;
+    order.replaced = on_replaced;
     const pl_err taken = pl_backup_take(hsm, &order);
     int code = tool_backup_end(&out, order.folder, taken);
     if (out.saved) {

@@ -144,6 +144,12 @@ static void on_needed(void *arg, const char *path, const char *name, size_t coun
     maintain_say(a->m, "kept", NULL, "%s %s", path, text);
 }
 
+static void on_replaced(void *arg, pl_err error, const char *detail)
+{
+    const struct attempt *a = arg;
+    (void)maintain_outcome(a->m, STEP_REPLACED, error ? error : PL_OK, detail);
+}
+
 static pl_err upload(void *arg, const char *path)
 {
     struct attempt *a = arg;
@@ -176,7 +182,7 @@ bool maintain_back_up(struct maintainer *m)
         &PL_BACKUP_ORDER(.folder = m->folder, .keep = (unsigned)tool_number(m->t, "keep", 0),
                          .keep_hours = TOOL_MAINTAINED_HOURS, .keep_days = TOOL_MAINTAINED_DAYS,
                          .makes_room = true, .needed = on_needed, .rehearse = true,
-                         .stored = upload, .report = on_vault, .arg = &a));
+                         .replaced = on_replaced, .stored = upload, .report = on_vault, .arg = &a));
     const bool unrehearsed = pl_err_code(e) == PL_E_BACKUP_REHEARSAL;
     (void)maintain_outcome(m, STEP_BACKUP, unrehearsed || e == a.upload ? PL_OK : e,
                            pl_hsm_detail());

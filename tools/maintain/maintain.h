@@ -23,6 +23,7 @@ enum step {
     STEP_INVENTORY,
     STEP_REQUESTS,
     STEP_ARCHIVE,
+    STEP_REPLACED,
     STEPS,
 };
 

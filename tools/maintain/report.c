@@ -13,7 +13,8 @@ enum { LINE_BYTES = 20 * 1024, ADVICE_BYTES = 8 << 20, METRICS_BYTES = 256 << 20
 static const char *const step_name[STEPS] = {
     [STEP_VAULTS] = "vaults",       [STEP_REPAIR] = "repair",     [STEP_BACKUP] = "backup",
     [STEP_REHEARSAL] = "rehearsal", [STEP_UPLOAD] = "upload",     [STEP_VERIFY] = "verify",
-    [STEP_INVENTORY] = "inventory", [STEP_REQUESTS] = "requests", [STEP_ARCHIVE] = "archive"};
+    [STEP_INVENTORY] = "inventory", [STEP_REQUESTS] = "requests", [STEP_ARCHIVE] = "archive",
+    [STEP_REPLACED] = "replaced"};
 
 static void print_json(const struct tool *t, const char *event, pl_err e, const char *text)
 {

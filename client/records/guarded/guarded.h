@@ -64,9 +64,10 @@ PL_CHECKED pl_err pl_guarded_copy(const struct pl_register *reg, struct pl_cell 
 struct pl_sweep {
     uint64_t serial, cursor[PL_VAULTS_MAX];
     size_t copied, dropped; /* by the last sweep */
+    int64_t revisit_ms;     /* when the removals that vaults have kept are listed again; 0: none */
 };
 /* Copies the writer's records to vaults that lack them. If every vault answers, it also drops the
- * removed ones, and promises that no value has followed. */
+ * removed ones that the vaults no longer keep, and promises that no value has followed. */
 PL_CHECKED pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_register *reg,
                                    const struct pl_writer *writer);
 

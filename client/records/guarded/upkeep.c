@@ -8,12 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum {
+    /* Each kept removal costs a request, so a sweep returns to them only so often, or once the room
+     * is so full that the vaults will drop many of them. The status warns at 80%. */
+    REVISIT_MS = 7 * 24 * 3600 * 1000,
+    REVISIT_PERCENT = PL_ROOM_SHORT_PERCENT + 3,
+};
+
 struct pass {
     struct pl_listing *l;
     const struct pl_writer *writer; /* of a sweep */
     bool drops, accept_loss;
     struct pl_parallel work; /* it counts the copied records */
-    atomic_size_t dropped;
+    atomic_size_t dropped, kept;
     _Atomic uint64_t complete; /* the vaults that have every record */
 };
 
@@ -112,6 +119,7 @@ static pl_err drop(struct pass *s, const struct pl_register *reg, uint64_t vault
         granted |= page.granted;
     }
     s->dropped += granted && seen.serial;
+    s->kept += !granted && seen.serial;
     return PL_OK;
 }
 
@@ -153,13 +161,29 @@ static pl_err sweep_one(void *arg, struct pl_register *reg, size_t item)
     return drop(s, reg, listed->holders, id, listed->ballot);
 }
 
-/* What another writer has dropped needs no work, so the listing never starts again. */
+static bool must_revisit(const struct pl_sweep *sweep, const struct pl_register *reg)
+{
+    const struct pl_allowance most = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES};
+    struct pl_guarded_room left;
+    if (!sweep->revisit_ms)
+        return false;
+    if (pl_clock_mono_ms() >= sweep->revisit_ms)
+        return true;
+    if (pl_guarded_room(&left, reg) != PL_OK)
+        return false;
+    const struct pl_allowance used = {most.records - left.records, most.bytes - left.bytes};
+    return pl_allowance_reaches(used, most, REVISIT_PERCENT);
+}
+
+/* What another writer has dropped needs no work, so that never makes the listing start again. */
 pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_register *reg,
                         const struct pl_writer *writer)
 {
     const uint64_t all = pl_first_vaults(reg->n);
     struct pl_listing l PL_CLEANUP(pl_listing_free) = {
         .fenced = true, .guarded = true, .restarted = all};
+    if (must_revisit(sweep, reg))
+        *sweep = (struct pl_sweep){0};
     if (sweep->serial == reg->by.serial)
         memcpy(l.cursor, sweep->cursor, sizeof(l.cursor));
     sweep->copied = sweep->dropped = 0;
@@ -173,6 +197,8 @@ pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_register *reg,
     const pl_err e = run_pass(&s, reg);
     sweep->copied = s.work.done;
     sweep->dropped = s.dropped;
+    if (s.kept && !sweep->revisit_ms)
+        sweep->revisit_ms = pl_clock_mono_ms() + REVISIT_MS;
     if (e == PL_OK && s.drops && s.complete == all) {
         sweep->serial = reg->by.serial;
         memcpy(sweep->cursor, l.cursor, sizeof(l.cursor));

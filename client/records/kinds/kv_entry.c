@@ -118,6 +118,13 @@ struct pl_bytes pl_kv_metadata(const struct pl_kv_entry *entry)
     return (struct pl_bytes){entry->metadata.p, entry->metadata.n};
 }
 
+uint64_t pl_kv_created_us(const struct pl_kv_entry *e)
+{
+    uint64_t created_us;
+    const struct pl_span text = pl_json_member(pl_wr_span(&e->metadata), "created");
+    return pl_undecimal(&created_us, text) == PL_OK ? created_us : 0;
+}
+
 pl_err pl_kv_set_metadata(struct pl_kv_entry *entry, struct pl_bytes metadata)
 {
     PL_REQUIRE(metadata.n <= PL_KV_METADATA_MAX, RECORD_SIZE);

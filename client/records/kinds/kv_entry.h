@@ -84,6 +84,9 @@ bool pl_kv_slot_is_abandoned(const struct pl_kv_slot *slot);             /* NULL
 bool pl_kv_entry_expire(struct pl_kv_entry *e);
 const struct pl_kv_slot *pl_kv_slot_of(const struct pl_kv_entry *e, uint32_t version);
 
+/* When the agent has created its secret, by the metadata; 0 if that does not say. */
+uint64_t pl_kv_created_us(const struct pl_kv_entry *e);
+
 /* Appends the payload of its guarded record, which is empty for an unused path. RECORD_SIZE. */
 PL_CHECKED pl_err pl_kv_entry_write_guarded(struct pl_wr *out, const struct pl_kv_entry *e);
 /* Appends its payload in the format of the record that was parsed. RECORD_SIZE. */

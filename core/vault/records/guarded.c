@@ -108,7 +108,8 @@ static pl_err prepare(bool *out_granted, struct pl_vault *v, const struct pl_log
     return pl_cell_write(v, log, PL_REGISTER_PREPARE, c, call->now);
 }
 
-static pl_err check_value(const struct site *s, const struct pl_register_call *call)
+static pl_err check_value(bool *out_removes, const struct site *s,
+                          const struct pl_register_call *call)
 {
     struct pl_guarded_value next;
     PL_TRY(pl_guarded_parse(&next, call->m.value));
@@ -119,6 +120,7 @@ static pl_err check_value(const struct site *s, const struct pl_register_call *c
     PL_REQUIRE(call->rights.copies ||
                    (is_writer(s, call) && writes_under(call, next.header.policy)),
                RECORD_WRITER);
+    *out_removes = next.header.removed;
     return PL_OK;
 }
 
@@ -160,7 +162,7 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
                            const struct site *s, const struct pl_register_call *call)
 {
     struct cell c = promised_cell(s, call);
-    PL_TRY(check_value(s, call));
+    PL_TRY(check_value(&c.claim, s, call));
     if (pl_cell_has_value(s->own) && !pl_ballot_below(s->own->accepted, c.promised)) {
         *out_granted = !pl_ballot_below(c.promised, s->own->accepted) &&
                        pl_span_eq(s->own->value, call->m.value); /* its response was lost */
@@ -177,8 +179,17 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
     PL_TRY(log_change(v, log, call));
     c.accepted = c.promised;
     c.value = call->m.value;
+    if (c.claim) /* a copy renews the time, so that all vaults reach it together */
+        c.open_s = pl_ends_after(call->now, PL_REMOVAL_KEPT_S);
     memcpy(c.maker, call->by.maker, sizeof(c.maker));
     return pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now);
+}
+
+static bool keeps_removal(const struct pl_vault *v, const struct cell *c,
+                          const struct pl_register_call *call)
+{
+    return c->claim && call->now.earliest_s < c->open_s &&
+           !pl_allowance_reaches(pl_guarded_used(v), call->allowance, PL_ROOM_SHORT_PERCENT);
 }
 
 /* `round` is that of the removal that the caller saw at every vault, or 0 if it is from an earlier
@@ -194,7 +205,7 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
     PL_TRY(check_freeze(v, call));
     *out_granted = s->own && pl_cell_mark(v) && (bare || s->header.removed) &&
                    !pl_ballot_below(seen, s->own->accepted) &&
-                   !pl_ballot_below(highest, s->own->promised);
+                   !pl_ballot_below(highest, s->own->promised) && !keeps_removal(v, s->own, call);
     if (!*out_granted)
         return PL_OK;
     struct cell c = {.guarded = true, .promised = s->own->promised};

@@ -13,6 +13,9 @@
  * In a team that takes holds, writers obey a freeze of their policy's KV key (kv_freeze.h), and
  * auditors see each of their changes (auditable.h).
  *
+ * A removal stays for PL_REMOVAL_KEPT_S unless room is short. If a backup with the secret is
+ * restored meanwhile, a surviving vault's removal then outranks that value.
+ *
  * Vaults and clients share the functions of guarded_votes.c, and so choose the same value. */
 #ifndef PL_VAULT_RECORDS_GUARDED_H
 #define PL_VAULT_RECORDS_GUARDED_H
@@ -36,6 +39,8 @@ enum {
     /* A drop raises the promise of every unused name. One with a higher round would let its writer
      * use up those rounds, so it waits for the next roster. */
     PL_ROUND_DROPPED = 1 << 24,
+    PL_REMOVAL_KEPT_S = 37 * 24 * 3600, /* a week longer than backups are kept */
+    PL_ROOM_SHORT_PERCENT = 75,         /* of the allowed records or bytes */
 };
 
 struct pl_ballot {
@@ -166,5 +171,12 @@ struct pl_allowance {
     uint64_t records, bytes;
 };
 struct pl_allowance pl_guarded_used(const struct pl_vault *v);
+
+/* Whether at least this part of the records or of the bytes is used. */
+static inline bool pl_allowance_reaches(struct pl_allowance used, struct pl_allowance most,
+                                        unsigned percent)
+{
+    return used.records * 100 >= most.records * percent || used.bytes * 100 >= most.bytes * percent;
+}
 
 #endif

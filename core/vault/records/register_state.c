@@ -69,7 +69,7 @@ void pl_code_pinned_cell(struct coder *k, struct cell *c)
     pl_code_need(k, pin->lifted.n % PL_LIFT_BYTES == 0 && pl_cell_has_pin(c));
 }
 
-static pl_err read_entry(enum pl_register_op *out_op, struct cell *out, struct pl_span body)
+pl_err pl_cell_read_entry(enum pl_register_op *out_op, struct cell *out, struct pl_span body)
 {
     struct coder k = {.r = pl_rd(body)};
     const uint8_t op = pl_rd_u8(&k.r);
@@ -265,7 +265,7 @@ pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch)
     struct cell cell;
     if (ch->kind != PL_ENTRY_RECORD)
         return PL_OK;
-    PL_TRY(read_entry(&op, &cell, ch->cell));
+    PL_TRY(pl_cell_read_entry(&op, &cell, ch->cell));
     return reserve(v, &cell);
 }
 
@@ -297,7 +297,7 @@ bool pl_change_is_guarded(const struct change *ch)
 {
     enum pl_register_op op;
     struct cell cell;
-    return ch->kind == PL_ENTRY_RECORD && read_entry(&op, &cell, ch->cell) == PL_OK &&
+    return ch->kind == PL_ENTRY_RECORD && pl_cell_read_entry(&op, &cell, ch->cell) == PL_OK &&
            cell.guarded && !cell.converts;
 }
 
@@ -327,7 +327,7 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
     enum pl_register_op op;
     struct cell cell;
     if (ch->kind != PL_ENTRY_RECORD || index < v->applied ||
-        read_entry(&op, &cell, ch->cell) != PL_OK)
+        pl_cell_read_entry(&op, &cell, ch->cell) != PL_OK)
         return;
     struct cell *old = stored_as(v, &cell);
     if (op == PL_REGISTER_PREPARE && old) {

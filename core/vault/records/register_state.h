@@ -23,7 +23,9 @@ struct cell {
     uint64_t changed; /* the entry that made the cell or gave it its value */
     uint64_t last;    /* or that made its promise */
     uint64_t dropped; /* of the mark: the entry that last removed a cell */
-    int64_t open_s;   /* of a claim: after this time, any creator may write */
+    /* Of a claim: after this time, any creator may write. A guarded removal is a claim too, and may
+     * be dropped after this time. */
+    int64_t open_s;
     bool claim, by_admin, guarded;
     bool converts;                     /* storing it removes the plain cell at `alias` */
     uint8_t preparer[PL_RECORD_MAKER]; /* who got the promise; not stored on disk */
@@ -78,6 +80,9 @@ static inline struct pl_span pl_cell_older_value(const struct cell *c)
 void pl_code_cell(struct coder *k, struct cell *c);
 /* With its pin, if it has one. A reader expects a pin unless the input ends. */
 void pl_code_pinned_cell(struct coder *k, struct cell *c);
+/* Reads the `cell` of a RECORD entry, from which *out borrows. ENTRY_BODY. */
+PL_CHECKED pl_err pl_cell_read_entry(enum pl_register_op *out_op, struct cell *out,
+                                     struct pl_span body);
 
 /* Each returns NULL if there is none. */
 struct cell *pl_cell_at(const struct pl_vault *v, const uint8_t address[static 32]);

@@ -36,6 +36,10 @@ foreach story : ['kinds', 'names', 'guards', 'reshared']
   test('single_items_' + story, simulated, args: [files('single_items.py'), story], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
+foreach story : ['ways', 'outages', 'limits', 'erasing']
+  test('backup_replaced_' + story, simulated, args: [files('replaced_values.py'), story], env: reference_env,
+    suite: ['e2e'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
 foreach part : ['vanished', 'full_disk', 'off_site']

@@ -1,6 +1,7 @@
 /* A new backup is uploaded only if it lacks nothing and has passed its rehearsal. Only a good one
  * gets receipts and displaces the one before it. */
 #include "shelf.h"
+#include "client/backup/replaced.h"
 #include "client/holds/holds.h"
 #include "private/holds.h"
 #include "private/team_state.h"
@@ -12,7 +13,7 @@ static struct attempt {
     /* What the last vault does in the rehearsal. */
     pl_err refusal;
     bool other_contents, no_contents;
-    bool upload_fails, no_upload, no_custodians, disk_full, makes_room;
+    bool upload_fails, no_upload, no_custodians, disk_full, makes_room, replaced_full;
     /* What has happened. */
     unsigned rehearsed, uploads, receipts, made_room;
 } attempt;
@@ -52,6 +53,7 @@ static pl_err three_holds(struct pl_hold_set *out)
 static void leave_holds(struct pl_hold_set *set) { (void)set; }
 
 #define pl_backup_fetch               fetch_described
+#define pl_vanished_collect(...)      FAILS_IF(attempt.replaced_full, DISK_FULL)
 #define pl_hsm_holds(out, hsm)        three_holds(out)
 #define pl_hold_set_free              leave_holds
 #define pl_team_require_instance(...) PL_OK
@@ -117,6 +119,8 @@ TEST(a_good_backup_is_rehearsed_uploaded_and_reported_to_the_vaults)
     CHECK(attempt.rehearsed == 8 && attempt.uploads == 1 && attempt.receipts == 4 && shelf_has(""));
     CHECK_OK(TAKE(.no_upload = true));
     CHECK(attempt.receipts == 4 && shelf_has(""));
+    CHECK_OK(TAKE(.replaced_full = true));
+    CHECK(attempt.uploads == 1 && attempt.receipts == 4);
 }
 
 TEST(a_faulty_backup_gets_no_receipt_and_displaces_nothing)

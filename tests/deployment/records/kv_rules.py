@@ -12,7 +12,8 @@ from harness import held_team
 from harness.constellation import stop, vaults
 from harness.killing import can_kill
 from harness.parcel import Courier
-from harness.reference import Agent, OlderTeam, Reference, end, ok, play, policy, read, said, until, works, write
+from harness.reference import (CUSTODIANS, Agent, OlderTeam, Reference, end, ok, play, policy, read, said, until, works,
+                               write)
 
 FROZEN = 'frozen or deleted'
 CHECKPOINT_S = 30
@@ -120,8 +121,31 @@ def frozen():
     ok('the secret is as it was', team.get('secret/db').stdout == 'a' and len(versions) == 2 and
        not any(version['destroyed'] or version['deletion_time'] for version in versions.values()), versions)
     works('and can be removed', team.remove('secret/db'))
+    records = team.status()['secret_records']
     agent.process.send_signal(signal.SIGHUP)
-    ok('its room is then freed', until(lambda: team.status()['secret_records'] <= records))
+    ok("the refused write's room is then freed", until(lambda: team.status()['secret_records'] < records))
+
+
+def survivor():
+    team = Team()
+    for path in 'secret/kept', 'secret/removed':
+        team.put(path)
+    team.does('ann', 'constellation', 'backup', 'backups')
+    records = team.status()['secret_records']
+    team.remove('secret/removed')
+    swept = team.desk('sweep').communicate()[0]
+    ok('a sweep leaves a recent removal, and does not fail',
+       swept[0].isdigit() and team.status()['secret_records'] == records, swept)
+    _, *lost = vaults().values()
+    for vault in lost:
+        stop(vault['vault_id'])
+    team.at('ann', 'dev', 'up', *(f'--replace={vault["number"]}' for vault in lost))
+    for who in CUSTODIANS[:2]:
+        team.join(who)
+        team.does(who, 'constellation', 'recover', '--backup', 'backups', '--yes')
+    team.does('ann', 'constellation', 'confirm', '--backup', 'backups', *team.quorum())
+    ok("the survivor's removal outranks the backup's value",
+       team.get('secret/kept').stdout == 'a' and team.get('secret/removed').returncode == 1)
 
 
 def replaced():
@@ -331,5 +355,5 @@ def declared():
     ok('and the secret is read', team.get('secret/db').stdout.strip() == 'a', team.status()['advice'])
 
 
-SCENARIOS = frozen, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime, upgrade, declared
+SCENARIOS = frozen, survivor, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime, upgrade, declared
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

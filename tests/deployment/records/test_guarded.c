@@ -287,6 +287,26 @@ TEST(a_full_store_refuses_growth_and_a_sweep_frees_it)
     end();
 }
 
+TEST(a_sweep_returns_to_the_removals_that_the_vaults_have_kept)
+{
+    const struct pl_writer as = writer_of('p');
+    for (int is_full = 0; is_full < 2; is_full++) {
+        struct pl_sweep sweep = {0};
+        begin();
+        CHECK(put("one") == PL_OK && put("") == PL_OK);
+        CHECK(pl_guarded_sweep(&sweep, &agent, &as) == PL_OK && records_at(0) == 1);
+        world.now_s += PL_REMOVAL_KEPT_S;
+        CHECK(pl_guarded_sweep(&sweep, &agent, &as) == PL_OK && records_at(0) == 1);
+        if (is_full)
+            world.allowance.records = 1;
+        else
+            sweep.revisit_ms = pl_clock_mono_ms();
+        CHECK(pl_guarded_sweep(&sweep, &agent, &as) == PL_OK && records_at(0) == 0);
+        CHECK(sweep.dropped == 1 && !sweep.revisit_ms);
+        end();
+    }
+}
+
 /* ---- An accept whose answers are lost, while another agent goes on --------------------------- */
 
 static void (*interlude)(void);
@@ -310,7 +330,11 @@ static void write_often(void)
         CHECK_OK(put(i % 2 ? "later" : "other"));
 }
 
-static void drop_and_write(void) { CHECK(sweep_as('p') == PL_OK && put("later") == PL_OK); }
+static void drop_and_write(void)
+{
+    world.now_s += PL_REMOVAL_KEPT_S;
+    CHECK(sweep_as('p') == PL_OK && put("later") == PL_OK);
+}
 
 TEST(a_removal_never_removes_a_later_write)
 {

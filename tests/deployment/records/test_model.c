@@ -348,6 +348,8 @@ static void sweep(struct desk *d)
     const struct pl_writer writer = writer_of('p');
     if (h.changes == ANY_CHANGE)
         return;
+    if (roll(4)) /* so that the vaults no longer keep the removals */
+        world.now_s += PL_REMOVAL_KEPT_S;
     (void)!pl_guarded_sweep(&d->sweep, &d->reg, &writer);
     seen.dropped += d->sweep.dropped;
 }

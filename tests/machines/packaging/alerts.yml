@@ -253,6 +253,14 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_maintain_failing{step="replaced", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="replaced", job="node", instance="good"}', values: 0+0x37 1+0x2}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadReplacedValuesNotKept", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_maintain_failing{step="rehearsal", job="node", instance="bad"}', values: 1+0x40}
       - {series: 'pleiad_maintain_failing{step="rehearsal", job="node", instance="good"}', values: 0+0x37 1+0x2}
       - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}

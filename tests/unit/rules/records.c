@@ -1,6 +1,8 @@
 /* Who reads and writes a team's records at one vault; see docs/review/protocols/records.md. */
 #include "vault/records/kv_key.h"
+#include "vault/records/logged_values.h"
 #include "vault/records/register_state.h"
+#include "vault/wait.h"
 
 #include "lagging.h"
 
@@ -104,6 +106,14 @@ static void removes(void)
     header.removed = true;
     if (call.m.has_id)
         encode();
+}
+
+/* Goes on to a drop, so long before the vault stops keeping the last removal. */
+static void drops_early_by(int64_t s)
+{
+    const int64_t at_s = env.now.latest_s + PL_REMOVAL_KEPT_S - s;
+    call.now = (struct pl_interval){at_s, at_s + 10};
+    does(PL_REGISTER_DROP);
 }
 
 static void under_other_policy(void)
@@ -234,15 +244,27 @@ TEST(a_vault_keeps_its_promises)
         NO(done(), call.m.round = ROUND - 1);
         NO(done(), call.m.round = ROUND, call.m.value.n--);
         YES(done(), call.m.round = 2, call.by.serial++);
-        YES(mark(), removes(), done(), by(ADMIN), does(PL_REGISTER_DROP));
-        NO(removes(), done(), by(ADMIN), does(PL_REGISTER_DROP));
-        NO(mark(), removes(), done(), by(ADMIN), does(PL_REGISTER_DROP), call.m.round = ROUND - 1);
-        NO(mark(), removes(), done(), by(ADMIN), does(PL_REGISTER_DROP), done(),
+        YES(mark(), removes(), done(), by(ADMIN), drops_early_by(0));
+        NO(removes(), done(), by(ADMIN), drops_early_by(0));
+        NO(mark(), removes(), done(), by(ADMIN), drops_early_by(0), call.m.round = ROUND - 1);
+        NO(mark(), removes(), done(), by(ADMIN), drops_early_by(0), done(),
            call.m.round = ROUND - 1);
     }
-    NO(mark(), done(), does(PL_REGISTER_DROP));
-    NO(mark(), removes(), call.m.round = (1 << 24) + 1, done(), does(PL_REGISTER_DROP));
+    NO(mark(), done(), drops_early_by(0));
+    NO(mark(), removes(), call.m.round = (1 << 24) + 1, done(), drops_early_by(0));
     NO(write_plain(), mark(), done(), by(ADMIN), does(PL_REGISTER_DROP), call.by.serial++);
+}
+
+TEST(a_removed_secret_stays_for_37_days_unless_room_is_short)
+{
+    answers_of(write_secret, is_granted);
+    YES(mark(), removes(), done(), drops_early_by(0));
+    NO(mark(), removes(), done(), drops_early_by(1));
+    NO(mark(), removes(), copies(), done(), write_secret(), drops_early_by(1));
+    NO(mark(), removes(), done(), drops_early_by(1), call.allowance.records = 2);
+    YES(mark(), removes(), done(), drops_early_by(1), call.allowance.records = 1);
+    YES(mark(), removes(), done(), drops_early_by(1), call.allowance.bytes = call.m.value.n);
+    YES(mark(), does(PL_REGISTER_PREPARE), done(), does(PL_REGISTER_DROP));
 }
 
 void pin_share(void)
@@ -524,4 +546,74 @@ TEST(a_kv_key_has_its_own_reading_of_the_policy)
     NO(set_policy(policy_with("'narrow'", CREATOR_DELETES)), asks(PL_OP_DELETE));
     copy->birth.provenance.by = BY_MEMBER;
     CHECK(is_allowed());
+}
+
+/* ---- The values in the log ------------------------------------------------------------------- */
+
+static struct pl_api_values_request range;
+static uint64_t first_read;
+
+static void ask_for_values(void)
+{
+    write_secret();
+    done();
+    range = (struct pl_api_values_request){.to = v->applied};
+    by(MAINTAINER);
+}
+
+static pl_err begin_reading(void)
+{
+    struct pl_wait wait;
+    PL_TRY(pl_logged_values_begin(&first_read, &wait, v, &t.peer, &range));
+    CHECK(wait.witnessed && wait.size == v->applied && wait.roster == SERIAL);
+    return PL_OK;
+}
+
+static bool reads_log(void) { return CHECK_OK(begin_reading()) && first_read < range.to; }
+
+TEST(only_administrators_and_maintainers_get_logged_values)
+{
+    rows_of(ask_for_values, begin_reading);
+    ROW(OK, UNCHANGED);
+    ROW(OK, by(ADMIN));
+    ROW(DENIED, by(CREATOR));
+    ROW(DENIED, by(APP));
+    ROW(DENIED, t.peer.has_key = false);
+    ROW(BACKUP_EXPIRED, range.to++);
+    answers_of(ask_for_values, reads_log);
+    YES(UNCHANGED);
+    NO(v->milestones.backup.size = range.to);
+    YES(v->milestones.backup.size = range.to, range.has_from = true);
+    NO(range.has_from = true, range.from = range.to, mark(), range.to++);
+    YES(mark(), write_secret(), call.m.round++, removes(), done(), drops_early_by(0), done(),
+        by(ADMIN));
+}
+
+static struct pl_wr page;
+
+static bool adds_last_entry(void)
+{
+    const struct pl_entry entry = {.kind = PL_ENTRY_RECORD, .body = w.entry[w.entries - 1].body};
+    return pl_logged_values_add(&page, &entry, call.now);
+}
+
+static bool shows_last_entry(void)
+{
+    page = pl_wr_heap(PL_VALUES_PAGE_BYTES);
+    const bool shows = CHECK(adds_last_entry()) && page.n > 0;
+    while (shows && adds_last_entry())
+        continue;
+    CHECK_OK(pl_wr_end(&page));
+    pl_wr_free(&page);
+    return shows;
+}
+
+TEST(a_page_has_only_recent_values_of_guarded_records)
+{
+    answers_of(write_secret, shows_last_entry);
+    YES(done());
+    YES(done(), drops_early_by(0));
+    NO(done(), drops_early_by(-1));
+    NO(does(PL_REGISTER_PREPARE), done());
+    NO(write_plain(), done());
 }
