@@ -77,6 +77,7 @@ compat_tests = {
   'compat_backup_index': {'script': 'backup_index.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_pins': {'script': 'backup_pins.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_ledger': {'script': 'backup_ledger.py'},
+  'compat_replaced': {'script': 'replaced_values.py'},
   'compat_restore_bbe2c74c': {'script': 'restore.py', 'args': ['bbe2c74c'], 'also': [pleiad_secret]},
   'compat_restore_b91f6dae': {'script': 'restore.py', 'args': ['b91f6dae'], 'also': [pleiad_secret]},
   'compat_restore_52b3173b': {'script': 'restore.py', 'args': ['52b3173b'], 'also': [pleiad_secret]},
