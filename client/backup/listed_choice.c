@@ -204,7 +204,7 @@ static bool restores(const struct pl_saved_material *m, const struct pl_listed_c
         return restores_entry(m, c, item);
     const bool is_named =
         strcmp(m->name, item->name) == 0 || has_prefix(m->name, item->name, PL_DELETED_INFIX);
-    if (!is_named || !pl_span_zero(PL_ARR(m->values)) || pl_listed_living(c, m->subject))
+    if (!is_named || !pl_saved_is_key(m) || pl_listed_living(c, m->subject))
         return false;
     if (item->digits)
         return memcmp(m->subject, item->subject, item->digits / 2) == 0;

@@ -390,12 +390,12 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                                       : PL_OK;
 }
 
-/* A key that was created and deleted between two backups is in no other. The entry has no versions,
- * so the last backup with the live key stays too. */
+/* A key that was created and deleted between two backups is in no other. The entry differs from the
+ * live key's, so the last backup with that stays too. */
 static void report_deleted(void *order, const struct pl_health_entry *e)
 {
     const struct pl_saved_order *o = order;
-    struct pl_saved_material m = {.name = e->key.name};
+    struct pl_saved_material m = {.name = e->key.name, .values = PL_SAVED_DELETED};
     memcpy(m.subject, e->lineage.id, sizeof(m.subject));
     o->material(o->arg, &m);
 }

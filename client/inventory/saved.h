@@ -25,9 +25,17 @@ struct pl_saved_material {
     /* A key's handle or split, or a digest of such a copy or of a KV secret's path and time of
      * creation. */
     uint8_t subject[16];
-    uint8_t values[16];      /* a digest of a KV secret's values; otherwise zeros */
+    uint8_t values[16];      /* a digest of a KV secret's values, PL_SAVED_DELETED, or zeros */
     uint32_t oldest, newest; /* the usable versions; 0: there are none, or they are not known */
 };
+
+#define PL_SAVED_DELETED "deleted copies"
+
+static inline bool pl_saved_is_key(const struct pl_saved_material *m)
+{
+    static const uint8_t deleted[sizeof(m->values)] = PL_SAVED_DELETED;
+    return pl_span_zero(PL_ARR(m->values)) || pl_span_eq(PL_ARR(m->values), PL_ARR(deleted));
+}
 
 PL_CHECKED pl_err pl_saved_secret_subject(uint8_t out[static 16], struct pl_crypto *c,
                                           const char *path, uint64_t created_us);

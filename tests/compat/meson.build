@@ -76,6 +76,7 @@ compat_tests = {
   'compat_backup': {'script': 'backup.py', 'also': [pleiad_secret]},
   'compat_backup_index': {'script': 'backup_index.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_pins': {'script': 'backup_pins.py', 'direct': true, 'also': [pleiad_secret]},
+  'compat_backup_deleted': {'script': 'backup_deleted.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_ledger': {'script': 'backup_ledger.py'},
   'compat_replaced': {'script': 'replaced_values.py'},
   'compat_restore_bbe2c74c': {'script': 'restore.py', 'args': ['bbe2c74c'], 'also': [pleiad_secret]},

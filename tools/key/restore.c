@@ -124,5 +124,10 @@ int tool_key_restore(struct tool *t)
         return restore_from_backup(t);
     if (tool_flag(t, "force") || tool_text(t, "sign-with"))
         return tool_usage(t, "--force and --sign-with go with --from");
-    return restore_from_vaults(t);
+    const int code = restore_from_vaults(t);
+    if (code == TOOL_REFUSED && !t->request_waits && !tool_text(t, "approval") &&
+        pl_team_is_folder(tool_home_name(t)))
+        tool_note(
+            t, "if the vaults no longer have the key, take it out of a backup with --from BACKUPS");
+    return code;
 }

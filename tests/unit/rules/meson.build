@@ -6,7 +6,8 @@ foreach name : ['pl_store_state', 'pl_store_durable', 'pl_store_resumed', 'pl_co
     'pl_store_read', 'pl_store_appended', 'pl_store_wait', 'pl_store_put_away', 'pl_store_remove_archived']
   stand_ins += '-Wl,--wrap=' + name
 endforeach
-test('vault_rules', executable('vault_rules', 'team_world.c', 'backups.c', 'customers.c', 'customer_policy.c',
+test('vault_rules', executable('vault_rules', 'team_world.c', 'backups.c', 'listed.c',
+  'customers.c', 'customer_policy.c',
   'customer_world.c', 'data_owners.c', 'generations.c', 'hold_exchange.c',
   'holds.c', 'lagging.c', 'members.c', 'parcels.c', 'quotas.c', 'rebuild.c', 'records.c', 'requests.c', 'roles.c', 'unlock.c',
   'waiting.c', 'daemon_world.c', 'daemon_archive.c', 'daemon_delivery.c', 'daemon_generations.c', 'daemon_parts.c',
