@@ -599,7 +599,11 @@ static pl_err own_grant(struct split *s)
 static pl_err require_resharer(const struct split *s, const struct pl_policy *p)
 {
     const struct pl_roster_member *maker = pl_anchor_member(s->o.anchor, s->w.app);
-    if (!maker || pl_find_resharer(p, pl_anchor_roster(s->o.anchor), maker->name))
+    struct pl_repair_terms terms = {.policy = p, .roster = pl_anchor_roster(s->o.anchor)};
+    if (!maker)
+        return PL_OK;
+    pl_repair_terms_set_maker(&terms, terms.roster, maker->name);
+    if (pl_find_resharer(&terms))
         return PL_OK;
     pl_app_say(s->w.app,
                "nobody could repair this unlinkable secret, because its policy lets neither you "

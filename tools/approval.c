@@ -306,6 +306,7 @@ int tool_approval_present(struct tool *t, struct pl_approval *a, const char *pat
     const pl_err e = check_and_show(a, t);
     if (e != PL_OK)
         return tool_use_fail(t, path, e);
+    tool_team_warn_of_repairers(t, a);
     code = tool_review_as_signer(t, a);
     if (code < 0)
         code = providers_check_as_signer(t, a);

@@ -139,7 +139,7 @@ static bool may_be_prepared(const struct pl_health_entry *e, const struct pl_cop
 
 static pl_err missed(const struct pl_health_entry *e, const struct pl_copy *copy, const char *why)
 {
-    if (may_be_prepared(e, copy))
+    if (copy->prepared || may_be_prepared(e, copy))
         why = "a reshare is under way; repeat the command when that has finished, or after 70 "
               "minutes";
     else if (copy->state == PL_COPY_UNKNOWN || copy->pending)

@@ -106,9 +106,9 @@ static pl_err retire_shares(const struct pl_reshare *r, struct pl_span descripto
     return pl_custody_keep_descriptor(r->c, PL_STORE_RETIRED, d.m.split_id, descriptor);
 }
 
-/* An application cannot freeze the shares that it leaves behind, so the record of its named secret
- * lists new ones as claimed until they are in use or retired. */
-static bool claims_shares(const struct pl_reshare *r) { return r->c->record && *r->as.application; }
+/* The record of a named secret lists new shares as claimed, from before their activation until
+ * they are in use or retired. A restriction then reaches them even if this command is killed. */
+static bool claims_shares(const struct pl_reshare *r) { return r->c->record != NULL; }
 
 static bool announces(const struct pl_reshare *r) { return r->tracking.hsm || claims_shares(r); }
 

@@ -7,6 +7,7 @@
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/problem.h"
+#include "client/inventory/repairers.h"
 #include "client/inventory/requests.h"
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
@@ -19,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TEXT_BYTES = 16384 };
+enum { TEXT_BYTES = 32768 };
 
 static void advise(struct pl_health *h, enum pl_health_status status, const char *name,
                    const char *text, const char *command)
@@ -109,6 +110,11 @@ static void advise_on_records(struct pl_health *h)
                "most vaults were lost, and agents wait for the restore; an administrator's `pleiad "
                "restore BACKUPS` says whose turn it is, and `pleiad constellation confirm "
                "--no-restore` goes on without a backup",
+               "");
+    else if (r->lost && h->summary.serving < h->summary.members)
+        advise(h, PL_HEALTH_UNAVAILABLE, NULL,
+               "most of the vaults that kept the team's records have left; first start or replace "
+               "the vaults that do not serve, which may have the latest changes",
                "");
     else if (r->lost)
         advise(h, PL_HEALTH_UNAVAILABLE, NULL,
@@ -280,17 +286,17 @@ static void advise_on_items(struct pl_health *h)
             if (!pl_problem_of(&p, e))
                 continue;
             pl_problem_name_resharer(&p, h, e);
-            APPEND(&p, "%s", e->customer ? "" : pl_lost_remedy(h->hsm, e));
+            APPEND(&p, "%s", e->customer ? "" : pl_lost_remedy(h, h->hsm, e));
             pl_health_problem(h, h->entry[i]->key.name, p);
         }
 }
 
-static void advise_on_shares(struct pl_health *h)
+static void advise_on_next_loss(struct pl_health *h)
 {
     struct pl_problem p;
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
-            if (pl_shares_problem(&p, h, e))
+            if (pl_repairer_problem(&p, h, e) || pl_shares_problem(&p, h, e))
                 pl_health_problem(h, h->entry[i]->key.name, p);
 }
 
@@ -347,12 +353,13 @@ static pl_err publish(const struct pl_advice **out, struct pl_health *h,
                       const struct pl_advice_group *g)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
-    for (size_t i = 0; i < g->names && i < PL_NAMES_SHOWN; i++) {
+    const size_t shown = g->problem.names_many ? PL_NAMES_KEPT : PL_NAMES_SHOWN;
+    for (size_t i = 0; i < g->names && i < shown; i++) {
         pl_wr_str(&text, i ? ", " : "");
         pl_wr_str(&text, g->name[i]);
     }
-    if (g->names > PL_NAMES_SHOWN)
-        pl_wr_str(&text, pl_health_text(h, " and %zu more", g->names - PL_NAMES_SHOWN));
+    if (g->names > shown)
+        pl_wr_str(&text, pl_health_text(h, " and %zu more", g->names - shown));
     pl_wr_str(&text, g->names ? ": " : "");
     pl_wr_bytes(&text, pl_span(g->problem.text, strlen(g->problem.text) + 1));
     PL_TRY(pl_wr_end(&text));
@@ -376,12 +383,13 @@ static void advise_on_all(struct pl_health *h)
     advise_on_total_loss(h);
     advise_on_records(h);
     pl_health_aftermath(h);
+    pl_repairers_read(h);
     advise_on_items(h);
     for (size_t i = 0; i < h->entries; i++)
         advise_on_name(h, h->entry[i]);
     for (size_t i = 1; i < h->entries; i++)
         advise_on_namesakes(h, h->entry[i - 1], h->entry[i]);
-    advise_on_shares(h);
+    advise_on_next_loss(h);
     pl_health_customers(h);
     advise_on_leftovers(h);
     advise_on_roster(h);

@@ -1,6 +1,7 @@
 #include "client/inventory/builds.h"
 #include "client/hsm/round.h"
 #include "client/inventory/origin.h"
+#include "client/inventory/policies.h"
 #include "client/records/kinds/retirement.h"
 #include "client/records/kinds/template.h"
 #include "client/vault_list/team.h"
@@ -82,6 +83,11 @@ static struct pl_template_memo template_of(const struct pl_health *h,
     return m ? m->template : (struct pl_template_memo){0};
 }
 
+struct pl_span pl_builds_template(const struct pl_health *h, const uint8_t digest[static 32])
+{
+    return template_of(h, digest).policy;
+}
+
 /* ---- Holds and lists ------------------------------------------------------------------------- */
 
 /* Whether the quorum admits the build through a list that concerns this policy. That outdates the
@@ -126,16 +132,6 @@ struct finding {
     const char *application, *template;
 };
 
-static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, struct pl_span text,
-                          const uint8_t wanted[static 32])
-{
-    uint8_t digest[PL_SHA256_BYTES];
-    PL_REQUIRE(text.n, POLICY_VERSION);
-    PL_TRY(pl_policy_common(h->crypto, digest, text));
-    PL_REQUIRE(memcmp(digest, wanted, sizeof(digest)) == 0, POLICY_VERSION);
-    return pl_policy_load(out, h->crypto, text, NULL);
-}
-
 /* The newest template of this name, if its text is known. */
 static void load_newest(struct pl_policy **out, const struct pl_health *h, const char *name)
 {
@@ -144,7 +140,8 @@ static void load_newest(struct pl_policy **out, const struct pl_health *h, const
         const struct pl_api_team_policy *approved = &roster->approved.v[i];
         if (strcmp(approved->name, name) != 0)
             continue;
-        (void)!load_policy(out, h, template_of(h, approved->sha256).policy, approved->sha256);
+        (void)!pl_policy_load_matching(out, h, template_of(h, approved->sha256).policy,
+                                       approved->sha256);
         return;
     }
 }
@@ -212,32 +209,15 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
     return f;
 }
 
-pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,
-                           const struct pl_copy_health *c)
-{
-    struct pl_replica copy = {.place = c->vault->place};
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &copy,
-                                                   .vaults = 1,
-                                                   .method = "GET",
-                                                   .path = "/policy",
-                                                   .deadline_ms = h->deadline_ms,
-                                                   .as = PL_AS_OWNER};
-    pl_key_prefix(copy.prefix, c->holder.handle, NULL);
-    PL_TRY(pl_round_run(&r, h->hsm));
-    const struct pl_hsm_result *answer = r.answer[0];
-    PL_TRY(answer->error);
-    return load_policy(out, h, pl_json_member(pl_result_span(answer), "policy"), c->is->policy);
-}
-
 static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
+    const struct pl_policy *p = pl_copy_policy(h, c);
     struct pl_replica copy = {.place = c->vault->place};
     struct pl_origin origin;
     *out = (struct finding){0};
     pl_key_prefix(copy.prefix, c->holder.handle, NULL);
-    PL_TRY(pl_copy_read_policy(&p, h, c));
+    PL_REQUIRE(p, POLICY_VERSION);
     if (!pl_policy_group(p, PL_GROUP_APPS))
         return PL_OK;
     PL_TRY(pl_origins_read(&origin, h->hsm, &copy, 1));
@@ -321,16 +301,6 @@ static void warn_of_key(struct warner *w, const char *name, const struct finding
             f->missing, key, f->missing);
 }
 
-static const struct pl_copy_health *described_copy(const struct pl_health_entry *e)
-{
-    if (e->ended || e->key.former || e->key.is_path || e->cohort)
-        return NULL;
-    PL_EACH_HOLDER(c, e)
-        if (pl_copy_has_policy(c->is) && pl_holder_is_current(c) && c->vault->error == PL_OK)
-            return c;
-    return NULL;
-}
-
 static void warn_of_keys(struct pl_health *h)
 {
     struct warner w = {.report = h};
@@ -341,7 +311,7 @@ static void warn_of_keys(struct pl_health *h)
     if (!all)
         return;
     for (size_t i = 0; i < h->entries; i++) {
-        all[n] = (struct subject){h->entry[i]->key.name, described_copy(h->entry[i])};
+        all[n] = (struct subject){h->entry[i]->key.name, pl_entry_described_copy(h->entry[i])};
         n += all[n].copy != NULL;
     }
     qsort(all, n, sizeof(*all), by_policy);
@@ -389,7 +359,7 @@ static void warn_of_template(struct pl_health *h, const struct pl_api_team_polic
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_template_memo memo = template_of(h, approved->sha256);
-    if (!memo.retired.n || load_policy(&p, h, memo.policy, approved->sha256) != PL_OK)
+    if (!memo.retired.n || pl_policy_load_matching(&p, h, memo.policy, approved->sha256) != PL_OK)
         return;
     for (size_t i = 0; i < pl_policy_profiles(p); i++) {
         const uint8_t *profile = pl_policy_profile_sha256(p, i);

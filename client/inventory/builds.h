@@ -11,9 +11,7 @@ bool pl_builds_knows_retired(const struct pl_health *h, const char *build);
 /* Reads each distinct policy of the items once, unless the team has never changed a build. It also
  * names the builds that holds have retired. */
 void pl_builds_warn(struct pl_health *h);
-/* Asks the copy's vault for its policy. POLICY_VERSION if that is not the one that it has listed.
- */
-PL_CHECKED pl_err pl_copy_read_policy(struct pl_policy **out, const struct pl_health *h,
-                                      const struct pl_copy_health *c);
+/* The unchecked text that the team's records have for this digest of an approved policy, if any. */
+struct pl_span pl_builds_template(const struct pl_health *h, const uint8_t digest[static 32]);
 
 #endif

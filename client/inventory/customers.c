@@ -3,8 +3,8 @@
 #include "client/inventory/customers.h"
 
 #include "client/customers/customer.h"
-#include "client/inventory/builds.h"
 #include "client/inventory/owners.h"
+#include "client/inventory/policies.h"
 #include "client/records/sync/lineage.h"
 #include "client/vault_list/documents.h"
 #include "client/vault_list/team.h"

@@ -32,7 +32,7 @@ void pl_health_problem(const struct pl_health *h, const char *name, struct pl_pr
     if (!name || g->last == name)
         return;
     g->last = name;
-    if (g->names < PL_NAMES_SHOWN)
+    if (g->names < PL_NAMES_KEPT)
         g->name[g->names] = name;
     g->names++;
 }

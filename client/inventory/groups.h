@@ -4,13 +4,13 @@
 
 #include "client/inventory/health.h"
 
-enum { PL_ADVICE_GROUPS = 256, PL_NAMES_SHOWN = 3 };
+enum { PL_ADVICE_GROUPS = 256, PL_NAMES_SHOWN = 3, PL_NAMES_KEPT = 64 };
 
 struct pl_advice_groups {
     size_t groups;
     struct pl_advice_group {
         struct pl_problem problem;
-        const char *name[PL_NAMES_SHOWN], *last;
+        const char *name[PL_NAMES_KEPT], *last;
         size_t names;
     } group[PL_ADVICE_GROUPS];
 };

@@ -1,4 +1,5 @@
 #include "client/inventory/owners.h"
+#include "client/inventory/policies.h"
 #include "client/shares/rebuild.h"
 #include "client/records/sync/sync.h"
 #include "client/split.h"
@@ -124,6 +125,7 @@ void pl_health_free(struct pl_health *h)
     if (h->owned.table)
         pl_map_free(h->owned.table);
     pl_hold_set_free(&h->holds);
+    pl_known_policies_free(h->policies);
     while (h->blocks) {
         struct pl_health_block *b = h->blocks;
         h->blocks = b->next;

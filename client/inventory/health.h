@@ -12,6 +12,7 @@
 #include "client/records/sync/lineage.h"
 #include "client/records/kinds/tracked.h"
 #include "client/records/kinds/wanted.h"
+#include "client/vault_list/agents.h"
 #include "pleiad/inventory.h"
 
 /* The `maker` of what an application has recorded. No member's name has a space. */
@@ -208,6 +209,8 @@ struct pl_health_entry {
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
+    enum pl_kv_owner kv_owner;             /* of that key, unless it is deleted */
+    const struct pl_policy *policy;        /* if repairers.c has needed and read it */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
     struct pl_customer_health *customer;   /* whose secret it is (customers.h); may be NULL */
@@ -266,6 +269,8 @@ struct pl_health {
     /* Only in an inventory. */
     struct pl_health_entry *obsolete;  /* tracked descriptors that are deleted or superseded */
     struct pl_health_entry *splitting; /* names whose unfinished splits have live shares */
+    struct pl_health_entry *given_up;  /* former agents' secrets whose KV keys have ended */
+    struct pl_known_policy *policies;  /* policies.c */
     struct pl_build_memo *memos;       /* builds.c */
     struct pl_deletion *deletions;     /* deletions.c */
     struct pl_needed_key *needed_keys; /* secrets.c */
@@ -439,6 +444,7 @@ struct pl_problem {
     char text[2 * PL_DETAIL_SIZE], command[PL_DETAIL_SIZE];
     const char *as;
     enum pl_advice_kind kind;
+    bool names_many; /* no other part of the status shows which items have this problem */
 };
 /* Of an item without parts, or of a part. False if it has no problem beyond a vault that is down.
  */
@@ -528,7 +534,7 @@ void pl_health_authorities(struct pl_health *h);
 void pl_health_foreign(struct pl_health *h);
 /* limits.c: warns of each limit of which the team has used four fifths. */
 void pl_health_limits(struct pl_health *h);
-/* secrets.c: warns of old mounts. */
+/* secrets.c: warns of old mounts, and of the paths that former agents have left. */
 void pl_health_mounts(struct pl_health *h);
 /* versions.c: warns of keys that have used three quarters of their versions or epochs. */
 void pl_health_last_versions(struct pl_health *h);

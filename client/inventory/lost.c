@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FROM_BACKUP " for `pleiad key restore --key NAME --from BACKUPS`"
+
 enum { HOSTS_SHOWN = 4 };
 
 /* A key or secret on which a call has failed. */
@@ -179,8 +181,19 @@ void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e)
             pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies, e->need.to_survive);
 }
 
-/* Only the quorum may delete the copies that are left. */
-const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entry *e)
+/* Whether the item may still come back, as far as the inventory shows. */
+static bool may_return(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    const struct pl_inventory_summary *s = &h->summary;
+    if (e->has_former || s->unaccounted || s->serving < s->members)
+        return true;
+    return !e->key.unrecoverable && (s->backup_s || s->backup_unknown || *s->losses);
+}
+
+/* Only the quorum may delete the copies that are left. Giving up an item without any deletes
+ * nothing, so it needs only the lack of a known backup. */
+const char *pl_lost_remedy(const struct pl_health *h, const struct pl_hsm *hsm,
+                           const struct pl_health_entry *e)
 {
     if (e->key.verdict != PL_VERDICT_LOST || !e->key.maker || !e->key.holders || e->value_version ||
         e->key.former || e->overlaps || e->kv_key || pl_roster_awaits_restore(roster_of(hsm)))
@@ -189,11 +202,13 @@ const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entr
         return "";
     if (e->earlier) /* a deletion would take the earlier shares along */
         return "; then `pleiad repair --give-up --key NAME` gives up the lost shares";
-    return pl_tally(e).possible
-               ? " for `pleiad restore BACKUPS`, and otherwise the quorum deletes the rest with "
-                 "`pleiad key delete --key NAME`"
-               : " for `pleiad restore BACKUPS`, and otherwise `pleiad repair --give-up --key "
-                 "NAME` gives it up";
+    if (pl_tally(e).possible ? may_return(h, e) : h->summary.backup_s != 0)
+        return FROM_BACKUP "; pleiad-status(1) says what to do if nothing brings it back";
+    if (pl_tally(e).possible)
+        return FROM_BACKUP ", and only if none has it, the quorum deletes the rest with `pleiad "
+                           "key delete --key NAME`";
+    return FROM_BACKUP
+        ", and only if none has it, `pleiad repair --give-up --key NAME` gives it up";
 }
 
 static pl_err say_lost(const struct suspect *s)

@@ -12,9 +12,10 @@ enum { PL_LOST_HOSTS_SIZE = 320 };
  * Returns their number. */
 size_t pl_lost_hosts(char out[static PL_LOST_HOSTS_SIZE], const struct pl_hsm *hsm,
                      const struct pl_descriptor *d);
-/* How to give up a lost entry, as the end of its problem's text. It is "" for other entries, and
- * while the team awaits a restore. */
-const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entry *e);
+/* How to bring back or give up a lost entry, as the end of its problem's text. It is "" for other
+ * entries, and while the team awaits a restore. */
+const char *pl_lost_remedy(const struct pl_health *h, const struct pl_hsm *hsm,
+                           const struct pl_health_entry *e);
 
 /* Both take the result of a blocking call. They return RESTORE_LOST if the key is lost, and may
  * return RESTORE_AWAITED while the team awaits a restore. Otherwise they return that result, with a

@@ -35,7 +35,8 @@ static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
             e->key.warning);
     else if (e->key.maker)
         say(p, "",
-            "%s; it is %s's, and a repair in a folder that has its descriptor restores it; "
+            "%s; it is %s's, and a repair in a folder that has its descriptor restores it, as does "
+            "`pleiad key restore --key NAME --from BACKUPS`; "
             "otherwise `pleiad repair --give-up --key NAME` discards it",
             e->key.warning, *e->key.maker ? e->key.maker : "a former member");
     else
@@ -205,13 +206,30 @@ static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e
             pl_kind_is_restored(e->kind, PL_BY_REPLICATION) ? "replicate" : "reshare");
 }
 
-/* Whoever froze or deleted a KV key may not know which secrets need it. */
-static bool say_if_key_stopped(struct pl_problem *p, const struct pl_health_entry *key)
+/* The key of one agent is usually frozen because that agent was stolen, so this has no command. */
+static void say_agents_key_frozen(struct pl_problem *p, const struct pl_health_entry *e)
 {
+    const bool is_former = e->kv_owner == PL_KV_OF_FORMER_AGENT;
+    p->status = is_former ? PL_HEALTH_OK : PL_HEALTH_DEGRADED;
+    say(p, "", "unreadable, because the KV key %s is frozen%s", e->kv_key->key.name,
+        is_former ? ", and its agent has left or lost its policy; it is kept for a new agent of "
+                    "that name"
+                  : "; if its agent was stolen, have the quorum replace that agent's key, or "
+                    "remove the agent and its policies, before it ends the freeze");
+}
+
+/* Whoever froze or deleted a KV key may not know which secrets need it. */
+static bool say_if_key_stopped(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    const struct pl_health_entry *key = e->kv_key;
     const struct pl_tally t = pl_tally(key);
     if (key->ended ? t.deleted + t.possible < key->need.to_survive
                    : key->key.verdict != PL_VERDICT_SUSPENDED)
         return false;
+    if (e->kv_owner != PL_KV_OF_OTHERS) {
+        say_agents_key_frozen(p, e);
+        return true;
+    }
     p->status = key->ended ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED;
     say(p, "", "unreadable, because the KV key is %s",
         key->ended ? "deleted; the quorum must restore it within seven days of the deletion, and "
@@ -273,8 +291,9 @@ static bool say_if_beyond_plan(struct pl_problem *p, const struct pl_health_entr
     } else if (e->survivor_ahead && !pl_tally(e).suspended) {
         say(p, "",
             "a surviving vault has a newer share than the restored ones; restore a newer backup, "
-            "or have the quorum give up that share and any versions that only it has");
-        APPEND_COMMAND(p, "pleiad key reshare --force --key %s", key_name(e));
+            "and only if there is none, have the quorum give up that share and any versions that "
+            "only it has with `pleiad key reshare --force --key %s`",
+            key_name(e));
     }
     return *p->text != '\0';
 }
@@ -395,7 +414,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         return true;
     if (pl_customer_problem(out, e))
         return true;
-    if (e->kv_key && say_if_key_stopped(out, e->kv_key))
+    if (e->kv_key && say_if_key_stopped(out, e))
         return true;
     if (e->is_abandoned_key)
         say_abandoned(out);

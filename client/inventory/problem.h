@@ -34,9 +34,4 @@ __attribute__((format(printf, 3, 4))) static inline void append(char *text, size
     va_end(args);
 }
 
-/* If the problem leaves an unlinkable secret to its maker, names somebody whom its policy lets
- * reshare it instead, or else the remedy. It asks a holder for that policy. */
-void pl_problem_name_resharer(struct pl_problem *p, struct pl_health *h,
-                              const struct pl_health_entry *e);
-
 #endif

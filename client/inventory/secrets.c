@@ -1,6 +1,7 @@
 /* A KV secret as one item. Its parts are its record, and the split keys or the KV keys of all its
  * values. */
 #include "client/inventory/sources.h"
+#include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "private/secrets.h"
 
@@ -85,6 +86,35 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
 
 /* ---- Values in guarded records --------------------------------------------------------------- */
 
+static enum pl_kv_owner owner_of(const struct pl_sources *s, const char *key)
+{
+    return pl_roster_kv_owner(pl_anchor_roster(s->report->hsm->anchor), key);
+}
+
+static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slot *slot)
+{
+    unsigned refusing = 0;
+    PL_EACH_HOLDER(c, key)
+        refusing += c->is->min_version > slot->key_version;
+    return refusing && key->key.holders - refusing < key->need.to_survive;
+}
+
+/* Whether the team has deleted or retired the keys of all values of a former agent's secret. */
+static bool is_given_up(const struct pl_sources *s, const struct pl_named *path)
+{
+    if (!path->guarded || !path->slots.n || !s->listed_all)
+        return false;
+    PL_EACH_SLOT(slot, &path->slots) {
+        const char *name = (const char *)slot->key.p;
+        if (owner_of(s, name) != PL_KV_OF_FORMER_AGENT)
+            return false;
+        const struct pl_named *key = pl_sources_find(s, name);
+        if (key && key->recorded && !key->recorded->ended && !is_retired(key->recorded, slot))
+            return false;
+    }
+    return true;
+}
+
 static pl_err add_lost(struct pl_sources *s, struct pl_health_entry *item,
                        const struct pl_kv_slot *slot, const char *because)
 {
@@ -96,14 +126,6 @@ static pl_err add_lost(struct pl_sources *s, struct pl_health_entry *item,
     pl_entry_assess(s->report, e);
     add_part(item, e);
     return PL_OK;
-}
-
-static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slot *slot)
-{
-    unsigned refusing = 0;
-    PL_EACH_HOLDER(c, key)
-        refusing += c->is->min_version > slot->key_version;
-    return refusing && key->key.holders - refusing < key->need.to_survive;
 }
 
 /* A member that does not show its share may have the version. */
@@ -155,6 +177,7 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
     struct pl_health_entry *e = pl_health_copy(s->report, key, sizeof(*key));
     PL_REQUIRE(e, NO_MEMORY);
     e->kv_key = key;
+    e->kv_owner = owner_of(s, key->key.name);
     /* What concerns the key's name or age is said once, about the key. */
     e->pins = PL_PINS_NONE;
     e->contest = e->forged_pin = NULL;
@@ -224,6 +247,12 @@ pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path)
     PL_EACH_SLOT(slot, &path->slots)
         holders &= (path->guarded ? holders_of_parts(s, path, slot) : 0) ?: UINT64_MAX;
     PL_TRY(pl_entry_new(&item, s->report, ""));
+    if (is_given_up(s, path)) {
+        item->key.name = path->path;
+        item->next = s->report->given_up;
+        s->report->given_up = item;
+        return PL_OK;
+    }
     item->parts = find_alike(s, path, holders);
     PL_TRY(item->parts ? PL_OK : add_parts(s, item, path, holders));
     if (!item->parts || item->parts->kind == PL_KIND_RECORD) /* it has only settings */
@@ -268,7 +297,8 @@ pl_err pl_secrets_note_needs(struct pl_sources *s)
     struct pl_rd r = pl_rd(pl_wr_span(&s->kv_needs));
     while (pl_kv_needs_next(&need, &r, &s->reader->reg)) {
         const struct pl_named *key = pl_sources_find(s, need.key);
-        PL_TRY(key && key->recorded ? note_need(s->report, key->recorded, &need) : PL_OK);
+        if (key && key->recorded && owner_of(s, need.key) != PL_KV_OF_FORMER_AGENT)
+            PL_TRY(note_need(s->report, key->recorded, &need));
     }
     return PL_OK;
 }
@@ -314,6 +344,11 @@ struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t
 void pl_health_mounts(struct pl_health *h)
 {
     size_t cursor = 0;
+    for (const struct pl_health_entry *e = h->given_up; e; e = e->next)
+        pl_health_note(
+            h, e->key.name,
+            "unreadable, because the team has deleted or retired the KV key of its former agent; "
+            "the path stays taken, and pleiad-kv(1) says how to free it");
     for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
         pl_health_note(
             h, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),

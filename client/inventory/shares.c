@@ -1,8 +1,6 @@
 /* Whether the vaults can rebuild the shares of a split secret, and who must otherwise do so. */
-#include "client/inventory/builds.h"
 #include "client/inventory/problem.h"
 #include "client/shares/rebuild.h"
-#include "client/shares/resharer.h"
 #include "client/vault_list/team.h"
 #include "threshold/membership.h"
 
@@ -140,24 +138,4 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
             "machine, that machine could be given a second share");
     }
     return *out->text != '\0';
-}
-
-void pl_problem_name_resharer(struct pl_problem *p, struct pl_health *h,
-                              const struct pl_health_entry *e)
-{
-    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
-    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    if (!e->unlinkable || !p->as || !*p->as)
-        return;
-    PL_EACH_HOLDER(c, e)
-        if (!policy && pl_holder_is_current(c) && pl_copy_has_policy(c->is))
-            (void)!pl_copy_read_policy(&policy, h, c);
-    const char *resharer = policy ? pl_find_resharer(policy, roster, e->key.maker) : NULL;
-    p->as = resharer ? pl_health_text(h, "%s", resharer) : "";
-    if (resharer)
-        return;
-    *p->command = '\0';
-    APPEND(p, "; %s",
-           policy ? "none of them may read it, so " PL_NO_RESHARER_REMEDY
-                  : "an administrator's `pleiad status` says who can");
 }

@@ -11,6 +11,7 @@ enum { MOUNT_AGE_MS = 60000 };
 struct change {
     struct pl_kv_request *request;
     const char *beside_path;
+    char own_settings[PL_KV_PATH_MAX + 1]; /* `beside_path` may come to point here */
     struct pl_kv_entry *entry;
     struct pl_kv_shared_read *beside;
     struct pl_kv_mount mount;
@@ -31,14 +32,32 @@ static void change_free(struct change *c)
     pl_kv_shared_read_put(c->beside);
 }
 
+/* Takes the caller's own settings in place of a mount's that have the policy `owner`, if it has
+ * any. Returns whether the path has changed. */
+static bool choose_own_settings(struct change *c, const char *owner)
+{
+    const char *slash = strrchr(c->beside_path, '/');
+    if (c->beside_path == c->own_settings || !slash || slash[1] ||
+        !pl_kv_own_settings(c->own_settings, c->request->kv, c->beside_path, owner))
+        return false;
+    c->beside_path = c->own_settings;
+    return true;
+}
+
 static void read_beside(void *arg)
 {
     struct change *c = arg;
     if (!c->beside_path || c->entry->beside)
         return;
-    pl_kv_shared_read_put(c->beside);
-    c->beside = pl_kv_read_shared(c->request->kv, c->beside_path);
-    c->request->beside = c->entry->beside = c->beside ? c->beside->entry : NULL;
+    /* The policy of the mount's own record is known already, which saves a round trip. */
+    const size_t n = strcspn(c->request->path, "/") + 1;
+    if (strlen(c->beside_path) == n && strncmp(c->beside_path, c->request->path, n) == 0)
+        (void)choose_own_settings(c, c->mount.policy);
+    do {
+        pl_kv_shared_read_put(c->beside);
+        c->beside = pl_kv_read_shared(c->request->kv, c->beside_path);
+        c->request->beside = c->entry->beside = c->beside ? c->beside->entry : NULL;
+    } while (c->entry->beside && choose_own_settings(c, c->entry->beside->policy));
 }
 
 static pl_err require_beside(struct change *c)
@@ -296,6 +315,13 @@ bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
     if (*beside->policy)
         return !pl_kv_has_policy(entry->kv, beside->policy);
     return beside->metadata.n && entry->adding && entry->adding->method == PL_KV_WRAPPED;
+}
+
+bool pl_kv_beside_is_unset(const struct pl_kv_entry *entry)
+{
+    const struct pl_kv_entry *beside = entry->beside;
+    return beside && !beside->metadata.n &&
+           strncmp(beside->path, entry->path, strlen(beside->path)) != 0;
 }
 
 bool pl_kv_settings_are_foreign(const struct pl_kv_entry *settings,

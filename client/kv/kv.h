@@ -84,7 +84,8 @@ enum pl_kv_selection {
      * is their policy's name. */
     PL_KV_LEFTOVERS,
 };
-/* Brings the index up to date, and gives one item for each match, in ascending order. */
+/* Brings the index up to date, and gives one item for each match, in ascending order. An agent
+ * gets no path of the agents that it is kept apart from. */
 PL_CHECKED pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *kv,
                                      enum pl_kv_selection which, const char *filter);
 void pl_kv_index_free(struct pl_kv_index *index);

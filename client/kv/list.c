@@ -229,7 +229,8 @@ struct search {
     struct pl_kv *kv;
     enum pl_kv_selection which;
     const char *filter;
-    struct pl_wr found; /* of struct pl_span */
+    struct pl_wr found;        /* of struct pl_span */
+    const char *agents_policy; /* the caller's; may be NULL */
 };
 
 static void search_free(struct search *s) { pl_wr_free(&s->found); }
@@ -251,7 +252,8 @@ static struct pl_span match(const struct search *s, const struct known *k)
     if (s->which == PL_KV_LEFTOVERS)
         return pl_span_str(
             strcmp(k->policy, s->filter) == 0 && is_leftover(s->kv->index, k) ? k->name : "");
-    if (!k->path || strncmp(k->path, s->filter, skip) != 0)
+    if (!k->path || strncmp(k->path, s->filter, skip) != 0 ||
+        pl_kv_policies_are_apart(s->agents_policy, k->policy))
         return PL_LIT("");
     if (s->which != PL_KV_SEGMENTS)
         return pl_span_str(k->path);
@@ -304,6 +306,7 @@ static pl_err search(struct pl_hsm_result **out, struct search *s)
     PL_TRY(plain ? update(kv, &kv->index->plain) : PL_OK);
     struct view *guarded = s->which == PL_KV_LEFTOVERS ? &kv->index->large : &kv->index->guarded;
     PL_TRY(update(kv, guarded));
+    s->agents_policy = pl_kv_agents_policy(kv);
     if (plain)
         twalk_r(kv->index->plain.tree, visit, s);
     if (s->which != PL_KV_PLAIN_PATHS)
@@ -315,7 +318,8 @@ static pl_err search(struct pl_hsm_result **out, struct search *s)
 pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *kv, enum pl_kv_selection which,
                           const char *filter)
 {
-    struct search s PL_CLEANUP(search_free) = {kv, which, filter, pl_wr_heap(INT32_MAX)};
+    struct search s PL_CLEANUP(search_free) = {
+        .kv = kv, .which = which, .filter = filter, .found = pl_wr_heap(INT32_MAX)};
     *out = NULL;
     pthread_mutex_lock(&kv->listing);
     const pl_err e = search(out, &s);

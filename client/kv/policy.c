@@ -183,7 +183,7 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
     pl_hsm_enter();
     PL_REQUIRE(found || writes_mount || !e->mount.state, RECORD_WRITER);
     if (name && e->mount.state && strcmp(name, e->policy) != 0 &&
-        !are_of_other_agents(kv, name, e->policy))
+        !pl_kv_has_own_settings(kv, e->policy))
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "the mount has the policy %s, which is not your usual one; give the "
                               "approved policy's file",

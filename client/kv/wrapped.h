@@ -106,6 +106,19 @@ PL_CHECKED pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t vers
 const struct pl_hsm_result *pl_kv_data_key(const struct pl_kv_entry *entry,
                                            const struct pl_kv_slot *slot);
 
+/* ---- apart.c --------------------------------------------------------------------------------- */
+
+/* The name of the caller's KV policy as an agent. NULL if the caller is no agent, or if the handle
+ * has another policy. */
+const char *pl_kv_agents_policy(const struct pl_kv *kv);
+/* Whether `other` is the policy of other agents than `own`, which is from the function above. */
+bool pl_kv_policies_are_apart(const char *own, const char *other);
+/* Whether the caller has settings of its own for a mount whose settings have the policy `owner`. */
+bool pl_kv_has_own_settings(const struct pl_kv *kv, const char *owner);
+/* The same, and if so writes their path. `mount` ends in a slash. */
+bool pl_kv_own_settings(char out[static PL_KV_PATH_MAX + 1], const struct pl_kv *kv,
+                        const char *mount, const char *owner);
+
 /* ---- beside.c -------------------------------------------------------------------------------- */
 
 struct pl_kv_shared_read {

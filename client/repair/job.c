@@ -1,6 +1,6 @@
 #include "client/repair/job.h"
 #include "client/inventory/lost.h"
-#include "client/shares/resharer.h"
+#include "client/inventory/repairers.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -109,8 +109,9 @@ static void name_loss(struct pl_left *left, const struct job *j, const struct pl
     if (lost)
         snprintf(left->text, sizeof(left->text), "it was lost with %s; a backup may have it%s",
                  hosts,
-                 j->item ? pl_lost_remedy(hsm, j->item)
-                         : ", and otherwise `pleiad repair --key KEY --give-up` gives it up");
+                 j->item ? pl_lost_remedy(j->repair->inventory, hsm, j->item)
+                         : " for `pleiad key restore --key KEY --from BACKUPS`, and only if none "
+                           "has it, `pleiad repair --key KEY --give-up` gives it up");
 }
 
 /* Whether the secret is unlinkable, and this member may not read it or may not write its record. */
@@ -133,8 +134,12 @@ static void report_resharer(struct job *j, struct pl_custody *c, const struct pl
     PL_EACH_COPY(copy, &c->plan)
         if (maker && !policy && copy->role == PL_ROLE_HOLDER)
             policy = pl_location_of(c, copy)->seen.policy;
-    const char *resharer =
-        policy ? pl_find_resharer(policy, pl_anchor_roster(c->run->anchor), maker) : NULL;
+    const char *resharer = NULL;
+    if (policy) {
+        const struct pl_repair_terms terms = pl_entry_repair_terms(
+            j->repair->inventory, j->item, policy, pl_anchor_roster(c->run->anchor));
+        resharer = pl_find_resharer(&terms);
+    }
     char text[PL_DETAIL_SIZE];
     snprintf(text, sizeof(text),
              "it lacks a share, so its maker or an administrator must read and reshare it; %s%s",

@@ -1,17 +1,39 @@
-/* Who can replace a lost share of an unlinkable secret. They must read the secret and write its
- * record, which only its maker and the administrators may do. */
+/* Who can replace a lost copy of an item. The creation of a secret, every change of a policy or of
+ * the team, the status and the repair all ask here. It contacts no vault. */
 #ifndef PL_CLIENT_SHARES_RESHARER_H
 #define PL_CLIENT_SHARES_RESHARER_H
 
+#include "client/shares/kinds.h"
 #include "policy/team/roster.h"
 
-#define PL_NO_RESHARER_REMEDY                                                                      \
-    "have the quorum run `pleiad key allow --key NAME --to ADMIN --op export`, and that "          \
-    "administrator then runs `pleiad repair --all`"
+struct pl_hold_set;
 
-/* Returns the maker's name if the policy lets them export, or else that of an administrator whom it
- * does, or NULL. The name is borrowed from the roster. */
-const char *pl_find_resharer(const struct pl_policy *p, const struct pl_roster *roster,
-                             const char *maker);
+#define PL_ALLOW_RESHARER "have the quorum run `pleiad key allow --key NAME --to ADMIN --op export`"
+#define PL_NO_RESHARER_REMEDY                                                                      \
+    PL_ALLOW_RESHARER ", and that administrator then runs `pleiad repair --all`"
+
+struct pl_repair_terms {
+    const struct pl_policy *policy;
+    const struct pl_roster *roster;
+    const struct pl_hold_set *holds; /* NULL: nobody is suspended, and no build is retired */
+    enum pl_custody_kind kind;
+    unsigned replicas; /* how many it should have, if its policy limits them; otherwise 0 */
+
+    /* The rest is about a split secret. */
+    bool takes_cards, unlinkable;
+    bool is_value;        /* of a KV secret in the old format */
+    const char *maker;    /* the member who may write its record beside the administrators, or "" */
+    bool maker_is_agents; /* all agents that share their keys count as that member */
+    bool is_users;        /* its user or its application can reshare it, if they may read it */
+};
+/* Sets `maker` and `maker_is_agents` from the roster under which this member has that role. */
+void pl_repair_terms_set_maker(struct pl_repair_terms *t, const struct pl_roster *roster,
+                               const char *maker);
+
+/* A member who may read the secret and write its record: its maker, or else an administrator. The
+ * name is borrowed from the roster. NULL if there is none. */
+const char *pl_find_resharer(const struct pl_repair_terms *t);
+/* Why nobody could replace a lost copy, with a remedy. NULL if somebody could. */
+const char *pl_why_unrepairable(const struct pl_repair_terms *t);
 
 #endif

@@ -51,7 +51,8 @@ PL_API_CHECKED pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv
                                   uint32_t version);
 /* One item, in ascending order, for each way in which a path with metadata goes on after `prefix`,
  * up to and including the next slash. The first call fetches all of the team's records, and later
- * ones only those that have changed. For members only. */
+ * ones only those that have changed. For members only. An agent gets no path of an agent that
+ * shares no keys with it. */
 PL_API_CHECKED pl_err pl_kv_list(struct pl_hsm_result **out, struct pl_kv *kv, const char *prefix);
 
 /* ---- Changing -------------------------------------------------------------------------------- */

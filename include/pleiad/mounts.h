@@ -17,7 +17,9 @@ extern "C" {
  * the handle has seen that value, the vaults unwrap its key at the same time, and log that. */
 PL_API_CHECKED pl_err pl_kv_read_for(struct pl_kv_entry **out, struct pl_kv *kv, const char *path,
                                      uint32_t version);
-/* pl_kv_change() that also reads the path `beside`, such as that of a mount's settings. */
+/* pl_kv_change() that also reads the path `beside`, such as that of a mount's settings. An
+ * agent gets its own settings there if the mount's belong to an agent that shares no keys with it.
+ */
 PL_API_CHECKED pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes value,
                                           pl_kv_edit *edit, void *arg, const char *beside);
 /* For the edit of such a change: the entry of that path, or else NULL. Concurrent changes share it,

@@ -5,6 +5,7 @@
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/repairers.h"
 #include "tools/cli/each_run.h"
 #include "tools/cli/keys.h"
 
@@ -100,6 +101,16 @@ static void tell_warning(const struct tool_changing *k)
     if (k->key->warning)
         tool_note(k->each->t, "%s", k->key->warning);
     k->key->warning = NULL;
+}
+
+/* This precedes the question, and any request for approvals. */
+static void warn_of_plan(const struct tool_changing *k)
+{
+    const bool is_planned = k->admin && k->error == PL_OK;
+    const char *why = is_planned ? pl_admin_plan_loses_repairer(k->admin) : NULL;
+    tell_warning(k);
+    if (why)
+        tool_warn_of_repairer(k->each->t, k->subject, why);
 }
 
 static pl_err send_change(const struct tool_change *c, const struct tool_changing *k)
@@ -310,7 +321,7 @@ static pl_err plan_key(struct tool_each *e, struct tool_each_key *key, struct pl
         return PL_OK;
     struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, r->change);
     const pl_err why = plan_and_sort(r->change, &k);
-    tell_warning(&k);
+    warn_of_plan(&k);
     return why;
 }
 
@@ -531,7 +542,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
     struct tool_changing k = changing(e, e->key, c->one.seats ? c->one.seats->admin : NULL, c);
     k.approvals = c->one.seats ? &c->one.seats->approvals : &approvals;
     k.error = c->plan ? c->plan(&k) : PL_OK;
-    tell_warning(&k);
+    warn_of_plan(&k);
     code = c->one.show ? c->one.show(&k) : -1;
     if (code >= 0)
         return code;

@@ -101,6 +101,13 @@ pl_err tool_note_unsearched(const struct tool *t, pl_err e)
     return e;
 }
 
+void tool_warn_of_repairer(const struct tool *t, const char *item, const char *why)
+{
+    tool_note(t,
+              "WARNING: after this change, nobody could repair %s if a vault were lost, because %s",
+              item, why);
+}
+
 void tool_advise_once(const struct tool *t, const char *text)
 {
     static const char *given[8];

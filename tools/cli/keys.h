@@ -24,6 +24,9 @@ bool tool_key_is_pattern(const char *item);
  */
 pl_err tool_note_unsearched(const struct tool *t, pl_err e);
 
+/* Warns that a change takes the item's last repairer away. `why` is from private/repairers.h. */
+void tool_warn_of_repairer(const struct tool *t, const char *item, const char *why);
+
 /* Prints advice that is the same for all keys, the first time. `text` is a constant. */
 void tool_advise_once(const struct tool *t, const char *text);
 

@@ -465,6 +465,7 @@ int tool_list_retire(struct tool *t)
         return tool_use_fail(t, b->name, e);
     if (*pl_hsm_detail())
         tool_note(t, "%s", pl_hsm_detail());
+    tool_team_warn_of_repairers(t, NULL);
     if (t->json)
         return finish_as_json(&l, PL_BUILDS_IN_FORCE);
     printf("%s is retired from all keys, disks and secrets of %s\n", b->name, b->application);

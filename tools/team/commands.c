@@ -261,8 +261,6 @@ static int remove_(struct tool *t)
         return change_each(t, tool_logins_remove);
     if (tool_flag(t, "policy") && tool_text(t, "group"))
         return tool_usage(t, "give --policy or --group, not both");
-    if (!tool_flag(t, "policy"))
-        tool_team_warn_of_secrets(t);
     return change_each(t, remove_one);
 }
 

@@ -1,10 +1,12 @@
 #include "pleiad/inventory.h"
 #include "pleiad/repair.h"
+#include "private/cleanup.h"
+#include "private/repairers.h"
+#include "tools/cli/keys.h"
 #include "tools/team/team.h"
 
-#include <string.h>
-
 enum { URGENT_MS = 3000 }; /* a removal must not wait long for a silent vault */
+enum { NAMED_MAX = 10 };
 
 void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h)
 {
@@ -18,33 +20,24 @@ void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h)
                      "the next change of vaults");
 }
 
-static void warn_of_member(const struct tool *t, const struct pl_health *h, const char *member)
+void tool_team_warn_of_repairers(const struct tool *t, const struct pl_approval *request)
 {
-    const struct pl_key_health *item, *example = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    const struct pl_key_health *item;
     size_t n = 0;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
-        if (item->item_class == PL_ITEM_SECRET && !item->outside && item->maker &&
-            strcmp(item->maker, member) == 0 && !pl_inventory_is_rebuildable(item) && n++ == 0)
-            example = item;
-    if (example)
-        tool_note(t,
-                  "WARNING: %s has written %zu of the team's secrets whose shares the vaults "
-                  "cannot rebuild, such as %s. Without %s, only "
-                  "a new member with the same name and groups, or an administrator who may read "
-                  "them, can give them new shares",
-                  member, n, example->name, member);
-}
-
-void tool_team_warn_of_secrets(const struct tool *t)
-{
-    struct pl_health *h = NULL;
-    struct pl_hsm *hsm;
+    if ((request && !pl_approval_restricts_members(request)) || !tool_takes(t, "dir") ||
+        !pl_team_is_folder(tool_home_name(t)))
+        return;
     if (pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true,
                                          .deadline_ms = URGENT_MS)) != PL_OK)
         return;
-    (void)!pl_inventory_take(&h, hsm, NULL); /* no failure may hinder the removal */
-    for (unsigned i = 0; h && i < t->n_args; i++)
-        warn_of_member(t, h, t->args[i]);
-    pl_health_free(h);
-    pl_hsm_close(hsm);
+    (void)!pl_inventory_take(&h, hsm, NULL); /* no failure may hinder the change */
+    for (size_t i = 0; h && (item = pl_health_key(h, i)); i++) {
+        const char *why = pl_inventory_loses_repairer(h, item, request);
+        if (why && n++ < NAMED_MAX)
+            tool_warn_of_repairer(t, item->name, why);
+    }
+    if (n > NAMED_MAX)
+        tool_note(t, "WARNING: nor could anybody repair %zu more items", n - NAMED_MAX);
 }

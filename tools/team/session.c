@@ -221,6 +221,7 @@ static pl_err sign_request(struct pl_approval *request, const struct tool *t,
 {
     PL_TRY(sign_all(request, t, team));
     warn_requester(request);
+    tool_team_warn_of_repairers(t, request);
     tool_team_share_policies(t, team, request);
     return PL_OK;
 }

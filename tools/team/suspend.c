@@ -54,6 +54,9 @@ int tool_team_suspend(struct tool *t)
     }
     if (*pl_hsm_detail())
         tool_note(t, "%s", pl_hsm_detail());
+    (void)fflush(stdout);
+    if (!tool_flag(t, "all"))
+        tool_team_warn_of_repairers(t, NULL);
     return t->json ? print_suspended(t) : TOOL_DONE;
 }
 

@@ -73,9 +73,9 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 PL_CHECKED pl_err tool_member_hsm(struct pl_hsm **out, const struct tool *t);
 /* Refuses a sole owner's command in a team's folder, and returns the exit code. */
 int tool_not_for_team(struct tool *t, const char *instead);
-/* Warns if the members that the arguments name have written secrets, which only they can reshare.
- */
-void tool_team_warn_of_secrets(const struct tool *t);
+/* Warns of each item that nobody could repair under the requested roster, or with NULL because of
+ * a suspension or a retirement. */
+void tool_team_warn_of_repairers(const struct tool *t, const struct pl_approval *request);
 /* If the leaver is an administrator, says how to replace the TPM enrolment authorities. */
 void tool_team_warn_of_authorities(const struct tool *t, const struct tool_team *team,
                                    const char *leaver);

@@ -1,5 +1,5 @@
 #include "client/inventory/compat/issuers.h"
-#include "client/inventory/builds.h"
+#include "client/inventory/policies.h"
 #include "policy/rights.h"
 #include "private/inventory.h"
 

@@ -1,5 +1,7 @@
 /* Which secrets depend on a KV key. */
 #include "client/records/kinds/kv_entry.h"
+#include "client/vault_list/agents.h"
+#include "client/vault_list/team.h"
 
 #include <string.h>
 
@@ -100,13 +102,19 @@ pl_err pl_kv_require_unneeded(struct pl_hsm *hsm, const char *key, uint32_t belo
     if (!pl_sets_covered(reg, s.listing.mark.sets, s.listing.vaults))
         return pl_register_few(reg, s.listing.error, "a listing needs a majority");
     PL_TRY(pl_wr_end(&s.noted));
+    const enum pl_kv_owner owner = pl_roster_kv_owner(pl_anchor_roster(reg->anchor), key);
+    if (owner == PL_KV_OF_FORMER_AGENT) /* nobody could remove or migrate its secrets first */
+        return PL_OK;
     for (struct pl_rd r = pl_rd(pl_wr_span(&s.noted)); pl_kv_needs_next(&need, &r, reg);)
         if (strcmp(need.key, key) == 0 && need.version < below)
             return pl_hsm_explain(PL_FAIL(STATE),
                                   "the secret %.200s still needs %s; remove it, or have a writer "
-                                  "run `pleiad kv migrate %.*s` first",
+                                  "run `pleiad kv migrate %.*s` first%s",
                                   need.path,
                                   below == UINT32_MAX ? "this key" : "one of those versions",
-                                  (int)strcspn(need.path, "/"), need.path);
+                                  (int)strcspn(need.path, "/"), need.path,
+                                  owner ? "; if its agent was stolen, remove that agent and "
+                                          "withdraw its policies instead"
+                                        : "");
     return PL_OK;
 }

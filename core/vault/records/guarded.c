@@ -59,9 +59,12 @@ static bool is_writer(const struct site *s, const struct pl_register_call *call)
  * the key, from where a repair would copy it. */
 static pl_err check_freeze(const struct pl_vault *v, const struct pl_register_call *call)
 {
-    PL_REQUIRE(!call->rights.policies || call->rights.copies ||
-                   !pl_kv_is_frozen(v, call->rights.digest),
-               STATE);
+    struct pl_kv_writing w = {.policy = call->rights.digest};
+    if (!call->rights.policies || call->rights.copies)
+        return PL_OK;
+    if (call->peer)
+        w.member = pl_roster_by_key(pl_chain_head(&v->rosters), call->peer->spki_sha256);
+    PL_REQUIRE(!pl_kv_is_frozen(v, &w), STATE);
     return PL_OK;
 }
 
@@ -137,7 +140,8 @@ static pl_err log_change(struct pl_vault *v, const struct pl_log *log,
     uint8_t bytes[PL_SECRET_CHANGE_BYTES], name[PRINCIPALS_TEXT];
     struct pl_wr body = pl_wr_fixed(bytes, sizeof(bytes)), who = pl_wr_fixed(name, sizeof(name));
     const struct pl_roster_member *member = pl_roster_by_key(roster, call->peer->spki_sha256);
-    const struct record *key = pl_kv_audited_key(v, call->rights.digest);
+    const struct record *key =
+        pl_kv_audited_key(v, &(struct pl_kv_writing){call->rights.digest, member});
     PL_REQUIRE(member, DENIED);
     pl_wr_str(&who, "team/");
     pl_wr_str(&who, member->name);

@@ -1,5 +1,7 @@
 #include "vault/records/kv_freeze.h"
+#include "policy/rights.h"
 #include "vault/records/kv_key.h"
+#include "vault/records/register.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -49,13 +51,43 @@ static bool is_of(const struct record *r, const uint8_t policy[static 32])
     return memcmp(r->birth.provenance.policy, policy, sizeof(r->birth.provenance.policy)) == 0;
 }
 
-static bool is_of_replaced_policy(const struct pl_vault *v, const struct record *r)
+/* The NAME of an approved policy kv.NAME, which is that of an agent with keys of its own, or "". */
+static const char *agent_of(const struct pl_roster *roster, const uint8_t policy[static 32])
 {
-    const struct pl_approved_policies all = pl_chain_head(&v->rosters)->approved;
-    for (size_t i = 0; i < all.n; i++)
-        if (is_of(r, all.v[i].sha256))
+    static const char prefix[] = "kv.";
+    const char *name = pl_roster_template(roster, policy);
+    return name && strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : "";
+}
+
+/* Whether the writer's policy may have taken over the secrets of a key that has the policy `p`. */
+static bool may_succeed(const struct pl_roster *roster, const struct pl_kv_writing *w,
+                        const struct pl_policy *p)
+{
+    const uint64_t clients = pl_policy_group(p, PL_GROUP_CLIENTS);
+    const char *agent = agent_of(roster, w->policy);
+    bool has_group = false;
+    if (!w->member || (pl_member_principals(p, roster, w->member) & clients))
+        return true;
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *client = pl_policy_principal(p, i);
+        if (!(clients >> i & 1))
+            continue;
+        if (client->kind != PL_KIND_MEMBER)
+            has_group = true;
+        else if (pl_span_is(pl_principal_team_name(p, client), agent))
+            return true;
+    }
+    return has_group && strcmp(agent, w->member->name) != 0;
+}
+
+static bool is_of_replaced_policy(const struct pl_vault *v, const struct record *r,
+                                  const struct pl_kv_writing *w)
+{
+    const struct pl_roster *roster = pl_chain_head(&v->rosters);
+    for (size_t i = 0; i < roster->approved.n; i++)
+        if (is_of(r, roster->approved.v[i].sha256))
             return false;
-    return true;
+    return may_succeed(roster, w, r->policy->policy);
 }
 
 static bool is_in_use(const struct record *r)
@@ -74,33 +106,33 @@ static bool has_successor(const struct kv_keys *keys, const struct record *delet
     return false;
 }
 
-static bool stops(const struct pl_vault *v, const struct record *r, const uint8_t policy[static 32])
+static bool stops(const struct pl_vault *v, const struct record *r, const struct pl_kv_writing *w)
 {
     if (r->state == PL_STATE_DELETED)
-        return is_of(r, policy) && !has_successor(&v->kv_keys, r, policy);
+        return is_of(r, w->policy) && !has_successor(&v->kv_keys, r, w->policy);
     return is_in_use(r) && (r->state == PL_STATE_FROZEN || pl_copy_is_stopped(v, r)) &&
-           (is_of(r, policy) || is_of_replaced_policy(v, r));
+           (is_of(r, w->policy) || is_of_replaced_policy(v, r, w));
 }
 
-bool pl_kv_is_frozen(const struct pl_vault *v, const uint8_t policy[static 32])
+bool pl_kv_is_frozen(const struct pl_vault *v, const struct pl_kv_writing *w)
 {
     const struct kv_keys *keys = &v->kv_keys;
     if ((!keys->stopped && !v->holds.n) || !pl_roster_takes_holds(pl_chain_head(&v->rosters)))
         return false;
     for (size_t i = 0; i < keys->n; i++)
-        if (stops(v, keys->at[i], policy))
+        if (stops(v, keys->at[i], w))
             return true;
     return false;
 }
 
-const struct record *pl_kv_audited_key(const struct pl_vault *v, const uint8_t policy[static 32])
+const struct record *pl_kv_audited_key(const struct pl_vault *v, const struct pl_kv_writing *w)
 {
     const struct record *former = NULL;
     for (size_t i = 0; i < v->kv_keys.n; i++) {
         const struct record *r = v->kv_keys.at[i];
-        if (is_in_use(r) && is_of(r, policy))
+        if (is_in_use(r) && is_of(r, w->policy))
             return r;
-        if (!former && is_in_use(r) && is_of_replaced_policy(v, r))
+        if (!former && is_in_use(r) && is_of_replaced_policy(v, r, w))
             former = r;
     }
     return former;

@@ -3,9 +3,13 @@
  * In a team that takes holds, a vault refuses a policy's writers while it has a copy of a KV key
  * that
  *
- *  - is frozen or held, and is that policy's. A key whose policy the roster no longer approves
- *    stops the writers of every policy, because rosters do not say which one has replaced it;
+ *  - is frozen or held, and is that policy's or that of a policy which it may have replaced;
  *  - is deleted, and is that policy's, unless the policy had another key here by then.
+ *
+ * Rosters do not say which policy has replaced one that they no longer approve. Such a key
+ * therefore stops its own clients, and the writers of a policy kv.NAME that is named after one of
+ * them. If its clients include a group, it also stops everybody else but the agents with keys of
+ * their own.
  *
  * A writer therefore gains nothing by creating a further key. A vault without a copy refuses
  * nobody, and records are copied in any case. */
@@ -14,6 +18,7 @@
 
 #include "base/base.h"
 
+struct pl_roster_member;
 struct pl_vault;
 struct record;
 
@@ -28,10 +33,14 @@ struct kv_keys {
 PL_CHECKED pl_err pl_kv_keys_reserve(struct kv_keys *keys, const struct record *r);
 void pl_kv_keys_replace(struct kv_keys *keys, const struct record *old, const struct record *next);
 
-/* Whether the writers of the approved policy with this digest are refused. */
-bool pl_kv_is_frozen(const struct pl_vault *v, const uint8_t policy[static 32]);
-/* The key whose auditors see the changes of those writers: the policy's oldest live one, or else
+struct pl_kv_writing {
+    const uint8_t *policy;                 /* the digest of the approved policy */
+    const struct pl_roster_member *member; /* NULL: it is unknown, and may be anybody */
+};
+/* Whether this writer is refused. */
+bool pl_kv_is_frozen(const struct pl_vault *v, const struct pl_kv_writing *w);
+/* The key whose auditors see that writer's changes: the policy's oldest live one, or else
  * the oldest of a replaced policy. NULL if the vault has neither. */
-const struct record *pl_kv_audited_key(const struct pl_vault *v, const uint8_t policy[static 32]);
+const struct record *pl_kv_audited_key(const struct pl_vault *v, const struct pl_kv_writing *w);
 
 #endif

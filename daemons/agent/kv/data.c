@@ -2,6 +2,7 @@
 #include "daemons/agent/kv/kv.h"
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/kv_settings.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -199,12 +200,25 @@ pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s)
     return PL_OK;
 }
 
-/* As in Vault, the larger of the two limits applies. */
-static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const struct write *w)
+/* How many versions a write leaves, which has been added to the secret. As in Vault, the larger of
+ * the two limits applies. Release 0.5.0 applied no limit in another agent's mount, so a longer
+ * history from then does not shrink until its agent sets one. */
+static size_t versions_kept(const struct kv_secret *s, const struct pl_kv_entry *entry,
+                            const struct write *w)
 {
     const uint32_t own = s->settings.max_versions, all = w->mount.max_versions;
-    const uint32_t larger = own > all ? own : all;
-    const uint32_t kept = s->unversioned ? 1 : larger ? larger : DEFAULT_VERSIONS;
+    if (s->unversioned)
+        return 1;
+    if (own || all)
+        return own > all ? own : all;
+    if (s->versions > DEFAULT_VERSIONS && pl_kv_beside_is_unset(entry))
+        return s->versions - 1;
+    return DEFAULT_VERSIONS;
+}
+
+static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const struct write *w)
+{
+    const size_t kept = versions_kept(s, entry, w);
     if (s->versions < kept)
         return;
     const size_t gone = s->versions - kept;

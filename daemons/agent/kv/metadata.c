@@ -289,4 +289,12 @@ pl_err kv_read_config(struct kv_exchange *x)
     return kv_put(x, settings_json(&settings));
 }
 
-pl_err kv_write_config(struct kv_exchange *x) { return change(x, set_metadata, x); }
+pl_err kv_write_config(struct kv_exchange *x)
+{
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    struct kv_exchange at = *x;
+    PL_TRY(agent_sdk(pl_kv_settings_read(&entry, x->store, x->path)));
+    (void)snprintf(at.path, sizeof(at.path), "%s", pl_kv_entry_path(entry));
+    x->status = TRANSIT_NO_CONTENT;
+    return change(&at, set_metadata, &at);
+}

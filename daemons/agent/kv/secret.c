@@ -1,9 +1,10 @@
 /* A secret's metadata, which the store keeps as JSON, with times in microseconds since 1970. A
- * mount's settings are those of a secret without versions at the path MOUNT/, which no request for
- * a secret may name. */
+ * mount's settings are those of a secret without versions at a path that ends in a slash, which no
+ * request for a secret may name. */
 #include "daemons/agent/kv/kv.h"
 #include "platform/name.h"
 #include "private/cleanup.h"
+#include "private/kv_settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,6 +105,7 @@ pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
                       const struct kv_exchange *x, const char *path)
 {
     PL_TRY(agent_sdk(pl_kv_read(out_entry, x->store, path)));
+    PL_TRY(agent_sdk(pl_kv_require_visible(*out_entry)));
     return kv_secret_parse(out, *out_entry);
 }
 
@@ -111,6 +113,7 @@ pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry **out_entry,
                           const struct kv_exchange *x, uint32_t version)
 {
     PL_TRY(agent_sdk(pl_kv_read_for(out_entry, x->store, x->path, version)));
+    PL_TRY(agent_sdk(pl_kv_require_visible(*out_entry)));
     return kv_secret_parse(out, *out_entry);
 }
 
@@ -133,7 +136,8 @@ pl_err kv_mount_read(struct kv_settings *out, struct pl_kv_entry **out_entry,
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
     char path[PL_KV_PATH_MAX + 1];
-    PL_TRY(kv_secret_read(&s, out_entry, x, settings_path(path, x)));
+    PL_TRY(agent_sdk(pl_kv_settings_read(out_entry, x->store, settings_path(path, x))));
+    PL_TRY(kv_secret_parse(&s, *out_entry));
     *out = s.settings;
     return PL_OK;
 }

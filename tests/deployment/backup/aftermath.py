@@ -107,7 +107,7 @@ def versions():
     blob = json.dumps({'ciphertext': encrypt(agent, 'cards')[1]['data']['ciphertext']})
     restore(team, 3)
     for key in keys:
-        advises(team, key, 'Run: pleiad key reshare --force')
+        advises(team, key, 'only if there is none, have the quorum give up that share')
         done = by_quorum(team, 'key', 'reshare', '--force', '--key', key)
         ok('that works', done.returncode == 0, said(done))
         advises(team, key, 'Run: pleiad key rotate --fresh')

@@ -43,3 +43,5 @@ test('custody_rules', executable('test_custody_rules',
     'pl_custody_record', 'pl_custody_settle', 'pl_custody_survey', 'pl_custody_want_policy', 'pl_hold_issue',
     'pl_policy_data_owner', 'pl_policy_text'),
   kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)
+test('custody_killed_reshare', simulated, args: files('killed_reshare.py'), env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)

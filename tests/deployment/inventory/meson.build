@@ -19,6 +19,10 @@ foreach part : ['team', 'sole', 'changes', 'shares']
   test('inventory_remedies_' + part, simulated, args: [files('remedies.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
+foreach part : ['policies', 'members', 'builds', 'lost']
+  test('inventory_repairers_' + part, simulated, args: [files('repairers.py'), part], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endforeach
 test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap')
 test('inventory_hosts', find_program('hosts.py'), suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300,

@@ -118,7 +118,7 @@ def degraded(team):
     ok('a repair names what others must do', done.returncode == 1 and 'left: secret/db' in done.stdout
        and 'as agent1' in done.stdout and 'luks reshare' in done.stdout, said(done))
     done = team.at('ann', 'team', 'remove', 'agent1', *team.quorum())
-    ok("a writer's removal warns, and no repair passes over their secret", 'such as secret/db' in done.stderr
+    ok("a writer's removal warns, and no repair passes over their secret", 'could repair secret/db' in done.stderr
        and 'same name' in advice(team.status(), 'secret/db')['text']
        and team.at('agent2', 'repair', '--all').returncode, said(done))
     team.folders['agent1'] = 'successor'

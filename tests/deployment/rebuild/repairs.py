@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import re
 import shutil
 import sys
 
@@ -94,7 +95,8 @@ def unprepared(team):
     ok('status names a secret whose policy forbids it', not team.advice('db') and
        'cannot rebuild' in str(team.advice('guarded')), team.status()['advice'])
     warning = team.at('ann', 'team', 'remove', 'cy', '--out', 'removal.json').stderr
-    ok("their maker's removal warns only of that one", 'written 1 of' in warning and 'as guarded' in warning, warning)
+    ok("their maker's removal warns only of that one", re.findall(r'nobody could repair (\S+)', warning) == ['guarded'],
+       warning)
     team.lose(0, 1)
     refused('the vaults do refuse', 'denied', Run, guarded)
     ok('status names its reader', ('pleiad repair --all', 'cy') in

@@ -80,4 +80,9 @@ foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys', 'reused
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+foreach name : ['settings', 'histories', 'metadata', 'theft_by_the_guide', 'theft_withdrawn_first',
+                'theft_frozen_first', 'replaced_policy']
+  test('own_keys_' + name, simulated, args: [files('own_keys.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endforeach
 subdir('rules')
