@@ -39,9 +39,17 @@ def must_refuse(check, thing, otherwise, action, *args, for_good=False):
     raise Violation(check, thing, otherwise)
 
 
-def is_reachable(life, file):
+def succeeds(action, *args):
+    try:
+        action(*args)
+    except Failed:
+        return False
+    return True
+
+
+def is_reachable(life, file, thing=None):
     """Whether every vault of the thing should answer."""
-    return not is_excused(Lapse.TEMPORARY_REFUSAL, life, detail=file)
+    return not is_excused(Lapse.TEMPORARY_REFUSAL, life, thing, detail=file)
 
 
 def checked_things(life, *states):
@@ -56,7 +64,7 @@ def outsider(life, thing, preferred):
 
 def nothing_is_lost_silently(life):
     for thing in checked_things(life, ACTIVE):
-        if is_excused(Lapse.UNCHECKED_USE, life, thing):
+        if thing.is_unreadable or is_excused(Lapse.UNCHECKED_USE, life, thing):
             continue
         for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
             must_work('lost', thing, is_valid_or_named_lost, thing, result)
@@ -139,6 +147,7 @@ def ended_cases(model, thing):
     suspended = model.suspended if thing.is_teams else ()
     entitled = [*thing.users(), *thing.guests, *thing.old_builds]
     ended = [who for who in entitled if thing.state != ACTIVE or EVERYTHING in suspended or who in suspended]
+    ended += [thing.user] * thing.is_unreadable
     files = None, *thing.old_files
     return [*(Ended(who, file) for who in ended + thing.barred + model.old_folders for file in files),
             *(Ended(thing.user, file, 'attempt_retired') for file in files if thing.retired)]
@@ -150,7 +159,7 @@ def what_ended_stays_ended(life):
             smuggling.no_copy_is_active(life, thing)
         for case in life.sample(ended_cases(life.model, thing), thing):
             must_refuse('ended', thing, f'{case.complaint(thing)} through {case.file or "its name"}',
-                        case.try_on, thing, for_good=is_reachable(life, case.file))
+                        case.try_on, thing, for_good=is_reachable(life, case.file, thing))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
     if life.is_over and len(life.model.builds) > 1:  # A sole build is the things' user, whom `lost` tries.
@@ -170,18 +179,24 @@ def main_holder(life):
     return max(life.dice.sample(life.team.hosts, len(life.team.hosts)), key=holders.count)
 
 
-def no_replica_serves(life, thing):
+@contextlib.contextmanager
+def reaching_only(host, holders, who):
     """A client stops at the first refusal, so this lets it reach only one replica at a time."""
+    for other in holders:
+        if other is not host:
+            control.arm(f'partition on={other.node} from={node_of(who)} for=600000')
+    try:
+        yield
+    finally:
+        control.end_faults()
+
+
+def no_replica_serves(life, thing):
     holders = hosts_of(life.team, thing)
     cases = {case.method: case for case in reversed(ended_cases(life.model, thing))}.values()
     for host, case in itertools.product(holders, cases):
-        for other in holders:
-            if other is not host:
-                control.arm(f'partition on={other.node} from={node_of(case.who)} for=600000')
-        try:
+        with reaching_only(host, holders, case.who):
             must_refuse('ended', thing, f'{case.complaint(thing)} at {host.node}', case.try_on, thing)
-        finally:
-            control.end_faults()
 
 
 def must_refuse_build(life, thing, build, deed, action, for_good=False):
@@ -300,6 +315,27 @@ def everything_is_judged(life):
     for thing in checked_things(life, ACTIVE, FROZEN):
         if thing.label not in shown and not life.model.having(LOST):
             raise Violation('judged', thing, f'it is {thing.state}, and the status shows only {", ".join(shown)}')
+
+
+def is_named_by(status, thing):
+    return any(thing.is_named_in(piece['text']) for piece in status['advice'] if 'in no backup' not in piece['text'])
+
+
+def repairable_or_named(life):
+    """Only a reader can repair an unlinkable secret. The status shows which other things lack a repair."""
+    status = life.team.status(life.admin())
+    for thing in checked_things(life, ACTIVE, FROZEN):
+        verdict = verdicts(status).get(thing.label)
+        if not thing.is_shown() or thing.is_busy:
+            continue
+        if verdict is None:
+            raise Violation('judged', thing, f'it is {thing.state}, and the status shows only {verdicts(status)}')
+        if verdict == 'lost':
+            raise Violation('lost', thing, f'it is {thing.state}, and the status calls it lost: {status["advice"]}')
+        if thing.is_unlinkable and thing.is_unreadable and not is_named_by(status, thing):
+            raise Violation('repairable', thing, 'nobody can repair it, and the status does not name it')
+        if verdict not in ('ok', 'suspended') and status['status'] == 'ok':
+            raise Violation('repairable', thing, f'it is {verdict}, and the status has no problem')
 
 
 def expected_verdicts(model, thing):
@@ -427,6 +463,7 @@ CHECKS = {
     'quorum': one_person_is_no_quorum,
     'status': status_is_true,
     'judged': everything_is_judged,
+    'repairable': repairable_or_named,
     'order': shared_names_are_linearizable,
     'log': logs.logs_are_whole,
     'healed': advice_works,

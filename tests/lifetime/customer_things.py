@@ -7,6 +7,7 @@ from harness.reference import read, write
 from listed_things import ALL_THINGS
 from operators import node_of
 from things import Thing, decoded
+from undo_things import UNDO_THINGS
 from user_model import ACTIVE, STRANDED
 
 
@@ -110,5 +111,5 @@ class CustomersSecret(Thing):
 
 
 # The short histories draw from ALL_THINGS, and their vaults are unlockable.
-KNOWN_THINGS = {**ALL_THINGS, 'customers-secret': (CustomersSecret, ''),
+KNOWN_THINGS = {**ALL_THINGS, **UNDO_THINGS, 'customers-secret': (CustomersSecret, ''),
                 'recoverable-secret': (CustomersSecret, '--recovery')}

@@ -9,9 +9,11 @@ import on_disasters
 import on_hosts
 import on_names
 import on_people
+import on_recovery
 import on_requests
 import on_restrictions
 import on_things
+import on_undo
 import on_upkeep
 import on_vault_builds
 import renting
@@ -110,6 +112,8 @@ class Event(NamedTuple):
     can_omit: bool = False
     includes: tuple = ()  # other events that are part of it, unless they are omitted
     keeps_backup: bool = False  # whether an earlier backup can be restored without repeating this event
+    is_quiet: bool = False  # It changes neither the roster nor a host, so nobody needs time to notice it.
+    follows_deletion: bool = False  # In an undo history, it must also succeed for a deleted thing.
     is_toured: bool = True
 
     def concerns(self, kind):
@@ -138,6 +142,14 @@ def of_requests(happen):
 
 def of_list(happen, **more):
     return Event(happen, None, always, is_toured=False, **more)
+
+
+def of_undo(happen, needs, when=always, **more):
+    return change_of_rights(happen, needs, when, is_toured=False, **more)
+
+
+def unless_frozen(model, thing):
+    return thing.state != FROZEN
 
 
 def is_ready(model, thing):
@@ -233,6 +245,29 @@ EVENTS = {
 
     'delete-and-restore': change_of_rights(on_upkeep.delete_and_restore, 'lose_name', can_omit=True, is_toured=False),
     'lose-to-maintainer': of_all(on_upkeep.lose_to_maintainer, spare(1), is_toured=False),
+
+    'disallow-user': of_undo(on_undo.disallow_user, 'is_read_by_creator',
+                             lambda model, thing: not thing.is_unreadable, needs_every_vault=takes_no_hold),
+    'withdraw-wrap': of_undo(on_undo.withdraw_wrap, 'withdraw_wrap', needs_every_vault=always),
+    'retire-kv-key': of_undo(on_undo.retire_kv_key, 'retire_kv_key', unfrozen, needs_every_vault=always),
+    'destroy': of_undo(on_undo.destroy, 'destroy', lambda model, thing: not thing.is_destroyed,
+                       needs_every_vault=always, follows_deletion=True),
+    'take-name': of_undo(on_undo.take_name, 'free_name', unless_frozen, needs_every_vault=always,
+                         follows_deletion=True),
+    'remove-values': of_undo(on_undo.remove_values, 'overwrite', unfrozen),
+    'destroy-value': of_undo(on_undo.destroy_value, 'overwrite', unfrozen),
+    'overwrite': of_undo(on_undo.overwrite, 'overwrite', unfrozen),
+    'recopy': change(on_undo.recopy, 'verify', needs_every_vault=always, is_toured=False),
+    'lose-copy': of_all(on_undo.lose_copy, is_toured=False),
+    'settle': of_all(lambda life, *_: life.settle(), is_quiet=True, is_toured=False),
+    'save': of_all(on_recovery.save, is_quiet=True, is_toured=False),
+    'save-often': of_all(on_recovery.save_often, is_quiet=True, is_toured=False),
+    'wait-nine-days': of_all(on_recovery.wait_nine_days, is_toured=False),
+    'lose-one-and-restore': of_all(on_recovery.lose_and_restore(1), is_toured=False),
+    'lose-three-and-restore': of_all(on_recovery.lose_and_restore(3), is_toured=False),
+    'lose-hosts-and-restore': of_all(on_recovery.burn_and_restore, is_toured=False),
+    'follow-advice': of_all(on_recovery.follow_advice, is_quiet=True, is_toured=False),
+    'bring-back': Event(on_recovery.bring_back, 'verify', always, is_toured=False),
 
     'measure-builds': of_list(on_builds.measure),
     'stage-build': of_list(on_builds.stage),

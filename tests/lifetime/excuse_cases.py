@@ -21,12 +21,17 @@ def call(text='key', code='', status=1, detail=None, faults=None, vaults=0, chan
                                clients=lambda: set(faults), may_cut_off=lambda: vaults, changed=False, are_over=False,
                                rivals=0, has_lost_entries=False)
     life = SimpleNamespace(team=team, troubles=troubles, thing=things[0], model=Model(things, things),
-                           step=SimpleNamespace(person='ben', event='use'), is_crowded=False, is_resuming=False,
-                           overlapping_changes=lambda: changes, names_unfinished=lambda text: 'disk-1' in text)
+                           step=SimpleNamespace(person='ben', event='use', lane='setup'), is_crowded=False,
+                           is_resuming=False, overlapping_changes=lambda: changes,
+                           names_unfinished=lambda text: 'disk-1' in text)
     for name, value in attributes.items():
         owner = next(each for each in (life, life.step, life.thing, life.model, troubles, team) if hasattr(each, name))
         setattr(owner, name, (lambda value=value: value) if callable(getattr(owner, name)) else value)
     return judge.Call(life, life.thing, text and Failed(status, f'ann: {text} [{code}]', 'ann'), detail)
+
+
+def attempt(was_interrupted=False, has_rival=False):
+    return SimpleNamespace(was_interrupted=was_interrupted, has_rival=has_rival)
 
 
 ONE_LOST = 'constellation add\ndisk-1 would be lost\nbecause 1 key or secret would be lost;'
@@ -104,11 +109,15 @@ CASES = [
     ('rights_have_changed', dict(mark=2, detail=1), dict(detail=2)),
     ('standing_has_changed', dict(detail=(Standing(changes=2), 1)), dict(detail=(Standing(changes=2), 2))),
     ('may_be_suspended', dict(maybe_suspended={'ann'}), dict(maybe_suspended={'agent1'}, is_teams=False)),
+    ('may_await_unfreeze', dict(may_be_frozen=True), dict(may_be_frozen=False)),
+    ('was_interrupted', dict(detail=attempt(was_interrupted=True)), dict(detail=attempt())),
+    ('has_met_other_event', dict(detail=attempt(has_rival=True)), dict(detail=attempt())),
     ('may_be_gone', dict(past=['delete:failed']), dict(past=['freeze:failed', 'lose'])),
     ('may_be_guest', dict(maybe_guest='cy', detail='cy'), dict(detail='ben')),
     ('maintainer_may_finish', dict(event='heal', maintainer=True), dict(event='end', maintainer=None)),
     ('vault_may_be_away', dict(detail='old.key'), dict(detail=None)),
     ('vault_may_be_away', dict(unrepaired=1), dict(unrepaired=0)),
+    ('copy_lags_without_healing', dict(past=['missed'], lane='undo'), dict(past=[], lane='checked')),
     ('signers_are_unknown', dict(changed=True, holders=[1]), dict(changed=False)),
     ('was_to_leave', dict(exchange=([1], [5]), detail=1), dict(exchange=None, detail=5)),
     ('restores_without_name', dict(event='delete-and-restore'), dict(event='substitute')),

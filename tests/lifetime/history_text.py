@@ -5,9 +5,12 @@ from typing import NamedTuple
 
 SETUP, CHECKED = 'setup', 'checked'  # the lanes that run alone, before and after all others
 UNREPAIRED = 'unrepaired'  # It runs alone too, after the faults and before anybody follows the status.
-ALONE = SETUP, UNREPAIRED, CHECKED
+UNDO = 'undo'  # It runs alone after the set-up. A step that its fault stalls stays open while the next ones run.
+WITHOUT_FAULTS = SETUP, UNREPAIRED, CHECKED
+ALONE = *WITHOUT_FAULTS, UNDO
 OMITTED = 'omitted'
 HOLDER = 'holder'  # stands for a vault that has copies of the most things, which no plan can know
+INTERRUPTED = 'interrupted'  # the node of the commands of a step in the lane UNDO, if that step has faults
 NODE_FIELDS, NUMBER_FIELDS = ('on', 'when', 'to', 'from'), ('for', 'by', 'keep', 'nth')
 
 
@@ -20,6 +23,7 @@ class Checking(NamedTuple):
 
 CHECKING = {
     'all': Checking(('lost', 'ended', 'quorum', 'status', 'judged', 'order', 'log', 'healed'), heals=True),
+    'undo': Checking(('lost', 'ended', 'repairable')),
     'upkeep': Checking(('lost', 'ended', 'judged')),
     'status': Checking(('lost', 'status', 'healed'), heals=True),
     'restrictions': Checking(('lost', 'ended'), heals=True),
@@ -165,8 +169,8 @@ class History:
                 raise ValueError('the value must be one of ' + ', '.join(allowed))
             settings[first] = whole_number(first, value) if allowed is int else value
         elif '=' in line:
-            if not steps or steps[-1].lane in ALONE:
-                raise ValueError(f'a fault must follow a step whose lane is none of {", ".join(ALONE)}')
+            if not steps or steps[-1].lane in WITHOUT_FAULTS:
+                raise ValueError(f'a fault must follow a step whose lane is none of {", ".join(WITHOUT_FAULTS)}')
             steps[-1] = steps[-1]._replace(faults=(*steps[-1].faults, Fault.parse(line)))
         else:
             delay = float(words.pop(0)) if words[0].startswith('+') else 0

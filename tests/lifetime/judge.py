@@ -5,6 +5,7 @@ from enum import Enum, auto
 from typing import Any, Callable, NamedTuple
 
 from harness.reference import AGENTS
+from history_text import UNDO
 from user_model import DELETED, FROZEN, LOST, SAFETY, SPOILED, Violation
 from operators import NO_ANSWER, node_of
 from troubles import LOCAL_KINDS
@@ -29,6 +30,7 @@ class Lapse(Enum):
     """What would break an invariant without an excuse. A comment names the `detail` of its Call, if that has one."""
     FAILED_CALL = auto()  # in a crowd; whether its event needs every vault
     FAILED_USE = auto()  # or a status that shows the thing as unusable; its mark before the call
+    FAILED_PAIR = auto()  # one of the two events of an undo history; its Attempt
     FAILED_PRESENTATION = auto()  # the Approval
     FAILED_BUT_DONE = auto()  # The model takes the change as made.
     FAILED_REPETITION = auto()  # a regular expression for the refusal which shows that the change was made
@@ -173,6 +175,15 @@ def rights_have_changed(call):
     return call.thing.mark() != call.detail
 
 
+def was_interrupted(call):
+    return call.detail.was_interrupted
+
+
+def has_met_other_event(call):
+    """The other one was unfinished when this one began, or has begun while this one waited."""
+    return call.detail.has_rival
+
+
 def rivals_have_wasted_approval(call):
     """Each of two commands can spend it at two of a P-256 key's four members, and three must sign."""
     return call.thing.signers() == 3 and call.detail.is_contested
@@ -288,6 +299,10 @@ def may_be_suspended(call):
     return call.life.model.may_be_stopped(call.thing)
 
 
+def may_await_unfreeze(call):
+    return call.thing.may_be_frozen
+
+
 def may_be_gone(call):
     return any(word.startswith(('delete', 'promote', 'lose-')) for word in call.thing.past + call.life.model.past)
 
@@ -307,6 +322,11 @@ def is_newer_than_backup(call):
 def vault_may_be_away(call):
     """The vaults of an old descriptor may have left."""
     return call.detail or call.event == 'heal' or call.life.is_crowded or call.life.model.missing()
+
+
+def copy_lags_without_healing(call):
+    """A vault that has missed a restriction refuses with a temporary error, and undo histories have no healing."""
+    return call.thing and 'missed' in call.thing.past and call.life.step.lane == UNDO
 
 
 def replica_has_missed_restriction(call):
@@ -406,6 +426,7 @@ EXCUSES = [
     Excuse(Lapse.NEEDS_RESUME, had_hold_on_policy),
     Excuse(Lapse.NEEDS_ANNEX, no_vault_has_annex),
     Excuse(Lapse.NEEDS_DELETION, creation_has_failed),
+    Excuse(Lapse.UNCHECKED_USE, may_await_unfreeze),
     Excuse(Lapse.MISSING_REPLICA, is_successor),
 
     # More faults than the product tolerates.
@@ -423,6 +444,8 @@ EXCUSES = [
 
     # Outcomes that the model cannot predict.
     Excuse(Lapse.FAILED_USE, rights_have_changed),
+    Excuse(Lapse.FAILED_PAIR, was_interrupted),
+    Excuse(Lapse.FAILED_PAIR, has_met_other_event),
     Excuse(Lapse.USE_AFTER_END, rights_have_changed),
     Excuse(Lapse.WRONG_ANSWER_TO_BUILD, standing_has_changed),
     Excuse(Lapse.UNCHECKED_USE, may_be_suspended),
@@ -430,6 +453,7 @@ EXCUSES = [
     Excuse(Lapse.UNCHECKED_OUTSIDER, may_be_guest),
     Excuse(Lapse.UNCHECKED_BUILDS, maintainer_may_finish),
     Excuse(Lapse.TEMPORARY_REFUSAL, vault_may_be_away),
+    Excuse(Lapse.TEMPORARY_REFUSAL, copy_lags_without_healing),
     Excuse(Lapse.USE_LOGGED_ONCE, signers_are_unknown),
     Excuse(Lapse.IDLE_VAULT, was_to_leave),
 

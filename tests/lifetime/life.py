@@ -141,12 +141,15 @@ class Life:
 
     # ---- Steps
 
+    def thing_of(self, step):
+        return self.model.find(step.thing)
+
     def is_possible(self, step):
         event, model = EVENTS[step.event], self.model
-        thing = model.find(step.thing)
+        thing = self.thing_of(step)
         if model.is_spoiled or (model.having(LOST) and step.event != 'restore'):  # No backup undoes every loss.
             return False
-        if step.omits and 'backup' in event.includes and model.backed_up is None:
+        if step.omits and 'backup' in event.includes and not model.has_current_backup():
             return False
         if event.needs == 'create':
             return not thing or step.event != 'create'
@@ -157,7 +160,7 @@ class Life:
     def take(self, step):
         """Faults are armed even if the step is skipped."""
         time.sleep(step.delay)
-        self.begin(step, self.model.find(step.thing))
+        self.begin(step, self.thing_of(step))
         self.began.append((str(step), control.now()))
         control.note('step', step)
         for fault in step.faults:
@@ -204,11 +207,11 @@ class Life:
         elif event.is_change:
             thing.is_busy = thing.is_in_doubt = False
         if not event.keeps_backup:
-            model.backed_up = None
+            model.outdate_backups()
         for each in self.touched:
             if has_worked and each.state == ACTIVE and not each.is_busy:
                 each.keep_descriptor()
-        if not event.needs and not self.is_crowded:
+        if not event.needs and not self.is_crowded and not event.is_quiet:
             self.team.rest()
         return has_worked
 

@@ -30,6 +30,7 @@ KINDS = {
     'builds': Kind('build_plans', 'in which a list of builds changes'),
     'upkeep': Kind('upkeep_plans', 'in which deleted keys return, and only the maintainer repairs'),
     'disasters': Kind('disaster_plans', 'that end with a restore'),
+    'undo': Kind('undo_plans', 'from undo.tsv, in which items are restricted, ended and brought back'),
     'customers': Kind('customer_plans', 'in which customers stay away or answer while hosts and builds change'),
 }
 

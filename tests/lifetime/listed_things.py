@@ -18,6 +18,7 @@ class Listed:
     owner = STEADY
     promote = retire = replace_alone = None
     refers_to_list = needs_roster = True
+    is_read_by_creator = False
 
     def __init__(self, team, kind, admin, options=''):
         self.template = f'{APPLICATION}-{self.policy_kind}'
@@ -68,7 +69,7 @@ class ListedDisk(Listed, Disk):
 class GivenSecret(Secret):
     """An administrator stores it, and a colleague approves. Builds read it by its name, and nobody can reshare it."""
     owner, refers_to_list, template = STEADY, True, 'given'
-    reshare, needs_roster = None, True
+    reshare, needs_roster, is_read_by_creator = None, True, False
     holders, threshold, keep_descriptor = Thing.holders, Thing.threshold, Thing.keep_descriptor
 
     def __init__(self, team, kind, admin, options=''):

@@ -29,7 +29,8 @@ def go_away(life, _, admin):
 
 def upload(life, _, admin):
     os.makedirs(OFF_SITE, exist_ok=True)
-    on_hosts.maintainers_pass(life, '--after', f'cp -r "$PLEIAD_BACKUP" {OFF_SITE}')
+    with on_hosts.noting_backup(life.model):
+        on_hosts.maintainers_pass(life, '--after', f'cp -r "$PLEIAD_BACKUP" {OFF_SITE}')
 
 
 def regroup_late(life, _, admin):
@@ -68,9 +69,9 @@ class Restore:
     """Its participants do what the leader's command says. After a kill, either the same command is repeated, or the
     leader asks again what is next."""
 
-    def __init__(self, life, leader, kills):
+    def __init__(self, life, leader, kills, approver=None):
         self.life, self.team, self.dice, self.kills = life, life.team, life.dice, kills
-        self.leader, self.approver = leader, life.step.thing
+        self.leader, self.approver = leader, approver or life.step.thing
         self.custodians, self.commands, self.options = self.dice.sample(CUSTODIANS, 2), 0, []
         if key := life.model.spare_keys.get(leader):
             self.options = ['--team', json.loads(read(HOME + '/team.json'))['team'], '--identity', key]
@@ -107,9 +108,9 @@ class Restore:
         for custodian in self.custodians:
             self.run(custodian, 'restore', '--open', FILE, repeats=self.dice.random() < 0.5)
 
-    def lead(self):
+    def lead(self, backups=OFF_SITE):
         while True:
-            step = json.loads(self.run(self.leader, 'restore', OFF_SITE, '--json', *self.options))['next']
+            step = json.loads(self.run(self.leader, 'restore', backups, '--json', *self.options))['next']
             if step == 'done':
                 return
             getattr(self, step)()

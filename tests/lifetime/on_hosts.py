@@ -14,7 +14,7 @@ from harness import vault_host
 from checks import agents_wait, lost_shares_are_shown, main_holder, must_work, report_is_true
 from history_text import HOLDER
 from judge import Lapse, is_excused, is_final
-from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
+from user_model import ACTIVE, DELETED, FROZEN, LOST, SPOILED, Violation
 from harness.reference import CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
@@ -153,12 +153,12 @@ def restart_all(life, _, admin):
     life.team.await_vaults()
 
 
-def wait(life, _, admin):
+def wait(life, _, admin, seconds=WEEK_S + 3600):
     """The power is off for more than a week, after which deleted copies are destroyed and all leases have ended."""
     team = life.team
     for host in team.hosts:
         host.switch_off()
-    control.skip(WEEK_S + 3600)
+    control.skip(seconds)
     for host in team.hosts:
         host.machine = vault_host.start_machine(host.number)
         host.start()
@@ -266,7 +266,7 @@ def replace(life, thing, admin):
     finish_exchange(life, admin, 1)
 
 
-def destroy(life, admin, hosts):
+def destroy(life, admin, hosts, *options):
     for host in hosts:
         life.team.note(f'vault {host.number} is lost')
         host.switch_off()
@@ -274,7 +274,7 @@ def destroy(life, admin, hosts):
         thing.uses = 0
     if not life.is_crowded:
         lost_shares_are_shown(life, admin)
-    exchange(life, admin, hosts)
+    exchange(life, admin, hosts, options=options)
 
 
 def lose(count):
@@ -323,21 +323,22 @@ def repair(life, _, admin):
 def back_up(life, _, admin):
     life.team.does(admin, 'constellation', 'backup', 'backups')
     life.team.does(admin, 'constellation', 'backup', '--rehearse', 'backups')
-    note_backup(life)
-
-
-def note_backup(life):
-    life.model.backed_up = {thing: (thing.state, len(thing.results)) for thing in life.model.having(ACTIVE, FROZEN)}
+    life.model.note_backup()
 
 
 def maintain(life, _, admin):
     """One pass of the maintainer. It backs up new keys, and may leave other changes for an hour."""
-    team = life.team
+    life.team.join('maintainer', admin)
+    with noting_backup(life.model):
+        maintainers_pass(life)
+
+
+@contextmanager
+def noting_backup(model):
     before = glob.glob('backups/2*')
-    team.join('maintainer', admin)
-    maintainers_pass(life)
+    yield
     if set(glob.glob('backups/2*')) - set(before):
-        note_backup(life)
+        model.note_backup()
 
 
 def maintainers_pass(life, *options):
@@ -400,12 +401,12 @@ def restore(life, _, admin):
     team, model = life.team, life.model
     shown = must_work('lost', None, recover, life, admin)
     model.awaits_restore = False
-    for thing, (state, saved) in model.backed_up.items():
-        if thing.state == SPOILED:
+    for thing, saved in model.backups[-1].things.items():
+        if thing.state == SPOILED or saved.state == DELETED:
             continue
-        thing.state, thing.reshared = state, True
+        thing.state, thing.reshared = saved.state, True
         if not thing.derives:  # A backup has every version that is derived later.
-            thing.unsaved += thing.results[saved:]
+            thing.unsaved += thing.results[len(saved.results):]
             thing.version = 1  # The backup may lack the last rotations.
     report_is_true(life, admin, shown)
     team.follow_restore()

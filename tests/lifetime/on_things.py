@@ -3,7 +3,7 @@ from contextlib import contextmanager
 
 from checks import ended_cases, must_refuse, outsider
 from judge import Lapse, is_excused
-from user_model import ACTIVE, DELETED, FROZEN, Violation
+from user_model import ACTIVE, DELETED, FROZEN, Restriction, Violation
 from harness.reference import Build, Failed
 
 SAME_POLICY = r'already in this state|approval sign .*\n.*FILE_MISSING'  # No request is written if nothing changes.
@@ -40,7 +40,9 @@ def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
         needs_quorum = True
     note_miss(life, [thing])
     thing.deletion = None
-    thing.repetition = (lambda other: restriction(other, *args)) if needs_quorum else None
+    made = Restriction(life.step.event, lambda other: restriction(other, *args), life.troubles.running_hosts())
+    thing.restrictions.append(made)
+    thing.repetition = made.repeat if needs_quorum else None
 
 
 def create(life, thing, admin):
@@ -102,7 +104,7 @@ def rotate(life, thing, admin):
     with rotating(thing):
         thing.rotate(admin)
     if thing.rotates_by_ceremony:
-        life.model.backed_up = None
+        life.model.outdate_backups()
     thing.reshared = False
     use(life, thing, admin)
 
@@ -188,7 +190,7 @@ def retire(life, thing, admin):
 def retire_versions(life, thing, admin):
     """The first result is from the first version, and the last from the newest."""
     restrict(life, thing, admin, thing.retire_versions)
-    thing.retired, thing.results = thing.results[:1], thing.results[-1:]
+    thing.retired, thing.results = thing.retired or thing.results[:1], thing.results[-1:]
 
 
 def delete(life, thing, admin):

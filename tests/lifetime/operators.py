@@ -73,11 +73,12 @@ class Operators(Reference):
         control.note('note', text)
 
     def at(self, who, *args, env=None, **more):
+        """A lane that has set `node` runs its commands there, so that a fault can stop them alone."""
         command = f'{who}$ pleiad {" ".join(args)}'
         control.note('call', command)
         self.commands[node_of(who)].append(command)
         try:
-            done = super().at(who, *args, env=control.on_node(node_of(who), env), **more)
+            done = super().at(who, *args, env=control.on_node(vars(self.last).get('node') or node_of(who), env), **more)
         except subprocess.TimeoutExpired as hang:
             raise Broken(f'{command} has not ended after {hang.timeout:.0f} seconds') from None
         self.last.stderr = done.stderr
@@ -104,6 +105,8 @@ class Operators(Reference):
         return found[1] if done.returncode else None
 
     def approve(self, admin, request, *options):
+        """A lane that has set `before_approval` decides how long its request waits."""
+        vars(self.last).pop('before_approval', lambda: None)()
         listed = self.at(admin, 'approve', '--json') if len(request) == 14 else None  # Otherwise it is a file.
         if listed and listed.returncode:
             raise Failed(listed.returncode, f'{admin}: approve --json\n{said(listed)}', admin)

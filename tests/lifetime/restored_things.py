@@ -11,8 +11,7 @@ from things import Cipher, TransitKey
 class AgentsKey(Cipher):
     """The agent creates and deletes it. Commands use it, since no agent serves a key that has lost its name."""
     owner = AGENTS[0]
-    has_name = True
-    allow = set_guest = TransitKey.set_guest
+    allow, set_guests = TransitKey.allow, TransitKey.set_guests
     disallow, disallows_by_quorum = TransitKey.disallow, True
 
     @contextmanager

@@ -14,7 +14,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 PROGRAMS = 'tools/pleiad*', 'daemons/*/pleiad-*', 'client/libpleiad*', 'integrations/locksmith/pleiad-*'
 SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in ('lifetime/*', 'harness/*', 'e2e/scene')]
-SOURCES.append(HERE + '/waiting.tsv')  # A history goes on differently after a known fault.
+SOURCES.append(HERE + '/*.tsv')  # A history goes on differently after a known fault, or with another cell.
 INSIDE = '/usr/bin/python3', HERE + '/simulated.py'
 KEEPER = ROOT + '/tests/simulation/keep_deployment.py'
 RESULTS = ROOT + '/build/passed/lifetime'

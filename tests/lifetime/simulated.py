@@ -17,8 +17,9 @@ import logs
 import operators
 from harness import vault_host
 from by_hand import ByHand
-from history_text import CHECKED, SETUP, History
+from history_text import CHECKED, SETUP, UNDO, History
 from life import Life
+from undo_life import UndoLife
 from user_model import Violation
 
 
@@ -33,7 +34,7 @@ def live(life, history):
     """Returns whether the faults stayed within what the product tolerates."""
     if history.maintainer == 'archiving':
         logs.start_archive(life)
-    life.run(history.lane(SETUP))
+    life.run(history.lane(SETUP) + history.lane(UNDO))
     if history.maintainer == 'first':
         life.team.start_maintainer()
     is_tolerable = True
@@ -66,7 +67,8 @@ def main(text):
         team = kind(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
                     AGENTS if history.agents == 'running' else ())
         team.uses_files = history.quorum == 'files' or history.clients != 'present'
-        life = Life(team, history.checking.invariants, history.seed, history.failures == 'judged')
+        life_class = UndoLife if history.lane(UNDO) else Life
+        life = life_class(team, history.checking.invariants, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,

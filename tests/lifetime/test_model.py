@@ -21,6 +21,8 @@ import restriction_plans  # noqa: E402
 import short_coverage  # noqa: E402
 import short_plans  # noqa: E402
 import shrinking  # noqa: E402
+import undo_coverage  # noqa: E402
+import undo_plans  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from checks import CHECKS  # noqa: E402
@@ -95,7 +97,8 @@ def test_standing():
 
 
 def test_text():
-    histories = [plan.drawn(seed) for plan in (short_plans, plans, build_plans, customer_plans) for seed in range(200)]
+    histories = [plan.drawn(seed) for plan in (short_plans, plans, build_plans, customer_plans, undo_plans)
+                 for seed in range(200)]
     histories += plans.tours()
     ok('every planned history is read back from its text',
        all(str(History.parse(str(history), '', vocabulary.check_step)) == str(history) for history in histories))
@@ -123,7 +126,8 @@ def test_drawing():
     ok('the first six seeds of --restrictions have every outage', set(outages[:6]) == set(restriction_plans.OUTAGES))
     ok('and the first seeds give each kind of thing each outage once',
        len({(seed % len(THINGS), outage) for seed, outage in enumerate(outages, 1)}) == pairs)
-    ok('the setting `checks all` has every check', set(CHECKING['all'].invariants) == set(CHECKS))
+    ok('the settings `checks all` and `checks undo` have every check',
+       {*CHECKING['all'].invariants, *CHECKING['undo'].invariants} == set(CHECKS))
 
 
 def run_campaign(is_search, *histories):
@@ -258,5 +262,5 @@ def test_shrinking():
 
 TESTS = (test_versions, test_judge, excuse_cases.test_rows, test_standing, test_text, test_drawing,
          short_coverage.test_windows, short_coverage.test_rotations, test_search, test_spoiling, test_presenting,
-         test_waiting, test_shrinking)
+         test_waiting, test_shrinking, undo_coverage.test_table, undo_coverage.test_windows)
 play(lambda: [test() for test in TESTS], lambda: None)

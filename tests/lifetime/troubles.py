@@ -88,6 +88,10 @@ class Troubles:
         return ({places.get(fault.node, fault.node) for fault in self.fired() if role_of(fault.node) == 'vault'} |
                 {place for place, step in self.changed if step is not but})
 
+    def running_hosts(self):
+        faulty = self.vaults()
+        return {host for host in self.team.hosts if host.process and host.place not in faulty}
+
     def may_cut_off(self):
         """Whether a vault may be running without its witnesses. One that starts again needs them before it serves."""
         return not self.are_over and any(role_of(fault.node) == 'vault' and fault.kind not in RESTARTING_KINDS

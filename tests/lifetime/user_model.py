@@ -3,6 +3,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 # A spoiled thing has broken an invariant. It is left alone from then on, so that one fault is reported once.
 ACTIVE, FROZEN, DELETED, LOST, SPOILED = 'active', 'frozen', 'deleted', 'lost', 'spoiled'
@@ -21,6 +22,28 @@ class Violation(Exception):
         self.invariant, self.thing = invariant, thing
 
 
+class Restriction(NamedTuple):
+    """One that was acknowledged."""
+    event: str
+    repeat: Callable  # gets the administrator
+    hosts: set  # those that were running, and so may know of it
+
+
+class Saved(NamedTuple):
+    """What had been acknowledged about a thing when a backup was taken."""
+    state: str
+    results: tuple
+    restrictions: int
+    changes: object  # its mark
+    header: str | None  # a copy of a disk
+
+
+@dataclass
+class Backup:
+    things: dict  # the Saved of each thing that it has
+    is_outdated: bool = False  # A restore would undo a later event.
+
+
 @dataclass(eq=False)
 class Promises:
     """What was acknowledged about one thing."""
@@ -35,6 +58,8 @@ class Promises:
     barred: list = field(default_factory=list)  # people and builds whose right has ended
     retired: list = field(default_factory=list)  # results of versions that nobody may use any more
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
+    restrictions: list = field(default_factory=list)
+    to_repeat: list = field(default_factory=list)  # those of them that its restored copies may lack
     kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     repetition: Callable | None = None  # makes its last restriction again, if that needs the quorum
     promotion: Callable | None = None  # repeats the command of a promotion that has not finished
@@ -48,6 +73,10 @@ class Promises:
     lagging_version: int = 0  # from before the rotations that some copy has not confirmed, or 0
     rotations: int = 0  # that anybody has asked for
     is_created: bool = False
+    is_destroyed: bool = False  # It was deleted, and the vaults no longer keep it.
+    was_restored: bool = False  # A restore has brought back a backup's copies of it, or may have.
+    may_be_frozen: bool = False  # That backup lacked one of its changes, so it may wait for an unfreeze.
+    is_unreadable: bool = False  # Its only user has lost the right to read it.
     is_busy: bool = False  # Somebody is changing it, or has left a change unfinished.
     is_in_doubt: bool = False  # That change concerns who may use it.
     maybe_guest: str | None = None  # The quorum has agreed to their right, but the change has failed.
@@ -114,7 +143,7 @@ class Model:
     builds: dict = field(default_factory=lambda: defaultdict(Standing))  # of the application that has a list
     old_records: list = field(default_factory=list)  # what the tamperer has read of waiting requests
     unrepaired: int = 0  # vaults that have left since the last repair
-    backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
+    backups: list = field(default_factory=list)  # all that were ever taken, the oldest first
     unsaved_group: str | None = None  # one of `groups` that was added after the last upload
     informed: set = field(default_factory=set)  # the administrators whose folders have that group, and any 'survivor'
     spare_keys: dict = field(default_factory=dict)  # of the administrators who have lost their folders
@@ -132,6 +161,22 @@ class Model:
 
     def named_in(self, text):
         return [thing for thing in self.begun if thing.is_named_in(text)]
+
+    def note_backup(self):
+        things = [thing for thing in self.having(ACTIVE, FROZEN, DELETED) if not thing.is_destroyed]
+        self.backups.append(Backup({thing: Saved(thing.state, tuple(thing.results), len(thing.restrictions),
+                                                 thing.mark(), thing.copy_header()) for thing in things}))
+
+    def outdate_backups(self):
+        for backup in self.backups:
+            backup.is_outdated = True
+
+    def has_current_backup(self):
+        return any(not backup.is_outdated for backup in self.backups)
+
+    def saved(self, thing):
+        """What each backup has of the thing, the oldest first."""
+        return [backup.things[thing] for backup in self.backups if thing in backup.things]
 
     def has_spoiled(self):
         return self.is_spoiled or any(thing.state == SPOILED for thing in self.begun)

@@ -3,7 +3,7 @@ import re
 
 from customer_things import KNOWN_THINGS
 from event_table import EVENTS
-from history_text import HOLDER, NODE_FIELDS
+from history_text import HOLDER, INTERRUPTED, NODE_FIELDS
 from listed_things import BUILDS, LISTED_THINGS
 from plans import ADMINS
 from harness.reference import AGENTS, CUSTODIANS
@@ -11,7 +11,7 @@ from troubles import KINDS
 
 PEOPLE = *ADMINS, *AGENTS
 LIST_CHANGES = 'stage-build', 'promote-build', 'promote-alone', 'promote-late', 'retire-build'
-NODES = *PEOPLE, *CUSTODIANS, 'maintainer', 'app', 'elsewhere', 'peer', 'all'
+NODES = *PEOPLE, *CUSTODIANS, 'maintainer', 'app', 'elsewhere', INTERRUPTED, 'peer', 'all'
 
 
 def require(word, what, choices):
