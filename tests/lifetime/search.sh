@@ -25,5 +25,6 @@ else
     search --seeds 4001-4200 --disasters
     search --seeds 5001-5200 --upkeep
     search --seeds 6001-6400 --customers
+    search --seeds 7001-7588 --undo
 fi
 exit "$status"

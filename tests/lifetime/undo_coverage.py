@@ -11,6 +11,7 @@ from history_text import UNDO
 from undo_table import CELLS, PAIRED, RESTORES, column_of, row_of
 from undo_things import BYSTANDERS
 
+SAMPLE = 12
 # The groups of rows, the pairs of columns and the endings repeat after 588 seeds.
 SEEDS = range(1, 2 * 588 + 1)
 
@@ -46,6 +47,8 @@ def test_windows():
         missing = [fact for fact, each in bounds.items() if any(b - a > length for a, b in zip(each, each[1:]))]
         ok(f'any {length} consecutive seeds of --undo have {what}', not missing, *missing)
 
+    missing = [cell for cell in CELLS if seeds[('cell', *cell)][0] > SAMPLE]
+    ok(f'the seeds 1 to {SAMPLE} of --undo, which the long tier runs, have every cell', not missing, *missing)
     every_window(21, f'all {len(CELLS)} cells', [('cell', *cell) for cell in CELLS])
     every_window(49, 'every ordered pair of events', product(['pair'], PAIRED, PAIRED))
     every_window(147, 'every ordered pair for each kind of item',

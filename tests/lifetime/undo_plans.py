@@ -10,8 +10,6 @@ from undo_table import CELLS, COLUMNS, ITEMS, PAIRED
 
 GROUPS = [list(ITEMS)[rows] for rows in (slice(3), slice(3, 7), slice(7, None))]  # A history has the items of one.
 ENDINGS = 'none', 'partial', 'total', 'total with a survivor'
-CELL_SEEDS = len(GROUPS) * len(PAIRED)  # So many consecutive seeds have every cell.
-PAIR_SEEDS = len(PAIRED) ** 2  # So many have every ordered pair of columns.
 MANNERS = {'complete': 2, 'kill': 1, 'pause': 1, 'waiting': 1}
 # The writes at which a command is interrupted, with about as many of each as it makes.
 WRITES = {'send:*:@(POST|PUT|DELETE):/v1/keys*': 10, 'send:*:@(POST|PUT|DELETE):/v1/team/records/write': 6, 'file:rename:*': 4}
@@ -27,8 +25,9 @@ def main_kind(seed):
 
 
 def columns_of(seed):
+    """The distance between the two changes every seven seeds, so that the seeds 1 to 12 already have every cell."""
     count = len(PAIRED)
-    return PAIRED[seed % count], PAIRED[(seed + seed // count) % count]
+    return PAIRED[seed % count], PAIRED[(seed + 1 + 2 * (seed // count)) % count]
 
 
 def events_for(kind, column):
