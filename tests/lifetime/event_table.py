@@ -259,6 +259,7 @@ EVENTS = {
     'overwrite': of_undo(on_undo.overwrite, 'overwrite', unfrozen),
     'recopy': change(on_undo.recopy, 'verify', needs_every_vault=always, is_toured=False),
     'lose-copy': of_all(on_undo.lose_copy, is_toured=False),
+    'tidy': of_all(on_undo.tidy, is_quiet=True, is_toured=False),
     'settle': of_all(lambda life, *_: life.settle(), is_quiet=True, is_toured=False),
     'save': of_all(on_recovery.save, is_quiet=True, is_toured=False),
     'save-often': of_all(on_recovery.save_often, is_quiet=True, is_toured=False),

@@ -48,9 +48,9 @@ def save(life, _, admin):
 
 
 def save_often(life, _, admin):
-    """Each new key makes a backup due."""
+    """Each rotation makes a backup due."""
     for _ in range(FURTHER_BACKUPS):
-        life.team.does(admin, 'key', 'create', '--type', 'ed25519', '--replicas', '4', '--name', life.team.new_name('key'))
+        on_things.rotate(life, life.model.find('live-bystander'), admin)
         save(life, None, admin)
 
 
@@ -133,10 +133,11 @@ def lose_and_restore(count):
         first = on_undo.sole_holders(life)
         for host in (first + [host for host in team.hosts if host not in first])[:count]:
             on_undo.lose_host(life, admin, host, '--force')
-            team.at(admin, 'repair', '--key', 'live-bystander*') if count > 1 else None
+            if count > 1:
+                team.at(admin, 'repair', '--key', model.find('live-bystander').key)
         shown = verdicts(team.status(admin))
-        lost = [thing for thing in model.having(ACTIVE, FROZEN, DELETED)
-                if thing.kind == 'sole-replica' or (count > 1 and thing.state != DELETED and shown.get(thing.label) == 'lost')]
+        lost = [thing for thing in model.having(ACTIVE, FROZEN)
+                if thing.kind == 'sole-replica' or (count > 1 and shown.get(thing.label) == 'lost')]
         with changing_only(life, admin, lost):
             must_work('lost', None, new_restore(life, admin).lead, BACKUPS)
         for thing in lost:
@@ -146,11 +147,13 @@ def lose_and_restore(count):
             for thing in model.having(DELETED):
                 thing.is_destroyed = True
         follow_restore(life)
+        life.check_every_way()
     return happen
 
 
 def follow_restore(life):
     life.team.follow_restore()
+    life.team.new_observer()
     time.sleep(on_disasters.FOLLOWING_S)
     life.model.repaired()
 
@@ -165,6 +168,7 @@ def burn_and_restore(life, _, admin):
     forget_logs(life.model)
     for thing in life.model.having(ACTIVE, FROZEN, DELETED):
         take_from_backup(life, thing, before & set(team.hosts))
+    life.check_every_way()
 
 
 # ---- Everything comes back
@@ -199,8 +203,7 @@ def returns_after_restore(thing, admin):
     """A restore brings a deleted key back as deleted, or frozen if it was deleted after the backup, or not at all."""
     with contextlib.suppress(Failed):
         thing.undelete(admin)
-    return not thing.team.at(admin, 'key', 'status', '--key', thing.key).returncode and \
-        'frozen' in thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
+    return 'frozen' in thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
 
 
 def undelete(life, thing, admin):

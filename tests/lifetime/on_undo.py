@@ -1,10 +1,16 @@
 """The events of undo.tsv that no other kind of history has."""
+import signal
+import time
+
 import on_hosts
 import on_things
 from checks import hosts_of
+from harness.reference import AGENTS
 from on_things import restrict, unless_done
 from undo_things import BYSTANDERS
 from user_model import DELETED
+
+TIDYING_S = 4
 
 
 def disallow_user(life, thing, admin):
@@ -55,6 +61,12 @@ def take_name(life, old, admin):
 def remove_values(life, thing, admin):
     restrict(life, thing, admin, thing.remove)
     thing.end_values(thing.results)
+
+
+def tidy(life, _, admin):
+    """The agent frees the records of removed secrets now, as it otherwise does every ten minutes."""
+    life.team.agents[AGENTS[0]].process.send_signal(signal.SIGHUP)
+    time.sleep(TIDYING_S)
 
 
 def destroy_value(life, thing, admin):

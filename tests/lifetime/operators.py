@@ -2,6 +2,7 @@
 import http.client
 import json
 import re
+import shutil
 import signal
 import subprocess
 import threading
@@ -35,6 +36,7 @@ def node_of(who):
 class Operators(Reference):
     is_sealed = False  # whether its vaults are, including every successor
     rebuilds = True  # Its vaults can rebuild a lost share.
+    observer = None  # a copy of an administrator's folder, in which every status is read
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
     def __init__(self, clients=PLEIAD, updated=lambda who: False, agents=AGENTS):
@@ -94,6 +96,13 @@ class Operators(Reference):
         if done.returncode:
             raise Failed(done.returncode, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
+
+    def status(self, who='ann'):
+        return super().status(self.observer or who)
+
+    def new_observer(self):
+        """A folder learns of every change by reading the status, and would later tell a restore what the checks saw."""
+        self.observer = shutil.copytree(self.folder('cy'), self.new_name('observer'))
 
     def ask(self, admin, *command, **more):
         """Returns the code or file of the command's request, or None if it has needed nobody."""

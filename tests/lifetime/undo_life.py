@@ -153,6 +153,7 @@ class UndoLife(Life):
     def __init__(self, *args):
         super().__init__(*args)
         self.attempts, self.brought_back = [], []
+        self.team.new_observer()
 
     def thing_of(self, step):
         """The newest thing of that kind, even if it is deleted."""

@@ -7,12 +7,14 @@ from history_text import HOLDER, INTERRUPTED, SETUP, UNDO, Fault, History, Step
 from plans import ADMINS, VAULTS, Drawing
 from restriction_plans import CROWD_MS
 from undo_table import CELLS, COLUMNS, ITEMS, PAIRED
+from undo_things import BYSTANDERS
 
 GROUPS = [list(ITEMS)[rows] for rows in (slice(3), slice(3, 7), slice(7, None))]  # A history has the items of one.
 ENDINGS = 'none', 'partial', 'total', 'total with a survivor'
 MANNERS = {'complete': 2, 'kill': 1, 'pause': 1, 'waiting': 1}
 # The writes at which a command is interrupted, with about as many of each as it makes.
-WRITES = {'send:*:@(POST|PUT|DELETE):/v1/keys*': 10, 'send:*:@(POST|PUT|DELETE):/v1/team/records/write': 6, 'file:rename:*': 4}
+WRITES = {'send:*:@(POST|PUT|DELETE):/v1/keys*': 10, 'send:*:POST:*/records/@(prepare|accept)': 8,
+          'file:rename:*': 6}
 PREPARATIONS = {'disallow': 'allow', 'retire': 'promote', 'retire-versions': 'rotate', 'retire-kv-key': 'rotate'}
 BY_QUORUM = 'delete', 'destroy', 'allow', 'unfreeze'
 BY_AGENT = 'delete', 'remove-values', 'destroy-value', 'overwrite'
@@ -66,13 +68,28 @@ class UndoDrawing(Drawing):
                 self.prepare(SETUP, kind, event)
         for kind in self.bystanders():
             self.add(SETUP, 'create', kind, self.creator)
-        if 'before' in self.backups:
-            self.undo('save')
+
+    def draw_bystanders(self):
+        """Mostly a backup has them from before they ended."""
+        is_saved_first = self.dice.random() < 0.75
+        if is_saved_first:
+            self.save('before')
         self.undo(self.dice.choice(['delete', 'destroy']), 'deleted-bystander')
         self.undo('remove-values', 'removed-bystander')
+        if self.dice.random() < 0.6:
+            self.undo('tidy')
+        if not is_saved_first:
+            self.save('before')
+
+    def save(self, position):
+        """Without a rotation, the maintainer's pass may find that no backup is due."""
+        if position in self.backups:
+            if position != 'before' and self.dice.random() < 0.5:
+                self.undo('rotate', 'live-bystander')
+            self.undo('save')
 
     def bystanders(self):
-        return 'live-bystander', 'deleted-bystander', 'removed-bystander', *['sole-replica'] * (self.ending == 'partial')
+        return [kind for kind in BYSTANDERS if kind != 'sole-replica' or self.ending == 'partial']
 
     def interruption(self, kind, event):
         """An agent is only killed, since the second event may need it."""
@@ -102,17 +119,17 @@ class UndoDrawing(Drawing):
             self.undo(event, kind, self.actors[place], waits, faults)
 
     def draw_pairs(self):
-        """All faults end together, so things whose commands stall take turns."""
-        turns = [[kind] for kind in self.pairs] if self.manner == 'pause' else [list(self.pairs)]
+        """In some histories the things take turns. They must if commands stall, since all faults end together."""
+        kinds = self.dice.sample(list(self.pairs), len(self.pairs))
+        turns = [[kind] for kind in kinds] if self.manner == 'pause' or self.dice.random() < 0.2 else [kinds]
         saved_turn = self.dice.choice(turns)
         for kinds in turns:
             self.draw_events(kinds, 0)
-            if 'between' in self.backups and kinds is saved_turn:
-                self.undo('save')
+            if kinds is saved_turn:
+                self.save('between')
             self.draw_events(kinds, 1)
             self.undo('settle')
-        if 'after' in self.backups:
-            self.undo('save')
+        self.save('after')
 
     def draw_ending(self):
         if self.dice.random() < 0.25:
@@ -134,6 +151,7 @@ class UndoDrawing(Drawing):
 
     def history(self):
         self.draw_setup()
+        self.draw_bystanders()
         self.draw_pairs()
         self.draw_ending()
         return History(tuple(self.steps), self.seed, self.pace, checks='undo',

@@ -134,6 +134,14 @@ class TransitName(Succeeded, TransitKey):
     free_name = delete
 
 
+class OneAgentsName(TransitName):
+    """The other agent never uses it, and so does not learn of its deletion."""
+    reader = TransitName.owner
+
+    def users(self):
+        return [self.user]
+
+
 class ReplacedSecret(Succeeded, GivenSecret):
     """A given secret. Its builds are promoted and retired in the application's list, and the quorum replaces its value."""
 
@@ -261,6 +269,7 @@ UNDO_THINGS = {
     'shared-unlinkable-secret': (SharedUnlinkableSecret, '-k 2 -n 4 --unlinkable'),
     'narrowed-owners-key': (NarrowedOwnersKey, '--type aes256_gcm'),
     'transit-name': (TransitName, ''),
+    'one-agents-name': (OneAgentsName, ''),
     'replaced-secret': (ReplacedSecret, ''),
     'kv-values': (KvValues, ''),
     **BYSTANDERS,
