@@ -132,7 +132,13 @@ class UndoDrawing(Drawing):
         self.save('after')
 
     def draw_ending(self):
+        """The maintainer keeps a backup for a deleted key, so the bystander's last value ends when no key does."""
         if self.dice.random() < 0.25:
+            if 'kv-values' not in self.pairs:
+                self.undo('use', 'removed-bystander')
+                self.undo('rotate', 'live-bystander')
+                self.undo('save')
+                self.undo('destroy-value', 'removed-bystander')
             self.undo('save-often')
             self.undo('wait-nine-days')
             self.undo('save')
