@@ -112,8 +112,9 @@ def take_from_backup(life, thing, survivors):
     thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]
     if hasattr(thing, 'recoverable'):
         take_values_from(saved, thing, survivors)
-    if saved.header and 'reshare' in thing.past:
+    if saved.header and 'reshare' in thing.past:  # The manual has the user give up the shares of a later reshare.
         shutil.copy(saved.header, thing.key)
+        life.team.at(life.admin(), 'repair', '--give-up', '--key', thing.label)
     if later and not thing.is_teams:
         life.team.at(life.admin(), 'grant', 'apply', thing.grant, '--descriptor', thing.key)
 

@@ -128,23 +128,32 @@ class Attempt:
         """A restriction that has failed is in force, is absent everywhere, or is named by the status."""
         life, thing = self.life, self.thing
         answers = set(self.answers())
-        if True in answers and (False in answers or self.was_in_force):
-            if not checks.is_named_by(life.team.status(life.admin()), thing):
-                what = 'is in force at some replicas' if False in answers else 'was in force, and is forgotten'
-                life.spoil(Violation('ended', thing, f'the failed `{life.step.event}` {what}, and the status is silent'))
+        is_unclear = True in answers and (False in answers or self.was_in_force)
+        if is_unclear and not checks.is_named_by(life.team.status(life.admin()), thing):
+            what = 'is in force at some replicas' if False in answers else 'was in force, and is forgotten'
+            raise Violation('ended', thing, f'the failed `{life.step.event}` {what}, and the status is silent')
+        if self.was_in_force and not self.was_interrupted and not self.has_rival:  # Only an absent vault has missed it.
+            no_vault_gives_a_share(life, thing, [self.aim.who])
 
 
 def replica_hosts(life, thing):
     return hosts_of(life.team, thing) if thing.holders() and not life.model.missing() and thing.threshold() == 1 else []
 
 
+def no_vault_gives_a_share(life, thing, people):
+    for who in sorted(set(people) & set(life.team.admins)) if hasattr(thing, 'gives_share') and thing.has_name else ():
+        if thing.gives_share(who):
+            raise Violation('ended', thing, f'a vault still gives a share to {who}, whose right has ended')
+
+
 def keep_every_descriptor(team, thing):
     """That includes the files which interrupted commands have left in anybody's folder."""
-    if not getattr(thing, 'is_named', False):
+    if not getattr(thing, 'is_named', False) or getattr(thing, 'earlier', None):  # Then some are the earlier one's.
         return
     known = set(map(read, thing.old_files))
-    for file in sorted(file for folder in team.folders.values() for file in glob.glob(f'{folder}/keys/{thing.name}.key*')):
-        if '"vaults"' in (text := read(file)) and text not in known and not getattr(thing, 'earlier', None):
+    files = [file for folder in team.folders.values() for file in glob.glob(f'{folder}/keys/{thing.name}.key*')]
+    for file in sorted(files):
+        if '.wanted' not in file and '"vaults"' in (text := read(file)) and text not in known:
             known.add(text)
             thing.old_files.append(shutil.copy(file, team.new_name('./old') + '.key'))
 
@@ -228,7 +237,7 @@ class UndoLife(Life):
         time.sleep(LEASE_S * bool(failed))
         for attempt in failed:
             if attempt.aim and attempt.thing.state == ACTIVE:
-                attempt.check_failure()
+                attempt.life.spoil_if_broken(attempt.check_failure)
         for attempt in attempts:
             attempt.thing.is_busy = attempt.thing.is_in_doubt = False
         for attempt in failed:
@@ -252,16 +261,16 @@ class UndoLife(Life):
         last.check('ended')
         self.excused += last.excused
         for thing in self.model.having(ACTIVE, FROZEN, DELETED):
-            try:
-                self.check_each_vault(thing)
-            except Violation as violation:
-                self.spoil(violation)
+            self.spoil_if_broken(self.check_each_vault, thing)
+
+    def spoil_if_broken(self, check, *args):
+        try:
+            check(*args)
+        except Violation as violation:
+            self.spoil(violation)
 
     def check_each_vault(self, thing):
         cases = checks.ended_cases(self.model, thing)
         if cases and replica_hosts(self, thing):
             checks.no_replica_serves(self, thing)
-        people = sorted({case.who for case in cases if case.method == 'attempt'} & set(self.team.admins))
-        for who in people if hasattr(thing, 'gives_share') and thing.has_name else ():
-            if thing.gives_share(who):
-                raise Violation('ended', thing, f'it is {thing.state}, and a vault still gives {who} its share')
+        no_vault_gives_a_share(self, thing, [case.who for case in cases])

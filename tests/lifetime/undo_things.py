@@ -4,6 +4,7 @@ import re
 
 from harness.listed_app import ListedApp
 from harness.reference import ANCHOR, APP, Build, Failed, policy, read, write
+from judge import is_final
 from listed_things import APPLICATION, STEADY, GivenSecret
 from things import (ApplicationKey, Attested, Cipher, DataOwnersKey, Key, KvMount, Secret, ThresholdCipher,
                     ThresholdSigner, TransitKey, UnlinkableSecret)
@@ -212,22 +213,26 @@ class KvValues(KvMount):
         else:
             self.team.does(who, 'wrap', '--key', self.key, input='text')
 
+    def is_readable(self, who, value):
+        try:
+            return self.team.request(who, 'GET', f'{self.route}?version={value[1]}')['data'] == value[0]
+        except Failed as failure:
+            if not is_final(failure):
+                raise
+        return False
+
     def attempt_retired(self, who, key=None):
-        """Succeeds if any of those values can be read."""
-        refusal = Failed(404, 'other values have those versions', who)
-        for data, version in self.retired:
-            try:
-                if self.team.request(who, 'GET', f'{self.route}?version={version}')['data'] == data:
-                    return
-            except Failed as failure:
-                refusal = failure
-        raise refusal
+        if not any(self.is_readable(who, value) for value in self.retired):
+            raise Failed(404, 'none of the values that have ended can be read', who)
 
     def rotate(self, admin):
         Key.rotate(self, admin)
         self.team.restart_agent(self.user)  # It would go on writing under the former version for a while.
 
     def retire_kv_key(self, admin):
+        """The product refuses while a secret needs that version, as it may again after a restore."""
+        if self.is_readable(self.user, self.written[0]):
+            self.destroy_versions(admin, [1])
         command = 'key', 'rotate', '--key', self.key, '--min-version', '2'
         self.team.does(admin, *command, *self.team.approval(admin, *command))
 
