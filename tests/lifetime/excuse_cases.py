@@ -110,6 +110,8 @@ CASES = [
     ('standing_has_changed', dict(detail=(Standing(changes=2), 1)), dict(detail=(Standing(changes=2), 2))),
     ('may_be_suspended', dict(maybe_suspended={'ann'}), dict(maybe_suspended={'agent1'}, is_teams=False)),
     ('may_await_unfreeze', dict(may_be_frozen=True), dict(may_be_frozen=False)),
+    ('survivor_lacks_restored_key', dict(text='IS IN FORCE at the copies', was_restored=True, is_destroyed=True),
+     dict(text='no', was_restored=False, is_destroyed=False)),
     ('was_interrupted', dict(detail=attempt(was_interrupted=True)), dict(detail=attempt())),
     ('has_met_other_event', dict(detail=attempt(has_rival=True)), dict(detail=attempt())),
     ('may_be_gone', dict(past=['delete:failed']), dict(past=['freeze:failed', 'lose'])),

@@ -198,6 +198,11 @@ def points_to_real_secret(call):
     return call.event == 'substitute' and "the team's secret of this name has other shares" in call.failure.text
 
 
+def survivor_lacks_restored_key(call):
+    """It has destroyed its copy since the backup. The test repairs, as the command advises, and then uses the key."""
+    return call.thing.was_restored and call.thing.is_destroyed and 'IS IN FORCE at the copies' in call.failure.text
+
+
 def was_already_done(call):
     return call.life.is_resuming and re.search(call.detail, call.failure.text)
 
@@ -427,6 +432,7 @@ EXCUSES = [
     Excuse(Lapse.NEEDS_ANNEX, no_vault_has_annex),
     Excuse(Lapse.NEEDS_DELETION, creation_has_failed),
     Excuse(Lapse.UNCHECKED_USE, may_await_unfreeze),
+    Excuse(Lapse.FAILED_BUT_DONE, survivor_lacks_restored_key),
     Excuse(Lapse.MISSING_REPLICA, is_successor),
 
     # More faults than the product tolerates.

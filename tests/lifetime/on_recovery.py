@@ -15,6 +15,7 @@ import status_advice as advice
 import undo_table
 from checks import must_refuse, must_work, succeeds, verdicts
 from harness.reference import Failed, said
+from judge import Lapse, is_excused
 from on_disasters import FILE, Restore
 from user_model import ACTIVE, DELETED, FROZEN, SPOILED, Violation
 
@@ -77,7 +78,7 @@ def changing_only(life, admin, things):
     yield
     for thing in dead:
         if states := copy_states(life, admin, thing):
-            life.spoil(Violation('ended', thing, f'it is deleted, and the restore of another item has made it {states}'))
+            life.spoil(Violation('ended', thing, f'it is deleted, and the restore of other items made it {states}'))
     changed = before.keys() ^ verdicts(life.team.status(admin)).keys()
     excepted = [*things, *life.model.having(SPOILED)]
     if others := [name for name in changed if not any(thing.name in name for thing in excepted)]:
@@ -183,7 +184,7 @@ def follow_advice(life, _, admin):
 def restore_from_backups(life, thing, admin):
     """The leader repeats the command once the custodians have opened the backup."""
     team, restore = life.team, new_restore(life, admin)
-    command = 'key', 'restore', '--key', thing.label, '--from', BACKUPS
+    command = 'key', 'restore', thing.label, '--from', BACKUPS
     before = verdicts(team.status(admin))
     restore.run(admin, *command)
     restore.open()
@@ -228,12 +229,22 @@ def repeat_restrictions(thing, admin):
     thing.to_repeat = [each for each in thing.to_repeat if not succeeds(each.repeat, admin)]
 
 
+def unfreeze(life, thing, admin):
+    """A survivor may lack the restored key. The command then says that the change is in force, and advises a repair."""
+    try:
+        on_things.unfreeze(life, thing, admin)
+    except Failed as failure:
+        if not is_excused(Lapse.FAILED_BUT_DONE, life, thing, failure):
+            raise
+        thing.state = ACTIVE
+
+
 def allow_again(life, thing, admin):
     """The restrictions that a backup lacks are made again before the unfreeze, but a frozen key takes no minimum
     version. A restored key gets no repair while it is frozen."""
     repeat_restrictions(thing, admin)
     if thing.state == FROZEN or (thing.may_be_frozen and not succeeds(verify_all, thing)):
-        on_things.unfreeze(life, thing, admin)
+        unfreeze(life, thing, admin)
         repeat_restrictions(thing, admin)
         advice.end_replaced_holds(life, [thing])
         if thing.was_restored:

@@ -51,6 +51,13 @@ class Attempt:
     def is_open(self):
         return self.thread.is_alive() or self.has_failed
 
+    def is_ending(self):
+        event = self.life.step.event
+        return undo_table.cell(self.thing.kind, event) in undo_table.ENDING_LETTERS and not self.is_widening()
+
+    def is_widening(self):
+        return undo_table.column_of(self.life.step.event) == 'request'
+
     def is_due(self):
         """Otherwise the model predicts a refusal, and accepts a success."""
         thing = self.thing
@@ -103,8 +110,7 @@ class Attempt:
         later, state = [each.event for each in thing.restrictions[self.restrictions:]], thing.state
         self.approval.set()
         self.thread.join()
-        is_widening = undo_table.column_of(life.step.event) == 'request'
-        if self.is_waiting and is_widening and later and len(life.team.finished) > self.approvals:
+        if self.is_waiting and self.is_widening() and later and len(life.team.finished) > self.approvals:
             thing.past.append('approved-late')
             life.record(Violation('ended', thing, f'a request from before `{later[-1]}` is approved after it'))
             if later[-1] == 'freeze' and thing.state != SPOILED:
@@ -207,7 +213,8 @@ class UndoLife(Life):
             control.end_faults()
             if attempt.was_interrupted and self.step.faults[0].node in self.team.agent_services:
                 self.team.rest()  # until the agent has started again
-        attempt.observe()
+        if not any(other.is_ending() for other in self.attempts if other.thing is self.thing and other is not attempt):
+            attempt.observe()
         return not attempt.is_open()
 
     def attempt(self):
@@ -219,8 +226,7 @@ class UndoLife(Life):
         if attempt.is_open():
             self.attempts.append(attempt)
             thing.is_busy = True
-            is_harmless = attempt.is_waiting and undo_table.column_of(self.step.event) == 'request'
-            thing.is_in_doubt |= not is_harmless
+            thing.is_in_doubt |= not (attempt.is_waiting and attempt.is_widening())
         return attempt
 
     def settle(self):
@@ -246,7 +252,7 @@ class UndoLife(Life):
 
     def repeat(self, failed):
         step = failed.life.step._replace(faults=())
-        if failed.thing.state != SPOILED and undo_table.cell(failed.thing.kind, step.event) in undo_table.ENDING_LETTERS:
+        if failed.thing.state != SPOILED and failed.is_ending():
             lane = copy.copy(self)
             lane.begin(step, failed.thing)
             lane.is_resuming = True

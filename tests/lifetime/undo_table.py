@@ -3,9 +3,9 @@ import csv
 import os
 
 NO_CELL = '-'
-LETTERS = 'SBDINVRHGKL' + NO_CELL
+LETTERS = *'SBDINVRHGKL', NO_CELL
 RESTORES = 'partial', 'total'
-ENDING_LETTERS = 'SBDNGK'  # Such an event ends some access, and so voids a request that waits.
+ENDING_LETTERS = 'SBDNGK'  # Such an event ends some access, so people repeat it if it fails.
 
 
 def read_tables(path):
@@ -42,4 +42,4 @@ def gaps(kinds, events):
         yield from (f'{name} is in {listed.count(name)} rows' for name in known if listed.count(name) != 1)
         yield from (f'{name} is none of the {drawn}' for name in listed if name not in known)
     for row in ITEM_ROWS:
-        yield from (f'{row["item"]} has no cell for {column}' for column in COLUMNS if row.get(column) not in [*LETTERS])
+        yield from (f'{row["item"]} has no cell for {column}' for column in COLUMNS if row.get(column) not in LETTERS)

@@ -1,4 +1,4 @@
-"""The things that only the histories of `--undo` have. With them, one thing of each row of undo.tsv has all its cells."""
+"""The things that only the histories of `--undo` have. One thing of each row of undo.tsv has all its cells."""
 import json
 import re
 
@@ -102,7 +102,7 @@ class Succeeded:
 
 
 class TransitName(Succeeded, TransitKey):
-    """Each result is a ciphertext from the agent and one from a command, since no agent serves a key without its name."""
+    """A result has ciphertexts of the agent and of a command, since no agent serves a key without its name."""
     retire_versions = Cipher.retire_versions
 
     def use(self):
@@ -144,7 +144,7 @@ class OneAgentsName(TransitName):
 
 
 class ReplacedSecret(Succeeded, GivenSecret):
-    """A given secret. Its builds are promoted and retired in the application's list, and the quorum replaces its value."""
+    """A given secret, whose value the quorum replaces. Builds are promoted and retired in the application's list."""
 
     def __init__(self, *args):
         super().__init__(*args)
@@ -190,8 +190,8 @@ class ReplacedSecret(Succeeded, GivenSecret):
 class KvValues(KvMount):
     """A KV secret whose values end one by one. They then move from `results` to `retired`. Its state, guests and key
     versions are those of the KV key."""
-    delete = None
-    allow, disallow, set_guests, disallows_by_quorum = TransitKey.allow, TransitKey.disallow, TransitKey.set_guests, True
+    delete, disallows_by_quorum = None, True
+    allow, disallow, set_guests = TransitKey.allow, TransitKey.disallow, TransitKey.set_guests
 
     def __init__(self, *args):
         super().__init__(*args)
