@@ -2,6 +2,7 @@
 import http.client
 import json
 import re
+import shutil
 import signal
 import subprocess
 import threading
@@ -35,6 +36,7 @@ def node_of(who):
 class Operators(Reference):
     is_sealed = False  # whether its vaults are, including every successor
     rebuilds = True  # Its vaults can rebuild a lost share.
+    observer = None  # a copy of an administrator's folder, in which every status is read
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
     def __init__(self, clients=PLEIAD, updated=lambda who: False, agents=AGENTS):
@@ -73,11 +75,12 @@ class Operators(Reference):
         control.note('note', text)
 
     def at(self, who, *args, env=None, **more):
+        """A lane that has set `node` runs its commands there, so that a fault can stop them alone."""
         command = f'{who}$ pleiad {" ".join(args)}'
         control.note('call', command)
         self.commands[node_of(who)].append(command)
         try:
-            done = super().at(who, *args, env=control.on_node(node_of(who), env), **more)
+            done = super().at(who, *args, env=control.on_node(vars(self.last).get('node') or node_of(who), env), **more)
         except subprocess.TimeoutExpired as hang:
             raise Broken(f'{command} has not ended after {hang.timeout:.0f} seconds') from None
         self.last.stderr = done.stderr
@@ -94,6 +97,13 @@ class Operators(Reference):
             raise Failed(done.returncode, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
 
+    def status(self, who='ann'):
+        return super().status(self.observer or who)
+
+    def new_observer(self):
+        """A folder learns of every change by reading the status, and would later tell a restore what the checks saw."""
+        self.observer = shutil.copytree(self.folder('cy'), self.new_name('observer'))
+
     def ask(self, admin, *command, **more):
         """Returns the code or file of the command's request, or None if it has needed nobody."""
         self.last.has_approved = False
@@ -104,6 +114,8 @@ class Operators(Reference):
         return found[1] if done.returncode else None
 
     def approve(self, admin, request, *options):
+        """A lane that has set `before_approval` decides how long its request waits."""
+        vars(self.last).pop('before_approval', lambda: None)()
         listed = self.at(admin, 'approve', '--json') if len(request) == 14 else None  # Otherwise it is a file.
         if listed and listed.returncode:
             raise Failed(listed.returncode, f'{admin}: approve --json\n{said(listed)}', admin)
