@@ -188,7 +188,8 @@ static pl_err remember(struct pruning *p, size_t at, struct pl_span ledger)
     for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);)
         for (size_t good = 0; good <= (p->kept[at].grade == PL_GRADE_GOOD); good++) {
             PL_TRY(widen(&p->later[good], key_of(&m, true), &m, at));
-            PL_TRY(widen(&p->later[good], key_of(&m, false), &m, at));
+            if (!pl_saved_is_key(&m)) /* a deleted key's entry must not count as the live key's */
+                PL_TRY(widen(&p->later[good], key_of(&m, false), &m, at));
         }
     return PL_OK;
 }
