@@ -5,7 +5,6 @@
 #include "private/splits.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
-#include "tools/team/team.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
 #include "tools/key/given.h"
@@ -367,7 +366,11 @@ static const struct tool_opt restore_opts[] = {
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "with --from: leave out a vault that is down, and a damaged file of the backup"},
-    TOOL_SIGN_WITH_OPT,
+    {.name = "sign-with",
+     .arg = TOOL_FILE,
+     .meta = "KEY",
+     .repeats = true,
+     .help = "with --from: also sign the confirmation with this administrator's key"},
     {0}};
 static const struct tool_opt status_opts[] = {
     TOOL_KEY_OPT(true), EACH_OPTS, TOOL_APPROVAL_OPT, TOOL_REGISTRY_OPT, {0}};

@@ -2,8 +2,8 @@
  * which an agent deletes with it. */
 #include "private/cleanup.h"
 #include "private/deletions.h"
+#include "tools/cli/from_backup.h"
 #include "tools/key/custody.h"
-#include "tools/restore/restore.h"
 
 #include <glob.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* pleiad restore: the options. */
+#include "tools/cli/from_backup.h"
 #include "tools/cli/keys.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/ssh.h"

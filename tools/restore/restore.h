@@ -18,9 +18,6 @@
 int restore_lead(struct tool *t, const char *const *name, size_t names);
 int restore_open(struct tool *t);
 
-/* command.c: runs `pleiad restore BACKUPS` for these items, with the options that both have. */
-int restore_items(const struct tool *t, const char *backups, const char *const *name, size_t names);
-
 /* ---- output.c -------------------------------------------------------------------------------- */
 
 /* Both end a step that has succeeded, and return its exit code. --json prints only `step`. */
