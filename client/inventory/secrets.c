@@ -1,5 +1,6 @@
 /* A KV secret as one item. Its parts are its record, and the split keys or the KV keys of all its
  * values. */
+#include "client/inventory/builds.h"
 #include "client/inventory/sources.h"
 #include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
@@ -99,20 +100,39 @@ static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slo
     return refusing && key->key.holders - refusing < key->need.to_survive;
 }
 
+/* Whether this is the approved policy kv.NAME, and names a member NAME who has left. The roster
+ * alone does not show that once the agent's other policy is withdrawn. */
+static bool names_former_agent(const struct pl_health *h, const char *policy)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    const char *agent = pl_kv_policy_agent(policy);
+    if (!agent || pl_roster_named(roster, pl_span_str(agent)))
+        return false;
+    for (size_t i = 0; i < roster->approved.n; i++) {
+        const struct pl_span text = pl_builds_template(h, roster->approved.v[i].sha256);
+        if (strcmp(roster->approved.v[i].name, policy) != 0 || !text.n)
+            continue;
+        const struct pl_span clients =
+            pl_json_member(pl_json_member(text, "principals"), "clients");
+        return pl_json_member(pl_json_member(clients, agent), "member").n > 0;
+    }
+    return false;
+}
+
 /* Whether the team has deleted or retired the keys of all values of a former agent's secret. */
 static bool is_given_up(const struct pl_sources *s, const struct pl_named *path)
 {
     if (!path->guarded || !path->slots.n || !s->listed_all)
         return false;
     PL_EACH_SLOT(slot, &path->slots) {
-        const char *name = (const char *)slot->key.p;
-        if (owner_of(s, name) != PL_KV_OF_FORMER_AGENT)
-            return false;
-        const struct pl_named *key = pl_sources_find(s, name);
+        const struct pl_named *key = pl_sources_find(s, (const char *)slot->key.p);
         if (key && key->recorded && !key->recorded->ended && !is_retired(key->recorded, slot))
             return false;
     }
-    return true;
+    const enum pl_kv_owner owner = owner_of(s, (const char *)path->slots.at->key.p);
+    if (owner == PL_KV_OF_AGENT)
+        return names_former_agent(s->report, pl_listing_find(&s->guarded, path->name)->policy);
+    return owner == PL_KV_OF_FORMER_AGENT;
 }
 
 static pl_err add_lost(struct pl_sources *s, struct pl_health_entry *item,

@@ -160,7 +160,7 @@ def theft(*order):
     refused("the key of an agent that is in the team is kept", team.at('ann', 'key', 'delete', '--key', key),
             'still needs', 'remove that agent')
     steps = steps_against_web(team, key)
-    ok('the order has every step', sorted(order) == sorted(steps))
+    ok('the order has every step, except one that a freeze rules out', steps.keys() - {'retire kv'} <= set(order))
     for step in order:
         works(step, steps[step]())
         for who in 'mail', 'agent1':
@@ -186,8 +186,8 @@ def theft(*order):
 
 
 def theft_by_the_guide():
-    theft('suspend', 'rotate', 'retire', 'narrow', 'freeze', 'remove', 'withdraw transit', 'withdraw kv', 'retire kv',
-          'delete', 'destroy')
+    theft('suspend', 'rotate', 'retire', 'narrow', 'freeze', 'remove', 'withdraw transit', 'withdraw kv', 'delete',
+          'destroy')
 
 
 def theft_withdrawn_first():
@@ -196,8 +196,8 @@ def theft_withdrawn_first():
 
 
 def theft_frozen_first():
-    theft('rotate', 'retire', 'freeze', 'narrow', 'suspend', 'remove', 'retire kv', 'delete', 'destroy',
-          'withdraw transit', 'withdraw kv')
+    theft('rotate', 'retire', 'freeze', 'narrow', 'suspend', 'remove', 'delete', 'destroy', 'withdraw transit',
+          'withdraw kv')
 
 
 def replaced_policy():
