@@ -253,21 +253,58 @@ static pl_err hold_back_others(struct listing *l)
 
 /* ---- The steps ------------------------------------------------------------------------------- */
 
+static bool awaits_anywhere(const struct pl_listed_vaults *all, const struct pl_descriptor *d)
+{
+    PL_EACH_IN_SET(i, all->answered)
+        for (size_t n = 0; n < d->m.vaults.n; n++)
+            if (pl_listed_awaits(all, all->replica[i].place.vault_id, d->m.vaults.v[n].handle))
+                return true;
+    return false;
+}
+
+/* No request names these items, so the leader would take them for working. */
+static pl_err tell_frozen(struct listing *l)
+{
+    struct pl_listed_vaults *now PL_CLEANUP(pl_listed_vaults_free) = NULL;
+    PL_TRY(pl_listed_ask(&now, l->hsm));
+    EACH_ITEM(item, l)
+    {
+        struct saved s PL_CLEANUP(saved_free) = {0};
+        PL_TRY(read_saved(&s, l->choice.inventory->crypto, &item->record));
+        if (item->rank && !awaits_anywhere(now, &s.d))
+            tell(l, item->name,
+                 "does not work yet, because it was frozen or the team does not own it alone; its "
+                 "owners can run `pleiad key unfreeze`");
+    }
+    return PL_OK;
+}
+
+static pl_err list_items(struct listing *l)
+{
+    bool has_any = false;
+    EACH_ITEM(item, l)
+    {
+        item->is_saved |= item->is_begun;
+        PL_TRY(list_item(l, item));
+        if (item->rank || (item->entry && item->is_saved))
+            has_any = true;
+        else
+            tell(l, item->name, "is not in this backup; repeat the command for it afterwards");
+    }
+    if (has_any)
+        return pl_wr_end(&l->handles);
+    pl_listed_close_all(l->vaults);
+    return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
+                          "%s has nothing to bring back; name another backup", l->choice.path);
+}
+
 static pl_err bring_back(struct listing *l)
 {
     if (l->targets)
         PL_TRY(pl_listed_run(
             l->vaults, l->source,
             &(struct pl_listed_pass){.vaults = l->targets, .record = take_record, .arg = l}));
-    EACH_ITEM(item, l)
-    {
-        item->is_saved |= item->is_begun;
-        PL_TRY(list_item(l, item));
-        if (!item->rank && !(item->entry && item->is_saved))
-            tell(l, item->name,
-                 "is not in this backup; repeat the command once this restore is confirmed");
-    }
-    PL_TRY(pl_wr_end(&l->handles));
+    PL_TRY(list_items(l));
     if (l->targets)
         PL_TRY(send_lists(l));
     EACH_ITEM(item, l)
@@ -276,7 +313,7 @@ static pl_err bring_back(struct listing *l)
     if (l->order->names)
         PL_TRY(hold_back_others(l));
     pl_listed_close_all(l->vaults);
-    return PL_OK;
+    return tell_frozen(l);
 }
 
 static unsigned count_missing(const struct listing *l)

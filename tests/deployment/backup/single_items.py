@@ -170,6 +170,16 @@ def names():
     team.does('ann', 'key', 'reshare', '--key', 'db')
     refused('superseded shares do not return', team.lead('db'), 'neither deleted nor lost')
 
+    team.signer('stopped')
+    team.does('ann', 'key', 'freeze', '--key', 'stopped')
+    team.back_up()
+    team.destroy('stopped')
+    turn('open', team.lead('--key', 'stopped'))
+    team.open()
+    told = turn('done', team.lead('--key', 'stopped'))
+    ok('a frozen key comes back frozen, and the leader is told', 'key unfreeze' in told and not team.signs('stopped'),
+       told)
+
     team.signer('brief')
     team.by_quorum('key', 'delete', '--key', 'brief')
     team.back_up()
