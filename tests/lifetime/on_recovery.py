@@ -205,7 +205,8 @@ def returns_after_restore(thing, admin):
     """A restore brings a deleted key back as deleted, or frozen if it was deleted after the backup, or not at all."""
     with contextlib.suppress(Failed):
         thing.undelete(admin)
-    return 'frozen' in thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
+    shown = thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
+    return shown.count('frozen') > 1  # One may be the copy of a survivor that has missed the deletion.
 
 
 def undelete(life, thing, admin):

@@ -21,6 +21,7 @@ from user_model import ACTIVE, DELETED, FROZEN, SPOILED, Violation
 
 LEASE_S = 65
 POLL_S = 0.05
+DELETIONS = 'delete', 'destroy'
 
 
 def aim_of(event, thing):
@@ -54,6 +55,9 @@ class Attempt:
     def is_ending(self):
         event = self.life.step.event
         return undo_table.cell(self.thing.kind, event) in undo_table.ENDING_LETTERS and not self.is_widening()
+
+    def is_deleting(self):
+        return self.life.step.event in DELETIONS
 
     def is_widening(self):
         return undo_table.column_of(self.life.step.event) == 'request'
@@ -101,7 +105,7 @@ class Attempt:
             if is_due and not is_excused(Lapse.FAILED_PAIR, life, thing, failure, self):
                 if violation := judge.verdict(life, self.event.needs_every_vault(life.model, thing), failure):
                     raise violation from None
-        if any(each.event in ('delete', 'destroy') for each in thing.restrictions) and thing.state != SPOILED:
+        if any(each.event in DELETIONS for each in thing.restrictions) and thing.state != SPOILED:
             thing.state = DELETED  # No later event undoes that.
 
     def finish(self):
@@ -246,7 +250,7 @@ class UndoLife(Life):
                 attempt.life.spoil_if_broken(attempt.check_failure)
         for attempt in attempts:
             attempt.thing.is_busy = attempt.thing.is_in_doubt = False
-        for attempt in failed:
+        for attempt in sorted(failed, key=Attempt.is_deleting, reverse=True):  # The others may be refused after it.
             self.repeat(attempt)
         self.check_every_way()
 

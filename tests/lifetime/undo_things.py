@@ -167,7 +167,9 @@ class ReplacedSecret(Succeeded, GivenSecret):
 
     def attempt(self, who, key=None):
         """Whoever gets the value of another secret with this name has not got this one."""
-        value = super().attempt(who) if isinstance(who, Build) else Secret.attempt(self, who, key)
+        by_name = '--application', APPLICATION, '--name', self.key.removeprefix(APPLICATION + '/')
+        words = by_name if isinstance(who, Build) else ('--key', key or self.key)
+        value = self.team.does(who, 'key', 'recover', *words)
         if value != self.value:
             raise Failed(1, f'{who} gets {value!r} instead of {self.value!r}', who)
         return value
