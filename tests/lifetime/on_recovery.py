@@ -222,6 +222,8 @@ def undelete(life, thing, admin):
         else:
             thing.undelete(admin)
             thing.state = FROZEN
+    if thing.state == FROZEN:
+        thing.follow_up(admin)  # A deleted disk is no longer tracked.
     life.team.rest()  # until the agents have looked the name up again
 
 
