@@ -5,6 +5,7 @@ Until a history's last step, they only sample the things that the step concerned
 import contextlib
 import itertools
 import json
+import os
 import re
 from typing import NamedTuple
 
@@ -18,7 +19,7 @@ from listed_things import APPLICATION, LISTED_THINGS
 from judge import Lapse, is_excused
 from user_model import ACTIVE, DELETED, EVERYTHING, FROZEN, LOST, Violation
 from operators import node_of
-from harness.reference import AGENTS, Failed
+from harness.reference import AGENTS, Failed, read, write
 
 
 def must_work(check, thing, action, *args):
@@ -135,7 +136,13 @@ class Ended(NamedTuple):
     method: str = 'attempt'
 
     def try_on(self, thing):
-        return getattr(thing, self.method)(self.who, self.file)
+        """A command may set the descriptor of an ended key aside, but whoever has lost the right would keep a copy."""
+        text = read(self.file) if self.file and self.file.endswith('.key') else None
+        try:
+            return getattr(thing, self.method)(self.who, self.file)
+        finally:
+            if text and not os.path.exists(self.file):
+                write(self.file, text)
 
     def complaint(self, thing):
         what = 'it' if self.method == 'attempt' else 'a retired version'

@@ -108,6 +108,8 @@ def take_from_backup(life, thing, survivors):
         if thing.state != DELETED:  # It is newer than the backup.
             model.things.remove(thing)
         return
+    if thing.state == DELETED and saved.state != DELETED:
+        thing.past.append('unsaved-deletion')
     later = thing.restrictions[saved.restrictions:]
     thing.may_be_frozen = thing.mark() != saved.changes or not thing.is_teams
     thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]

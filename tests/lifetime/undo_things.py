@@ -167,7 +167,7 @@ class ReplacedSecret(Succeeded, GivenSecret):
 
     def attempt(self, who, key=None):
         """Whoever gets the value of another secret with this name has not got this one."""
-        by_name = '--application', APPLICATION, '--name', self.key.removeprefix(APPLICATION + '/')
+        by_name = '--application', APPLICATION, '--name', self.key[self.key.index(self.name):]
         words = by_name if isinstance(who, Build) else ('--key', key or self.key)
         value = self.team.does(who, 'key', 'recover', *words)
         if value != self.value:
