@@ -108,6 +108,8 @@ def take_from_backup(life, thing, survivors):
         if thing.state != DELETED:  # It is newer than the backup.
             model.things.remove(thing)
         return
+    if thing.state == DELETED and saved.state != DELETED:
+        thing.past.append('unsaved-deletion')
     later = thing.restrictions[saved.restrictions:]
     thing.may_be_frozen = thing.mark() != saved.changes or not thing.is_teams
     thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]
@@ -205,7 +207,8 @@ def returns_after_restore(thing, admin):
     """A restore brings a deleted key back as deleted, or frozen if it was deleted after the backup, or not at all."""
     with contextlib.suppress(Failed):
         thing.undelete(admin)
-    return 'frozen' in thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
+    shown = thing.team.at(admin, 'key', 'status', '--key', thing.key).stdout
+    return shown.count('frozen') > 1  # One may be the copy of a survivor that has missed the deletion.
 
 
 def undelete(life, thing, admin):
@@ -221,6 +224,8 @@ def undelete(life, thing, admin):
         else:
             thing.undelete(admin)
             thing.state = FROZEN
+    if thing.state == FROZEN:
+        thing.follow_up(admin)  # A deleted disk is no longer tracked.
     life.team.rest()  # until the agents have looked the name up again
 
 
