@@ -151,8 +151,6 @@ static bool is_option_with_dash(const struct tool *t, const char *word)
 
 static bool replaced(const struct tool *t, const struct tool_opt *o)
 {
-    if (strcmp(o->name, "key") == 0 && t->n_args && strcmp(t->cmd->args, TOOL_KEY_ARGS) == 0)
-        return true;
     if (strcmp(o->name, "key") == 0 && tool_takes(t, "all") && tool_flag(t, "all"))
         return true;
     if (strcmp(o->name, "key") == 0 &&
@@ -217,6 +215,18 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
     return t->cmd ? -1 : tool_usage(t, "%s has no command %s", argv[1], argv[2]);
 }
 
+static int take_key_args(struct tool *t)
+{
+    int code = -1;
+    if (!t->cmd->args || strcmp(t->cmd->args, TOOL_KEY_ARGS) != 0)
+        return code;
+    for (unsigned i = 0; code < 0 && i < t->n_args; i++)
+        code = tool_add_value(t, "key", t->args[i]);
+    t->n_args = 0;
+    t->args[0] = NULL;
+    return code;
+}
+
 int tool_parse(struct tool *t, int argc, char **argv)
 {
     int i = 1, code = find_command(t, argc, argv, &i);
@@ -240,7 +250,8 @@ int tool_parse(struct tool *t, int argc, char **argv)
         tool_help(t->noun, t->cmd);
         return TOOL_DONE;
     }
-    return check_whole(t);
+    code = take_key_args(t);
+    return code < 0 ? check_whole(t) : code;
 }
 
 bool tool_takes(const struct tool *t, const char *name)

@@ -250,8 +250,8 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
     }
 }
 
-/* A vault acts only on the date of the backup that it has restored, so a false one has no effect.
- */
+/* A vault takes a whole backup's entry only with that backup's date. The signer's command compares
+ * an entry for single items with the vault's status. */
 static void tell_restored(const struct page *p)
 {
     bool any = false;

@@ -48,9 +48,10 @@ static const char *judge(const struct pl_listed_vaults *all, const struct pl_hea
                          const struct pl_copy *copy)
 {
     PL_EACH_HOLDER(other, e) {
-        const char *why = awaits(all, other) || !pl_copy_is_live(other->is)
-                              ? NULL
-                              : pl_review_by_survivor(other->is, copy);
+        struct pl_copy shown = *other->is;
+        if (awaits(all, other)) /* it may be a deleted copy that has returned, and so be newer */
+            shown.state = PL_COPY_ACTIVE;
+        const char *why = pl_copy_is_live(&shown) ? pl_review_by_survivor(&shown, copy) : NULL;
         if (why)
             return why;
     }

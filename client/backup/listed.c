@@ -85,7 +85,7 @@ static bool describes(const struct listing *l, const struct saved *s,
 {
     char shown[PL_HSM_NAME_MAX + 1];
     const struct pl_descent lineage = pl_descent_of(&s->d);
-    if (!item->is_saved)
+    if (!item->is_saved || item->application)
         return false;
     if (!item->digits && !pl_span_zero(PL_ARR(item->subject)))
         return memcmp(lineage.id, item->subject, sizeof(lineage.id)) == 0;
@@ -149,7 +149,7 @@ static pl_err list_item(struct listing *l, struct pl_wanted_item *item)
                               "the backup's descriptor of %s", item->name));
     for (size_t i = 0; s.rank && i < s.d.m.vaults.n; i++)
         pl_wr_bytes(&l->handles, PL_ARR(s.d.m.vaults.v[i].handle));
-    if (!item->entry || item->entry->cohort || !item->is_saved)
+    if (!item->entry || item->application || !item->is_saved)
         return PL_OK;
     PL_EACH_PART(e, item->entry) {
         if (e != item->entry && e->key.verdict != PL_VERDICT_LOST)
@@ -158,12 +158,6 @@ static pl_err list_item(struct listing *l, struct pl_wanted_item *item)
             pl_wr_bytes(&l->handles, PL_ARR(c->holder.handle));
     }
     return PL_OK;
-}
-
-static const char *application_of(const struct pl_wanted_item *item)
-{
-    const struct pl_health_entry *e = item->entry;
-    return e && e->cohort ? e->cohort->first->is.terms.app : NULL;
 }
 
 static pl_err send_lists(struct listing *l)
@@ -177,7 +171,7 @@ static pl_err send_lists(struct listing *l)
     }
     EACH_ITEM(item, l)
     {
-        pass = (struct pl_listed_pass){.vaults = l->targets, .application = application_of(item)};
+        pass = (struct pl_listed_pass){.vaults = l->targets, .application = item->application};
         if (pass.application && item->is_saved)
             PL_TRY(pl_listed_run(l->vaults, l->source, &pass));
     }
@@ -246,8 +240,9 @@ static pl_err hold_back_others(struct listing *l)
     }
     if (n)
         tell(l, NULL,
-             "the keys of an earlier restore that was never confirmed stay frozen; `pleiad status` "
-             "names them");
+             "the keys of an earlier restore that was never confirmed stay frozen; `pleiad key "
+             "list` "
+             "shows them, and the quorum can unfreeze or delete them");
     return PL_OK;
 }
 
@@ -286,9 +281,9 @@ static pl_err list_items(struct listing *l)
     {
         item->is_saved |= item->is_begun;
         PL_TRY(list_item(l, item));
-        if (item->rank || (item->entry && item->is_saved))
+        if (item->rank || ((item->entry || item->application) && item->is_saved))
             has_any = true;
-        else
+        else if (!item->was_deleted)
             tell(l, item->name, "is not in this backup; repeat the command for it afterwards");
     }
     if (has_any)
@@ -367,11 +362,38 @@ static bool has_begun_item(const struct listing *l)
     return false;
 }
 
+static void warn_of_later(const struct listing *l)
+{
+    char path[PL_HSM_PATH_SIZE], text[PL_HSM_PATH_SIZE + 200];
+    if (!l->order->names)
+        return;
+    EACH_ITEM(item, l)
+    {
+        if (!pl_listed_has_later(path, &l->choice, item))
+            continue;
+        (void)snprintf(
+            text, sizeof(text),
+            "is also in the later backup %s. WARNING: this one lacks each version, freeze and "
+            "change of policy since; give the folder of backups instead",
+            strrchr(path, '/') + 1);
+        tell(l, item->name, text);
+    }
+}
+
+/* The first item that no backup has, apart from those that were deleted on purpose. */
+static pl_err explain_missing(const struct listing *l)
+{
+    EACH_ITEM(item, l)
+    if (!item->was_deleted)
+        return pl_listed_explain_missing(&l->choice, item);
+    return PL_OK;
+}
+
 static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
 {
     const bool has_begun = has_begun_item(l);
     if (!*l->choice.path && !has_begun)
-        return l->choice.n ? pl_listed_explain_missing(&l->choice, l->choice.item) : PL_OK;
+        return explain_missing(l);
     memcpy(out->path, l->choice.path, sizeof(out->path));
     if (l->vaults->older && !l->order->names && !has_begun) {
         out->next = PL_LISTED_WHOLE;
@@ -383,8 +405,10 @@ static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
         out->missing = count_missing(l);
     }
     out->next = out->missing && !has_begun ? PL_LISTED_OPEN : PL_LISTED_CONFIRM;
-    if (out->next == PL_LISTED_OPEN)
+    if (out->next == PL_LISTED_OPEN) {
+        warn_of_later(l);
         return PL_OK;
+    }
     if (out->missing) /* the copies that have come are confirmed first */
         l->targets = 0;
     return bring_back(l);

@@ -72,12 +72,14 @@ struct pl_wanted_item {
     const char *name;
     /* What the team still has under that name, unless that is another item; may be NULL. */
     const struct pl_health_entry *entry;
-    struct pl_span file; /* a descriptor that the user has named, which no record may have */
+    struct pl_span file;     /* a descriptor that the user has named, which no record may have */
+    const char *application; /* whose data owners' keys are meant; otherwise NULL */
     /* The id of the key or split; zeros if any will do that has this name and is not in use. */
     uint8_t subject[16];
-    size_t digits; /* that the user has given of the subject, after NAME.deleted- */
-    bool is_begun; /* its copies await a confirmation */
-    bool is_saved; /* the chosen backup has it, or may have it */
+    size_t digits;    /* that the user has given of the subject, after NAME.deleted- */
+    bool is_begun;    /* its copies await a confirmation */
+    bool was_deleted; /* it seems lost, but a backup shows that it was deleted */
+    bool is_saved;    /* the chosen backup has it, or may have it */
 
     struct pl_value record; /* the backup's; see listed.c */
     unsigned rank;
@@ -93,6 +95,9 @@ struct pl_listed_choice {
 /* For order->name, or else for all lost items. Set the first two members. */
 PL_CHECKED pl_err pl_listed_choose(struct pl_listed_choice *c, const struct pl_listed_order *order);
 void pl_listed_choice_free(struct pl_listed_choice *c);
+/* Whether a backup beside the chosen one is later, and has this item too. */
+bool pl_listed_has_later(char out[static PL_HSM_PATH_SIZE], const struct pl_listed_choice *c,
+                         const struct pl_wanted_item *item);
 /* The error for an item that no backup has. */
 PL_CHECKED pl_err pl_listed_explain_missing(const struct pl_listed_choice *c,
                                             const struct pl_wanted_item *item);

@@ -7,6 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define OWNERS_SUFFIX " (data owners)"
+
+enum { LABEL_DIGITS = 8 };
+
 void pl_listed_choice_free(struct pl_listed_choice *c)
 {
     for (size_t i = 0; i < c->n; i++)
@@ -20,7 +24,8 @@ void pl_listed_choice_free(struct pl_listed_choice *c)
 static bool is_lost(const struct pl_health_entry *item)
 {
     PL_EACH_PART(e, item)
-        if (e->key.verdict == PL_VERDICT_LOST && !e->ended && !e->key.former)
+        if (e->key.verdict == PL_VERDICT_LOST && !e->ended && !e->key.former &&
+            !pl_is_removal(e->plan.state))
             return true;
     return false;
 }
@@ -33,7 +38,7 @@ static bool is_begun(const struct pl_listed_choice *c, const struct pl_health_en
 static bool is_living(const struct pl_listed_choice *c, const struct pl_health_entry *e)
 {
     const struct pl_tally copies = pl_tally(e);
-    return !is_lost(e) && !is_begun(c, e) && !e->ended &&
+    return e->key.verdict != PL_VERDICT_LOST && !is_begun(c, e) && !e->ended &&
            (e->parts || e->damaged || copies.possible >= e->need.to_survive);
 }
 
@@ -61,6 +66,8 @@ static pl_err add_entry(struct pl_listed_choice *c, const struct pl_health_entry
 {
     struct pl_wanted_item item = {.name = e->key.name, .entry = e, .is_begun = is_begun(c, e)};
     memcpy(item.subject, e->lineage.id, sizeof(item.subject));
+    if (e->cohort)
+        item.application = e->cohort->first->is.terms.app;
     if (e->key.is_path)
         PL_TRY(pl_saved_secret_subject(item.subject, c->inventory->crypto, e->key.name,
                                        e->created_us));
@@ -83,15 +90,27 @@ static bool has_prefix(const char *name, const char *start, const char *infix)
     return strncmp(name, start, n) == 0 && strncmp(name + n, infix, strlen(infix)) == 0;
 }
 
-/* A key from Vault has further keys for its older versions, and a key whose name was taken is
- * tracked under a longer one. */
-static pl_err add_begun(bool *out_any, struct pl_listed_choice *c, const char *name)
+/* A key whose name was taken is tracked under a longer one, and an application's disk has a label
+ * that ends with an id. */
+static bool is_called(const char *label, const char *name)
+{
+    uint8_t id[LABEL_DIGITS / 2];
+    if (strcmp(label, name) == 0 || has_prefix(label, name, PL_DELETED_INFIX))
+        return true;
+    return strchr(name, '/') && has_prefix(label, name, "-") &&
+           pl_unhex(id, sizeof(id), pl_span_str(label + strlen(name) + 1)) == PL_OK;
+}
+
+/* A key from Vault has further keys for its older versions. */
+static pl_err add_begun(bool *out_any, struct pl_listed_choice *c,
+                        const struct pl_wanted_item *item)
 {
     for (size_t i = 0; i < c->inventory->entries; i++) {
         const struct pl_health_entry *e = c->inventory->entry[i];
-        const bool is_meant =
-            strcmp(e->key.name, name) == 0 || has_prefix(e->key.name, name, PL_DELETED_INFIX);
-        if (!(is_meant || has_prefix(e->key.name, name, TRANSIT_OLDER_INFIX)) || !is_begun(c, e))
+        const bool is_meant = is_called(e->key.name, item->name) &&
+                              memcmp(e->lineage.id, item->subject, item->digits / 2) == 0;
+        if (!(is_meant || has_prefix(e->key.name, item->name, TRANSIT_OLDER_INFIX)) ||
+            !is_begun(c, e))
             continue;
         PL_TRY(add_entry(c, e));
         *out_any |= is_meant;
@@ -118,7 +137,7 @@ static bool parse_deleted(struct pl_wanted_item *out, struct pl_health *h, const
 {
     const char *infix = strstr(name, PL_DELETED_INFIX);
     const struct pl_span id = pl_span_str(infix ? infix + strlen(PL_DELETED_INFIX) : "");
-    if (id.n != 8 || pl_unhex(out->subject, id.n / 2, id) != PL_OK)
+    if (id.n != LABEL_DIGITS || pl_unhex(out->subject, id.n / 2, id) != PL_OK)
         return false;
     out->name = pl_health_text(h, "%.*s", (int)(infix - name), name);
     out->digits = id.n;
@@ -138,14 +157,17 @@ static pl_err add_named(struct pl_listed_choice *c, const char *name)
     const struct pl_health_entry *e = find_entry(c->inventory, name);
     struct pl_wanted_item item = {.name = name};
     bool has_begun = false;
-    PL_TRY(add_begun(&has_begun, c, name));
+    (void)parse_deleted(&item, c->inventory, name);
+    PL_TRY(add_begun(&has_begun, c, &item));
     if (has_begun)
         return PL_OK;
     if (e && (e->cohort || !is_living(c, e)))
         return add_entry(c, e);
     if (!e && strchr(name, '.') && pl_file_there(name))
         return add_file(c, name);
-    (void)parse_deleted(&item, c->inventory, name);
+    const char *suffix = strstr(name, OWNERS_SUFFIX);
+    if (suffix)
+        item.application = pl_health_text(c->inventory, "%.*s", (int)(suffix - name), name);
     return want(c, item);
 }
 
@@ -191,8 +213,6 @@ static bool restores_entry(const struct pl_saved_material *m, const struct pl_li
         return !e->key.is_path || m->newest >= newest_lost_value(e);
     if (item->file.n)
         return is_copy_of(m, c->inventory, item->file);
-    if (e->cohort)
-        return !*m->name;
     return !item->is_begun && !m->newest && strcmp(m->name, item->name) == 0 &&
            may_be_superseded(c, item->name);
 }
@@ -200,11 +220,13 @@ static bool restores_entry(const struct pl_saved_material *m, const struct pl_li
 static bool restores(const struct pl_saved_material *m, const struct pl_listed_choice *c,
                      const struct pl_wanted_item *item)
 {
+    if (item->was_deleted)
+        return false;
+    if (item->application)
+        return !*m->name;
     if (item->entry)
         return restores_entry(m, c, item);
-    const bool is_named =
-        strcmp(m->name, item->name) == 0 || has_prefix(m->name, item->name, PL_DELETED_INFIX);
-    if (!is_named || !pl_saved_is_key(m) || pl_listed_living(c, m->subject))
+    if (!is_called(m->name, item->name) || !pl_saved_is_key(m) || pl_listed_living(c, m->subject))
         return false;
     if (item->digits)
         return memcmp(m->subject, item->subject, item->digits / 2) == 0;
@@ -258,6 +280,21 @@ static pl_err take_ledger(struct pl_listed_choice *c, struct pl_span ledger, boo
     return PL_OK;
 }
 
+static bool shows_deletion(const struct pl_saved_material *m)
+{
+    return pl_saved_is_key(m) && !pl_span_zero(PL_ARR(m->values));
+}
+
+/* Once a deleted key's copies have lapsed, its record can look like that of a lost one. Such a key
+ * returns only if the user names it. */
+static void note_deletions(struct pl_listed_choice *c, struct pl_span ledger)
+{
+    struct pl_saved_material m;
+    for (struct pl_wanted_item *item = c->item; item < c->item + c->n; item++)
+        if (!item->is_begun && find_saved(&m, ledger, c, item) && shows_deletion(&m))
+            item->was_deleted = true;
+}
+
 enum worth { USELESS, UNKNOWN, HAS_ITEM, IS_OPEN };
 
 /* The newest backup has data owners' keys too, but not those that a departed vault took along. */
@@ -269,8 +306,8 @@ static bool lacks_lost_vaults(const struct pl_listed_choice *c, const struct pl_
     return true;
 }
 
-static enum worth assess(struct pl_wr *out_ledger, const struct pl_listed_choice *c,
-                         const char *path)
+static enum worth assess(struct pl_wr *out_ledger, struct pl_listed_choice *c, const char *path,
+                         bool are_named)
 {
     struct pl_listed_source *s PL_CLEANUP(pl_listed_source_free) = NULL;
     struct pl_saved_material m;
@@ -282,6 +319,8 @@ static enum worth assess(struct pl_wr *out_ledger, const struct pl_listed_choice
         pl_wr_free(out_ledger);
         return is_open ? IS_OPEN : UNKNOWN;
     }
+    if (!are_named)
+        note_deletions(c, pl_wr_span(out_ledger));
     for (const struct pl_wanted_item *item = c->item; item < c->item + c->n; item++) {
         const struct pl_health_entry *e = item->entry;
         if (!is_open &&
@@ -316,7 +355,7 @@ static pl_err choose_backup(struct pl_listed_choice *c, const struct pl_listed_o
     for (size_t at = 0; at < list.n && best < (may_be_open ? IS_OPEN : HAS_ITEM); at++) {
         struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
         PL_TRY(pl_backup_list_path(path, &list, at));
-        const enum worth worth = assess(&ledger, c, path);
+        const enum worth worth = assess(&ledger, c, path, order->names > 0);
         if (worth <= best)
             continue;
         best = worth;
@@ -329,12 +368,106 @@ static pl_err choose_backup(struct pl_listed_choice *c, const struct pl_listed_o
     return *c->path ? take_ledger(c, pl_wr_span(&chosen), order->names > 0) : PL_OK;
 }
 
+/* ---- Other backups of the same name ---------------------------------------------------------- */
+
+/* Leaves *out empty if the ledger cannot be read. */
+static void read_ledger(struct pl_wr *out, char out_path[static PL_HSM_PATH_SIZE],
+                        const struct pl_listed_choice *c, const struct pl_backup_list *list,
+                        size_t at)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_index_head head;
+    if (pl_backup_list_path(out_path, list, at) != PL_OK ||
+        pl_backup_open(&set, out_path) != PL_OK ||
+        pl_sealed_read(out, &head, PL_SEALED_LEDGER, &set, c->vaults->hsm) != PL_OK)
+        pl_wr_free(out);
+}
+
+struct namesakes {
+    struct pl_wr text;
+    size_t n;
+};
+
+/* The live shares of a split secret do not count, because each reshare gives it another id. */
+static void add_namesakes(struct namesakes *all, struct pl_span ledger, const char *path,
+                          const struct pl_listed_choice *c, const struct pl_wanted_item *item)
+{
+    struct pl_saved_material m;
+    char id[LABEL_DIGITS + 1];
+    for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);) {
+        if (!(m.newest || shows_deletion(&m)) || !restores(&m, c, item))
+            continue;
+        pl_hex(id, pl_span(m.subject, LABEL_DIGITS / 2));
+        if (pl_span_contains(pl_wr_span(&all->text), id))
+            continue;
+        pl_wr_str(&all->text,
+                  pl_health_text(c->inventory, "%s%s" PL_DELETED_INFIX "%s (last in %s)",
+                                 all->n++ ? ", " : "", item->name, id,
+                                 strrchr(path, '/') ? strrchr(path, '/') + 1 : path));
+    }
+}
+
+/* A thief may have created a key under the name of the one that they deleted. */
+static pl_err require_one_key(const struct pl_listed_choice *c, const struct pl_backup_list *list,
+                              const struct pl_wanted_item *item)
+{
+    char path[PL_HSM_PATH_SIZE], room[PL_DETAIL_SIZE / 2];
+    struct namesakes all = {.text = pl_wr_fixed(room, sizeof(room))};
+    if (item->application && list->n > 1 && !item->is_begun &&
+        !(item->entry && is_lost(item->entry)))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "no backup's ledger names data owners' keys; name the last backup "
+                              "from before they ended, instead of the folder");
+    for (size_t at = 0; !item->entry && !item->application && at < list->n; at++) {
+        struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+        read_ledger(&ledger, path, c, list, at);
+        add_namesakes(&all, pl_wr_span(&ledger), path, c, item);
+    }
+    if (all.n < 2)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                          "several keys have had this name; choose one of %.*s", (int)all.text.n,
+                          room);
+}
+
+static pl_err require_clear_names(const struct pl_listed_choice *c, const char *folder)
+{
+    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
+    PL_TRY(pl_backup_list(&list, folder));
+    for (size_t i = 0; i < c->n; i++)
+        PL_TRY(require_one_key(c, &list, &c->item[i]));
+    return PL_OK;
+}
+
+bool pl_listed_has_later(char out[static PL_HSM_PATH_SIZE], const struct pl_listed_choice *c,
+                         const struct pl_wanted_item *item)
+{
+    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
+    struct pl_saved_material m;
+    char folder[PL_HSM_PATH_SIZE];
+    if (item->application || pl_hsm_join(folder, c->path, "/..") != PL_OK ||
+        pl_backup_list(&list, folder) != PL_OK)
+        return false;
+    for (size_t at = 0; at < list.n; at++) {
+        struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+        read_ledger(&ledger, out, c, &list, at);
+        for (struct pl_rd r = pl_rd(pl_wr_span(&ledger)); pl_ledger_next(&m, &r);)
+            if (memcmp(m.subject, item->subject, sizeof(m.subject)) == 0)
+                return pl_backup_is_later(out, c->path);
+    }
+    return false;
+}
+
+/* ---- The choice ------------------------------------------------------------------------------ */
+
 pl_err pl_listed_choose(struct pl_listed_choice *c, const struct pl_listed_order *order)
 {
     if (!order->names)
         PL_TRY(add_lost(c));
     for (size_t i = 0; i < order->names; i++)
         PL_TRY(add_named(c, order->name[i]));
+    if (order->names)
+        PL_TRY(require_clear_names(c, order->folder));
     if (c->n)
         PL_TRY(choose_backup(c, order));
     PL_REQUIRE(!c->inventory->no_memory, NO_MEMORY);
@@ -351,11 +484,10 @@ pl_err pl_listed_explain_missing(const struct pl_listed_choice *c,
             "%s is %s, but no backup there has it; name a backup from before that",
             PL_NAME_SHOWN(item->name), is_lost(item->entry) ? "lost" : "deleted");
     if (holder && !item->digits)
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN),
+        return pl_hsm_explain(PL_FAIL(STATE),
                               "%s is neither deleted nor lost, so nothing was restored",
                               PL_NAME_SHOWN(item->name));
     return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
-                          "no backup there has %s; check the name with `pleiad constellation "
-                          "backup --verify`, or name older backups",
+                          "no backup there has %s; check the name, or name older backups",
                           PL_NAME_SHOWN(item->name));
 }

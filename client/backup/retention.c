@@ -121,11 +121,17 @@ static bool is_superseded(struct pruning *p, size_t at, const uint8_t *vault_id)
     return false;
 }
 
-static bool is_restored(const struct pl_roster *roster, const uint8_t *vault_id, int64_t date_s)
+/* A restore of single items has the file's date too, but not its size of the log. */
+static bool is_restored(const struct pl_roster *roster, const struct pl_backup_set *set,
+                        const uint8_t *vault_id)
 {
+    struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+    if (pl_backup_reader_open(&file, set, vault_id) != PL_OK)
+        return false;
     for (size_t i = 0; i < roster->m.restored.n; i++) {
         const struct pl_api_team_restore *one = &roster->m.restored.v[i];
-        if (one->date == date_s && pl_roster_succeeds(roster, vault_id, one->vault_id))
+        if (one->date == file.parts.m.date && one->log_size == file.parts.m.log_size &&
+            pl_roster_succeeds(roster, vault_id, one->vault_id))
             return true;
     }
     return false;
@@ -143,7 +149,7 @@ static bool is_last_of_a_vault(struct pruning *p, size_t at, const struct pl_bac
         if (p->kept[p->first].grade != PL_GRADE_GOOD)
             return true;
         pl_backup_check(&event, set, id);
-        if (event.error || (event.keys > 0 && !is_restored(p->roster, id, event.date_s)))
+        if (event.error || (event.keys > 0 && !is_restored(p->roster, set, id)))
             return true;
     }
     return false;

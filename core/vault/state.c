@@ -314,6 +314,14 @@ static enum pl_state granted_state(const struct policy_ref *policy, enum pl_op o
     return grant && (op == PL_OP_UPDATE_POLICY || op == PL_OP_UNFREEZE) ? grant->state : otherwise;
 }
 
+/* A deleted copy from a backup is logged as a frozen one, and then deleted again. */
+static bool was_frozen(const struct record *r, const struct change *ch)
+{
+    const bool returns_deleted =
+        r->birth.awaits_confirmation && pl_span_is(ch->rule, "roster.restored");
+    return r->state == PL_STATE_FROZEN && !returns_deleted;
+}
+
 pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const struct change *ch,
                             uint64_t index, struct policy_ref *policy)
 {
@@ -338,7 +346,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->birth.awaits_confirmation = false;
-    copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && r->state == PL_STATE_FROZEN &&
+    copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
                                  pl_roster_takes_holds(pl_chain_head(&v->rosters));
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;

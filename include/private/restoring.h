@@ -82,7 +82,7 @@ struct pl_listed_outcome {
     struct pl_wr *plan;          /* the caller's; it gets the JSON for pl_restore_open() */
 };
 /* Takes each step that needs nobody else. It changes no other item, and can be repeated. Set
- * out->plan first. BACKUP_SUCCESSOR or NAME_UNKNOWN if no backup has an item, and NAME_TAKEN if the
+ * out->plan first. BACKUP_SUCCESSOR or NAME_UNKNOWN if no backup has an item, and STATE if the
  * item works. */
 pl_err pl_restore_listed(struct pl_listed_outcome *out, struct pl_hsm *hsm,
                          const struct pl_listed_order *order);

@@ -1,6 +1,7 @@
 """The backups, losses and restores of the undo histories, and how whatever the model calls recoverable comes back."""
 import contextlib
 import glob
+import json
 import os
 import re
 import shutil
@@ -23,6 +24,8 @@ BACKUPS = 'backups'
 DAY_S = 24 * 3600
 FURTHER_BACKUPS = 8  # The maintainer keeps the last seven.
 ADVICE_ROUNDS = 2
+# A survivor's trust settings change in a restore. It unfreezes a restored copy only so much later.
+ACCEPTANCE_S = 300
 # Only whoever brings an item back decides to allow it again.
 ALLOWING = re.compile('pleiad (key unfreeze|key restore|restore|team resume)')
 # A restored copy keeps a state by itself. These restrictions must be made again before it is unfrozen.
@@ -168,6 +171,8 @@ def burn_and_restore(life, _, admin):
     on_disasters.burn(life, None, admin)
     must_work('lost', None, new_restore(life, admin).lead, BACKUPS)
     team.learn_vaults(admin)
+    if before & set(team.hosts):
+        life.model.unfreezes_from = time.time() + ACCEPTANCE_S
     follow_restore(life)
     forget_logs(life.model)
     for thing in life.model.having(ACTIVE, FROZEN, DELETED):
@@ -190,14 +195,17 @@ def restore_from_backups(life, thing, admin):
     before = verdicts(team.status(admin))
     restore.run(admin, *command)
     restore.open()
-    restore.run(admin, *command)
-    restore.approve()
+    stays_frozen = json.loads(restore.run(admin, *command, '--json'))['next'] == 'done'
+    if not stays_frozen:
+        restore.approve()
     if not thing.has_name:
         names = [name for name in verdicts(team.status(admin)) if name not in before]
         thing.lose_name(names[0] if names else thing.label)
     thing.to_repeat = [each for each in thing.restrictions if undo_table.column_of(each.event) in REPEATED]
     thing.may_be_frozen = any(undo_table.column_of(each.event) in ('freeze', 'request', *REPEATED)
                               for each in thing.restrictions) or 'unfreeze' in thing.past
+    if stays_frozen and not thing.may_be_frozen and thing.is_teams:
+        raise Violation('lost', thing, 'it comes back frozen, although nobody has restricted it')
     if (header := life.model.saved(thing)[-1].header) and 'reshare' in thing.past:
         shutil.copy(header, thing.key)
     thing.state = ACTIVE
@@ -236,6 +244,7 @@ def repeat_restrictions(thing, admin):
 
 def unfreeze(life, thing, admin):
     """A survivor may lack the restored key. The command then says that the change is in force, and advises a repair."""
+    time.sleep(max(0, life.model.unfreezes_from - time.time()))
     try:
         on_things.unfreeze(life, thing, admin)
     except Failed as failure:

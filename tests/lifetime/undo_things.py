@@ -8,7 +8,7 @@ from judge import is_final
 from listed_things import APPLICATION, STEADY, GivenSecret
 from things import (ApplicationKey, Attested, Cipher, DataOwnersKey, Key, KvMount, Secret, ThresholdCipher,
                     ThresholdSigner, TransitKey, UnlinkableSecret)
-from user_model import FROZEN
+from user_model import ACTIVE, FROZEN
 
 
 class ResharedCipher(ThresholdCipher):
@@ -169,6 +169,8 @@ class ReplacedSecret(Succeeded, GivenSecret):
         """Whoever gets the value of another secret with this name has not got this one."""
         by_name = '--application', APPLICATION, '--name', self.key[self.key.index(self.name):]
         words = by_name if isinstance(who, Build) else ('--key', key or self.key)
+        if isinstance(who, Build) and not self.has_name and self.state == ACTIVE:  # It needs the descriptor instead.
+            words = '--key', self.old_files[-1]
         value = self.team.does(who, 'key', 'recover', *words)
         if value != self.value:
             raise Failed(1, f'{who} gets {value!r} instead of {self.value!r}', who)

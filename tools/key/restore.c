@@ -114,12 +114,6 @@ static int restore_from_vaults(struct tool *t)
 
 int tool_key_restore(struct tool *t)
 {
-    for (unsigned i = 0; i < t->n_args; i++) {
-        const int code = tool_add_value(t, "key", t->args[i]);
-        if (code >= 0)
-            return code;
-    }
-    t->n_args = 0;
     if (tool_text(t, "from"))
         return restore_from_backup(t);
     if (tool_flag(t, "force") || tool_text(t, "sign-with"))

@@ -98,10 +98,12 @@ static const struct tool_opt *find_option(const struct tool_opt *option, const c
     return option->name ? option : NULL;
 }
 
-/* A restore always acts as the folder's member, which is also the default of --as. */
+/* These name the items and the backups. A restore always acts as the folder's member, which is also
+ * the default of --as. */
 static bool is_consumed(const char *option)
 {
-    return strcmp(option, "key") == 0 || strcmp(option, "from") == 0 || strcmp(option, "as") == 0;
+    return strcmp(option, "key") == 0 || strcmp(option, "descriptor") == 0 ||
+           strcmp(option, "from") == 0 || strcmp(option, "as") == 0;
 }
 
 int restore_items(const struct tool *t, const char *backups, const char *const *name, size_t names)

@@ -196,7 +196,7 @@ static struct pl_json *begin_added(struct pl_json *j, const struct pl_approval *
 }
 
 /* Any other size than the vault reports would confirm other copies than the signer is shown. */
-static pl_err check_sizes(const struct pl_approval *request, struct pl_hsm *hsm)
+static pl_err check_sizes(bool *out_listed, const struct pl_approval *request, struct pl_hsm *hsm)
 {
     struct pl_restored whole[PL_VAULTS_MAX], listed[PL_VAULTS_MAX];
     struct pl_span entry;
@@ -212,30 +212,45 @@ static pl_err check_sizes(const struct pl_approval *request, struct pl_hsm *hsm)
         vault = find_vault(listed, listeds, entry);
         PL_TRY(pl_undecimal(&size, pl_json_member(entry, "log_size")));
         PL_REQUIRE(vault && size == vault->log_size, CHANGE_OVERTAKEN);
+        *out_listed = true;
     }
     return PL_OK;
 }
 
+static bool adds_confirmation(const struct pl_approval *request)
+{
+    struct pl_span entry;
+    struct pl_json j;
+    return next_added(&entry, begin_added(&j, request), request);
+}
+
+/* The vaults of a team that awaits a restore may not all answer, and review_folder() judges that.
+ */
 static int review_listed(struct tool *t, const struct pl_approval *request)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     char names[TOOL_RETURNING_SIZE];
+    const struct pl_span file = tool_span(pl_approval_bytes(request));
+    const struct pl_span current = pl_json_member(pl_json_member(file, "current"), "roster");
+    bool is_listed = false;
+    if (!adds_confirmation(request) ||
+        pl_span_contains(pl_json_member(current, "groups"), "\"" PL_GROUP_AWAITING "\""))
+        return -1;
     pl_err e = open_folder(&hsm, tool_home_name(t));
     if (e == PL_OK)
-        e = check_sizes(request, hsm);
+        e = check_sizes(&is_listed, request, hsm);
     if (pl_err_code(e) == PL_E_CHANGE_OVERTAKEN)
         return tool_fail_with(t, "the restore", e,
                               "nothing was signed, because a vault does not show the restored "
                               "copies that this confirms; have the leader repeat their command");
-    return e == PL_OK ? tool_review_listed(names, t, hsm) : tool_use_fail(t, tool_home_name(t), e);
+    if (e != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), e);
+    return is_listed ? tool_review_listed(names, t, hsm) : -1;
 }
 
 bool tool_confirms_restore(const struct pl_approval *request)
 {
-    struct pl_span entry;
-    struct pl_json j;
-    return pl_approval_losses(request).n > 0 ||
-           next_added(&entry, begin_added(&j, request), request);
+    return pl_approval_losses(request).n > 0 || adds_confirmation(request);
 }
 
 /* ---- Signers --------------------------------------------------------------------------------- */
@@ -256,9 +271,8 @@ int tool_review_as_signer(struct tool *t, const struct pl_approval *request)
     if (!pl_team_is_folder(tool_home_name(t)))
         return -1;
     tool_warn_of_freezes(t, request);
-    if (report.n)
-        return review_folder(t, tool_home_name(t), report);
-    return tool_confirms_restore(request) ? review_listed(t, request) : -1;
+    const int code = review_listed(t, request);
+    return code < 0 && report.n ? review_folder(t, tool_home_name(t), report) : code;
 }
 
 /* Whether the key is a file in another member's folder. */

@@ -165,6 +165,18 @@ def names():
     ok('a live key keeps its name', transit('POST', 'decrypt/orders', other)[0] == 200 and loser in told, told)
     ok('and the restored one works under another', team.items()[loser] == 'ok')
 
+    team.signer('twice')
+    first = team.back_up()
+    team.does('ann', 'key', 'rotate', '--key', 'twice')
+    team.back_up()
+    team.destroy('twice')
+    ok('an older backup gets a warning', 'also in the later' in turn('open', team.lead('twice', backups=first)))
+    team.signer('twice')
+    team.back_up()
+    team.destroy('twice')
+    asked = team.lead('twice')
+    ok('the user chooses between two keys of one name', said(asked).count('twice.deleted-') == 2, said(asked))
+
     team.does('ann', 'key', 'split', '--name', 'db', input='value')
     team.back_up()
     team.does('ann', 'key', 'reshare', '--key', 'db')
@@ -220,6 +232,36 @@ def guards():
     team.does('cy', 'key', 'freeze', '--key', 'third')
     team.at('ben', 'approve', FILE, '--yes')
     ok('a freeze after the request stays', not team.signs('third'))
+
+
+def restrictions():
+    """No backup has the restriction, and an agent's record does not carry it."""
+    team = Team()
+    agent = team.agent()
+    for route, body in ('', {}), ('/rotate', {}):
+        agent.http('POST', '/v1/transit/keys/orders' + route, json.dumps(body))
+    saved = team.back_up()
+    agent.http('POST', '/v1/transit/keys/orders/config', '{"min_decryption_version": 2, "deletion_allowed": true}')
+    ok('an agent deletes its key', agent.http('DELETE', '/v1/transit/keys/orders')[0] == 204)
+    agent.process.kill()
+    vault, host = next(iter(vaults().items()))
+    stop(vault)
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', str(host['number']))
+    turn('open', team.lead('orders', backups=saved))
+    team.open()
+    told = turn('done', team.lead('orders', backups=saved))
+    ok('a deleted copy shows the retirement', 'orders stays frozen' in told and 'retired versions' in told, told)
+
+    team.signer('old')
+    team.by_quorum('key', 'delete', '--key', 'old')
+    team.back_up()
+    team.does('ann', 'dev', 'lose', *[str(each['number']) for each in vaults().values()])
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.open()
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.back_up()
+    team.bring_back('old')
+    ok('a whole restore does not make a deleted key a frozen one', team.signs('old'))
 
 
 def reshared():

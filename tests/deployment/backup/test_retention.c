@@ -146,6 +146,12 @@ TEST(the_last_backup_of_a_lost_vault_stays_until_it_is_restored)
     shelf_confirm('b', 3);
     CHECK(prunes_to("ab"));
     shelf_confirm('b', 4);
+    struct pl_api_team_restore of_single_items[SHELF_VAULTS];
+    memcpy(of_single_items, shelf.roster.m.restored.v, sizeof(of_single_items));
+    of_single_items[0].log_size++;
+    shelf.roster.m.restored.v = of_single_items;
+    CHECK(prunes_to("ab"));
+    shelf_confirm('b', 4);
     CHECK(prunes_to("a"));
 }
 
