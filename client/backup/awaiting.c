@@ -68,6 +68,10 @@ static pl_err review_part(const char **out_why, const struct pl_listed_vaults *a
     PL_EACH_HOLDER(c, e)
         if (why && awaits(all, c))
             PL_TRY(pl_listed_hold_back(all->hsm, &c->vault->place, c->holder.handle));
+    PL_EACH_HOLDER(c, e)
+        if (!why && c->is->held)
+            why = "comes back, but a hold still stops it; afterwards, the quorum ends that with "
+                  "`pleiad team resume --keys`";
     *out_why = why ? why : *out_why;
     return PL_OK;
 }

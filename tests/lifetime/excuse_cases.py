@@ -92,6 +92,7 @@ CASES = [
     ('is_kv_key', dict(shares_key=True), dict(shares_key=False)),
     ('kv_key_lacks_vaults', dict(shares_key=True, unrepaired=1), dict(shares_key=False, unrepaired=0, is_crowded=True)),
     ('had_hold_on_policy', dict(had_hold=True, past=['disallow']), dict(had_hold=False, past=['freeze'])),
+    ('had_hold_before_return', dict(had_hold=True, is_from_backup=True), dict(had_hold=False, is_from_backup=False)),
     ('no_vault_has_annex', dict(text='copy the files annex.*.json'), dict(text='no')),
     ('creation_has_failed', dict(past=['create:failed']), dict(past=['create', 'reshare:failed'])),
     ('is_successor', dict(predecessors={5: {1}}, detail=5), dict(detail=2)),

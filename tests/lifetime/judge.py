@@ -280,6 +280,11 @@ def kv_key_lacks_vaults(call):
     return call.thing.shares_key and call.life.model.unrepaired and not call.life.is_crowded
 
 
+def had_hold_before_return(call):
+    """The hold of a deletion that a vault has missed also stops the copies from a backup."""
+    return call.thing.had_hold and call.thing.is_from_backup
+
+
 def had_hold_on_policy(call):
     """Only a roster ends a hold. An unfreeze has one, but a change of policy has none, and may need no quorum. A hold
     on a policy that was replaced again therefore stops the thing's new or restored copies after a disaster."""
@@ -429,6 +434,7 @@ EXCUSES = [
     Excuse(Lapse.NEEDS_UNFREEZE, is_kv_key),
     Excuse(Lapse.NEEDS_REPAIR, kv_key_lacks_vaults),
     Excuse(Lapse.NEEDS_RESUME, had_hold_on_policy),
+    Excuse(Lapse.NEEDS_RESUME, had_hold_before_return),
     Excuse(Lapse.NEEDS_ANNEX, no_vault_has_annex),
     Excuse(Lapse.NEEDS_DELETION, creation_has_failed),
     Excuse(Lapse.UNCHECKED_USE, may_await_unfreeze),

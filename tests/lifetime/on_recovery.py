@@ -208,7 +208,8 @@ def restore_from_backups(life, thing, admin):
         raise Violation('lost', thing, 'it comes back frozen, although nobody has restricted it')
     if (header := life.model.saved(thing)[-1].header) and 'reshare' in thing.past:
         shutil.copy(header, thing.key)
-    thing.state = ACTIVE
+    thing.state, thing.is_from_backup = ACTIVE, True
+    advice.end_replaced_holds(life, [thing])
 
 
 def returns_after_restore(thing, admin):

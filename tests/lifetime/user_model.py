@@ -66,6 +66,7 @@ class Promises:
     missing: int = 0  # vaults that have left since its last repair
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     had_hold: bool = False  # A vault has not confirmed one of its restrictions.
+    is_from_backup: bool = False  # `pleiad key restore --from` has brought it back.
     has_hold: bool = False  # That has happened since its last unfreeze.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     uses: int = 0  # acknowledged since a vault's log was last destroyed
@@ -144,6 +145,7 @@ class Model:
     old_records: list = field(default_factory=list)  # what the tamperer has read of waiting requests
     unrepaired: int = 0  # vaults that have left since the last repair
     backups: list = field(default_factory=list)  # all that were ever taken, the oldest first
+    unfreezes_from: float = 0  # the time from which a survivor of a restore unfreezes restored copies
     unsaved_group: str | None = None  # one of `groups` that was added after the last upload
     informed: set = field(default_factory=set)  # the administrators whose folders have that group, and any 'survivor'
     spare_keys: dict = field(default_factory=dict)  # of the administrators who have lost their folders

@@ -69,14 +69,15 @@ static pl_err write_record(struct naming *n, struct pl_bundle *b, const uint8_t 
     return pl_register_swap_until(&n->record->reg, &n->cell, &next, 0);
 }
 
-/* The record's other decisions stay. */
+/* The record's other decisions stay. It must name a state, or else a folder that follows a restore
+ * would bring its own back. */
 static pl_err withdraw_deletion(struct naming *n)
 {
     struct pl_bundled_wanted w PL_CLEANUP(pl_bundled_wanted_free) = {0};
     if (!pl_bundle_wanted(&w, &n->present) || !w.m.has_state ||
         (strcmp(w.m.state, "delete") != 0 && strcmp(w.m.state, "destroy") != 0))
         return PL_OK;
-    w.m.has_state = false;
+    w.m.state = "unfreeze";
     w.m.state_due.n = 0;
     w.m.serial++;
     PL_TRY(pl_bundle_put_wanted(&n->present, n->record->reg.crypto, w.m));
