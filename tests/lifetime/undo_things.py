@@ -170,16 +170,16 @@ class ReplacedSecret(Succeeded, GivenSecret):
         by_name = '--application', APPLICATION, '--name', self.key[self.key.index(self.name):]
         words = by_name if isinstance(who, Build) else ('--key', key or self.key)
         if isinstance(who, Build) and not self.has_name and self.state == ACTIVE:  # It needs the descriptor instead.
-            words = '--key', self.tracked_file
+            words = '--key', self.tracked_descriptor()
         value = self.team.does(who, 'key', 'recover', *words)
         if value != self.value:
             raise Failed(1, f'{who} gets {value!r} instead of {self.value!r}', who)
         return value
 
-    def lose_name(self, label):
-        super().lose_name(label)
-        self.tracked_file = self.team.new_name('./tracked') + '.key'
-        self.team.does(self.giver, 'key', 'track', label, '--out', self.tracked_file)
+    def tracked_descriptor(self):
+        file = self.team.new_name('./tracked') + '.key'
+        self.team.does(self.giver, 'key', 'track', self.label, '--out', file)
+        return file
 
     def free_name(self, admin):
         """The approval of the next value deletes this one."""
