@@ -123,7 +123,9 @@ static pl_err add_file(struct pl_listed_choice *c, const char *path)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_health_entry *e;
-    PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_DESCRIPTOR_MAX), "%s", path));
+    PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_DESCRIPTOR_MAX),
+                          "%s; for a disk, give the file that `pleiad luks descriptor` writes",
+                          path));
     PL_TRY(pl_hsm_explain(pl_descriptor_read(&d, NULL, pl_wr_span(&text)), "%s", path));
     PL_TRY(pl_entry_of(&e, c->inventory, &d));
     e->key.name = path;

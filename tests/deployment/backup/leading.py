@@ -492,7 +492,7 @@ def lost_keys():
     replace(*hosts[0])
     team.back_up()
     replace(*hosts[1])
-    ok('the status names the command', 'pleiad restore BACKUPS' in team.at('ann', 'status').stdout)
+    ok('the status names the command', '--from BACKUPS' in team.at('ann', 'status').stdout)
     refused('a backup without the keys is refused', team.lead('ann', backups='earlier'), 'no backup there has it')
     told = team.does('ann', 'restore', 'backups', '--yes')
     ok('the leader is told who does what next', '2 more custodians must open the backup' in told and

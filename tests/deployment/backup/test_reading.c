@@ -161,7 +161,7 @@ TEST(a_restore_takes_the_newest_backup_with_lost_keys)
 
 TEST(a_restore_is_due_while_a_third_of_the_vaults_lack_theirs)
 {
-    SHELF({0}, {.age_s = 1});
+    SHELF({0}, {0});
     CHECK(!pl_restore_is_due(&shelf.team));
     shelf_lose(4);
     CHECK(!pl_restore_has_used(&shelf.team, "backups"));
