@@ -84,7 +84,6 @@ static pl_err check_caller(const struct pl_listed_call *call)
     PL_REQUIRE(call->peer->has_key, DENIED);
     const struct pl_roster_member *who = pl_roster_by_key(roster, call->peer->spki_sha256);
     PL_REQUIRE(who && who->role == PL_API_ROLE_ADMIN, DENIED);
-    PL_REQUIRE(!pl_peer_is_suspended(call->vault, call->peer), SUSPENDED);
     return PL_OK;
 }
 

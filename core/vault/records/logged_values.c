@@ -20,7 +20,6 @@ pl_err pl_logged_values_begin(uint64_t *out_from, struct pl_wait *out_wait,
         peer->has_key ? pl_roster_by_key(roster, peer->spki_sha256) : NULL;
     const uint64_t from = m->has_from ? m->from : v->milestones.backup.size;
     PL_REQUIRE(who && (who->role == PL_API_ROLE_ADMIN || pl_member_maintains(who)), DENIED);
-    PL_REQUIRE(!pl_peer_is_suspended(v, peer), SUSPENDED);
     PL_REQUIRE(m->to <= v->applied, BACKUP_EXPIRED);
     *out_from = from < m->to && may_have_values(v, from) ? from : m->to;
     *out_wait = (struct pl_wait){

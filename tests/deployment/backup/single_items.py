@@ -224,7 +224,7 @@ def guards():
             'does not show the restored copies')
     team.restart(*vaults())
     team.confirm()
-    ok('a confirmation outlasts restarts, and covers only its own key', team.signs('second') and not team.signs('first'))
+    ok('a confirmation outlasts restarts, and covers only its key', team.signs('second') and not team.signs('first'))
 
     team.fetch('third')
     team.restart(*vaults())

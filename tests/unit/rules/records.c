@@ -579,7 +579,6 @@ TEST(only_administrators_and_maintainers_get_logged_values)
     ROW(DENIED, by(CREATOR));
     ROW(DENIED, by(APP));
     ROW(DENIED, t.peer.has_key = false);
-    ROW(SUSPENDED, suspend(MAINTAINER));
     ROW(BACKUP_EXPIRED, range.to++);
     answers_of(ask_for_values, reads_log);
     YES(UNCHANGED);
