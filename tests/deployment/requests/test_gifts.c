@@ -3,6 +3,7 @@
 #include "client/inventory/origin.h"
 #include "client/keys/shares.h"
 #include "client/records/kinds/deleted.h"
+#include "client/records/kinds/naming.h"
 #include "client/records/register/pins.h"
 #include "client/records/sync/internal.h"
 #include "client/requests/request.h"
@@ -67,6 +68,7 @@ static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 #define pl_file_read(out, ...) put(out, given.holder ? given.holder : "old")
 #define pl_file_write(path, text, ...) (given.named = pl_span_is(text, "new"), PL_OK)
 #define pl_key_is_gone(...) (given.holder_is_gone ? PL_TRUE : given.holder_is_unknown ? PL_UNKNOWN : PL_FALSE)
+#define pl_name_is_kept(record, holder) ((holder).n && !given.holder_is_gone)
 #define pl_is_same_key pl_span_eq
 #define pl_hsm_locate(...) 0
 #define pl_roster_vault(...) strchr("listed", 'l')
