@@ -47,11 +47,14 @@ pl_err pl_update_begin(struct pl_update *u, struct pl_app *app, const struct pl_
     PL_REQUIRE(info, NO_MEMORY);
     pl_err e = pl_descriptor_info(info, app, key->descriptor, key->descriptor_bytes);
     if (e == PL_OK) {
-        pl_descriptor_follow(info, key->anchor);
         *u = (struct pl_update){.k = info->k, .n = (unsigned)info->vaults, .vaults = info->vaults};
+        for (size_t i = 0; i < u->vaults; i++)
+            memcpy(u->at[i].vault_id, info->vault[i].place.vault_id, 32);
+        pl_descriptor_follow(info, key->anchor);
         snprintf(u->name, sizeof(u->name), "%s", info->name);
     }
     for (size_t i = 0; e == PL_OK && i < u->vaults; i++) {
+        u->at[i].successor = memcmp(u->at[i].vault_id, info->vault[i].place.vault_id, 32) != 0;
         memcpy(u->at[i].vault_id, info->vault[i].place.vault_id, 32);
         memcpy(u->at[i].handle, info->vault[i].handle, 16);
     }

@@ -20,8 +20,9 @@ struct pl_update_seat {
     bool pending;                 /* whoever runs the vault can still undo the last change of it */
     struct pl_policy *was, *next; /* next NULL: not planned */
     struct pl_act act;
-    pl_err why;   /* next NULL: the document does not go with the policy there */
-    bool changed; /* by pl_update_run */
+    pl_err why;     /* next NULL: the document does not go with the policy there */
+    bool successor; /* the descriptor names a predecessor of this vault */
+    bool changed;   /* by pl_update_run */
 };
 struct pl_update {
     char name[129]; /* of the key; k of n shares give it back */

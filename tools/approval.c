@@ -7,6 +7,7 @@
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
+#include "private/restoring.h"
 #include "private/rights.h"
 #include "tools/agent/command.h"
 #include "tools/team/restore.h"
@@ -210,6 +211,9 @@ static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
     const bool details = tool_approval_wants_details(t);
     uint8_t reader[32];
     PL_TRY(check_names(t, a));
+    if (pl_restore_is_requested(a) && pl_team_is_folder(tool_home_name(t)))
+        PL_TRY(pl_restore_check_request(a, tool_home_name(t),
+                                        tool_nth_if_taken(t, "force", 0) != NULL));
     PL_TRY(pl_approval_await_date(a));
     if (!pl_approval_about(a)->targets && find_reader(reader, t))
         spec.reader = reader;

@@ -113,7 +113,8 @@ static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted 
         const struct pl_update_seat *s = &a->update.at[i];
         if (s->next && !has_digest(a, s->next, result))
             return false;
-        answering += s->next && !pl_roster_restored(pl_anchor_roster(a->key.anchor), s->vault_id);
+        answering += s->next && !pl_roster_may_have_restored(pl_anchor_roster(a->key.anchor),
+                                                             s->vault_id, s->successor);
         current += has_digest(a, s->was, w->m.policy) || has_digest(a, s->next, w->m.policy);
     }
     return current > 0 || (!w->m.has_change && (!w->m.has_policy || answering > 1));

@@ -337,6 +337,17 @@ static pl_err may_add(const struct pl_approval *a)
     return pl_approval_current(a);
 }
 
+/* A size of a log does not show which copies it unfreezes, so the signer's program must have asked
+ * the vaults. */
+static pl_err check_listed(const struct pl_approval *a)
+{
+    if (a->has_checked_sizes || !pl_roster_request_confirms(&a->content->roster, true))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                          "this program cannot check which restored items the request unfreezes; "
+                          "sign it with `pleiad approve` in an administrator's folder");
+}
+
 /* Vaults compare the date of a key's change with those of freezes and holds. A signature from
  * before that date would look newer than a restriction in between, so there is no tolerance here.
  */
@@ -359,6 +370,7 @@ static pl_err check_begun(const struct pl_approval *a)
 static pl_err may_sign(const struct pl_approval *a)
 {
     PL_TRY(may_add(a));
+    PL_TRY(check_listed(a));
     return check_begun(a);
 }
 
@@ -399,6 +411,7 @@ pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key)
     const char *typ = a->content->roster.next ? PL_ROSTER_TYP : pl_typ_word(PL_TYP_APPROVAL);
     pl_hsm_enter();
     PL_TRY(may_add(a));
+    PL_TRY(check_listed(a));
     PL_TRY(pl_approval_await_date(a));
     const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key), typ,
                                         pl_span_of(a->content->info.statement));

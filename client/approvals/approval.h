@@ -22,6 +22,7 @@ struct pl_approval {
     struct pl_wr readmissions;   /* a warning for each withdrawn key that its roster accepts */
     struct pl_wr later_holds;    /* see pl_team_find_later_holds() */
     struct pl_wr accepted_holds; /* the ids of those that the reader has agreed to end */
+    bool has_checked_sizes; /* the vaults have shown this program the copies that it confirms */
     char known_key[PL_APPROVAL_NAME + 1];
 };
 

@@ -250,22 +250,34 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
     }
 }
 
-/* A vault takes a whole backup's entry only with that backup's date. The signer's command compares
- * an entry for single items with the vault's status. */
+/* A vault takes a whole backup's entry only with that backup's date. */
 static void tell_restored(const struct page *p)
 {
     bool any = false;
     for (size_t i = 0; i < p->is->m.restored.n; i++) {
         const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
-        const struct pl_api_team_restore *was = pl_roster_restored(p->was, is->vault_id);
-        if (was && was->date == is->date && was->log_size == is->log_size)
+        if (pl_roster_has_restore(p->was, is))
             continue;
-        pl_display_line(p->w,
-                        "UNFREEZE the team's keys that the vault %s has restored from a backup of "
-                        "%s, at entry %llu.",
-                        vault_name(p, is->vault_id).text, pl_date(is->date).text,
-                        (unsigned long long)is->log_size);
+        if (pl_restore_is_listed(is))
+            pl_display_line(p->w,
+                            "UNFREEZE the single items that the vault %s has taken from backups "
+                            "before entry %llu of its log.",
+                            vault_name(p, is->vault_id).text, (unsigned long long)is->log_size);
+        else
+            pl_display_line(
+                p->w,
+                "UNFREEZE the team's keys that the vault %s has restored from a backup of "
+                "%s, at entry %llu.",
+                vault_name(p, is->vault_id).text, pl_date(is->date).text,
+                (unsigned long long)is->log_size);
         any = true;
+    }
+    if (p->request->returning.n) {
+        pl_wr_u8(p->w, '\n');
+        pl_wr_bytes(p->w, pl_wr_span(&p->request->returning));
+    } else if (pl_roster_request_confirms(p->request, true)) {
+        pl_display_line(p->w, "    In an administrator's folder, `pleiad approve` asks the vaults "
+                              "which items those are.");
     }
     if (any)
         pl_display_line(p->w,

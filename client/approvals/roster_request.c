@@ -1,6 +1,7 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_request.h"
 #include "policy/team/annex.h"
+#include "policy/backup/backup.h"
 #include "policy/config.h"
 
 #include <stdio.h>
@@ -20,7 +21,18 @@ void pl_roster_request_free(struct pl_roster_request *r)
     pl_wr_free(&r->config);
     pl_wr_free(&r->envelopes);
     pl_wr_free(&r->display);
+    pl_wr_free(&r->returning);
     pl_parsed_free(&r->memory);
+}
+
+bool pl_roster_request_confirms(const struct pl_roster_request *r, bool listed)
+{
+    for (size_t i = 0; r->next && i < r->next->m.restored.n; i++) {
+        const struct pl_api_team_restore *entry = &r->next->m.restored.v[i];
+        if (pl_restore_is_listed(entry) == listed && !pl_roster_has_restore(r->current, entry))
+            return true;
+    }
+    return false;
 }
 
 static unsigned lacking(const struct pl_roster_request *r, const struct pl_roster *of)

@@ -10,6 +10,7 @@ struct pl_roster_request {
     struct pl_wr config;    /* that of `next`, if the request lacks it and it was found elsewhere */
     struct pl_wr envelopes; /* each proof with the roster, as other requests have signatures */
     struct pl_wr display;   /* the difference, a line for each change, with a NUL */
+    struct pl_wr returning; /* lines on the items that come back; see pl_restore_check_request() */
     char unsigned_admins[PL_ROSTER_ADMINS * 2 * (PL_POLICY_NAME + 3)];
     struct pl_parsed memory;
 };
@@ -24,6 +25,8 @@ void pl_roster_request_free(struct pl_roster_request *r);
  * roster, TEAM_ROLE if its signer is no administrator, APPROVAL_TWICE. */
 PL_CHECKED pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
                                         const struct pl_roster_request *r, struct pl_span envelope);
+/* Whether it adds the confirmation of listed copies, or else that of a whole backup. */
+bool pl_roster_request_confirms(const struct pl_roster_request *r, bool listed);
 /* Writes r->display again. */
 PL_CHECKED pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_crypto *c);
 

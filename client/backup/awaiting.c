@@ -1,12 +1,18 @@
 /* The listed copies that await the quorum's confirmation: see listed.h. */
+#include "client/approvals/approval.h"
+#include "client/approvals/roster_display.h"
 #include "client/backup/listed.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/owners_repair.h"
 #include "client/inventory/owners.h"
 #include "client/vault_list/team.h"
+#include "platform/name.h"
+#include "pleiad/restore.h"
 #include "private/cleanup.h"
 
 #include <string.h>
+
+enum { RETURNING_BYTES = 1 << 24 };
 
 static bool awaits(const struct pl_listed_vaults *all, const struct pl_copy_health *c)
 {
@@ -49,7 +55,8 @@ static const char *judge(const struct pl_listed_vaults *all, const struct pl_hea
 {
     PL_EACH_HOLDER(other, e) {
         struct pl_copy shown = *other->is;
-        if (awaits(all, other)) /* it may be a deleted copy that has returned, and so be newer */
+        /* A deleted copy may be newer than the backup's, even if it has returned. */
+        if (awaits(all, other) || shown.state == PL_COPY_DELETED)
             shown.state = PL_COPY_ACTIVE;
         const char *why = pl_copy_is_live(&shown) ? pl_review_by_survivor(&shown, copy) : NULL;
         if (why)
@@ -58,33 +65,59 @@ static const char *judge(const struct pl_listed_vaults *all, const struct pl_hea
     return pl_review_by_record(e->plan.state, e->plan.policy, e->plan.min_version, copy);
 }
 
-static pl_err review_part(const char **out_why, const struct pl_listed_vaults *all,
+struct verdict {
+    const char *why; /* it stays frozen; otherwise NULL */
+    bool is_held;
+};
+
+/* A silent holder may know of a later restriction, and a silent restored copy cannot be judged. */
+static pl_err require_holders(const struct pl_listed_vaults *all, const struct pl_health_entry *e,
+                              bool force)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->vault->member && c->is->state == PL_COPY_UNKNOWN && (!force || awaits(all, c)))
+            return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                                  "the vault at %s has not shown its copy of %s, which may have a "
+                                  "later restriction; start that vault%s",
+                                  c->vault->place.endpoint, PL_NAME_SHOWN(e->key.name),
+                                  awaits(all, c) ? "" : ", or use `pleiad approval sign --force`");
+    return PL_OK;
+}
+
+static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults *all,
                           const struct pl_health_entry *e)
 {
     const char *why = NULL;
-    PL_EACH_HOLDER(c, e)
+    PL_EACH_HOLDER(c, e) {
+        verdict->is_held |= c->is->held;
         if (!why && awaits(all, c))
             why = judge(all, e, c->is);
+    }
     PL_EACH_HOLDER(c, e)
         if (why && awaits(all, c))
             PL_TRY(pl_listed_hold_back(all->hsm, &c->vault->place, c->holder.handle));
-    PL_EACH_HOLDER(c, e)
-        if (!why && c->is->held)
-            why = "comes back, but a hold still stops it; afterwards, the quorum ends that with "
-                  "`pleiad team resume --keys`";
-    *out_why = why ? why : *out_why;
+    verdict->why = why ? why : verdict->why;
     return PL_OK;
 }
 
 /* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
-static pl_err review_item(const char **out_why, const struct pl_listed_vaults *all,
+static pl_err review_item(const struct pl_listed_review *review, const struct pl_listed_vaults *all,
                           const struct pl_health *h, const struct pl_health_entry *item)
 {
     struct pl_owners_repair order = {.only_grants = true, .survivors = all->answered};
+    struct verdict verdict = {0};
     if (item->cohort)
-        return pl_owners_repair(&order, h, item);
-    PL_EACH_PART(e, item)
-        PL_TRY(review_part(out_why, all, e));
+        PL_TRY(pl_owners_repair(&order, h, item));
+    else
+        PL_EACH_PART(e, item) {
+            PL_TRY(require_holders(all, e, review->force));
+            PL_TRY(review_part(&verdict, all, e));
+        }
+    const char *news = verdict.is_held
+                           ? "comes back from the backup, but a hold still stops it; afterwards, "
+                             "the quorum ends that with `pleiad team resume --keys`"
+                           : "comes back from the backup";
+    review->tell(review->arg, item->key.name, verdict.why ? verdict.why : news, !verdict.why);
     return PL_OK;
 }
 
@@ -96,34 +129,46 @@ static size_t count_all(const struct pl_listed_vaults *all)
     return n;
 }
 
-pl_err pl_restore_review_listed(size_t *out_unnamed, struct pl_hsm *hsm,
-                                void (*tell)(void *arg, const char *name, const char *why),
-                                void *arg)
+static pl_err review_all(struct pl_listed_review *review, const struct pl_listed_vaults *all)
 {
-    struct pl_listed_vaults *all PL_CLEANUP(pl_listed_vaults_free) = NULL;
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    pl_hsm_enter();
-    PL_TRY(pl_inventory_take(&h, hsm, NULL));
+    PL_TRY(pl_inventory_take(&h, all->hsm, NULL));
     PL_REQUIRE(!h->summary.records_unread, RECORD_FEW);
-    PL_TRY(pl_listed_ask(&all, hsm));
-    *out_unnamed = count_all(all);
+    review->unnamed = count_all(all);
     for (size_t i = 0; i < h->entries; i++) {
         const size_t n = pl_listed_count_awaiting(all, h->entry[i]);
-        const char *why = NULL;
-        if (!n)
-            continue;
-        *out_unnamed -= n < *out_unnamed ? n : *out_unnamed;
-        PL_TRY(review_item(&why, all, h, h->entry[i]));
-        tell(arg, h->entry[i]->key.name, why);
+        review->unnamed -= n < review->unnamed ? n : review->unnamed;
+        if (n)
+            PL_TRY(review_item(review, all, h, h->entry[i]));
     }
     return PL_OK;
 }
 
+pl_err pl_restore_review_listed(struct pl_listed_review *review, struct pl_hsm *hsm)
+{
+    struct pl_listed_vaults *all PL_CLEANUP(pl_listed_vaults_free) = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_listed_ask(&all, hsm));
+    return review_all(review, all);
+}
+
 bool pl_restore_is_confirmed(const struct pl_hsm *hsm, const struct pl_restored *vault)
 {
-    const struct pl_api_team_restore *said =
-        pl_roster_restored(pl_anchor_roster(hsm->anchor), vault->vault_id);
-    return said && said->log_size == vault->log_size;
+    return pl_roster_listed_size(pl_anchor_roster(hsm->anchor), vault->vault_id) == vault->log_size;
+}
+
+static size_t list_awaiting(struct pl_restored *out, const struct pl_listed_vaults *all)
+{
+    size_t n = 0;
+    PL_EACH_IN_SET(i, all->answered) {
+        const struct pl_api_listed_status *m = &all->at[i].m;
+        if (!m->has_awaiting || !m->has_log_size)
+            continue;
+        out[n] =
+            (struct pl_restored){.log_size = m->log_size, .keys = m->awaiting.n / PL_HANDLE_BYTES};
+        memcpy(out[n++].vault_id, all->replica[i].place.vault_id, PL_ID_BYTES);
+    }
+    return n;
 }
 
 pl_err pl_restore_awaiting(struct pl_hsm *hsm, struct pl_restored out[PL_VAULTS_MAX], size_t *out_n)
@@ -132,13 +177,90 @@ pl_err pl_restore_awaiting(struct pl_hsm *hsm, struct pl_restored out[PL_VAULTS_
     *out_n = 0;
     pl_hsm_enter();
     PL_TRY(pl_listed_ask(&all, hsm));
-    PL_EACH_IN_SET(i, all->answered) {
-        const struct pl_api_listed_status *m = &all->at[i].m;
-        if (!m->has_awaiting || !m->has_log_size)
-            continue;
-        out[*out_n] = (struct pl_restored){
-            .date_s = m->date, .log_size = m->log_size, .keys = m->awaiting.n / PL_HANDLE_BYTES};
-        memcpy(out[(*out_n)++].vault_id, all->replica[i].place.vault_id, PL_ID_BYTES);
+    *out_n = list_awaiting(out, all);
+    return PL_OK;
+}
+
+/* ---- Signers --------------------------------------------------------------------------------- */
+
+static bool is_reported(const struct pl_api_team_restore *entry, const struct pl_restored *vault,
+                        size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (memcmp(vault[i].vault_id, entry->vault_id, PL_ID_BYTES) == 0)
+            return !vault[i].confirmed && vault[i].date_s == entry->date &&
+                   vault[i].log_size == entry->log_size;
+    return false;
+}
+
+/* Any other size than the vault reports would confirm other copies than the signer is shown. */
+static pl_err check_sizes(const struct pl_roster_request *r, bool listed,
+                          const struct pl_restored *vault, size_t n)
+{
+    for (size_t i = 0; i < r->next->m.restored.n; i++) {
+        const struct pl_api_team_restore *entry = &r->next->m.restored.v[i];
+        if (pl_restore_is_listed(entry) == listed && !pl_roster_has_restore(r->current, entry) &&
+            !is_reported(entry, vault, n))
+            return pl_hsm_explain(
+                PL_FAIL(CHANGE_OVERTAKEN),
+                "nothing was signed, because a vault does not show the restored "
+                "copies that this confirms; have the leader repeat their command");
     }
     return PL_OK;
+}
+
+static void add_line(void *lines, const char *name, const char *news, bool returns)
+{
+    (void)returns;
+    pl_display_line(lines, "    %s %s.", name, news);
+}
+
+/* The sizes and the names come from the same answers, so no vault is confirmed unseen. */
+static pl_err check_listed(struct pl_approval *request, struct pl_hsm *hsm, bool force)
+{
+    struct pl_listed_vaults *all PL_CLEANUP(pl_listed_vaults_free) = NULL;
+    struct pl_roster_request *r = &request->content->roster;
+    struct pl_listed_review review = {.force = force, .tell = add_line, .arg = &r->returning};
+    struct pl_restored vault[PL_VAULTS_MAX];
+    PL_TRY(pl_listed_ask(&all, hsm));
+    PL_TRY(check_sizes(r, true, vault, list_awaiting(vault, all)));
+    pl_wr_free(&r->returning);
+    r->returning = pl_wr_heap(RETURNING_BYTES);
+    PL_TRY(review_all(&review, all));
+    if (review.unnamed)
+        pl_display_line(&r->returning, "    WARNING: no record describes %zu of these copies.",
+                        review.unnamed);
+    PL_TRY(pl_wr_end(&r->returning));
+    const pl_err e = pl_roster_request_show(r, request->crypto);
+    request->content->info.display = e == PL_OK ? (const char *)r->display.p : "";
+    request->has_checked_sizes = e == PL_OK;
+    return e;
+}
+
+bool pl_restore_is_requested(const struct pl_approval *request)
+{
+    const struct pl_roster_request *r = &request->content->roster;
+    return pl_roster_request_confirms(r, false) || pl_roster_request_confirms(r, true);
+}
+
+/* While a restore is awaited, some vaults may not answer. The review of the report judges that, and
+ * a vault takes a whole backup's entry only with that backup's own date and size. */
+pl_err pl_restore_check_request(struct pl_approval *request, const char *folder, bool force)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    const struct pl_roster_request *r = &request->content->roster;
+    const bool is_awaited = pl_roster_awaits_restore(r->current);
+    struct pl_restored vault[PL_VAULTS_MAX];
+    size_t n;
+    if (is_awaited && !pl_approval_losses(request).n)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "it confirms a restore without a report of losses; do not sign it");
+    if (is_awaited && !pl_roster_request_confirms(r, true))
+        return PL_OK;
+    PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true)));
+    if (!is_awaited) {
+        PL_TRY(pl_backup_restored(hsm, true, vault, &n));
+        PL_TRY(check_sizes(r, false, vault, n));
+    }
+    return pl_roster_request_confirms(r, true) ? check_listed(request, hsm, force) : PL_OK;
 }

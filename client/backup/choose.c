@@ -69,7 +69,8 @@ static bool has_more_keys(const struct worth *older, const struct worth *chosen)
 static bool is_restored(const struct pl_roster *r, const uint8_t *lost_id)
 {
     for (size_t i = 0; i < r->m.restored.n; i++)
-        if (pl_roster_succeeds(r, lost_id, r->m.restored.v[i].vault_id))
+        if (!pl_restore_is_listed(&r->m.restored.v[i]) &&
+            pl_roster_succeeds(r, lost_id, r->m.restored.v[i].vault_id))
             return true;
     return false;
 }

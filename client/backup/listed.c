@@ -5,6 +5,7 @@
 #include "client/records/kinds/deleted.h"
 #include "client/records/kinds/naming.h"
 #include "client/store/kv_names.h"
+#include "platform/name.h"
 #include "pleiad/team.h"
 
 #include <stdlib.h>
@@ -114,6 +115,52 @@ static pl_err take_record(void *listing, struct pl_value *v)
         break;
     }
     return PL_OK;
+}
+
+static pl_err take_pin(void *listing, size_t vault, const char *name, struct pl_shown_pin *pin)
+{
+    struct listing *l = listing;
+    char shown[PL_HSM_NAME_MAX + 1];
+    EACH_ITEM(item, l)
+    {
+        if (strcmp(pl_team_key_name(shown, name), item->name) != 0)
+            continue;
+        if (!item->pins)
+            item->pins = calloc(1, sizeof(*item->pins));
+        PL_REQUIRE(item->pins, NO_MEMORY);
+        (void)snprintf(item->pins->name, sizeof(item->pins->name), "%s", name);
+        pl_shown_pin_free(&item->pins->at[vault]);
+        item->pins->at[vault] = *pin;
+        *pin = (struct pl_shown_pin){0};
+        break;
+    }
+    return PL_OK;
+}
+
+/* Any administrator may have written the backup's record, so its pins decide which key had the
+ * name. The vaults cannot confirm copies that they no longer have, and so are not asked. */
+static pl_err judge_pins(struct listing *l, struct pl_wanted_item *item)
+{
+    struct pl_register then PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(item->pins->name);
+    PL_TRY(pl_register_open(&then, l->hsm, 0));
+    then.verify = NULL;
+    then.n = l->vaults->roster->m.vaults.n;
+    PL_EACH_IN_SET(i, l->source->vaults)
+        memcpy(then.vault_id[i], l->source->from[i], PL_ID_BYTES);
+    cell.value.payload = item->record.payload;
+    PL_TRY(pl_pins_judge(&cell, &then, item->pins->at, l->targets));
+    if (cell.pins.state == PL_PINS_DISPUTED)
+        return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                              "%s is pinned to several keys in %s; name another backup",
+                              PL_NAME_SHOWN(item->name), l->choice.path);
+    if (cell.pins.state != PL_PINS_CONTESTED)
+        return PL_OK;
+    pl_value_free(&item->record);
+    item->rank = 0;
+    if (!item->entry && !item->digits) /* the ledger may name the other key too */
+        memset(item->subject, 0, sizeof(item->subject));
+    return take_record(l, &cell.pins.key[0]);
 }
 
 /* ---- The list -------------------------------------------------------------------------------- */
@@ -240,9 +287,9 @@ static pl_err hold_back_others(struct listing *l)
     }
     if (n)
         tell(l, NULL,
-             "the keys of an earlier restore that was never confirmed stay frozen; `pleiad key "
-             "list` "
-             "shows them, and the quorum can unfreeze or delete them");
+             "the keys of an earlier restore that was never confirmed stay frozen, and those that "
+             "had been deleted lapse seven days after it; `pleiad key list` shows them, and the "
+             "quorum can unfreeze or delete them");
     return PL_OK;
 }
 
@@ -269,7 +316,8 @@ static pl_err tell_frozen(struct listing *l)
         if (item->rank && !awaits_anywhere(now, &s.d))
             tell(l, item->name,
                  "does not work yet, because it was frozen or the team does not own it alone; its "
-                 "owners can run `pleiad key unfreeze`");
+                 "owners can run `pleiad key unfreeze`, and must do so within seven days if it had "
+                 "been deleted");
     }
     return PL_OK;
 }
@@ -280,6 +328,8 @@ static pl_err list_items(struct listing *l)
     EACH_ITEM(item, l)
     {
         item->is_saved |= item->is_begun;
+        if (item->pins && (item->rank == NAMED || !item->rank))
+            PL_TRY(judge_pins(l, item));
         PL_TRY(list_item(l, item));
         if (item->rank || ((item->entry || item->application) && item->is_saved))
             has_any = true;
@@ -298,7 +348,8 @@ static pl_err bring_back(struct listing *l)
     if (l->targets)
         PL_TRY(pl_listed_run(
             l->vaults, l->source,
-            &(struct pl_listed_pass){.vaults = l->targets, .record = take_record, .arg = l}));
+            &(struct pl_listed_pass){
+                .vaults = l->targets, .record = take_record, .pin = take_pin, .arg = l}));
     PL_TRY(list_items(l));
     if (l->targets)
         PL_TRY(send_lists(l));

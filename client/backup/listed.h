@@ -10,7 +10,7 @@
 
 #include "client/backup/backup.h"
 #include "client/inventory/owners.h"
-#include "client/records/register/register.h"
+#include "client/records/register/pins.h"
 #include "private/restoring.h"
 
 /* ---- listed_passes.c: vaults are numbered as in the team's roster -----------------------------
@@ -59,6 +59,8 @@ struct pl_listed_pass {
     const char *application; /* may be NULL */
     /* Gets each unguarded record that opens, and may take *value over. */
     pl_err (*record)(void *arg, struct pl_value *value);
+    /* Gets each pin that a vault's file has for a name, and may take *pin over. */
+    pl_err (*pin)(void *arg, size_t vault, const char *name, struct pl_shown_pin *pin);
     void *arg;
 };
 enum { PL_LISTED_PASS_BYTES = 8192 * 16 }; /* of handles */
@@ -83,6 +85,10 @@ struct pl_wanted_item {
 
     struct pl_value record; /* the backup's; see listed.c */
     unsigned rank;
+    struct pl_backup_pins {
+        char name[PL_HSM_NAME_MAX + 1]; /* of their record */
+        struct pl_shown_pin at[PL_VAULTS_MAX];
+    } *pins; /* of its name in the backup; may be NULL */
 };
 
 struct pl_listed_choice {

@@ -13,8 +13,12 @@ enum { LABEL_DIGITS = 8 };
 
 void pl_listed_choice_free(struct pl_listed_choice *c)
 {
-    for (size_t i = 0; i < c->n; i++)
+    for (size_t i = 0; i < c->n; i++) {
         pl_value_free(&c->item[i].record);
+        for (size_t vault = 0; c->item[i].pins && vault < PL_VAULTS_MAX; vault++)
+            pl_shown_pin_free(&c->item[i].pins->at[vault]);
+        free(c->item[i].pins);
+    }
     free(c->item);
     pl_health_free(c->inventory);
 }
@@ -118,14 +122,13 @@ static pl_err add_begun(bool *out_any, struct pl_listed_choice *c,
     return PL_OK;
 }
 
-static pl_err add_file(struct pl_listed_choice *c, const char *path)
+static pl_err add_file(struct pl_listed_choice *c, const struct pl_listed_order *order,
+                       const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_health_entry *e;
-    PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_DESCRIPTOR_MAX),
-                          "%s; for a disk, give the file that `pleiad luks descriptor` writes",
-                          path));
+    PL_TRY(pl_hsm_explain(order->read(&text, path), "%s", path));
     PL_TRY(pl_hsm_explain(pl_descriptor_read(&d, NULL, pl_wr_span(&text)), "%s", path));
     PL_TRY(pl_entry_of(&e, c->inventory, &d));
     e->key.name = path;
@@ -154,7 +157,8 @@ static const struct pl_health_entry *find_entry(const struct pl_health *h, const
     return NULL;
 }
 
-static pl_err add_named(struct pl_listed_choice *c, const char *name)
+static pl_err add_named(struct pl_listed_choice *c, const struct pl_listed_order *order,
+                        const char *name)
 {
     const struct pl_health_entry *e = find_entry(c->inventory, name);
     struct pl_wanted_item item = {.name = name};
@@ -165,8 +169,8 @@ static pl_err add_named(struct pl_listed_choice *c, const char *name)
         return PL_OK;
     if (e && (e->cohort || !is_living(c, e)))
         return add_entry(c, e);
-    if (!e && strchr(name, '.') && pl_file_there(name))
-        return add_file(c, name);
+    if (!e && strpbrk(name, "./") && pl_file_there(name))
+        return add_file(c, order, name);
     const char *suffix = strstr(name, OWNERS_SUFFIX);
     if (suffix)
         item.application = pl_health_text(c->inventory, "%.*s", (int)(suffix - name), name);
@@ -467,7 +471,7 @@ pl_err pl_listed_choose(struct pl_listed_choice *c, const struct pl_listed_order
     if (!order->names)
         PL_TRY(add_lost(c));
     for (size_t i = 0; i < order->names; i++)
-        PL_TRY(add_named(c, order->name[i]));
+        PL_TRY(add_named(c, order, order->name[i]));
     if (order->names)
         PL_TRY(require_clear_names(c, order->folder));
     if (c->n)

@@ -196,7 +196,12 @@ static pl_err take_records(struct passing *p, size_t i, struct pl_span contents)
     memcpy(p->reg.vault_id[0], p->source->from[i], PL_ID_BYTES);
     for (size_t n = 0; n < m.records.n; n++) {
         struct pl_value value PL_CLEANUP(pl_value_free) = {0};
-        if (pl_value_open(&value, &p->reg, 0, &m.records.v[n]) == PL_OK && !value.removed)
+        struct pl_shown_pin pin PL_CLEANUP(pl_shown_pin_free) = {0};
+        const bool opens = pl_value_open(&value, &p->reg, 0, &m.records.v[n]) == PL_OK;
+        PL_TRY(pl_pin_read(&pin, &p->reg, 0, &m.records.v[n]));
+        if (m.records.v[n].pin.n && (opens || *pin.value.name))
+            PL_TRY(p->pass->pin(p->pass->arg, i, opens ? value.name : pin.value.name, &pin));
+        if (opens && !value.removed)
             PL_TRY(p->pass->record(p->pass->arg, &value));
     }
     return PL_OK;

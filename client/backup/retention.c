@@ -121,7 +121,6 @@ static bool is_superseded(struct pruning *p, size_t at, const uint8_t *vault_id)
     return false;
 }
 
-/* A restore of single items has the file's date too, but not its size of the log. */
 static bool is_restored(const struct pl_roster *roster, const struct pl_backup_set *set,
                         const uint8_t *vault_id)
 {

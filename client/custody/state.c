@@ -136,7 +136,8 @@ static bool has_live_holder(const struct pl_plan *p)
 
 static bool is_restored(const struct pl_custody *c, const struct pl_copy *copy)
 {
-    return copy->successor && pl_roster_restored(pl_anchor_roster(c->run->anchor), copy->vault_id);
+    return copy->successor &&
+           pl_roster_may_have_restored(pl_anchor_roster(c->run->anchor), copy->vault_id, true);
 }
 
 static bool lacks_later_policy(const struct pl_plan *p, const struct pl_copy *copy)

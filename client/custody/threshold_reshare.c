@@ -4,7 +4,6 @@
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
-#include "pleiad/restore.h"
 #include "policy/params.h"
 #include "policy/transfer.h"
 
@@ -751,7 +750,8 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     *out = r->outcome;
     /* The owners have given up the versions that cannot be derived again. Those that a restore
      * has lost were in use, so the record keeps their numbers for the next rotation to skip. */
-    const bool skips = pl_anchor_has_losses(c->run->anchor) &&
+    const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
+    const bool skips = roster && roster->m.has_restored &&
                        c->plan.version < pl_threshold_last_version(r->view.m.type);
     const struct pl_version_range newest = pl_membership_range(&r->view.m, r->view.m.epochs);
     if (order->force && !skips && c->plan.version > newest.last) {

@@ -206,7 +206,8 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         PL_TRY(pl_health_vault(&vault, h, &at.place));
         struct pl_copy_health *c = pl_entry_add_copy(e, vault);
         c->is->successor = at_successor;
-        c->at_restored = pl_roster_restored(pl_anchor_roster(h->hsm->anchor), at.place.vault_id);
+        c->at_restored = pl_roster_may_have_restored(pl_anchor_roster(h->hsm->anchor),
+                                                     at.place.vault_id, at_successor);
         memcpy(c->is->vault_id, d->m.vaults.v[i].vault_id, PL_ID_BYTES);
         memcpy(c->is->handle, d->m.vaults.v[i].handle, sizeof(c->is->handle));
         memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));

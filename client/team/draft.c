@@ -1,10 +1,11 @@
 /* The draft of a team's next roster. */
-#include "client/approvals/roster_request.h"
+#include "client/approvals/approval.h"
 #include "client/records/kinds/followers.h"
 #include "client/team/builds.h"
 #include "client/team/draft.h"
 #include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
+#include "policy/backup/backup.h"
 #include "policy/config.h"
 #include "private/new_name.h"
 
@@ -510,12 +511,16 @@ static pl_err change_restored(struct pl_team *team, const struct pl_team_change 
     d->m.restored.v = d->restore;
     d->m.restored.n = n;
     for (const struct pl_restored *r = c->restored; r < c->restored + c->restores; r++) {
+        const struct pl_api_team_restore entry = {.date = r->date_s, .log_size = r->log_size};
         size_t at = 0;
-        while (at < n && memcmp(d->restore[at].vault_id, r->vault_id, PL_ID_BYTES) != 0)
+        while (at < n && (memcmp(d->restore[at].vault_id, r->vault_id, PL_ID_BYTES) != 0 ||
+                          pl_restore_is_listed(&d->restore[at]) != pl_restore_is_listed(&entry)))
             at++;
-        if (at == PL_VAULTS_MAX || !pl_roster_vault(now, r->vault_id))
+        if (!pl_roster_vault(now, r->vault_id))
             return refuse("only a vault of the roster can have restored a backup", "");
-        d->restore[at] = (struct pl_api_team_restore){.date = r->date_s, .log_size = r->log_size};
+        if (at == PL_VAULTS_MAX)
+            return refuse("a roster has room for only 64 confirmations of restores", "");
+        d->restore[at] = entry;
         memcpy(d->restore[at].vault_id, r->vault_id, PL_ID_BYTES);
         n += at == n;
     }
@@ -725,5 +730,6 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
                           : "a reason is UTF-8 text of at most 1024 bytes",
                       "");
     PL_TRY(pl_approval_open(out, text.p, text.n));
+    (*out)->has_checked_sizes = true; /* the caller has named them */
     return pl_team_check(team, *out);
 }

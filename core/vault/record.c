@@ -169,9 +169,8 @@ static bool restores_frozen(const struct record *r, enum pl_op op)
 {
     if (r->birth.type == PL_KEY_RAW_SHARE && op == PL_OP_CEREMONY)
         return true;
-    return pl_record_is_authoritys(r) &&
-           (op == PL_OP_REPLICATE || op == PL_OP_ROTATE ||
-            (r->birth.typed.threshold && op == PL_OP_CEREMONY));
+    return pl_record_is_authoritys(r) && (op == PL_OP_REPLICATE || op == PL_OP_ROTATE ||
+                                          (r->birth.typed.threshold && op == PL_OP_CEREMONY));
 }
 
 /* Whatever a frozen key allows, an active one does, too. Its policy can be replaced where something
@@ -199,6 +198,8 @@ void pl_record_date(struct record *r, const struct change *ch, uint64_t index)
     const enum pl_event event = pl_op_row(ch->op)->event;
     r->last = index;
     r->born = event == PL_EVENT_CREATE ? index : r->born;
+    if (ch->kind == PL_ENTRY_RETURNED && pl_span_is(ch->rule, PL_RULE_REVIVED))
+        r->ends_s = pl_ends_after(ch->now, PL_TOMBSTONE_S);
     /* A new policy does not accept a restored key. The index is 0 until the entry is written. */
     if (ch->kind == PL_ENTRY_RETURNED ||
         (ch->op == PL_OP_UPDATE_POLICY && (r->accepted == 0 || index == 0)))

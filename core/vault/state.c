@@ -318,7 +318,7 @@ static enum pl_state granted_state(const struct policy_ref *policy, enum pl_op o
 static bool was_frozen(const struct record *r, const struct change *ch)
 {
     const bool returns_deleted =
-        r->birth.awaits_confirmation && pl_span_is(ch->rule, "roster.restored");
+        r->birth.awaits_confirmation && !ch->has_key && pl_span_is(ch->rule, "roster.restored");
     return r->state == PL_STATE_FROZEN && !returns_deleted;
 }
 
@@ -352,7 +352,9 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
         copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
-    copy->ends_s = next == PL_STATE_PREPARED ? r->ends_s : state_ends(next, ch->now);
+    const bool stays_frozen = next == PL_STATE_FROZEN && r->state == PL_STATE_FROZEN;
+    copy->ends_s =
+        next == PL_STATE_PREPARED || stays_frozen ? r->ends_s : state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
     if (is_owners_change(r, ch))
         copy->changed_s = ch->now.latest_s;

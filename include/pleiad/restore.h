@@ -36,7 +36,7 @@ PL_API struct pl_bytes pl_approval_losses(const struct pl_approval *request);
 PL_API_CHECKED pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                        struct pl_bytes report);
 
-/* Whether the team has ever confirmed a restore, and so may have a report. It does no I/O. */
+/* Whether the team has ever confirmed a whole restore, and so may have a report. It does no I/O. */
 PL_API bool pl_anchor_has_losses(const struct pl_anchor *anchor);
 /* For a team's key on which a call has failed. RESTORE_LOST if too few copies exist, even if every
  * silent vault returns. Only members are shown that. If too few of the key's first vaults remain,

@@ -64,10 +64,11 @@ pl_err pl_restore_check_instance(struct pl_hsm *hsm);
 
 struct pl_listed_order {
     const char *folder;      /* of backups, or one backup */
-    const char *const *name; /* of items, or paths of descriptors */
+    const char *const *name; /* of items, or paths of descriptors and disks */
     size_t names;            /* 0: all lost items */
     bool force;              /* leave out a vault that does not answer, and a damaged file */
     void (*tell)(void *arg, const char *name, const char *text); /* `name` may be NULL */
+    pl_err (*read)(struct pl_wr *out, const char *path); /* the descriptor of a file or a disk */
     void *arg;
 };
 struct pl_listed_outcome {
@@ -86,16 +87,26 @@ struct pl_listed_outcome {
  * item works. */
 pl_err pl_restore_listed(struct pl_listed_outcome *out, struct pl_hsm *hsm,
                          const struct pl_listed_order *order);
-/* The vaults that have copies from such a restore, as a roster confirms them. A vault that has
- * restarted since gives no date. One that does not answer is left out. */
+/* The vaults that have copies from such a restore, as a roster confirms them, and so without a
+ * date. A vault that does not answer is left out. */
 pl_err pl_restore_awaiting(struct pl_hsm *hsm, struct pl_restored out[PL_VAULTS_MAX],
                            size_t *out_n);
 /* Whether the newest roster confirms all that this vault reports. */
 bool pl_restore_is_confirmed(const struct pl_hsm *hsm, const struct pl_restored *vault);
-/* Names each item with such copies, and counts the copies that belong to none. If another copy or
- * the item's record shows a later restriction, the item stays frozen, and `why` says so. */
-pl_err pl_restore_review_listed(size_t *out_unnamed, struct pl_hsm *hsm,
-                                void (*tell)(void *arg, const char *name, const char *why),
-                                void *arg);
+struct pl_listed_review {
+    bool force; /* go on without a holder that has no restored copy and does not answer */
+    void (*tell)(void *arg, const char *name, const char *news, bool returns);
+    void *arg;
+    size_t unnamed; /* out: the copies that belong to no item */
+};
+/* Names each item with such copies. If another copy or the item's record shows a later restriction,
+ * the item stays frozen, and `news` says why. KEYS_SOME if a holder does not answer. */
+pl_err pl_restore_review_listed(struct pl_listed_review *review, struct pl_hsm *hsm);
+/* Whether the request adds the confirmation of a whole backup, or of listed copies. */
+bool pl_restore_is_requested(const struct pl_approval *request);
+/* For a signer of such a request, after pl_team_check(): CHANGE_OVERTAKEN unless the vaults report
+ * the restores that the request confirms. It then reviews the listed copies, and names their items
+ * in the request's text. Nobody can sign for such copies without this. */
+pl_err pl_restore_check_request(struct pl_approval *request, const char *folder, bool force);
 
 #endif

@@ -83,6 +83,7 @@ void client_reset(void)
 
 void client_restore(size_t i)
 {
+    client.restored.date = 1;
     client.restored.vault_id[0] = (uint8_t)(i + 1);
     client.roster.m.restored.v = &client.restored;
     client.roster.m.restored.n = 1;

@@ -14,6 +14,7 @@
 #include "private/explain.h"
 #include "private/restoring.h"
 #include "tools/approve/approve.h"
+#include "tools/cli/tracked.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/restore/restore.h"
@@ -363,26 +364,11 @@ static int confirm(struct lead *l)
     return code;
 }
 
-/* The roster alone does not tell a whole restore from one of single items. */
-static bool has_passed_over(const struct lead *l, const struct tool_team *team)
-{
-    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    struct pl_restored whole[PL_VAULTS_MAX];
-    size_t n, confirmed = 0;
-    if (!pl_restore_has_passed_over(team->team, l->source.path))
-        return false;
-    if (tool_member_hsm(&hsm, l->t) != PL_OK || pl_backup_restored(hsm, true, whole, &n) != PL_OK)
-        return true;
-    for (size_t i = 0; i < n; i++)
-        confirmed += pl_restore_is_confirmed(hsm, &whole[i]);
-    return confirmed > 0;
-}
-
 /* A folder of backups may have the restored one too, and the command then finishes that restore. */
 static int check_unused(const struct lead *l, const struct tool_team *team)
 {
     const bool is_used = pl_restore_has_used(team->team, l->order.folder);
-    if (!has_passed_over(l, team))
+    if (!pl_restore_has_passed_over(team->team, l->source.path))
         return is_used ? -1 : refuse_needless(l);
     tool_fail_as(l->t, l->source.path, PL_FAIL(BACKUP_RESTORED),
                  "nothing comes from this backup, because the vaults have restored another one; "
@@ -396,6 +382,16 @@ static void on_item(void *lead, const char *name, const char *text)
     tool_note(l->t, "%s%s%s", name ? name : "", name ? " " : "", text);
 }
 
+static pl_err read_descriptor(struct pl_wr *out, const char *path)
+{
+    struct tool_container disk PL_CLEANUP(tool_container_end) = {0};
+    if (!pl_luks_is_container(path))
+        return pl_file_read(out, path, out->max);
+    PL_TRY(tool_container_read(&disk, path, NULL));
+    pl_wr_bytes(out, pl_span(disk.descriptor.p, disk.descriptor.n));
+    return pl_wr_end(out);
+}
+
 /* Vaults that have kept their quorum take only the items that are named, or lost all the same. */
 static int list_items(struct lead *l, const struct tool_team *team)
 {
@@ -405,6 +401,7 @@ static int list_items(struct lead *l, const struct tool_team *team)
                                           .names = l->names,
                                           .force = l->order.force,
                                           .tell = on_item,
+                                          .read = read_descriptor,
                                           .arg = l};
     pl_err e = tool_member_hsm(&hsm, l->t);
     if (e == PL_OK)
@@ -414,7 +411,8 @@ static int list_items(struct lead *l, const struct tool_team *team)
     /* A confirmed restore may have left items lost, and must still be finished. */
     const struct pl_failure failure = *pl_failure_last();
     if (!l->names && !*l->listed.path &&
-        (pl_restore_has_used(team->team, l->order.folder) || has_passed_over(l, team)))
+        (pl_restore_has_used(team->team, l->order.folder) ||
+         pl_restore_has_passed_over(team->team, l->source.path)))
         return -1;
     pl_failure_restore(&failure);
     return tool_use_fail(l->t, l->order.folder, e);

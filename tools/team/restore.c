@@ -124,12 +124,12 @@ struct returning {
     size_t omitted;
 };
 
-static void tell_item(void *returning, const char *name, const char *why)
+static void tell_item(void *returning, const char *name, const char *news, bool returns)
 {
     struct returning *r = returning;
     size_t n = 0;
-    tool_note(r->t, "%s %s", name, why ? why : "comes back from the backup");
-    if (why)
+    tool_note(r->t, "%s %s", name, news);
+    if (!returns)
         return;
     while (name[n] >= ' ' && name[n] <= '~') /* a reason must be printable */
         n++;
@@ -145,8 +145,10 @@ int tool_review_listed(char out[static TOOL_RETURNING_SIZE], struct tool *t, str
 {
     char names[TOOL_RETURNING_SIZE];
     struct returning r = {.t = t, .names = pl_wr_fixed(names, sizeof(names))};
-    size_t unnamed;
-    const pl_err e = pl_restore_review_listed(&unnamed, hsm, tell_item, &r);
+    struct pl_listed_review review = {
+        .force = tool_nth_if_taken(t, "force", 0) != NULL, .tell = tell_item, .arg = &r};
+    const pl_err e = pl_restore_review_listed(&review, hsm);
+    const size_t unnamed = review.unnamed;
     if (e != PL_OK)
         return tool_use_fail(t, "the restored keys", e);
     if (unnamed)
@@ -160,97 +162,9 @@ int tool_review_listed(char out[static TOOL_RETURNING_SIZE], struct tool *t, str
     return -1;
 }
 
-static const struct pl_restored *find_vault(const struct pl_restored *all, size_t n,
-                                            struct pl_span entry)
-{
-    char id[2 * PL_ID_BYTES + 1];
-    for (size_t i = 0; i < n; i++) {
-        pl_hex(id, PL_ARR(all[i].vault_id));
-        if (pl_span_contains(pl_json_member(entry, "vault_id"), id))
-            return &all[i];
-    }
-    return NULL;
-}
-
-static struct pl_span restored_in(const struct pl_approval *request, const char *roster)
-{
-    const struct pl_span file = tool_span(pl_approval_bytes(request));
-    return pl_json_member(pl_json_member(pl_json_member(file, roster), "roster"), "restored");
-}
-
-/* Finds the next confirmation that the request adds. */
-static bool next_added(struct pl_span *out, struct pl_json *j, const struct pl_approval *request)
-{
-    const struct pl_span before = restored_in(request, "current");
-    while (pl_json_item(j) && pl_json_raw(j, out))
-        if (!before.n || !memmem(before.p, before.n, out->p, out->n))
-            return true;
-    return false;
-}
-
-static struct pl_json *begin_added(struct pl_json *j, const struct pl_approval *request)
-{
-    pl_json_init(j, restored_in(request, "next"));
-    pl_json_array(j);
-    return j;
-}
-
-/* Any other size than the vault reports would confirm other copies than the signer is shown. */
-static pl_err check_sizes(bool *out_listed, const struct pl_approval *request, struct pl_hsm *hsm)
-{
-    struct pl_restored whole[PL_VAULTS_MAX], listed[PL_VAULTS_MAX];
-    struct pl_span entry;
-    struct pl_json j;
-    size_t wholes, listeds;
-    uint64_t size;
-    PL_TRY(pl_backup_restored(hsm, true, whole, &wholes));
-    PL_TRY(pl_restore_awaiting(hsm, listed, &listeds));
-    for (begin_added(&j, request); next_added(&entry, &j, request);) {
-        const struct pl_restored *vault = find_vault(whole, wholes, entry);
-        if (vault && !vault->confirmed)
-            continue;
-        vault = find_vault(listed, listeds, entry);
-        PL_TRY(pl_undecimal(&size, pl_json_member(entry, "log_size")));
-        PL_REQUIRE(vault && size == vault->log_size, CHANGE_OVERTAKEN);
-        *out_listed = true;
-    }
-    return PL_OK;
-}
-
-static bool adds_confirmation(const struct pl_approval *request)
-{
-    struct pl_span entry;
-    struct pl_json j;
-    return next_added(&entry, begin_added(&j, request), request);
-}
-
-/* The vaults of a team that awaits a restore may not all answer, and review_folder() judges that.
- */
-static int review_listed(struct tool *t, const struct pl_approval *request)
-{
-    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    char names[TOOL_RETURNING_SIZE];
-    const struct pl_span file = tool_span(pl_approval_bytes(request));
-    const struct pl_span current = pl_json_member(pl_json_member(file, "current"), "roster");
-    bool is_listed = false;
-    if (!adds_confirmation(request) ||
-        pl_span_contains(pl_json_member(current, "groups"), "\"" PL_GROUP_AWAITING "\""))
-        return -1;
-    pl_err e = open_folder(&hsm, tool_home_name(t));
-    if (e == PL_OK)
-        e = check_sizes(&is_listed, request, hsm);
-    if (pl_err_code(e) == PL_E_CHANGE_OVERTAKEN)
-        return tool_fail_with(t, "the restore", e,
-                              "nothing was signed, because a vault does not show the restored "
-                              "copies that this confirms; have the leader repeat their command");
-    if (e != PL_OK)
-        return tool_use_fail(t, tool_home_name(t), e);
-    return is_listed ? tool_review_listed(names, t, hsm) : -1;
-}
-
 bool tool_confirms_restore(const struct pl_approval *request)
 {
-    return pl_approval_losses(request).n > 0 || adds_confirmation(request);
+    return pl_approval_losses(request).n > 0 || pl_restore_is_requested(request);
 }
 
 /* ---- Signers --------------------------------------------------------------------------------- */
@@ -271,8 +185,7 @@ int tool_review_as_signer(struct tool *t, const struct pl_approval *request)
     if (!pl_team_is_folder(tool_home_name(t)))
         return -1;
     tool_warn_of_freezes(t, request);
-    const int code = review_listed(t, request);
-    return code < 0 && report.n ? review_folder(t, tool_home_name(t), report) : code;
+    return report.n ? review_folder(t, tool_home_name(t), report) : -1;
 }
 
 /* Whether the key is a file in another member's folder. */

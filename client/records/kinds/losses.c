@@ -6,6 +6,7 @@
 #include "client/records/kinds/tracked.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
+#include "policy/backup/backup.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -234,7 +235,12 @@ void pl_fate_remember(struct pl_hsm *hsm, const uint8_t item[static 16], enum pl
 bool pl_anchor_has_losses(const struct pl_anchor *anchor)
 {
     const struct pl_roster *roster = anchor ? pl_anchor_roster(anchor) : NULL;
-    return roster && roster->m.has_restored;
+    if (!roster || !roster->m.has_restored)
+        return false;
+    for (size_t i = 0; i < roster->m.restored.n; i++)
+        if (!pl_restore_is_listed(&roster->m.restored.v[i]))
+            return true;
+    return !roster->m.restored.n || pl_restore_group(roster); /* it went on without a backup */
 }
 
 /* A report is stored before its roster is signed, so one read under each roster is enough. *out is
@@ -245,7 +251,7 @@ static pl_err recall(const struct pl_losses **out, struct pl_hsm *hsm)
     const struct pl_roster *roster = roster_of(hsm);
     struct pl_known_losses *known = newest_known(hsm, (const uint8_t[16]){0});
     *out = NULL;
-    if (!roster || !roster->m.has_restored || pl_roster_awaits_restore(roster))
+    if (!pl_anchor_has_losses(hsm->anchor) || pl_roster_awaits_restore(roster))
         return PL_OK;
     if (known && known->serial == roster->m.serial) {
         *out = &known->report;

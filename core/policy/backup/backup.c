@@ -81,11 +81,39 @@ bool pl_parts_are_backup(const struct pl_parts *parts, const uint8_t team[static
            memcmp(m->team, team, sizeof(m->team)) == 0;
 }
 
+static const struct pl_api_team_restore *find_restore(const struct pl_roster *roster,
+                                                      const uint8_t *vault_id, bool is_listed)
+{
+    for (size_t i = 0; roster && i < roster->m.restored.n; i++) {
+        const struct pl_api_team_restore *entry = &roster->m.restored.v[i];
+        if (memcmp(entry->vault_id, vault_id, 32) == 0 && pl_restore_is_listed(entry) == is_listed)
+            return entry;
+    }
+    return NULL;
+}
+
 const struct pl_api_team_restore *pl_roster_restored(const struct pl_roster *roster,
                                                      const uint8_t vault_id[static 32])
 {
-    for (size_t i = 0; roster && i < roster->m.restored.n; i++)
-        if (memcmp(roster->m.restored.v[i].vault_id, vault_id, 32) == 0)
-            return &roster->m.restored.v[i];
-    return NULL;
+    return find_restore(roster, vault_id, false);
+}
+
+uint64_t pl_roster_listed_size(const struct pl_roster *roster, const uint8_t vault_id[static 32])
+{
+    const struct pl_api_team_restore *entry = find_restore(roster, vault_id, true);
+    return entry ? entry->log_size : 0;
+}
+
+bool pl_roster_may_have_restored(const struct pl_roster *roster, const uint8_t vault_id[static 32],
+                                 bool is_at_successor)
+{
+    return pl_roster_restored(roster, vault_id) ||
+           (is_at_successor && pl_roster_listed_size(roster, vault_id));
+}
+
+bool pl_roster_has_restore(const struct pl_roster *roster, const struct pl_api_team_restore *entry)
+{
+    const struct pl_api_team_restore *own =
+        find_restore(roster, entry->vault_id, pl_restore_is_listed(entry));
+    return own && own->date == entry->date && own->log_size == entry->log_size;
 }

@@ -44,8 +44,23 @@ PL_CHECKED pl_err pl_page_chain_add(struct pl_page_chain *chain, const struct pl
 
 /* Whether these are the parts of a backup of this team that custodians can open. */
 bool pl_parts_are_backup(const struct pl_parts *parts, const uint8_t team[static 32]);
-/* The roster's confirmation for this vault, or NULL. */
+
+/* A roster confirms at most one whole backup for each vault, and one size of the log for listed
+ * copies. The latter entry has no date, because such copies may come from several backups. */
+static inline bool pl_restore_is_listed(const struct pl_api_team_restore *entry)
+{
+    return entry->date == 0;
+}
+/* The roster's confirmation of a whole backup for this vault, or NULL. */
 const struct pl_api_team_restore *pl_roster_restored(const struct pl_roster *roster,
                                                      const uint8_t vault_id[static 32]);
+/* The size of this vault's log below which the roster confirms listed copies, or 0. */
+uint64_t pl_roster_listed_size(const struct pl_roster *roster, const uint8_t vault_id[static 32]);
+/* Whether a copy in this vault may be from a backup. After a listed restore, that is so only while
+ * the copy's descriptor still names a predecessor, because a repair would have rewritten it. */
+bool pl_roster_may_have_restored(const struct pl_roster *roster, const uint8_t vault_id[static 32],
+                                 bool is_at_successor);
+/* Whether this entry is in force in the roster. */
+bool pl_roster_has_restore(const struct pl_roster *roster, const struct pl_api_team_restore *entry);
 
 #endif

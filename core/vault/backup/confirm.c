@@ -43,17 +43,16 @@ pl_err pl_restored_change(struct pl_vault *v, const struct pl_log *log, struct p
 
 /* The size of the log below which the roster confirms restored copies; 0 if it confirms none. For a
  * whole backup, administrators sign the date that the roster shows them, so it must be the
- * backup's. Any other entry is for listed copies, and covers only those that the log had then. */
+ * backup's. An entry for listed copies covers only those that the log had then. */
 static uint64_t confirmed_size(const struct pl_vault *v)
 {
-    const struct pl_api_team_restore *said =
-        pl_roster_restored(pl_chain_head(&v->rosters), v->self.vault_id);
-    if (!said)
-        return 0;
-    const bool is_whole = said->date == v->backup.date_s && said->log_size == v->backup.size;
-    if (pl_restore_is_unconfirmed(v))
-        return is_whole && v->backup.complete ? UINT64_MAX : 0;
-    return !is_whole && said->log_size <= v->applied ? said->log_size : 0;
+    const struct pl_roster *roster = pl_chain_head(&v->rosters);
+    const struct pl_api_team_restore *said = pl_roster_restored(roster, v->self.vault_id);
+    const uint64_t listed_size = pl_roster_listed_size(roster, v->self.vault_id);
+    if (!pl_restore_is_unconfirmed(v))
+        return listed_size <= v->applied ? listed_size : 0;
+    const bool is_same = said && said->date == v->backup.date_s && said->log_size == v->backup.size;
+    return is_same && v->backup.complete ? UINT64_MAX : 0;
 }
 
 static pl_err finish(uint64_t *wait, struct pl_vault *v, const struct pl_log *log,

@@ -7,10 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell)
+static pl_err add_slot(struct contents *c, const struct cell *cell)
 {
-    if (!cell->value.n)
-        return PL_OK;
     PL_REQUIRE(c->records < PL_LIST_PAGE, BACKUP_DAMAGED);
     struct pl_api_record_slot *slot = &c->record[c->records++];
     *slot = (struct pl_api_record_slot){.admin = cell->by_admin,
@@ -19,10 +17,34 @@ pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell)
                                         .guarded = cell->guarded,
                                         .round = cell->accepted.round,
                                         .serial = cell->accepted.serial,
-                                        .has_value = true,
+                                        .has_value = cell->value.n > 0,
                                         .value = cell->value};
     memcpy(slot->address, cell->address, sizeof(slot->address));
     memcpy(slot->maker, cell->maker, sizeof(slot->maker));
+    return PL_OK;
+}
+
+pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell)
+{
+    return cell->value.n ? add_slot(c, cell) : PL_OK;
+}
+
+pl_err pl_contents_add_pinned_cell(struct contents *c, const struct cell *cell)
+{
+    PL_TRY(add_slot(c, cell));
+    struct pl_api_record_slot *slot = &c->record[c->records - 1];
+    struct pl_api_record_pin *pin = &c->pin[c->records - 1];
+    *pin = (struct pl_api_record_pin){.has_handle = cell->pin.value.n > 0,
+                                      .lifted = cell->pin.lifted,
+                                      .round = cell->pin.ballot.round,
+                                      .serial = cell->pin.ballot.serial,
+                                      .has_value = pl_cell_older_value(cell).n > 0,
+                                      .value = pl_cell_older_value(cell)};
+    memcpy(pin->by, cell->pin.by, sizeof(pin->by));
+    memcpy(pin->handle, cell->pin.handle, sizeof(pin->handle));
+    slot->has_pin = pl_cell_has_pin(cell);
+    slot->pin.v = pin;
+    slot->pin.n = slot->has_pin;
     return PL_OK;
 }
 

@@ -77,10 +77,13 @@ static inline bool pl_record_is_teams_deleted(const struct record *r)
 /* A backup_contents that is being built. Zero it. It borrows the values of its cells. */
 struct contents {
     struct pl_api_record_slot record[PL_LIST_PAGE];
+    struct pl_api_record_pin pin[PL_LIST_PAGE];
     struct pl_api_backup_copy copy[PL_LIST_PAGE];
     size_t records, copies;
 };
 PL_CHECKED pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell);
+/* The same with its pin, as if the pinned copy were live. */
+PL_CHECKED pl_err pl_contents_add_pinned_cell(struct contents *c, const struct cell *cell);
 PL_CHECKED pl_err pl_contents_add_key(struct contents *c, const struct pl_env *env,
                                       const uint8_t team[static 32], const struct record *r,
                                       bool active);

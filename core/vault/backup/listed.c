@@ -2,6 +2,7 @@
 #include "vault/backup/internal.h"
 #include "vault/backup/unlock.h"
 #include "vault/ops/ops.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -91,7 +92,7 @@ static pl_err check_caller(const struct pl_listed_call *call)
  * meanwhile. A deleted copy that only an earlier restore brought may be the backup's own. */
 static bool gives_way(const struct record *own, const struct record *fresh, uint64_t began)
 {
-    if (own->accepted != 0)
+    if (own->accepted != 0 || own->birth.deleted_frozen)
         return false;
     if (!pl_record_is_teams_deleted(own))
         return own->version == 1 && own->born >= began;
@@ -101,11 +102,26 @@ static bool gives_way(const struct record *own, const struct record *fresh, uint
            fresh->birth.typed.min_version >= own->birth.typed.min_version;
 }
 
+/* Whether the vault knows that the backup's copy was deleted. A predecessor's may merely be lost.
+ */
+static bool was_deleted(const struct pl_vault *v, const struct pl_listed_restore *l,
+                        const struct record *own)
+{
+    return l->pages.item->kind == ITEM_DELETED_KEY || (own && own->state == PL_STATE_DELETED) ||
+           memcmp(l->pages.parts.m.vault_id, v->self.vault_id, sizeof(v->self.vault_id)) == 0;
+}
+
 static pl_err take_copy(const struct pl_listed_call *call, struct pl_listed_restore *l)
 {
     struct returning *item = l->pages.item;
     const struct record *own = pl_vault_find(call->vault, item->change.handle);
+    bool is_second;
     PL_REQUIRE(!pl_restore_is_unconfirmed(call->vault), BACKUP_UNRESTORED);
+    PL_TRY(pl_has_sibling(&is_second, call->vault, call->env->crypto, item->fresh));
+    if (is_second)
+        return PL_OK;
+    if (was_deleted(call->vault, l, own))
+        item->change.rule = PL_LIT(PL_RULE_REVIVED);
     if (own && gives_way(own, item->fresh, l->began) &&
         pl_vault_admits(call->vault, item->fresh->policy->policy))
         PL_TRY(pl_restore_drop(call->vault, call->log, call->env->now, item->change.handle));
@@ -128,10 +144,15 @@ static pl_err revive(const struct pl_listed_call *call, const uint8_t *handle)
 {
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
     struct record *r = pl_vault_find(call->vault, handle);
+    bool is_second;
     if (!r || !pl_record_is_teams_deleted(r))
+        return PL_OK;
+    PL_TRY(pl_has_sibling(&is_second, call->vault, call->env->crypto, r));
+    if (is_second)
         return PL_OK;
     PL_TRY(pl_uses_write(&uses, call->vault, handle));
     struct change ch = pl_change_returning(r, call->env->now);
+    ch.rule = PL_LIT(PL_RULE_REVIVED);
     ch.birth.awaits_confirmation = !r->birth.deleted_frozen;
     ch.birth.deleted_frozen = false;
     ch.uses = pl_wr_span(&uses);
@@ -204,7 +225,7 @@ static pl_err take_item(struct contents *records, const struct pl_listed_call *c
     const struct returning *item = l->pages.item;
     if (!item->fresh) {
         const bool is_wanted = !l->handles.n && !*l->application && !item->cell.guarded;
-        return is_wanted ? pl_contents_add_cell(records, &item->cell) : PL_OK;
+        return is_wanted ? pl_contents_add_pinned_cell(records, &item->cell) : PL_OK;
     }
     if (!is_listed(l, item->fresh))
         return PL_OK;
@@ -269,8 +290,6 @@ static pl_err write_status(struct pl_wr *out, struct pl_listed_call *call,
     struct pl_wr awaiting PL_CLEANUP(pl_wr_free) = pl_wr_heap(AWAITING_BYTES);
     struct pl_api_listed_status m = {.has_contents = contents.n > 0,
                                      .contents = contents,
-                                     .has_date = l->pages.parts.text.n > 0,
-                                     .date = l->pages.parts.m.date,
                                      .opened = l->pages.opened,
                                      .has_parts = l->pages.parts.text.n > 0,
                                      .shares = count_shares(l)};

@@ -98,6 +98,24 @@ struct pl_span pl_record_cards(const struct record *r)
     return found ? v.pub : PL_LIT("");
 }
 
+/* A creator's imitation has neither come in a parcel nor got cards. */
+pl_err pl_has_sibling(bool *out, const struct pl_vault *v, struct pl_crypto *crypto,
+                      const struct record *share)
+{
+    uint8_t commitment[PL_SHA256_BYTES];
+    struct cards c;
+    *out = false;
+    if (!pl_record_cards(share).n)
+        return PL_OK;
+    PL_TRY(pl_cards_read(&c, pl_record_cards(share)));
+    for (unsigned i = 0; i < c.split.n; i++) {
+        PL_TRY(pl_split_commitment(crypto, commitment, &c.split, i));
+        const struct record *r = i == c.own ? NULL : pl_oldest_share(v, commitment);
+        *out |= r && pl_record_is_live(r) && (r->birth.received_share || pl_record_cards(r).n);
+    }
+    return PL_OK;
+}
+
 bool pl_is_share_of_first_split(const struct record *r)
 {
     struct cards c;

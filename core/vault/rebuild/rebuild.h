@@ -56,6 +56,9 @@ bool pl_is_team_share(const struct record *r);
 const struct record *pl_oldest_share(const struct pl_vault *v, const uint8_t commitment[static 32]);
 /* Empty if it has none. */
 struct pl_span pl_record_cards(const struct record *r);
+/* Whether the vault has another live share of the split that this share's cards describe. */
+PL_CHECKED pl_err pl_has_sibling(bool *out, const struct pl_vault *v, struct pl_crypto *crypto,
+                                 const struct record *share);
 /* Whether its cards show that it comes from no reshare. */
 bool pl_is_share_of_first_split(const struct record *r);
 /* Appends the descriptor of a customer's share. SHARE_CARDS for any other key. */

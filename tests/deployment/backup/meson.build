@@ -32,9 +32,10 @@ test('backup_contested', simulated, args: files('contested.py'),
   suite: ['e2e', 'plain'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e'],
   depends: reference_programs, protocol: 'tap', timeout: 900)
-foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions']
-  test('single_items_' + story, simulated, args: [files('single_items.py'), story], env: reference_env,
-    suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)
+foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions', 'bystanders', 'lapses', 'pins']
+  test('single_items_' + story, simulated, args: [files('single_items.py'), story], suite: ['e2e', 'plain'],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
+    depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['ways', 'outages', 'limits', 'erasing']
   test('backup_replaced_' + story, simulated, args: [files('replaced_values.py'), story], env: reference_env,
@@ -68,7 +69,7 @@ endforeach
 test('backup_rules', executable('test_backup_rules', 'shelf.c', 'test_fetching.c', 'test_instance.c', 'test_ledger.c',
   'test_losses.c', 'test_reading.c', 'test_restoring.c', 'test_retention.c', 'test_review.c', 'test_review_disks.c',
   'test_review_entries.c', 'test_review_holds.c', 'test_review_unrecorded.c', 'test_secrets.c', 'test_taking.c',
-  kwargs: rows_program, link_args: shelf_wraps), protocol: 'tap', timeout: 120)
+  'test_signing.c', kwargs: rows_program, link_args: shelf_wraps), protocol: 'tap', timeout: 120)
 # These files include sources of `pleiad`, and take the rest of it from an archive.
 pleiad_archive = static_library('pleiad_objects', objects: pleiad.extract_all_objects(recursive: false))
 test('restore_rules', executable('test_restore_rules', 'test_confirming.c', 'test_leading.c',

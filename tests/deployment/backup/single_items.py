@@ -5,13 +5,20 @@ usage: single_items.py STORY
 """
 import glob
 import json
+import os
 import shutil
+import struct
+import subprocess
 import sys
+import time
 
+from harness.agents import skip
 from harness.constellation import stop, vaults
 from harness.reference import APP, CUSTODIANS, Reference, end, ok, play, policy, read, refused, said, works
+from harness.simulator_control import IS_SIMULATED, skip as skip_seconds
 
 FILE = 'restore.json'
+DAY_S = 24 * 3600
 
 
 class Team(Reference):
@@ -61,6 +68,17 @@ class Team(Reference):
         for vault in which:
             stop(vault)
         self.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+
+    def pass_days(self, days):
+        self.does('ann', 'dev', 'down')
+        skip_seconds(days * DAY_S)
+        self.restart()
+        time.sleep(30)  # The vaults look for lapsed copies every ten seconds.
+
+    def replace(self, vault):
+        number = vaults()[vault]['number']
+        stop(vault)
+        self.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', str(number))
 
     def require_health(self):
         self.does('ann', 'repair', '--all')
@@ -125,13 +143,17 @@ def kinds():
             ok(f'{name} stays unusable until the quorum confirms it', not is_working())
         told = team.confirm()
         for name, is_working in items.items():
-            ok(f'the signer is told of {name}', f'{name} comes back' in told, told)
+            ok(f'the text of the request names {name}', f'\n    {name} comes back' in told, told)
             ok(f'the {round_} {name} works again', is_working())
         ok('no other key is back', 'shredded' not in team.items() and not team.status()['unaccounted'])
         ok('and no earlier value', 'new' in team.does('agent1', 'kv', 'get', 'secret/db'))
         team.require_health()
         if round_ == 'destroyed':
             team.by_quorum('key', 'delete', '--key', ','.join(items))
+    label, = (name for name in items if '/disk' in name)
+    team.destroy(label)
+    team.bring_back('disk.img')
+    ok('a disk comes back by its path', items[label]())
 
 
 def names():
@@ -244,9 +266,7 @@ def restrictions():
     agent.http('POST', '/v1/transit/keys/orders/config', '{"min_decryption_version": 2, "deletion_allowed": true}')
     ok('an agent deletes its key', agent.http('DELETE', '/v1/transit/keys/orders')[0] == 204)
     agent.process.kill()
-    vault, host = next(iter(vaults().items()))
-    stop(vault)
-    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', str(host['number']))
+    team.replace(next(iter(vaults())))
     turn('open', team.lead('orders', backups=saved))
     team.open()
     told = turn('done', team.lead('orders', backups=saved))
@@ -280,6 +300,118 @@ def reshared():
     team.follow_restore()
     team.by_quorum('key', 'unfreeze', '--key', 'db')  # The status asks for that, for the survivor's earlier share.
     team.require_health()
+
+
+def bystanders():
+    """Only a whole restore makes every item suspect, and a later one of single items does not hide it."""
+    team = Team()
+
+    def confirmations():
+        entries = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['restored']
+        return sorted({'listed' if entry['date'].startswith('1970') else 'whole' for entry in entries})
+
+    def missing_secret():
+        return said(team.at('agent1', 'kv', 'get', 'secret/never'))
+
+    team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "old"}')
+    team.signer('first', '--replicas=4')
+    team.signer('second', '--replicas=4')
+    team.back_up()
+    before = missing_secret()
+    team.destroy('first')
+    team.bring_back('first')
+    ok('a path without a secret is not called lost', missing_secret() == before, missing_secret())
+    team.back_up()
+    team.does('ann', 'dev', 'lose', '1', '2', '3')
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.open()
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.follow_restore()
+    team.require_health()
+    team.destroy('second')
+    team.bring_back('second')
+    ok('the roster confirms both restores', confirmations() == ['listed', 'whole'] and team.signs('second'))
+    ok('and the whole one still explains a missing secret', 'RESTORE_LOST' in missing_secret(), missing_secret())
+
+
+def lapses():
+    """The copies of a deleted key lapse again unless the quorum confirms their return."""
+    if not IS_SIMULATED:
+        return skip('lapses', 'waiting for days needs the simulator')
+    team = Team()
+    names = 'confirmed', 'deleted', 'destroyed', 'held-back'
+    holder, other, *_ = vaults()
+    for name in names:
+        team.signer(name, '--replicas=1', '--vault', other)
+    team.signer('lost', '--replicas=1', '--vault', holder)
+    saved = team.back_up()
+    team.destroy('confirmed', 'destroyed', 'held-back')
+    team.by_quorum('key', 'delete', '--key', 'deleted')
+    team.bring_back('confirmed')
+    team.replace(holder)
+    team.fetch('deleted', 'destroyed', 'held-back', 'lost', backups=saved)
+    team.does('cy', 'key', 'freeze', '--key', 'held-back')
+
+    def frozen():
+        return {name for name in (*names, 'lost') if 'frozen' in team.at('ann', 'key', 'show', '--key', name).stdout}
+
+    team.pass_days(6)
+    ok('unconfirmed copies wait for six days', frozen() == {*names[1:], 'lost'}, frozen())
+    team.pass_days(2)
+    ok('after seven, only the key that was never deleted has its copy', frozen() == {'lost'}, frozen())
+    print('#', said(team.at('ann', 'status')))
+    ok('and the confirmed key works', team.signs('confirmed'))
+
+
+def pins():
+    """Cy has given the names to keys of their own when the backup is taken."""
+    team = Team()
+    team.signer('release')
+    team.does('ann', 'key', 'split', '--name', 'db', input='genuine')
+    public = team.does('ann', 'key', 'public', '--key', 'release')
+    team.does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'release', '--descriptor', 'release.key')
+    team.does('cy', 'key', 'split', '--name', 'db', '--descriptor', 'db.key', input='chosen')
+    for name in 'release', 'db':
+        parts = b'key', read(name + '.key').encode()
+        record = struct.pack('>Q24x', 1000) + b''.join(struct.pack('>I', len(part)) + part for part in parts)
+        subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('cy'), name], input=record, check=True)
+    team.back_up()
+    team.at('ann', 'repair', '--all')
+    team.destroy('release', 'db')
+    team.destroy('release.key', 'db.key')
+    team.bring_back('release', 'db')
+    ok('the pinned key has its name', team.does('ben', 'key', 'public', '--key', 'release') == public)
+    ok('and so has the pinned secret', team.does('ann', 'key', 'recover', '--key', 'db') == 'genuine')
+
+
+def probe():
+    team = Team()
+    agent = team.agent()
+    agent.http('POST', '/v1/transit/keys/orders', '{}')
+    agent.http('POST', '/v1/transit/keys/orders/config', '{"deletion_allowed": true}')
+    team.signer('old')
+    team.signer('other')
+    team.follow_restore()
+    team.back_up()
+    print('#', agent.http('DELETE', '/v1/transit/keys/orders'))
+    agent.process.kill()
+    team.by_quorum('key', 'delete', '--key', 'old,other')
+    team.back_up()
+    team.pass_days(9)
+    show = lambda *a: print('# ', a, said(team.at(*a)).replace('\n', '\n#    '))
+    show('cy', 'key', 'create', '--type=ed25519', '--name=orders', '--descriptor=x.key')
+    show('cy', 'key', 'create', '--type=ed25519', '--name=other')
+    show('maintainer', 'status')
+    team.back_up()
+    team.does('ann', 'dev', 'lose', '1', '2', '3', '4')
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    team.open()
+    show('ann', 'restore', 'backups', '--yes')
+    show('ben', 'approve', FILE, '--yes')
+    show('ann', 'status')
+    for who in 'ann', 'cy':
+        for name in 'old', 'orders':
+            show(who, 'key', 'create', '--type=ed25519', '--name', name)
 
 
 play(globals()[sys.argv[1]], end)

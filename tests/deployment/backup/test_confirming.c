@@ -15,7 +15,7 @@
 static struct confirming {
     const char *option, *backup;
     pl_err instance, review, signers_review;
-    bool silent_vault, nothing_restored, restored_earlier, signer_lacks_checks, has_report;
+    bool silent_vault, nothing_restored, restored_earlier, signer_lacks_checks;
     const char *signer_has; /* a file in the folder of the second signer */
     /* What has happened. */
     bool committed;
@@ -62,21 +62,7 @@ static pl_err keep_holds(struct pl_hsm *hsm, const char *folder)
     return PL_OK;
 }
 
-static const char *request_text;
-static uint64_t listed_size;
-
-static pl_err list_awaiting(struct pl_hsm *hsm, struct pl_restored *out, size_t *out_n)
-{
-    (void)hsm;
-    *out = (struct pl_restored){.log_size = listed_size};
-    *out_n = listed_size > 0;
-    return PL_OK;
-}
-
-#define pl_approval_bytes(request) ((struct pl_bytes){request_text, strlen(request_text)})
-#define pl_approval_losses(request) ((struct pl_bytes){"{}", scene.has_report ? 2 : 0})
-#define pl_restore_awaiting list_awaiting
-#define pl_restore_review_listed(out, ...) (*(out) = 0, (void)tell_item, PL_OK)
+#define pl_restore_awaiting(hsm, out, n) (*(n) = 0, PL_OK)
 #define tool_home_name(t) "ben"
 #define tool_flag(t, name)             has_option(name)
 #define tool_takes(t, name)            (strcmp(name, "force") == 0)
@@ -144,26 +130,6 @@ TEST(a_team_gives_up_its_backup_only_on_purpose)
     CHECK(!CONFIRMS(.restored_earlier = true));
     CHECK(CONFIRMS(.nothing_restored = true, .option = "no-restore"));
     CHECK(!CONFIRMS(.option = "no-restore"));
-}
-
-static bool signs_size_seven(uint64_t reported, bool has_report)
-{
-    scene = (struct confirming){.nothing_restored = true, .has_report = has_report};
-    listed_size = reported;
-    request_text =
-        "{\"current\":{\"roster\":{}},\"next\":{\"roster\":{\"restored\":[{\"log_size\":7,"
-        "\"vault_id\":\"00000000000000000000000000000000"
-        "00000000000000000000000000000000\"}]}}}";
-    return tool_review_as_signer(&(struct tool){0}, NULL) < 0;
-}
-
-TEST(a_signer_confirms_only_the_size_that_the_vault_reports)
-{
-    for (int has_report = 0; has_report <= 1; has_report++) {
-        CHECK(signs_size_seven(7, has_report));
-        CHECK(!signs_size_seven(6, has_report) && !signs_size_seven(8, has_report));
-        CHECK(!signs_size_seven(0, has_report));
-    }
 }
 
 TEST(the_holds_of_neighbouring_backups_count)

@@ -526,6 +526,8 @@ TEST(a_doubted_record_begins_no_change)
     ROW(replicas(), p->version = 3, lose(c), doubt(), DOES(ROTATE, a));
     ROW(replicas(), p->version = 3, c->successor = true, doubt(), DOES(ROTATE, a));
     ROW(replicas(), p->version = 3, client_restore(2), doubt(), DOES(ROTATE, a));
+    ROW(replicas(), p->version = 3, client_restore(2), client.restored.date = 0,
+        client.restored.log_size = 1, doubt(), rests() && p->version == 2);
     ROW(members(), p->version = 3, pl_derived_note(&p->derived, 1, 3), DOES(ROTATE, a));
     ROW(members(), p->version = 3, pl_derived_note(&p->derived, 1, 3), doubt(), LEAVES(NOTHING));
     ROW(members(), p->version = 3, doubt(), LEAVES(VERSION_LOST));

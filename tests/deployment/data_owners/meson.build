@@ -6,7 +6,7 @@ foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unl
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors',
-    'limited_backups', 'overlapping_creation', 'remembered', 'outdated_record', 'signers']
+    'limited_backups', 'overlapping_creation', 'remembered', 'outdated_record', 'signers', 'listed']
   test('data_owners_upkeep_' + name, name == 'destroyed' ? unsimulated : simulated, args: [files('upkeep.py'), name],
     env: reference_env, depends: reference_programs, suite: ['e2e', 'plain'],
     protocol: 'tap', timeout: 600)

@@ -197,6 +197,33 @@ def destroyed():
        done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
 
 
+def listed():
+    """Each key has a single copy. Alice's is lost with its vault, and Bob has deleted his since the backup."""
+    class Sparing(Operated):
+        def at(self, who, *args, **more):
+            placement = ('--replicas=1', '--vault', places.pop()) if args[:2] == ('key', 'create') else ()
+            return super().at(who, *args, *placement, **more)
+
+    team = Sparing()
+    places = list(constellation.vaults())
+    alice, bob, carol = (User(team, name).enrol() for name in ('alice', 'bob', 'carol'))
+    team.does('ann', 'constellation', 'backup', 'backups')
+    bob.decides('--state', 'deleted')
+    team.lose(alice.holders)
+    team.join(team.folder(V1))
+    ok('a key is lost', not alice.readable() and carol.readable())
+    lead = 'ann', 'key', 'restore', 'notes (data owners)', '--from', *glob.glob('backups/2*'), '--yes'
+    team.does(*lead)
+    for who in CUSTODIANS[:2]:
+        team.does(who, 'restore', '--open', 'restore.json', '--yes')
+    team.does(*lead)
+    ok('it stays unusable until the quorum confirms its restore', not alice.readable())
+    done = team.at('ben', 'approve', 'restore.json', '--yes')
+    ok('the signer is told whose keys come back', 'notes (data owners) comes back' in said(done), said(done))
+    ok('the lost key works again', alice.readable(), said(alice.read()))
+    ok('and no other key has changed', carol.readable() and not bob.readable())
+
+
 def limited_backups():
     if not IS_SIMULATED:
         return skip('restrictions while backups are limited', 'waiting for minutes needs the simulator')
