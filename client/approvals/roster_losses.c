@@ -18,6 +18,11 @@ void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item)
     else if (strcmp(item->kind, PL_LOSS_REMOVED) == 0)
         pl_display_line(w, "REMOVED   %s: the backup has %s, but the team's records no longer do",
                         item->name, item->first ? versions.text : "it");
+    else if (strcmp(item->kind, PL_LOSS_DELETED) == 0)
+        pl_display_line(w,
+                        "DELETED   %s: it was deleted before the loss; `pleiad key restore --from "
+                        "BACKUPS` brings it back",
+                        item->name);
     else if (strcmp(item->kind, PL_LOSS_RENAMED) == 0)
         pl_display_line(w,
                         "RENAMED   %s: a newer key has this name, and the backup's key is tracked "

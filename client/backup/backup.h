@@ -178,6 +178,9 @@ void pl_ledger_end(struct pl_wr *ledger);
 /* Reads the next entry, which borrows from the ledger. False after the last; `r` is then bad unless
  * the ledger was whole. */
 bool pl_ledger_next(struct pl_saved_material *out, struct pl_rd *r);
+/* Reads the ledger of a backup in this list. It leaves a zeroed *out empty if that fails. */
+void pl_ledger_read(struct pl_wr *out, char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
+                    const struct pl_backup_list *list, size_t at);
 
 /* ---- secrets.c ------------------------------------------------------------------------------- */
 

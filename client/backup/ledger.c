@@ -40,3 +40,14 @@ bool pl_ledger_next(struct pl_saved_material *out, struct pl_rd *r)
     r->bad |= !name.n || name.p[name.n - 1] != '\0';
     return !r->bad;
 }
+
+void pl_ledger_read(struct pl_wr *out, char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
+                    const struct pl_backup_list *list, size_t at)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_index_head head;
+    if (pl_backup_list_path(out_path, list, at) != PL_OK ||
+        pl_backup_open(&set, out_path) != PL_OK ||
+        pl_sealed_read(out, &head, PL_SEALED_LEDGER, &set, hsm) != PL_OK)
+        pl_wr_free(out);
+}

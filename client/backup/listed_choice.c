@@ -286,18 +286,13 @@ static pl_err take_ledger(struct pl_listed_choice *c, struct pl_span ledger, boo
     return PL_OK;
 }
 
-static bool shows_deletion(const struct pl_saved_material *m)
-{
-    return pl_saved_is_key(m) && !pl_span_zero(PL_ARR(m->values));
-}
-
 /* Once a deleted key's copies have lapsed, its record can look like that of a lost one. Such a key
  * returns only if the user names it. */
 static void note_deletions(struct pl_listed_choice *c, struct pl_span ledger)
 {
     struct pl_saved_material m;
     for (struct pl_wanted_item *item = c->item; item < c->item + c->n; item++)
-        if (!item->is_begun && find_saved(&m, ledger, c, item) && shows_deletion(&m))
+        if (!item->is_begun && find_saved(&m, ledger, c, item) && pl_saved_is_deleted(&m))
             item->was_deleted = true;
 }
 
@@ -376,19 +371,6 @@ static pl_err choose_backup(struct pl_listed_choice *c, const struct pl_listed_o
 
 /* ---- Other backups of the same name ---------------------------------------------------------- */
 
-/* Leaves *out empty if the ledger cannot be read. */
-static void read_ledger(struct pl_wr *out, char out_path[static PL_HSM_PATH_SIZE],
-                        const struct pl_listed_choice *c, const struct pl_backup_list *list,
-                        size_t at)
-{
-    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_index_head head;
-    if (pl_backup_list_path(out_path, list, at) != PL_OK ||
-        pl_backup_open(&set, out_path) != PL_OK ||
-        pl_sealed_read(out, &head, PL_SEALED_LEDGER, &set, c->vaults->hsm) != PL_OK)
-        pl_wr_free(out);
-}
-
 struct namesakes {
     struct pl_wr text;
     size_t n;
@@ -401,7 +383,7 @@ static void add_namesakes(struct namesakes *all, struct pl_span ledger, const ch
     struct pl_saved_material m;
     char id[LABEL_DIGITS + 1];
     for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);) {
-        if (!(m.newest || shows_deletion(&m)) || !restores(&m, c, item))
+        if (!(m.newest || pl_saved_is_deleted(&m)) || !restores(&m, c, item))
             continue;
         pl_hex(id, pl_span(m.subject, LABEL_DIGITS / 2));
         if (pl_span_contains(pl_wr_span(&all->text), id))
@@ -426,7 +408,7 @@ static pl_err require_one_key(const struct pl_listed_choice *c, const struct pl_
                               "from before they ended, instead of the folder");
     for (size_t at = 0; !item->entry && !item->application && at < list->n; at++) {
         struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
-        read_ledger(&ledger, path, c, list, at);
+        pl_ledger_read(&ledger, path, c->vaults->hsm, list, at);
         add_namesakes(&all, pl_wr_span(&ledger), path, c, item);
     }
     if (all.n < 2)
@@ -456,7 +438,7 @@ bool pl_listed_has_later(char out[static PL_HSM_PATH_SIZE], const struct pl_list
         return false;
     for (size_t at = 0; at < list.n; at++) {
         struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
-        read_ledger(&ledger, out, c, &list, at);
+        pl_ledger_read(&ledger, out, c->vaults->hsm, &list, at);
         for (struct pl_rd r = pl_rd(pl_wr_span(&ledger)); pl_ledger_next(&m, &r);)
             if (memcmp(m.subject, item->subject, sizeof(m.subject)) == 0)
                 return pl_backup_is_later(out, c->path);

@@ -2,6 +2,8 @@
  * against what the vaults hold, so the report is mostly its list of lost items and versions. */
 #include "client/backup/restore_report.h"
 #include "client/approvals/roster_display.h"
+#include "client/backup/backup.h"
+#include "client/custody/custody.h"
 #include "client/records/kinds/followers.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
@@ -216,6 +218,69 @@ static pl_err add_index(struct pl_loss_list *list, const struct pl_health *h,
     return PL_OK;
 }
 
+/* ---- Keys whose deletion had become final ---------------------------------------------------- */
+
+static bool has_no_copy(const struct pl_health_entry *e)
+{
+    const struct pl_tally copies = pl_tally(e);
+    return !e->cohort && !e->key.outside && !copies.possible && !copies.deleted;
+}
+
+/* A repair then frees the name, and no signer takes the key for a lost one. */
+static pl_err record_deletion(struct pl_run *run, const char *name)
+{
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const struct pl_custody_order order = {
+        .key = name, .mode = PL_CUSTODY_PATIENT, .as = PL_AS_OWNER};
+    PL_TRY(pl_custody_open(&c, run, &order));
+    c.plan.state = PL_HSM_DELETE;
+    return pl_custody_record(&c);
+}
+
+/* `seen` has the keys that a later backup has decided on. */
+static pl_err add_ledger(struct pl_loss_list *list, struct pl_wr *seen, struct pl_run *run,
+                         const struct pl_health *h, struct pl_span ledger)
+{
+    struct pl_saved_material m;
+    for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);) {
+        const struct pl_health_entry *e = pl_inventory_find(h, m.name, false);
+        if (!e || !has_no_copy(e) || memcmp(m.subject, e->lineage.id, sizeof(m.subject)) != 0 ||
+            (seen->n && memmem(seen->p, seen->n, m.subject, sizeof(m.subject))))
+            continue;
+        pl_wr_bytes(seen, PL_ARR(m.subject));
+        if (!pl_saved_is_deleted(&m))
+            continue;
+        PL_TRY(add(list, e, PL_LOSS_DELETED, 0, 0));
+        if (!was_removed(e))
+            PL_TRY(record_deletion(run, e->key.name));
+    }
+    return pl_wr_end(seen);
+}
+
+/* A folder that has missed a deletion gives the team the key's descriptor again. The last backup
+ * that has the key then shows that it was deleted, and not lost. */
+static pl_err add_deleted(struct pl_loss_list *list, struct pl_hsm *hsm, const struct pl_health *h,
+                          const char *backup)
+{
+    struct pl_backup_list backups PL_CLEANUP(pl_backup_list_free) = {0};
+    struct pl_wr seen PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
+    struct pl_run run PL_CLEANUP(pl_run_end);
+    char folder[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    bool is_needed = false;
+    pl_run_begin(&run, hsm);
+    for (size_t i = 0; i < h->entries; i++)
+        is_needed |= !h->entry[i]->key.is_path && has_no_copy(h->entry[i]);
+    if (!is_needed || pl_hsm_join(folder, backup, "/..") != PL_OK ||
+        pl_backup_list(&backups, folder) != PL_OK)
+        return PL_OK;
+    for (size_t at = 0; at < backups.n; at++) {
+        struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+        pl_ledger_read(&ledger, path, hsm, &backups, at);
+        PL_TRY(add_ledger(list, &seen, &run, h, pl_wr_span(&ledger)));
+    }
+    return PL_OK;
+}
+
 /* ---- The report ------------------------------------------------------------------------------ */
 
 static void summarise(struct pl_api_loss_report *m, const struct pl_health *h,
@@ -269,6 +334,13 @@ pl_err pl_loss_list_finish(struct pl_wr *out, struct pl_loss_list *list, struct 
     struct pl_api_loss_report m = {.serial = pl_anchor_roster(hsm->anchor)->m.serial + 1};
     PL_TRY(pl_clock_wall(&m.date));
     PL_TRY(pl_inventory_take(&h, hsm, NULL));
+    const size_t known = list->n;
+    if (index)
+        PL_TRY(add_deleted(list, hsm, h, index->path));
+    if (list->n > known) {
+        pl_health_cleanup(&h);
+        PL_TRY(pl_inventory_take(&h, hsm, NULL));
+    }
     summarise(&m, h, order);
     m.renumber = h->summary.awaiting_restore ? m.date : list->renumber_s;
     m.has_renumber = m.renumber > 0;

@@ -37,6 +37,11 @@ static inline bool pl_saved_is_key(const struct pl_saved_material *m)
     return pl_span_zero(PL_ARR(m->values)) || pl_span_eq(PL_ARR(m->values), PL_ARR(deleted));
 }
 
+static inline bool pl_saved_is_deleted(const struct pl_saved_material *m)
+{
+    return pl_saved_is_key(m) && !pl_span_zero(PL_ARR(m->values));
+}
+
 PL_CHECKED pl_err pl_saved_secret_subject(uint8_t out[static 16], struct pl_crypto *c,
                                           const char *path, uint64_t created_us);
 

@@ -475,7 +475,8 @@ struct pl_vault {
     /* Where pl_restore_confirm() goes on, and the size of the log up to which it unfreezes copies.
      * Neither is part of a snapshot. */
     uint64_t confirm_order, confirm_size;
-    uint64_t snapshot; /* that the log says was written last: not part of any */
+    uint64_t revived_order; /* where pl_restore_lapse() goes on */
+    uint64_t snapshot;      /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
      * the clock says later. It never goes back. */
     int64_t floor_s;

@@ -4,8 +4,6 @@
  *
  * The floor never falls. So that a clock that was ahead does not block fresh approvals afterwards,
  * it rises only just above the spent statements that have expired. Grants wait for it. */
-#include "policy/backup/backup.h"
-#include "vault/data_owner.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -97,25 +95,13 @@ struct change pl_lapse_entry(const struct pl_vault *v, struct pl_interval now, i
     return (struct change){.kind = PL_ENTRY_LAPSE, .now = now};
 }
 
-/* Whether a revived copy has waited in vain for its confirmation. Witnesses tell the time only to a
- * vault that has their roster, so one that was away first learns of a confirmation. */
-static bool is_abandoned(const struct pl_vault *v, const struct record *r, struct pl_interval now)
-{
-    if (r->state != PL_STATE_FROZEN || r->accepted != 0 || now.earliest_s <= r->ends_s ||
-        v->config->time != PL_TIME_WITNESSED)
-        return false;
-    const bool awaits = r->birth.awaits_confirmation || pl_record_grant(r);
-    return !awaits ||
-           r->born >= pl_roster_listed_size(pl_chain_head(&v->rosters), v->self.vault_id);
-}
-
 /* Handles of lapsed keys among the next SWEEP_STEP of the order; how many. */
 static size_t find_lapsed(struct pl_vault *v, struct pl_interval now, uint8_t *out)
 {
     struct record *r[SWEEP_STEP];
     size_t found = 0, n = pl_order_from(&v->order, r, SWEEP_STEP, v->sweep_order);
     for (size_t i = 0; i < n; i++)
-        if (pl_record_lapsed(r[i], now) || is_abandoned(v, r[i], now))
+        if (pl_record_lapsed(r[i], now))
             memcpy(out + PL_HANDLE_BYTES * found++, r[i]->handle, PL_HANDLE_BYTES);
     v->sweep_order = n == SWEEP_STEP ? r[n - 1]->born + 1 : 0;
     return found;

@@ -10,10 +10,15 @@ enum { LAPSE_STEPS = 1024 }; /* each a short hold of the mutex */
 
 static void lapse(struct vaultd *vd)
 {
+    /* Witnesses cosign only under the same roster, so a vault that was away has learnt by then
+     * which restored copies were confirmed. */
+    const bool knows_roster = witnesses_cosigned(vd) > 0 && !witnesses_away(vd);
     bool more = true;
     for (int i = 0; i < LAPSE_STEPS && more; i++) {
         pthread_mutex_lock(&vd->mutex);
         pl_err e = pl_vault_lapse(vd->vault, &vd->log, vaultd_now(vd), &more);
+        if (e == PL_OK && knows_roster)
+            e = pl_restore_lapse(vd->vault, &vd->log, vaultd_now(vd));
         pthread_mutex_unlock(&vd->mutex);
         if (e != PL_OK) {
             if (pl_err_class(e) != PL_C_AGAIN && pl_err_class(e) != PL_C_LOCKED)

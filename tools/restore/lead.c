@@ -8,6 +8,7 @@
  *  4. Confirm the restore. The quorum approves that too.
  *  5. Repair the keys. */
 #include "platform/failure.h"
+#include "platform/platform.h"
 #include "pleiad/restore.h"
 #include "pleiad/vault_list.h"
 #include "private/cleanup.h"

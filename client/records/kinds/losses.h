@@ -10,6 +10,7 @@
 #define PL_LOSS_BEHIND    "behind"   /* a repair derives these versions again */
 #define PL_LOSS_REVERTED  "reverted" /* a KV secret has the backup's values in place of these */
 #define PL_LOSS_REMOVED   "removed"  /* the backup has it, but the team's records no longer do */
+#define PL_LOSS_DELETED   "deleted"  /* its deletion had become final, and an older backup has it */
 #define PL_LOSS_OWNERS    "owners"   /* `last` keys of an application's data owners remain */
 #define PL_LOSS_RENAMED   "renamed"  /* another key has its name, so it is tracked */
 

@@ -149,6 +149,11 @@ PL_CHECKED pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait,
 PL_CHECKED pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
                                      const struct pl_log *log, struct pl_interval now);
 
+/* Under the mutex: looks at a few more copies, and removes those that had been deleted, were listed
+ * over seven days ago, and are not confirmed. Call it only while the vault's roster is current. */
+PL_CHECKED pl_err pl_restore_lapse(struct pl_vault *v, const struct pl_log *log,
+                                   struct pl_interval now);
+
 /* ---- Restoring listed copies ----------------------------------------------------------------- */
 
 /* A serving vault takes single copies out of its own backup or a predecessor's, as often as the

@@ -89,3 +89,25 @@ pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
     *out_more = n > 0;
     return *out_more ? PL_OK : finish(wait, v, log, now);
 }
+
+/* Whether a revived copy has waited in vain for a confirmation. */
+static bool is_abandoned(const struct pl_vault *v, const struct record *r, struct pl_interval now)
+{
+    if (r->state != PL_STATE_FROZEN || r->accepted != 0 || now.earliest_s <= r->ends_s)
+        return false;
+    return r->born >= confirmed_size(v) || !pl_record_awaits_roster(v, r);
+}
+
+pl_err pl_restore_lapse(struct pl_vault *v, const struct pl_log *log, struct pl_interval now)
+{
+    struct record *r[SWEEP_STEP];
+    uint8_t handle[PL_HANDLE_BYTES];
+    const size_t n = pl_order_from(&v->order, r, SWEEP_STEP, v->revived_order);
+    v->revived_order = n == SWEEP_STEP ? r[n - 1]->born + 1 : 0;
+    for (size_t i = 0; i < n; i++) {
+        memcpy(handle, r[i]->handle, sizeof(handle));
+        if (is_abandoned(v, r[i], now))
+            PL_TRY(pl_restore_drop(v, log, now, handle));
+    }
+    return PL_OK;
+}

@@ -32,7 +32,8 @@ test('backup_contested', simulated, args: files('contested.py'),
   suite: ['e2e', 'plain'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e'],
   depends: reference_programs, protocol: 'tap', timeout: 900)
-foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions', 'bystanders', 'lapses', 'pins']
+foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions', 'bystanders', 'lapses', 'pins',
+    'outdated_folders']
   test('single_items_' + story, simulated, args: [files('single_items.py'), story], suite: ['e2e', 'plain'],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)

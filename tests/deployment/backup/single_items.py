@@ -151,7 +151,7 @@ def kinds():
         if round_ == 'destroyed':
             team.by_quorum('key', 'delete', '--key', ','.join(items))
     label, = (name for name in items if '/disk' in name)
-    team.destroy(label)
+    team.by_quorum('key', 'delete', '--key', label)
     team.bring_back('disk.img')
     ok('a disk comes back by its path', items[label]())
 
@@ -353,7 +353,7 @@ def lapses():
     team.does('cy', 'key', 'freeze', '--key', 'held-back')
 
     def frozen():
-        return {name for name in (*names, 'lost') if 'frozen' in team.at('ann', 'key', 'show', '--key', name).stdout}
+        return {name for name in (*names, 'lost') if 'frozen' in team.at('ann', 'key', 'status', '--key', name).stdout}
 
     team.pass_days(6)
     ok('unconfirmed copies wait for six days', frozen() == {*names[1:], 'lost'}, frozen())
@@ -378,40 +378,38 @@ def pins():
     team.back_up()
     team.at('ann', 'repair', '--all')
     team.destroy('release', 'db')
-    team.destroy('release.key', 'db.key')
     team.bring_back('release', 'db')
     ok('the pinned key has its name', team.does('ben', 'key', 'public', '--key', 'release') == public)
     ok('and so has the pinned secret', team.does('ann', 'key', 'recover', '--key', 'db') == 'genuine')
 
 
-def probe():
+def outdated_folders():
+    """An agent deletes its key nine days before all vaults are lost, and no administrator's folder has seen that."""
+    if not IS_SIMULATED:
+        return skip('a deletion before a loss', 'waiting for days needs the simulator')
     team = Team()
     agent = team.agent()
     agent.http('POST', '/v1/transit/keys/orders', '{}')
     agent.http('POST', '/v1/transit/keys/orders/config', '{"deletion_allowed": true}')
-    team.signer('old')
-    team.signer('other')
+    team.signer('kept')
     team.follow_restore()
-    team.back_up()
-    print('#', agent.http('DELETE', '/v1/transit/keys/orders'))
+    ok('an agent deletes its key', agent.http('DELETE', '/v1/transit/keys/orders')[0] == 204)
     agent.process.kill()
-    team.by_quorum('key', 'delete', '--key', 'old,other')
     team.back_up()
     team.pass_days(9)
-    show = lambda *a: print('# ', a, said(team.at(*a)).replace('\n', '\n#    '))
-    show('cy', 'key', 'create', '--type=ed25519', '--name=orders', '--descriptor=x.key')
-    show('cy', 'key', 'create', '--type=ed25519', '--name=other')
-    show('maintainer', 'status')
+    team.does('maintainer', 'repair', '--all')
     team.back_up()
     team.does('ann', 'dev', 'lose', '1', '2', '3', '4')
     team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
     team.open()
-    show('ann', 'restore', 'backups', '--yes')
-    show('ben', 'approve', FILE, '--yes')
-    show('ann', 'status')
-    for who in 'ann', 'cy':
-        for name in 'old', 'orders':
-            show(who, 'key', 'create', '--type=ed25519', '--name', name)
+    team.does('ann', 'restore', 'backups', '--yes')
+    told = team.confirm()
+    ok('the report calls it deleted', 'DELETED   orders' in told and '--from' in told and 'LOST' not in told, told)
+    team.follow_restore()
+    ok('no folder brings its name back', 'orders' not in team.items(), team.at('ann', 'status').stdout)
+    works('so a new key can have that', team.at('cy', 'key', 'create', '--type=ed25519', '--name=orders'))
+    team.bring_back('orders')
+    ok('and the advice works', 'ok' in (verdict for name, verdict in team.items().items() if '.deleted-' in name))
 
 
 play(globals()[sys.argv[1]], end)

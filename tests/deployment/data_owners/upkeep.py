@@ -198,20 +198,16 @@ def destroyed():
 
 
 def listed():
-    """Each key has a single copy. Alice's is lost with its vault, and Bob has deleted his since the backup."""
-    class Sparing(Operated):
-        def at(self, who, *args, **more):
-            placement = ('--replicas=1', '--vault', places.pop()) if args[:2] == ('key', 'create') else ()
-            return super().at(who, *args, *placement, **more)
-
-    team = Sparing()
-    places = list(constellation.vaults())
-    alice, bob, carol = (User(team, name).enrol() for name in ('alice', 'bob', 'carol'))
+    """Alice's key is lost with its vaults, one after the other. Bob has deleted his since the backup."""
+    team = Operated()
+    alice, bob = (User(team, name).enrol() for name in ('alice', 'bob'))
     team.does('ann', 'constellation', 'backup', 'backups')
-    bob.decides('--state', 'deleted')
-    team.lose(alice.holders)
+    for vault in alice.holders:
+        if vault == alice.holders[-1]:
+            bob.decides('--state', 'deleted')
+        team.lose([vault])
     team.join(team.folder(V1))
-    ok('a key is lost', not alice.readable() and carol.readable())
+    ok('a key is lost', not alice.readable())
     lead = 'ann', 'key', 'restore', 'notes (data owners)', '--from', *glob.glob('backups/2*'), '--yes'
     team.does(*lead)
     for who in CUSTODIANS[:2]:
@@ -221,7 +217,7 @@ def listed():
     done = team.at('ben', 'approve', 'restore.json', '--yes')
     ok('the signer is told whose keys come back', 'notes (data owners) comes back' in said(done), said(done))
     ok('the lost key works again', alice.readable(), said(alice.read()))
-    ok('and no other key has changed', carol.readable() and not bob.readable())
+    ok('and the deleted one does not', not bob.readable())
 
 
 def limited_backups():

@@ -174,7 +174,6 @@ static void revive_copy(void)
     SET(handle, copy->handle);
     CHECK_OK(revive(&call, handle));
     copy = pl_vault_find(v, handle);
-    config.time = PL_TIME_WITNESSED;
     later = (struct pl_interval){LATEST + PL_TOMBSTONE_S + 1, LATEST + PL_TOMBSTONE_S + 1};
     confirmation = (struct pl_api_team_restore){.log_size = copy->born};
     SET(confirmation.vault_id, ID_OF(SELF));
@@ -194,8 +193,7 @@ static bool lapses(void)
 {
     uint8_t handle[PL_HANDLE_BYTES];
     SET(handle, copy->handle);
-    for (bool more = true; more;)
-        CHECK_OK(pl_vault_lapse(v, &w.log, later, &more));
+    CHECK_OK(pl_restore_lapse(v, &w.log, later));
     return !pl_vault_find(v, handle);
 }
 
@@ -208,7 +206,6 @@ TEST(a_deleted_copy_that_returns_lapses_unless_it_is_confirmed)
     NO(later.earliest_s--);
     NO(confirmation.log_size++);
     NO(change_copy(PL_OP_UNFREEZE), change_copy(PL_OP_FREEZE));
-    NO(config.time = PL_TIME_HOST);
 }
 
 static void list_lost_copy(void)
