@@ -159,7 +159,7 @@ static pl_err judge_pins(struct listing *l, struct pl_wanted_item *item)
     pl_value_free(&item->record);
     item->rank = 0;
     if (!item->entry && !item->digits) /* the ledger may name the other key too */
-        memset(item->subject, 0, sizeof(item->subject));
+        pl_wipe(item->subject, sizeof(item->subject));
     return take_record(l, &cell.pins.key[0]);
 }
 

@@ -508,8 +508,10 @@ static bool has_confirmed(const struct pl_team *team, const char *backup, bool s
         const struct pl_api_team_vault *next = successor_of(now, id);
         const struct pl_api_team_restore *done =
             next ? pl_roster_restored(now, next->vault_id) : NULL;
-        if (done && pl_backup_reader_open(&file, &set, id) == PL_OK &&
-            same == (file.parts.m.date == done->date))
+        if (!done || pl_backup_reader_open(&file, &set, id) != PL_OK)
+            continue;
+        const bool has_date = file.parts.m.date == done->date;
+        if (same ? has_date : !has_date || file.parts.m.log_size != done->log_size)
             return true;
     }
     return false;

@@ -272,10 +272,13 @@ void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t ind
     v->next = NULL;
 }
 
-/* Time to live in the state that begins: a deleted key can be restored for a week. */
-static int64_t state_ends(enum pl_state s, struct pl_interval now)
+/* When the next state lapses. A deleted key can be restored for a week, and freezing a revived copy
+ * again does not give it more time. */
+static int64_t state_ends(const struct record *r, enum pl_state next, struct pl_interval now)
 {
-    return s == PL_STATE_DELETED ? pl_ends_after(now, PL_TOMBSTONE_S) : INT64_MAX;
+    if (next == PL_STATE_PREPARED || (next == PL_STATE_FROZEN && r->state == PL_STATE_FROZEN))
+        return r->ends_s;
+    return next == PL_STATE_DELETED ? pl_ends_after(now, PL_TOMBSTONE_S) : INT64_MAX;
 }
 
 static void keep_page(struct pl_vault *v, const struct change *ch, uint64_t index)
@@ -352,9 +355,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
         copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
-    const bool stays_frozen = next == PL_STATE_FROZEN && r->state == PL_STATE_FROZEN;
-    copy->ends_s =
-        next == PL_STATE_PREPARED || stays_frozen ? r->ends_s : state_ends(next, ch->now);
+    copy->ends_s = state_ends(r, next, ch->now);
     pl_record_date(copy, ch, index);
     if (is_owners_change(r, ch))
         copy->changed_s = ch->now.latest_s;

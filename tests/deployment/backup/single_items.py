@@ -359,7 +359,6 @@ def lapses():
     ok('unconfirmed copies wait for six days', frozen() == {*names[1:], 'lost'}, frozen())
     team.pass_days(2)
     ok('after seven, only the key that was never deleted has its copy', frozen() == {'lost'}, frozen())
-    print('#', said(team.at('ann', 'status')))
     ok('and the confirmed key works', team.signs('confirmed'))
 
 

@@ -172,6 +172,12 @@ TEST(a_restore_is_due_while_a_third_of_the_vaults_lack_theirs)
     CHECK(pl_restore_has_used(&shelf.team, "backups"));
     CHECK(pl_restore_has_passed_over(&shelf.team, shelf_path('a')));
     CHECK(!pl_restore_has_passed_over(&shelf.team, shelf_path('b')));
+    struct pl_api_team_restore listed[3];
+    memcpy(listed, shelf.roster.m.restored.v, sizeof(listed));
+    listed[0].date = 0;
+    shelf.roster.m.restored.v = listed;
+    CHECK(pl_restore_is_due(&shelf.team));
+    shelf_confirm('b', 3);
     shelf.roster.m.vaults.n = 3;
     CHECK(pl_restore_is_due(&shelf.team));
     shelf_confirm('b', 4);

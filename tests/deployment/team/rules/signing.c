@@ -31,8 +31,9 @@ TEST(no_program_signs_for_listed_copies_without_asking_the_vaults)
 {
     world_start(NULL, SPEC(0));
     struct pl_approval *request = request_for(
-        SPEC(.fields = TEXT("'restored':[{'date':'1970-01-01T00:00:00Z','log_size':7,'vault_id':'%s'}]",
-                            hex_of(id_of_vault(0)))));
+        SPEC(.fields =
+                 TEXT("'restored':[{'date':'1970-01-01T00:00:00Z','log_size':7,'vault_id':'%s'}]",
+                      hex_of(id_of_vault(0)))));
     MUST(pl_team_check(&world.team, request));
     CHECK_ERR(sign_roster(request, '1'), TEAM_FOLDER);
     CHECK_ERR(sign_roster(request, 'P'), TEAM_FOLDER);
