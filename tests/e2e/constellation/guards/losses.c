@@ -1,6 +1,5 @@
 /* Which removals and updates are refused for what they would lose. A double of the inventory has
  * two keys, of which the first is on every vault. */
-#include "client/inventory/health.h"
 #include "pleiad/access.h"
 #include "private/customers.h"
 #include "private/deletions.h"
@@ -43,8 +42,7 @@ static bool has(enum fact fact) { return current->facts & fact; }
 /* ---- The inventory --------------------------------------------------------------------------- */
 
 static struct pl_inventory_summary summary;
-static const struct pl_health_entry entries[] = {{.key.name = "safe"}, {.key.name = "exposed"}};
-static const struct pl_key_health *const safe = &entries[0].key;
+static const struct pl_key_health keys[] = {{.name = "safe"}, {.name = "exposed"}};
 
 DOUBLE(pl_err, pl_hsm_open, struct pl_hsm **out, UNUSED const struct pl_hsm_config *config)
 {
@@ -85,7 +83,7 @@ struct pl_judgement __wrap_pl_inventory_judge(UNUSED const struct pl_health *h,
                                               const struct pl_place *without, size_t n,
                                               bool and_silent)
 {
-    const unsigned holders = item == safe ? ALL_VAULTS : current->holders;
+    const unsigned holders = item == keys ? ALL_VAULTS : current->holders;
     unsigned leaving = 0, silent = 0;
     for (size_t i = 0; i < n; i++)
         leaving |= 1U << without[i].vault_id[0];
@@ -111,7 +109,7 @@ void __wrap_pl_inventory_each_unrestorable(UNUSED struct pl_health *h,
 DOUBLE(size_t, pl_inventory_stranded, UNUSED const struct pl_health *h,
        const struct pl_key_health *item, const struct pl_vaults_change *change)
 {
-    return item == safe && change->leaving && has(STRANDED_OWNER);
+    return item == keys && change->leaving && has(STRANDED_OWNER);
 }
 
 DOUBLE(pl_err, pl_inventory_remember_owners, UNUSED const struct pl_health *h,
@@ -144,7 +142,7 @@ DOUBLE(pl_err, pl_approval_check_pins, UNUSED const struct pl_approval *a,
 
 DOUBLE(const struct pl_key_health *, pl_health_key, UNUSED const struct pl_health *h, size_t i)
 {
-    return i < 2 ? &entries[i].key : NULL;
+    return i < 2 ? &keys[i] : NULL;
 }
 
 DOUBLE(const struct pl_inventory_summary *, pl_inventory_summary, UNUSED const struct pl_health *h)
@@ -154,12 +152,12 @@ DOUBLE(const struct pl_inventory_summary *, pl_inventory_summary, UNUSED const s
 
 DOUBLE(pl_err, pl_inventory_owners_unread, const struct pl_key_health *item)
 {
-    return item != safe && has(POLICY_UNREAD) ? PL_FAIL(NET_CONNECT) : PL_OK;
+    return item != keys && has(POLICY_UNREAD) ? PL_FAIL(NET_CONNECT) : PL_OK;
 }
 
 DOUBLE(bool, pl_inventory_is_recounted, const struct pl_key_health *item)
 {
-    return item != safe && has(RECOUNTED_OWNERS);
+    return item != keys && has(RECOUNTED_OWNERS);
 }
 
 DOUBLE(bool, pl_inventory_is_unfinished_split, UNUSED const struct pl_key_health *item)
@@ -167,6 +165,7 @@ DOUBLE(bool, pl_inventory_is_unfinished_split, UNUSED const struct pl_key_health
     return has(UNFINISHED_SPLIT);
 }
 
+DOUBLE(bool, pl_inventory_is_customers, UNUSED const struct pl_key_health *item) { return false; }
 DOUBLE(bool, pl_inventory_is_users, UNUSED const struct pl_key_health *item) { return false; }
 DOUBLE(bool, pl_inventory_has_wrong_pin, UNUSED const struct pl_health *h)
 {
