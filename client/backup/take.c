@@ -1,6 +1,7 @@
 /* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
  * Only then are the vaults given receipts, and older good backups removed. */
 #include "client/hsm/round.h"
+#include "client/hsm/silence.h"
 #include "client/hsm/compat/older.h"
 #include "client/store/stored.h"
 #include "client/holds/holds.h"
@@ -24,7 +25,8 @@ struct taking {
     int lock;
     char path[PL_HSM_PATH_SIZE]; /* its final one */
     bool published;
-    char unrehearsed[PL_DETAIL_SIZE]; /* why its rehearsal has failed, if it has */
+    char unrehearsed[PL_DETAIL_SIZE];    /* why its rehearsal has failed, if it has */
+    enum pl_api_replaced_fault replaced; /* 0: all vanished KV values are kept */
 
     struct pl_api_backup_manifest manifest;
     struct pl_api_backup_file file[PL_MANIFEST_FILES];
@@ -265,7 +267,7 @@ static pl_err check(struct taking *t)
 /* ---- Receipts -------------------------------------------------------------------------------- */
 
 /* The backup is valid whatever happens here. Vaults of release 0.2.0 take no receipts. */
-static void send_receipts(struct pl_backup_draft *d)
+static void send_receipts(struct pl_backup_draft *d, enum pl_api_replaced_fault replaced)
 {
     const size_t n = d->roster->m.vaults.n;
     struct pl_round_request each[PL_VAULTS_MAX] = {0};
@@ -280,8 +282,12 @@ static void send_receipts(struct pl_backup_draft *d)
                                                    .repeatable = true};
     pl_err e = PL_OK;
     for (size_t i = 0; e == PL_OK && i < n; i++) {
+        const bool takes_fault =
+            pl_vault_has_feature(d->hsm, &d->vault[i].place, PL_FEATURE_REPLACED_FAULT);
         const struct pl_api_backup_receipt m = {.header = pl_wr_span(&d->file[i].header),
-                                                .parts = pl_wr_span(&d->file[i].parts)};
+                                                .parts = pl_wr_span(&d->file[i].parts),
+                                                .has_replaced = replaced && takes_fault,
+                                                .replaced = replaced};
         body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
         e = pl_api_write_backup_receipt(&body[i], &m);
         each[i].body = pl_wr_span(&body[i]);
@@ -346,9 +352,9 @@ static bool has_failed_attempt(const char *folder)
            pl_backup_open_graded(&newest, &f, 0) < PL_GRADE_SUFFICIENT;
 }
 
-/* A fault here must not prevent the backup of the keys, so the order only hears of it. Returns
- * whether the backup has all replaced values that await their upload. */
-static bool keep_replaced(const struct taking *t)
+/* A fault here must not prevent the backup of the keys, so only the order and the receipts report
+ * it. Returns whether the backup has all replaced values that await their upload. */
+static bool keep_replaced(struct taking *t)
 {
     const struct pl_backup_order *order = &t->order;
     struct pl_failure fault;
@@ -357,6 +363,9 @@ static bool keep_replaced(const struct taking *t)
     const pl_err e = order->stored ? pl_replaced_enclose(order->folder, t->d.path) : PL_OK;
     if (e != PL_OK)
         pl_failure_keep(&fault, e);
+    if (fault.error != PL_OK)
+        t->replaced = pl_err_code(fault.error) == PL_E_DISK_FULL ? PL_API_REPLACED_FULL
+                                                                 : PL_API_REPLACED_FAILED;
     if (order->replaced)
         order->replaced(order->arg, fault.error == PL_OK ? NULL : fault.error, fault.detail);
     pl_hsm_enter();
@@ -389,7 +398,7 @@ static pl_err store(struct taking *t)
     if (order->stored && (faultless || suffices))
         PL_TRY(hand_to_order(t, is_retry, has_replaced));
     if (faultless)
-        send_receipts(&t->d);
+        send_receipts(&t->d, t->replaced);
     return pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
 }
 

@@ -332,11 +332,12 @@ static pl_err store(const struct collection *c, const char *folder, int64_t date
     return write_positions(c);
 }
 
-/* A majority of the vaults has each acknowledged value, so the others' logs are not needed. */
+/* The folder also counts as full if nothing was skipped, but the next value might not fit. A
+ * majority of the vaults has each acknowledged value, so the others' logs are not needed. */
 static pl_err explain_gaps(const struct collection *c, const char *folder)
 {
     const size_t n = c->d->roster->m.vaults.n;
-    if (c->is_full)
+    if (c->is_full || c->room < PL_LIMIT_RECORD_BYTES + PL_REPLACED_OVERHEAD)
         return pl_hsm_explain(PL_FAIL(DISK_FULL),
                               "%s" PL_REPLACED_FOLDER " has reached its limit of 1 GiB, so further "
                               "overwritten KV values cannot be brought back; move its oldest files "

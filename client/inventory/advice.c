@@ -321,6 +321,23 @@ static void advise_on_backups(struct pl_health *h)
             pl_health_problem(h, h->entry[i]->key.name, h->entry[i]->dated_ahead ? ahead : p);
 }
 
+static void advise_on_replaced_values(struct pl_health *h)
+{
+    static const char *const text[] = {
+        [PL_API_REPLACED_FULL] =
+            "the folder `replaced` beside the backups is full, so overwritten and destroyed KV "
+            "values are no longer kept; move its oldest files elsewhere, and then take a backup "
+            "into the folder of those backups",
+        [PL_API_REPLACED_FAILED] =
+            "the last backup has not kept all overwritten and destroyed KV values; fix the cause "
+            "that the maintainer's journal or the backup's command has named, and then take a "
+            "backup into the same folder"};
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (h->vault[i]->replaced)
+            advise(h, PL_HEALTH_DEGRADED, NULL, text[h->vault[i]->replaced],
+                   "pleiad constellation backup FOLDER");
+}
+
 static void advise_on_leftovers(struct pl_health *h)
 {
     const struct pl_inventory_summary *s = &h->summary;
@@ -392,6 +409,7 @@ static void advise_on_all(struct pl_health *h)
     advise_on_next_loss(h);
     pl_health_customers(h);
     advise_on_leftovers(h);
+    advise_on_replaced_values(h);
     advise_on_roster(h);
     pl_health_foreign(h);
     pl_health_limits(h);

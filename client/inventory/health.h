@@ -90,6 +90,7 @@ struct pl_health_vault {
     bool no_grants;    /* it is too old for data owners' keys */
     struct pl_wr held; /* of struct pl_held, without the copies of those keys */
     int64_t backup_s;
+    enum pl_api_replaced_fault replaced; /* 0: it reports none */
     struct pl_inventory_vault shown;
 };
 

@@ -127,6 +127,7 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
     for (size_t i = 0; i < m.ended.n; i++)
         PL_TRY(add(h, v, (struct pl_held){0}, &m.ended.v[i]));
     v->backup_s = m.has_backup ? m.backup : 0;
+    v->replaced = m.replaced;
     v->shown.complete = m.all && (v->shown.complete || v->page == 0);
     return turn_page(v, m.has_next, m.next);
 }

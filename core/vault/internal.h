@@ -85,8 +85,8 @@ struct birth {
     /* It was active in the backup from which it came. Its next change clears this. */
     bool awaits_confirmation;
     bool deleted_frozen; /* likewise: it was frozen when it was deleted; see reserved.h */
-    bool by_anyone;   /* the configuration's `anyone` alone let it be made */
-    bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
+    bool by_anyone;      /* the configuration's `anyone` alone let it be made */
+    bool has_sponsor;    /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
     bool has_subject, subject_is_profile; /* whom the grant named */
     uint8_t subject[32];
@@ -254,9 +254,9 @@ struct record {
     uint8_t creator[32]; /* SPKI hash of the connection that made it */
     struct birth birth;
     struct pl_interval created;
-    int64_t ends_s;    /* prepared and deleted: when that state lapses at the latest */
-    uint64_t born;     /* index of the CREATE entry: order of lists */
-    uint64_t last;     /* index of the last change */
+    int64_t ends_s;           /* prepared and deleted: when that state lapses at the latest */
+    uint64_t born;            /* index of the CREATE entry: order of lists */
+    uint64_t last;            /* index of the last change */
     _Atomic uint64_t renewed; /* of the last change, or later pin, that outdated backups */
     uint64_t accepted; /* of the last one by which its owners accepted whom the vault believes; 0:
                         * it came from a backup, and they did not yet */
@@ -362,7 +362,7 @@ struct order {
     struct chunk {
         unsigned n; /* never 0 while it is listed */
         struct record *at[ORDER_CHUNK];
-    } * *chunk, *spare;
+    } **chunk, *spare;
     size_t chunks, cap;
 };
 PL_CHECKED pl_err pl_order_reserve(struct order *o);
@@ -396,6 +396,10 @@ struct milestones {
     struct backup_start backup; /* the last one with a receipt */
     /* The members of the message `changes`. They are not stored, so a restart may advance them. */
     uint64_t material, changed, keys_changed;
+    /* What a receipt has said of replaced KV values, or 0, and its sender. These are not stored
+     * either. A restart makes the maintainer's next backup due, whose receipt repeats them. */
+    enum pl_api_replaced_fault replaced;
+    uint8_t replaced_by[32];
 };
 /* Notes the last change of a record that has been stored. */
 void pl_milestones_note(struct milestones *m, const struct record *r);
@@ -472,7 +476,7 @@ struct pl_vault {
     /* Where pl_restore_confirm() goes on, and the size of the log up to which it unfreezes copies.
      * Neither is part of a snapshot. */
     uint64_t confirm_order, confirm_size;
-    uint64_t snapshot;      /* that the log says was written last: not part of any */
+    uint64_t snapshot; /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
      * the clock says later. It never goes back. */
     int64_t floor_s;
@@ -602,10 +606,10 @@ struct permit {
 /* A signature or ceremony of a threshold key, between two of its requests. */
 struct round {
     uint8_t random[32], binding[32], ticket[16];
-    int64_t ends_s; /* 0: there is none */
-    uint64_t index; /* the entry that began it */
+    int64_t ends_s;         /* 0: there is none */
+    uint64_t index;         /* the entry that began it */
     bool used, gave_points; /* the latter after round 2 of a P-256 signature */
-    bool forced; /* a forced reshare, which the owners have opened here */
+    bool forced;            /* a forced reshare, which the owners have opened here */
     uint8_t renewals;
 };
 
@@ -705,12 +709,12 @@ struct pl_turn {
     struct pl_peer peer;
     struct record *record; /* counted; NULL: no such key */
     struct pl_config *config;
-    struct pl_roster *roster;   /* counted; NULL: none */
+    struct pl_roster *roster;          /* counted; NULL: none */
     struct pl_retired_builds *retired; /* likewise */
-    bool team_consents;         /* create */
-    uint64_t holds;             /* pl_vault_holds_mark() when it was decided */
-    bool suspended, stopped;    /* the caller and the copy; see pl_holds_begin_turn() */
-    uint64_t since[PL_BELIEFS]; /* of the vault */
+    bool team_consents;                /* create */
+    uint64_t holds;                    /* pl_vault_holds_mark() when it was decided */
+    bool suspended, stopped;           /* the caller and the copy; see pl_holds_begin_turn() */
+    uint64_t since[PL_BELIEFS];        /* of the vault */
     int64_t believed_s;
     struct policy_ref *policy; /* of the record, the new one of a create, or the decoy; counted */
     struct policy_ref *next;   /* update: the policy that is asked for; counted */
@@ -745,7 +749,7 @@ struct pl_turn {
         uint8_t token[PL_PROOF_BYTES]; /* strings of the connection's */
         struct counted counted[COUNTED_MAX];
         uint8_t charges[CHARGES_BYTES];
-    } * proofs; /* as many of each as said above; not cleared for each turn, being 150 KiB */
+    } *proofs; /* as many of each as said above; not cleared for each turn, being 150 KiB */
     uint8_t consent[PL_STATEMENTS_MAX][32];
     struct pl_signer token;           /* the connection's; its form NONE: there is none */
     const struct pl_statement *grant; /* among the statements, that covers; NULL: none */
@@ -754,13 +758,13 @@ struct pl_turn {
     struct transfer_request transfer;
     struct arrival arrival;
     struct pl_policy_claim claim; /* create */
-    struct ceremony *ceremony; /* in the arena, as the items of a use are; NULL: none */
-    struct rebuild *rebuild;   /* likewise */
-    bool imitation;            /* an older share in this vault has the commitment of `record` */
-    struct round opened;       /* the key's open ceremony when the turn began */
-    bool received;             /* create: from a parcel, or as a new member of a threshold key */
-    bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */
-    bool has_seed;             /* rotate: */
+    struct ceremony *ceremony;    /* in the arena, as the items of a use are; NULL: none */
+    struct rebuild *rebuild;      /* likewise */
+    bool imitation;               /* an older share in this vault has the commitment of `record` */
+    struct round opened;          /* the key's open ceremony when the turn began */
+    bool received;                /* create: from a parcel, or as a new member of a threshold key */
+    bool lacks_key; /* create, rotate: `sealed` holds no key; see struct pl_generation */
+    bool has_seed;  /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
     struct pl_span shown, shown_by; /* rotate, transfer: another vault's key statement */
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */

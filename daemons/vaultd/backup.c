@@ -79,6 +79,8 @@ pl_err serve_receipt(const struct routed *q, struct parked *p)
     PL_TRY(pl_backup_receipt_read(&stored, &w->env, &cl->peer, &m));
     pthread_mutex_lock(&vd->mutex);
     const pl_err e = pl_backup_receipt_log(&p->on.size, vd->vault, &vd->log, &stored, w->env.now);
+    if (e == PL_OK)
+        pl_vault_note_replaced(vd->vault, stored.caller, m.replaced);
     pthread_mutex_unlock(&vd->mutex);
     PL_TRY(e);
     pl_wr_str(&p->body, "{}");

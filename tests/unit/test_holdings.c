@@ -470,7 +470,8 @@ static void fetch(struct backup *b)
 static pl_err give_receipt(const struct pl_peer *by, const char *header, const char *parts)
 {
     const struct pl_env env = env_now();
-    const struct pl_api_backup_receipt m = {pl_span_str(header), pl_span_str(parts)};
+    const struct pl_api_backup_receipt m = {.header = pl_span_str(header),
+                                            .parts = pl_span_str(parts)};
     struct pl_stored_backup stored;
     PL_TRY(pl_backup_receipt_read(&stored, &env, by, &m));
     return pl_backup_receipt_log(&w.waited, w.vault, &w.log, &stored, PL_TIME_UNKNOWN);

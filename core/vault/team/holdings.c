@@ -144,7 +144,9 @@ pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struc
                                      .copies.v = copies,
                                      .ended.v = ended,
                                      .has_next = t->next_page != 0,
-                                     .next = t->next_page};
+                                     .next = t->next_page,
+                                     .replaced = t->holdings.milestones.replaced};
+    m.has_replaced = m.replaced && pl_features_have(t->call.features, PL_FEATURE_REPLACED_FAULT);
     for (size_t i = 0, listed = 0; i < t->looked; i++) {
         const bool has_item = listed < t->listed && t->list[listed] == t->look[i];
         if (t->holdings.shown[i]) {

@@ -18,6 +18,23 @@ pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_vault *v,
     return PL_OK;
 }
 
+static bool is_maintainer(const struct pl_vault *v, const uint8_t key[static 32])
+{
+    const struct pl_roster_member *who = pl_roster_by_key(pl_chain_head(&v->rosters), key);
+    return who && pl_member_maintains(who);
+}
+
+/* A backup that a person takes into another folder must not hide the fault of the maintainer's. */
+void pl_vault_note_replaced(struct pl_vault *v, const uint8_t caller[static 32],
+                            enum pl_api_replaced_fault fault)
+{
+    struct milestones *m = &v->milestones;
+    if (m->replaced && is_maintainer(v, m->replaced_by) && !is_maintainer(v, caller))
+        return;
+    m->replaced = fault;
+    memcpy(m->replaced_by, caller, sizeof(m->replaced_by));
+}
+
 static pl_err read_shown(struct pl_api_key_statement *out, const struct pl_turn *t,
                          const struct pl_env *env)
 {

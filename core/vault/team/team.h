@@ -19,6 +19,9 @@ uint64_t pl_vault_roster_wait(const struct pl_vault *v);
 /* The answer to GET /v1/team/changes. DENIED unless the caller is a member. */
 PL_CHECKED pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_vault *v,
                                    const struct pl_peer *peer);
+/* Keeps the field `replaced` of a receipt that the vault has accepted from `caller`. */
+void pl_vault_note_replaced(struct pl_vault *v, const uint8_t caller[static 32],
+                            enum pl_api_replaced_fault fault);
 /* Logs a roster and takes a reference. The vault's own is no error. ROSTER_*, and the log's. */
 PL_CHECKED pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c,
                                         const struct pl_log *log, struct pl_roster *r,
