@@ -317,11 +317,10 @@ bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
     return beside->metadata.n && entry->adding && entry->adding->method == PL_KV_WRAPPED;
 }
 
-bool pl_kv_beside_is_unset(const struct pl_kv_entry *entry)
+bool pl_kv_beside_is_own(const struct pl_kv_entry *entry)
 {
     const struct pl_kv_entry *beside = entry->beside;
-    return beside && !beside->metadata.n &&
-           strncmp(beside->path, entry->path, strlen(beside->path)) != 0;
+    return beside && strncmp(beside->path, entry->path, strlen(beside->path)) != 0;
 }
 
 bool pl_kv_settings_are_foreign(const struct pl_kv_entry *settings,

@@ -13,9 +13,9 @@ bool pl_kv_settings_are_foreign(const struct pl_kv_entry *settings,
  * of their own do not share those, so the entry may have another path. */
 pl_err pl_kv_settings_read(struct pl_kv_entry **out, struct pl_kv *kv, const char *mount);
 const char *pl_kv_entry_path(const struct pl_kv_entry *entry);
-/* In an edit: whether the entry beside it is the caller's own settings, which nobody has written.
+/* In an edit: whether the entry beside it is the caller's own settings for another agent's mount.
  */
-bool pl_kv_beside_is_unset(const struct pl_kv_entry *entry);
+bool pl_kv_beside_is_own(const struct pl_kv_entry *entry);
 /* DENIED if the entry is the secret of another agent, whose key the caller may not use. */
 pl_err pl_kv_require_visible(const struct pl_kv_entry *entry);
 

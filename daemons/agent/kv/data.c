@@ -200,9 +200,8 @@ pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s)
     return PL_OK;
 }
 
-/* How many versions a write leaves, which has been added to the secret. As in Vault, the larger of
- * the two limits applies. Release 0.5.0 applied no limit in another agent's mount, so a longer
- * history from then does not shrink until its agent sets one. */
+/* How many versions a write leaves. As in Vault, the larger of the two limits applies. In another
+ * agent's mount, release 0.5.0 kept as many versions as possible, so that is the default there. */
 static size_t versions_kept(const struct kv_secret *s, const struct pl_kv_entry *entry,
                             const struct write *w)
 {
@@ -211,9 +210,7 @@ static size_t versions_kept(const struct kv_secret *s, const struct pl_kv_entry 
         return 1;
     if (own || all)
         return own > all ? own : all;
-    if (s->versions > DEFAULT_VERSIONS && pl_kv_beside_is_unset(entry))
-        return s->versions - 1;
-    return DEFAULT_VERSIONS;
+    return pl_kv_beside_is_own(entry) ? KV_VERSIONS_MAX : DEFAULT_VERSIONS;
 }
 
 static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const struct write *w)

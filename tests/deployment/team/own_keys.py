@@ -76,22 +76,23 @@ def settings():
 
 
 def histories():
-    """An agent keeps ten versions in another's mount too, but it shortens no longer history unasked."""
+    """In another's mount, an agent keeps as many versions as release 0.5.0 did, until it sets a limit."""
     team = Team()
     team.call('web', 'PUT', 'secret/data/web', data={})
 
-    def kept_after(writes, path):
+    def kept_after(who, writes):
         for _ in range(writes):
-            team.call('mail', 'PUT', 'secret/data/' + path, data={})
-        return len(team.call('mail', 'GET', 'secret/metadata/' + path)[1]['versions'])
+            team.call(who, 'PUT', 'secret/data/' + who, data={})
+        return len(team.call(who, 'GET', 'secret/metadata/' + who)[1]['versions'])
 
-    ok('the default applies', kept_after(12, 'short') == 10)
-    team.call('mail', 'PUT', 'secret/metadata/long', max_versions=20)
-    kept_after(12, 'long')
-    team.call('mail', 'PUT', 'secret/metadata/long', max_versions=0)
-    ok('a longer history keeps its length', kept_after(2, 'long') == 12)
-    team.call('mail', 'PUT', 'secret/config', max_versions=0)
-    ok('until the agent has settings', kept_after(1, 'long') == 10)
+    ok('the first writer keeps ten', kept_after('web', 12) == 10)
+    for who in 'mail', 'agent1':
+        ok(f'{who} keeps all', kept_after(who, 12) == 12)
+        for route, body, kept in (('config', {'delete_version_after': '1h'}, 13), ('config', DEFAULTS, 14),
+                                  ('metadata/' + who, {'max_versions': 5}, 5),
+                                  ('metadata/' + who, {'max_versions': 0}, 6), ('config', {'max_versions': 3}, 3)):
+            team.call(who, 'PUT', 'secret/' + route, **body)
+            ok(f'after {route} has got {body}, it keeps {kept}', kept_after(who, 1) == kept)
 
 
 def metadata():
