@@ -58,11 +58,10 @@ bool pl_repairer_problem(struct pl_problem *out, const struct pl_health *h,
     *out = (struct pl_problem){.status = PL_HEALTH_OK, .names_many = true};
     if (!e->policy || !depends_on_team(e))
         return false;
-    const struct pl_repair_terms terms =
+    struct pl_repair_terms terms =
         pl_entry_repair_terms(h, e, e->policy, pl_anchor_roster(h->hsm->anchor));
+    terms.is_frozen = e->key.verdict == PL_VERDICT_SUSPENDED;
     const char *why = pl_why_unrepairable(&terms);
-    if (!why && e->kind == PL_KIND_SPLIT && e->key.verdict == PL_VERDICT_SUSPENDED)
-        why = "it must be read to be reshared, and it is frozen";
     if (why)
         say(out, "", "nobody could repair it after the loss of a vault, because %s", why);
     return why != NULL;

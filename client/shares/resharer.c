@@ -141,10 +141,12 @@ static bool can_be_rebuilt(const struct pl_repair_terms *t)
 
 static const char *why_not_reshared(const struct pl_repair_terms *t)
 {
-    if (can_be_rebuilt(t) || pl_find_resharer(t))
+    if (can_be_rebuilt(t))
         return NULL;
-    if (t->is_users && has_anybody(t, allowed_to(t->policy, PL_OP_EXPORT)))
-        return NULL;
+    if (pl_find_resharer(t) || (t->is_users && has_anybody(t, allowed_to(t->policy, PL_OP_EXPORT))))
+        return t->is_frozen ? "it must be read to be reshared, and it is frozen; once that is "
+                              "safe, have it unfrozen with `pleiad key unfreeze --key NAME`"
+                            : NULL;
     if (t->is_value)
         return "it has the old format, which only its writer or an administrator who may read it "
                "can reshare; have its writer, or a new member with the same name and groups, run "

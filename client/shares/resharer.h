@@ -20,7 +20,7 @@ struct pl_repair_terms {
     unsigned replicas; /* how many it should have, if its policy limits them; otherwise 0 */
 
     /* The rest is about a split secret. */
-    bool takes_cards, unlinkable;
+    bool takes_cards, unlinkable, is_frozen;
     bool is_value;        /* of a KV secret in the old format */
     const char *maker;    /* the member who may write its record beside the administrators, or "" */
     bool maker_is_agents; /* all agents that share their keys count as that member */

@@ -11,6 +11,9 @@ struct pl_admin;
 /* The reason if the planned policy takes the key's last repairer away, or NULL. It may read the
  * key's record, and leaves the thread's failure as it is. */
 const char *pl_admin_plan_loses_repairer(const struct pl_admin *admin);
+/* The same for a freeze that the handle has made. It reads a split secret's policy, which replaces
+ * the handle's report. */
+const char *pl_admin_freeze_loses_repairer(struct pl_admin *admin);
 /* Whether the request is for a roster in which a member lacks a role, a group or a key of today. */
 bool pl_approval_restricts_members(const struct pl_approval *request);
 /* The reason if that roster takes the item's last repairer away, or NULL. Without a request, the

@@ -5,6 +5,7 @@
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "private/holds.h"
+#include "private/repairers.h"
 #include "tools/cli/failures.h"
 #include "tools/cli/later.h"
 #include "tools/cli/screen.h"
@@ -228,13 +229,19 @@ static unsigned state_of(const struct pl_report_vault *v)
     return strcmp(v->state, "deleted") == 0 ? DELETED : UNKNOWN;
 }
 
+static unsigned states_in(const struct pl_report *report)
+{
+    unsigned states = 0;
+    for (size_t i = 0; i < report->vaults; i++)
+        states |= state_of(&report->vault[i]);
+    return states;
+}
+
 /* A caller may be allowed to change a state that they cannot read. */
 static unsigned read_states(struct pl_admin *admin)
 {
-    unsigned states = pl_admin_status(admin) == PL_OK ? 0 : UNKNOWN;
-    for (size_t i = 0; i < pl_admin_report(admin)->vaults; i++)
-        states |= state_of(&pl_admin_report(admin)->vault[i]);
-    return states;
+    const unsigned unread = pl_admin_status(admin) == PL_OK ? 0 : UNKNOWN;
+    return unread | states_in(pl_admin_report(admin));
 }
 
 /* A key that was restored while another had its name gets that name once it is free. */
@@ -371,28 +378,45 @@ static int print(const struct tool_changing *k)
     return code;
 }
 
+/* A freeze is urgent, so this follows the freezes of all keys. */
+static pl_err warn_of_freeze(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                             void *arg)
+{
+    const char *why = pl_admin_freeze_loses_repairer(admin);
+    (void)arg;
+    if (why)
+        tool_warn_of_repairer(e->t, e->alone ? tool_key_given(e->t) : key->health->name, why);
+    return PL_OK;
+}
+
 int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
 {
     const struct state_change *row = &changes[change];
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.with_vaults = true};
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
     const bool all = tool_use_option(t, "all") != NULL;
     const bool undoes = change == PL_HSM_UNFREEZE || change == PL_HSM_RESTORE;
     t->key_traits = row->key_traits;
     s.j.cached = change == PL_HSM_FREEZE;
-    const int code = tool_change_keys(
-        t, &(struct tool_change){.op = row->op,
-                                 .apply = apply,
-                                 .arg = &change,
-                                 .caller = TOOL_APP,
-                                 .one = {show, print, &s},
-                                 .list = {sort, row->question, row->done},
-                                 .survey = all ? tool_unfreeze_survey : NULL,
-                                 .answered = all ? tool_unfreeze_recheck : NULL,
-                                 .always_asks = change == PL_HSM_DESTROY,
-                                 .with_deleted = !(row->unfit & DELETED),
-                                 .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
-                                 .request_roster = undoes ? tool_request_end_of_holds : NULL});
+    const int code = tool_change_run(
+        &e, t,
+        &(struct tool_change){.op = row->op,
+                              .apply = apply,
+                              .arg = &change,
+                              .caller = TOOL_APP,
+                              .one = {show, print, &s},
+                              .list = {sort, row->question, row->done},
+                              .survey = all ? tool_unfreeze_survey : NULL,
+                              .answered = all ? tool_unfreeze_recheck : NULL,
+                              .always_asks = change == PL_HSM_DESTROY,
+                              .with_deleted = !(row->unfit & DELETED),
+                              .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
+                              .request_roster = undoes ? tool_request_end_of_holds : NULL});
     if (code == TOOL_DONE && undoes && tool_use_option(t, "approval"))
         tool_warn_of_holds(t);
+    if (change == PL_HSM_FREEZE && !e.alone)
+        tool_each_run(&e, "reading keys", TOOL_KEY_CHANGED, warn_of_freeze, NULL);
+    else if (change == PL_HSM_FREEZE && (states_in(&s.j.report) & FROZEN))
+        (void)warn_of_freeze(&e, e.key, s.admin, NULL);
     return code;
 }

@@ -19,7 +19,7 @@ foreach part : ['team', 'sole', 'changes', 'shares']
   test('inventory_remedies_' + part, simulated, args: [files('remedies.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
-foreach part : ['policies', 'members', 'builds', 'lost']
+foreach part : ['policies', 'members', 'freezes', 'builds', 'lost']
   test('inventory_repairers_' + part, simulated, args: [files('repairers.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach

@@ -127,6 +127,29 @@ def members():
     ok('the status names a frozen unlinkable secret', 'leaves-too' in team.named(), team.named())
 
 
+def freezes():
+    """Only a secret that must be read to be reshared loses its repairers by a freeze."""
+    team = Team()
+    kinds = {**KEYS, 'unmoved': KEYS['secret']}
+    for form in 'one', 'many':
+        for kind, command in kinds.items():
+            team.does('ann', 'key', *command, '--name', f'{form}-{kind}', input='text')
+        team.edit(form + '-unmoved', forbid('hand_over'))
+
+    def freeze(name):
+        return lambda: works('it is frozen', team.at('cy', 'key', 'freeze', '--key', name, '--yes'))
+
+    affected = 'unlinkable', 'unmoved'
+    for kind in kinds:
+        team.check('freezing one-' + kind, freeze('one-' + kind), *['one-' + kind] * (kind in affected))
+    team.check('freezing by a pattern', freeze('*'), *('many-' + kind for kind in affected))
+    approve(team, 'ben', ask(team, 'ann', 'key', 'unfreeze', '--key', 'one-unlinkable'))
+    ok('the remedy works', 'one-unlinkable' not in team.named(), team.named())
+    constellation.stop(constellation.holders('one-unlinkable')[0])
+    text = said(team.at('cy', 'key', 'freeze', '--key', 'one-unlinkable'))
+    ok('it also warns while a vault is down', WARNED.findall(text) == ['one-unlinkable'], text)
+
+
 def builds():
     """An application can reshare its own secrets, but not those that it was given."""
     team = Team()
@@ -158,4 +181,4 @@ def lost():
     ok('in a team that has a backup, it does not', 'key delete' not in advice(), advice())
 
 
-play({each.__name__: each for each in (policies, members, builds, lost)}[sys.argv[1]], end)
+play({each.__name__: each for each in (policies, members, freezes, builds, lost)}[sys.argv[1]], end)
