@@ -61,6 +61,7 @@ struct candidate {
     size_t record, slot; /* the offset in the search's `records`, and the index in that entry */
     size_t source;       /* the offset in its `sources` */
     size_t backup;       /* the newest that has the value, counted from 1; 0: none has */
+    bool is_foreign;     /* it has another policy than the caller's */
 };
 
 struct search {
@@ -72,7 +73,7 @@ struct search {
     struct candidate *candidate;
     size_t candidates, capacity;
     size_t backup;     /* that is being searched; 0: replaced values are */
-    size_t in_backups; /* candidates */
+    size_t in_backups; /* candidates that are not foreign */
 };
 
 static void search_free(struct search **search)
@@ -96,11 +97,13 @@ static pl_err add_candidate(struct search *s, const struct pl_value *record,
         s->candidate = more;
         s->capacity = 2 * s->capacity + 8;
     }
-    s->candidate[s->candidates++] = (struct candidate){.created_us = pl_kv_created_us(s->entry),
-                                                       .version = slot->version,
-                                                       .ballot = record->ballot,
-                                                       .record = s->records.n,
-                                                       .slot = (size_t)(slot - s->entry->slots.at)};
+    s->candidate[s->candidates++] =
+        (struct candidate){.created_us = pl_kv_created_us(s->entry),
+                           .version = slot->version,
+                           .ballot = record->ballot,
+                           .record = s->records.n,
+                           .slot = (size_t)(slot - s->entry->slots.at),
+                           .is_foreign = !pl_kv_has_policy(s->entry->kv, record->policy)};
     return PL_OK;
 }
 
@@ -125,7 +128,7 @@ static pl_err note_value(bool *is_needed, struct search *s, const char *source,
         return PL_OK;
     c->source = s->sources.n;
     c->backup = s->backup;
-    s->in_backups += s->backup > 0;
+    s->in_backups += s->backup > 0 && !c->is_foreign;
     pl_wr_bytes(&s->sources, pl_span(source, strlen(source) + 1));
     return pl_wr_end(&s->sources);
 }
@@ -197,11 +200,14 @@ static pl_err search_folder(bool *out_skipped, struct search *s)
     return PL_OK;
 }
 
-/* Among values with one number, the ballot puts a write that has failed behind the one that has
- * succeeded. A re-encrypted value comes before its former self, whose key may be retired. */
+/* The values of other policies go behind all others, so that they hide none that the caller can
+ * read. Among values with one number, the ballot puts a write that has failed behind the one that
+ * has succeeded. A re-encrypted value comes before its former self, whose key may be retired. */
 static int last_first(const void *left, const void *right)
 {
     const struct candidate *a = left, *b = right;
+    if (a->is_foreign != b->is_foreign)
+        return a->is_foreign ? 1 : -1;
     if (a->created_us != b->created_us)
         return a->created_us > b->created_us ? -1 : 1;
     if (a->version != b->version)
@@ -221,10 +227,11 @@ static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struc
     const struct pl_kv_entry *entry = out->entry;
     /* Any member can write such a file, but only a policy's writers can wrap a value for it. */
     if (!pl_kv_has_policy(entry->kv, entry->policy))
-        return pl_hsm_explain(PL_FAIL(RECORD_WRITER),
-                              "%s has this secret under the policy %s; restore it as a writer of "
-                              "that policy",
-                              out->backup, entry->policy);
+        return pl_hsm_explain(
+            PL_FAIL(RECORD_WRITER),
+            "%s has this secret under the policy %s; restore it as a writer of "
+            "that policy, or have a backup taken if your own value is newer than the last one",
+            out->backup, entry->policy);
     pl_wr_bytes(&box, slot.box);
     for (unsigned i = 0; i < slot.sealed.parts; i++) {
         char name[PL_HSM_NAME_MAX + 1];
@@ -263,18 +270,25 @@ static pl_err read_candidate(struct pl_saved_secret *out, const struct search *s
 static pl_err explain_absence(const struct search *s, bool has_skipped)
 {
     const struct pl_saved_query *q = s->query;
+    struct pl_kv_mount mount;
     if (s->candidates)
         return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
                               "%s has only %zu such value%s; give a lower --earlier, or none",
                               q->folder, s->candidates, s->candidates == 1 ? "" : "s");
+    if (pl_kv_mount_read(&mount, s->entry->kv, q->path) == PL_OK && mount.state == PL_KV_OLD &&
+        !mount.upgraded)
+        return pl_hsm_explain(
+            PL_FAIL(NAME_UNKNOWN),
+            "the mount has the old format, whose values only a full restore brings back; run "
+            "`pleiad kv migrate %.*s`, so that later ones are kept",
+            (int)strcspn(q->path, "/"), q->path);
+    pl_hsm_enter();
     return pl_hsm_explain(
         PL_FAIL(NAME_UNKNOWN),
         "no backup in %s has this %s; if it is newer than the last backup, have an administrator "
         "run `pleiad constellation backup %s`, and repeat this command%s",
         q->folder, q->version ? "version" : "secret", q->folder,
-        has_skipped
-            ? ". Only a full restore reads old mounts, or backups without the file `secrets`"
-            : "");
+        has_skipped ? ". Only a full restore reads backups without the file `secrets`" : "");
 }
 
 pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv,

@@ -372,6 +372,7 @@ void pl_health_mounts(struct pl_health *h)
     for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
         pl_health_note(
             h, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
-            "secrets in the old format, which one administrator can replace or destroy; upgrade "
+            "secrets in the old format, which one administrator can replace or destroy, and whose "
+            "overwritten or destroyed values are not kept for `pleiad kv restore`; upgrade "
             "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
 }

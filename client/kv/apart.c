@@ -71,10 +71,17 @@ pl_err pl_kv_require_visible(const struct pl_kv_entry *entry)
     if (!entry->metadata.n || !*entry->policy ||
         !pl_kv_policies_are_apart(pl_kv_agents_policy(entry->kv), entry->policy))
         return PL_OK;
-    PL_EACH_SLOT(slot, &entry->slots)
-        if (slot->key.n)
-            return pl_kv_key_open(&key, entry->kv, slot->key, entry->policy);
+    PL_EACH_SLOT(slot, &entry->slots) {
+        if (!slot->key.n)
+            continue;
+        const pl_err e = pl_kv_key_open(&key, entry->kv, slot->key, entry->policy);
+        if (pl_err_code(e) != PL_E_DENIED)
+            return e;
+        break;
+    }
+    pl_hsm_enter();
     return pl_hsm_explain(PL_FAIL(DENIED),
-                          "the path belongs to an agent with the policy %s; choose another path",
-                          entry->policy);
+                          "the path belongs to an agent with the policy %s; choose another path, "
+                          "or have that agent move its secret and run `pleiad kv delete --all %s`",
+                          entry->policy, entry->path);
 }

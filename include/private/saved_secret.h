@@ -19,8 +19,8 @@ struct pl_saved_query {
 };
 
 /* Finds the path's last value in the folder's backups and replaced values, and has the vaults
- * unwrap it. They decide and log that like any read. `kv` must have the secret's policy. Free a
- * zeroed *out in any case. Blocks.
+ * unwrap it. They decide and log that like any read. Values of another policy than that of `kv` are
+ * passed over. Free a zeroed *out in any case. Blocks.
  *
  * NAME_UNKNOWN, RECORD_WRITER, ROSTER_TEAM, FILE_*, the vaults' refusal, and BACKUP_* for a damaged
  * file, which might have had a newer value. */

@@ -36,7 +36,7 @@ foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions']
   test('single_items_' + story, simulated, args: [files('single_items.py'), story], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['ways', 'outages', 'limits', 'erasing']
+foreach story : ['ways', 'reused_paths', 'outages', 'limits', 'erasing']
   test('backup_replaced_' + story, simulated, args: [files('replaced_values.py'), story], env: reference_env,
     suite: ['e2e'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach

@@ -36,6 +36,14 @@ class Team(Reference):
         Path('backups/.maintained').unlink(missing_ok=True)
         return self.at('maintainer', 'maintain', '--once', '--backup=backups', *options)
 
+    def check_status(self, name, cause=None):
+        """The status is degraded by this cause alone, or else says nothing about replaced values."""
+        status = self.status()
+        found = [(piece['status'], cause in piece['text'], piece['command']) for piece in status['advice']
+                 if cause and 'destroyed KV values' in piece['text']]
+        expected = [('degraded', True, 'pleiad constellation backup FOLDER')] if cause else []
+        ok(name, found == expected and status['status'] == ('degraded' if cause else 'ok'), status['advice'])
+
     def restore(self, path, *options, who='agent2', folder='backups'):
         return self.at(who, 'kv', 'restore', path, '--from', folder, *options)
 
@@ -176,6 +184,35 @@ def ways():
     ok('so does one from before a removal', 'pleiad constellation backup' in team.restore(several.path).stderr)
 
 
+def reused_paths():
+    """Another agent uses the path of a removed secret."""
+    team = Team()
+    team.does('ann', 'team', 'agents', '--own-keys', 'web=' + team.join('web'), *team.quorum())
+    team.join('web')
+    cells = [(f'secret/{owner}-{age}', owner, other, age) for owner, other in (('web', 'agent1'), ('agent1', 'web'))
+             for age in ('recent', 'backed-up', 'live')]
+    for path, owner, *_ in cells:
+        team.does(owner, 'kv', 'put', path, '--field=v', input=path)
+    team.back_up()
+    for path, owner, other, age in cells:
+        team.does(owner, 'kv', 'delete', '--all', path)
+        team.does(other, 'kv', 'put', path, '--field=v', input='other')
+        if age == 'recent':
+            team.does(other, 'kv', 'delete', '--all', path)
+    team.back_up()
+    for path, owner, other, age in cells:
+        if age == 'live':
+            refused(f'{path} is taken', team.restore(path, who=owner), 'belongs to an agent',
+                    f'`pleiad kv delete --all {path}`')
+        if age != 'recent':
+            team.does(other, 'kv', 'delete', '--all', path)
+        for options in [], ['--version=1']:
+            for who, value in (owner, path), (other, 'other'):
+                team.check_returns(f'{who} gets its own value of {path} with {options}', path, *options, value=value,
+                                   who=who)
+                team.does(who, 'kv', 'delete', '--all', path)
+
+
 def outages():
     team = Team()
     team.put('secret/kept', 'kept')
@@ -230,8 +267,10 @@ def limits():
     Path('backups/replaced').write_text('')
     team.lose_value('secret/blocked')
     refused('a folder that cannot be written fails the pass', team.maintain(), 'backups/replaced')
+    team.check_status('and degrades the status', 'has not kept')
     os.remove('backups/replaced')
     works('the next pass succeeds', team.maintain())
+    team.check_status('which ends that')
     team.check_returns('and has the value', 'secret/blocked')
 
     used = sum(map(os.path.getsize, glob.glob('backups/replaced/*')))
@@ -244,6 +283,16 @@ def limits():
     refused('the limit fails the pass', done, 'backups/replaced has reached its limit')
     ok('and shows in the metrics', 'pleiad_maintain_failing{step="replaced"} 1' in Path('metrics').read_text())
     ok('the backup itself is good', 'is complete and rehearsed' in said(done), said(done))
+    team.check_status('the status is degraded', 'is full')
+    team.does('ann', 'constellation', 'backup', 'elsewhere')
+    team.check_status('even after a backup into another folder', 'is full')
+    team.maintain()
+    team.check_status('or one before which nothing has vanished', 'is full')
+    for vault in vaults():
+        stop(vault)
+    team.does('ann', 'dev', 'up')
+    until(lambda: 'is complete and rehearsed' in said(team.maintain()))
+    team.check_status('or a restart of all vaults and a further backup', 'is full')
     ok('only an expired file is removed', os.path.exists(recent) and not os.path.exists(expired))
     team.put('secret/flood', LARGE)
     team.does('agent1', 'kv', 'delete', '--all', 'secret/flood')
@@ -251,6 +300,8 @@ def limits():
     os.truncate(recent, 1000)
     refused('a damaged file is named', team.restore('secret/oldest'), recent, 'DAMAGED')
     os.remove(recent)
+    works('there is room again', team.maintain())
+    team.check_status('so the status is well')
     team.check_returns('the oldest value has stayed', 'secret/oldest')
     refused('the newest has not', team.restore('secret/newest'), 'no backup')
 

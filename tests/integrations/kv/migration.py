@@ -48,11 +48,15 @@ def migration(team, agent):
     planter = team.store('cy', write('own.json', team.does('cy', 'policy', 'new', 'secret', '--client', 'creators')))
     ok('an administrator can plant a value in an old mount, and status warns of that',
        planter.store('planted', 'chosen')[0] == 200 and 'pleiad kv migrate' in team.advice())
+    ok('it also says that no replaced values are kept', 'destroyed values are not kept' in team.advice(), team.advice())
     team.refuses('put does not guess the policy of old secrets', 'old format, whose policy', 'agent1', 'kv', 'put',
                  'secret/app/0', input='{}')
     command = 'kv', 'migrate', 'secret'
     team.refuses('only a writer migrates', 'RECORD_WRITER', 'cy', *command, '--policy', policy('kv'))
     team.refuses('only under an approved policy', 'not approved', 'cy', *command, '--policy', 'own.json')
+    team.does('ann', 'constellation', 'backup', 'old-backups')
+    team.refuses('a restore names the step that keeps later values', '`pleiad kv migrate secret`', 'agent1', 'kv',
+                 'restore', 'secret/app/0', '--version=1', '--from=old-backups', '--policy', policy('kv'))
     team.refuses('it waits for a backup of the key', 'constellation backup', 'agent1', *command)
     team.back_up()
     stopped = threading.Event()
