@@ -399,6 +399,10 @@ struct milestones {
     struct backup_start backup; /* the last one with a receipt */
     /* The members of the message `changes`. They are not stored, so a restart may advance them. */
     uint64_t material, changed, keys_changed;
+    /* What a receipt has said of replaced KV values, or 0, and its sender. These are not stored
+     * either. A restart makes the maintainer's next backup due, whose receipt repeats them. */
+    enum pl_api_replaced_fault replaced;
+    uint8_t replaced_by[32];
 };
 /* Notes the last change of a record that has been stored. */
 void pl_milestones_note(struct milestones *m, const struct record *r);

@@ -38,7 +38,7 @@ foreach story : ['kinds', 'names', 'guards', 'reshared', 'restrictions', 'bystan
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['ways', 'outages', 'limits', 'erasing']
+foreach story : ['ways', 'reused_paths', 'outages', 'limits', 'erasing']
   test('backup_replaced_' + story, simulated, args: [files('replaced_values.py'), story], env: reference_env,
     suite: ['e2e'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
