@@ -35,10 +35,12 @@ TEST(no_program_signs_for_listed_copies_without_asking_the_vaults)
                  TEXT("'restored':[{'date':'1970-01-01T00:00:00Z','log_size':7,'vault_id':'%s'}]",
                       hex_of(id_of_vault(0)))));
     MUST(pl_team_check(&world.team, request));
-    CHECK_ERR(sign_roster(request, '1'), TEAM_FOLDER);
-    CHECK_ERR(sign_roster(request, 'P'), TEAM_FOLDER);
+    const struct pl_passkey_assertion empty = {
+        .credential_id = pl_bytes_of(world.now->m.passkeys.v[0].credential_id)};
+    CHECK_ERR(pl_approval_sign(request, NULL), TEAM_FOLDER);
+    CHECK_ERR(pl_approval_add_passkey(request, &empty), TEAM_FOLDER);
     request->has_checked_sizes = true;
-    CHECK_OK(sign_roster(request, 'P'));
+    CHECK(pl_err_code(pl_approval_add_passkey(request, &empty)) != PL_E_TEAM_FOLDER);
 }
 
 TEST(a_request_replaces_exactly_the_roster_in_force)
