@@ -309,9 +309,6 @@ PL_CHECKED pl_err pl_record_next(enum pl_state *out, const struct record *r,
 /* This change of it is at this place in the log. Where a key is not stale, who changes its policy
  * sees whom the vault believes. */
 void pl_record_date(struct record *r, const struct change *ch, uint64_t index);
-/* The rule of a RETURNED entry for a copy that had been deleted. That copy lapses after seven days
- * unless it is unfrozen. */
-#define PL_RULE_REVIVED "restore.revived"
 /* Sealed size of n bytes of material. */
 size_t pl_record_sealed_bytes(size_t n);
 /* Seals material under the handle's own key: out holds pl_record_sealed_bytes(in.n). The AAD is
@@ -476,11 +473,10 @@ struct pl_vault {
     struct pl_archived archived;
     struct pl_backup backup;
     struct milestones milestones;
-    /* Where pl_restore_confirm() goes on, and the size of the log up to which it unfreezes copies.
-     * Neither is part of a snapshot. */
-    uint64_t confirm_order, confirm_size;
-    uint64_t revived_order; /* where pl_restore_lapse() goes on */
-    uint64_t snapshot;      /* that the log says was written last: not part of any */
+    /* Where pl_restore_confirm() goes on, the size of the log up to which it unfreezes copies, and
+     * where pl_restore_lapse() goes on. None is part of a snapshot. */
+    uint64_t confirm_order, confirm_size, revived_order;
+    uint64_t snapshot; /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
      * the clock says later. It never goes back. */
     int64_t floor_s;

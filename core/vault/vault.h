@@ -153,6 +153,10 @@ struct pl_archived {
 PL_CHECKED pl_err pl_vault_archive(struct pl_vault *v, const struct pl_log *log,
                                    const struct pl_archived *what, struct pl_interval now);
 
+/* The rule of a RETURNED entry for a copy that had been deleted. That copy lapses after seven days
+ * unless it is unfrozen. */
+#define PL_RULE_REVIVED "restore.revived"
+
 /* Keys of a vault that ended, from a copy of its directory or from its pages. */
 struct pl_backup {
     uint8_t vault_id[32];

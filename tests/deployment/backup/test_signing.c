@@ -18,6 +18,7 @@ static struct pl_roster current, next;
 
 static pl_err ask_listed(struct pl_listed_vaults **out, struct pl_hsm *hsm)
 {
+    (void)hsm;
     struct pl_listed_vaults *all = *out = calloc(1, sizeof(*all));
     PL_REQUIRE(all, NO_MEMORY);
     all->replica = calloc(1, sizeof(*all->replica));
@@ -29,13 +30,14 @@ static pl_err ask_listed(struct pl_listed_vaults **out, struct pl_hsm *hsm)
 
 static pl_err ask_whole(struct pl_hsm *hsm, bool force, struct pl_restored *out, size_t *out_n)
 {
+    (void)hsm, (void)force;
     *out = scene.whole;
     *out_n = scene.whole.log_size > 0;
     return PL_OK;
 }
 
 static struct pl_health inventory;
-static void keep_inventory(struct pl_health **h) {}
+static void keep_inventory(struct pl_health **unowned) { (void)unowned; }
 
 #define pl_listed_ask               ask_listed
 #define pl_backup_restored          ask_whole
@@ -114,6 +116,7 @@ static void restore_first_copy(void)
 
 static void note_return(void *returns_out, const char *name, const char *news, bool returns)
 {
+    (void)name, (void)news;
     *(bool *)returns_out = returns;
 }
 
