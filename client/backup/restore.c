@@ -508,6 +508,9 @@ static bool has_confirmed(const struct pl_team *team, const char *backup, bool s
         const struct pl_api_team_vault *next = successor_of(now, id);
         const struct pl_api_team_restore *done =
             next ? pl_roster_restored(now, next->vault_id) : NULL;
+        /* The roster does not say from which backup listed copies came, so it may be this one. */
+        if (same && next && pl_roster_listed_size(now, next->vault_id))
+            return true;
         if (!done || pl_backup_reader_open(&file, &set, id) != PL_OK)
             continue;
         const bool has_date = file.parts.m.date == done->date;
