@@ -81,7 +81,8 @@ pl_err pl_kv_require_visible(const struct pl_kv_entry *entry)
     }
     pl_hsm_enter();
     return pl_hsm_explain(PL_FAIL(DENIED),
-                          "the path belongs to an agent with the policy %s; choose another path, "
-                          "or have that agent move its secret and run `pleiad kv delete --all %s`",
+                          "you may not use this path, which belongs to an agent with the policy "
+                          "%s; to store a secret, choose another path, or have that agent move its "
+                          "secret and run `pleiad kv delete --all %s`",
                           entry->policy, entry->path);
 }
