@@ -1,5 +1,6 @@
 #include "client/approval.h"
 #include "platform/input/input.h"
+#include "policy/change.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,7 +70,8 @@ static pl_err set_seat(struct pl_approval_seat *s, struct pl_crypto *c, enum pl_
                        const struct pl_approval_vault *v, struct pl_span document,
                        struct pl_refusal *why)
 {
-    s->act = (struct pl_act){.op = op, .policy_version = v->version};
+    s->act =
+        (struct pl_act){.op = op, .policy_version = v->version, .restrictions = v->restrictions};
     memcpy(s->act.vault_id, v->vault_id, sizeof(s->act.vault_id));
     memcpy(s->act.handle, v->handle, sizeof(s->act.handle));
     PL_TRY(pl_policy_load(&s->policy, c, v->policy, NULL));
@@ -86,6 +88,16 @@ static pl_err set_seat(struct pl_approval_seat *s, struct pl_crypto *c, enum pl_
 static bool is_done(const struct pl_approval_seat *s)
 {
     return s->next && memcmp(pl_policy_sha256(s->next), s->act.policy_sha256, 32) == 0;
+}
+
+/* A rotation with parameters sets the minimum version. */
+bool pl_seat_undoes_restriction(const struct pl_approval_seat *s)
+{
+    const enum pl_op op = s->act.op;
+    if (op == PL_OP_UPDATE_POLICY || op == PL_OP_PROMOTE)
+        return !s->next || !pl_policy_change(s->policy, s->next, NULL, NULL).narrows;
+    return op == PL_OP_UNFREEZE || op == PL_OP_RESTORE ||
+           (op == PL_OP_ROTATE && *s->act.params.summary);
 }
 
 static void free_seats(struct pl_approval_seat *s, size_t n)
@@ -113,7 +125,9 @@ static pl_err write_file(struct pl_wr *out, const struct pl_approval_spec *spec,
     memcpy(m.fill, spec->seed, sizeof(m.fill));
     for (size_t i = 0; i < spec->vaults; i++) {
         v[i] = (struct pl_api_approval_vault){.policy = spec->vault[i].policy,
-                                              .policy_version = spec->vault[i].version};
+                                              .policy_version = spec->vault[i].version,
+                                              .has_restrictions = spec->vault[i].restrictions != 0,
+                                              .restrictions = spec->vault[i].restrictions};
         memcpy(v[i].handle, spec->vault[i].handle, sizeof(v[i].handle));
         memcpy(v[i].vault_id, spec->vault[i].vault_id, sizeof(v[i].vault_id));
     }
@@ -157,7 +171,11 @@ static pl_err keep_alike(struct making *m, struct pl_statement_draft *d,
         if (!are_alike(d, best, &m->all[i]))
             continue;
         m->vault[m->n] = spec->vault[i];
-        m->act[m->n++] = m->all[i].act;
+        m->act[m->n] = m->all[i].act;
+        /* A thief must not be able to block their removal by freezing. */
+        if (!spec->is_part_of_widening && !pl_seat_undoes_restriction(&m->all[i]))
+            m->vault[m->n].restrictions = m->act[m->n].restrictions = 0;
+        m->n++;
     }
     return PL_OK;
 }
@@ -282,7 +300,8 @@ static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
     PL_TRY(check_places(&f->m));
     for (size_t i = 0; i < f->m.vaults.n; i++) {
         const struct pl_api_approval_vault *v = &f->m.vaults.v[i];
-        struct pl_approval_vault at = {.version = v->policy_version, .policy = v->policy};
+        struct pl_approval_vault at = {
+            .version = v->policy_version, .policy = v->policy, .restrictions = v->restrictions};
         memcpy(at.vault_id, v->vault_id, sizeof(at.vault_id));
         memcpy(at.handle, v->handle, sizeof(at.handle));
         f->vaults = i + 1;

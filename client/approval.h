@@ -26,6 +26,7 @@ struct pl_approval_vault {
     uint8_t vault_id[32], handle[PL_HANDLE_BYTES];
     uint64_t version;      /* of the policy */
     struct pl_span policy; /* the document in force there */
+    uint64_t restrictions; /* as in struct pl_act */
 };
 struct pl_approval_spec {
     const char *name; /* what the one who asks calls the key */
@@ -36,9 +37,12 @@ struct pl_approval_spec {
     uint8_t nonce[PL_NONCE_BYTES], seed[PL_APPROVAL_SEED]; /* fresh, random */
     const struct pl_approval_vault *vault;
     size_t vaults;          /* 1 to 32 */
+    bool is_part_of_widening; /* it names the restrictions even if it undoes none itself */
     struct pl_refusal *why; /* what is wrong with the document, and where; NULL: not wanted */
 };
+struct pl_app;
 struct pl_approval_order;
+struct pl_report;
 /* Sets the operation, requester and validity from the order, and a fresh nonce and seed. */
 PL_CHECKED pl_err pl_approval_spec_fill(struct pl_approval_spec *spec,
                                         const struct pl_approval_order *order);
@@ -48,6 +52,11 @@ PL_CHECKED pl_err pl_approval_spec_fill(struct pl_approval_spec *spec,
  * with a policy or a field. */
 PL_CHECKED pl_err pl_approval_make(struct pl_wr *out, struct pl_crypto *c,
                                    const struct pl_approval_spec *spec);
+
+/* pl_approval_request() for an item of a request whose other items widen a right. */
+PL_CHECKED pl_err pl_approval_request_part(char **out_json, struct pl_app *app,
+                                           const struct pl_approval_order *order,
+                                           struct pl_report *report);
 
 /* pl_approval_open() of a new request, then pl_approval_set_claims(). */
 struct pl_approval;
@@ -85,6 +94,8 @@ struct pl_approval_file {
  * judged one by one, in by[]. Free it in any case. */
 PL_CHECKED pl_err pl_approval_read(struct pl_approval_file *out, struct pl_crypto *c,
                                    struct pl_span text);
+/* Whether this act could undo a restriction. Any later one then voids its approval. */
+bool pl_seat_undoes_restriction(const struct pl_approval_seat *s);
 void pl_approval_free(struct pl_approval_file *f);
 /* Appends the file with one approval more. APPROVAL_TWICE when this key has approved. */
 PL_CHECKED pl_err pl_approval_add(struct pl_wr *out, struct pl_crypto *c,

@@ -37,11 +37,13 @@ static pl_err deliver(char **out_json, struct pl_app *app, struct pl_approval_sp
 }
 
 static pl_err make(char **out_json, struct pl_app *app, const struct pl_update *u,
-                   const struct pl_approval_order *order)
+                   const struct pl_approval_order *order, bool is_part_of_widening)
 {
     struct pl_approval_vault v[PL_STATEMENT_TARGETS];
-    struct pl_approval_spec spec = {
-        .name = u->name, .vault = v, .document = pl_span(order->document, order->document_bytes)};
+    struct pl_approval_spec spec = {.name = u->name,
+                                    .vault = v,
+                                    .is_part_of_widening = is_part_of_widening,
+                                    .document = pl_span(order->document, order->document_bytes)};
     PL_TRY(pl_approval_spec_fill(&spec, order));
     for (size_t i = 0; i < u->vaults && spec.vaults < PL_STATEMENT_TARGETS; i++) {
         struct pl_approval_vault *at = &v[spec.vaults];
@@ -49,6 +51,7 @@ static pl_err make(char **out_json, struct pl_app *app, const struct pl_update *
             continue;
         at->policy = pl_policy_text(u->at[i].was);
         at->version = u->at[i].version;
+        at->restrictions = u->at[i].restrictions;
         memcpy(at->handle, u->at[i].handle, sizeof(at->handle));
         memcpy(at->vault_id, u->at[i].vault_id, sizeof(at->vault_id));
         spec.vaults++;
@@ -56,18 +59,30 @@ static pl_err make(char **out_json, struct pl_app *app, const struct pl_update *
     return deliver(out_json, app, &spec);
 }
 
-pl_err pl_approval_request(char **out_json, struct pl_app *app,
-                           const struct pl_approval_order *order, struct pl_report *report)
+static pl_err request(char **out_json, struct pl_app *app, const struct pl_approval_order *order,
+                      struct pl_report *report, bool is_part_of_widening)
 {
     struct pl_update *u = calloc(1, sizeof(*u));
     *out_json = NULL;
     PL_REQUIRE(u, NO_MEMORY);
     pl_err e = pl_update_read(u, app, order->key, true, report);
     if (e == PL_OK)
-        e = make(out_json, app, u, order);
+        e = make(out_json, app, u, order, is_part_of_widening);
     pl_update_free(u);
     free(u);
     return e;
+}
+
+pl_err pl_approval_request(char **out_json, struct pl_app *app,
+                           const struct pl_approval_order *order, struct pl_report *report)
+{
+    return request(out_json, app, order, report, false);
+}
+
+pl_err pl_approval_request_part(char **out_json, struct pl_app *app,
+                                const struct pl_approval_order *order, struct pl_report *report)
+{
+    return request(out_json, app, order, report, true);
 }
 
 pl_err pl_approval_renew(char **out_json, struct pl_app *app, const void *like, size_t bytes,
@@ -82,8 +97,10 @@ pl_err pl_approval_renew(char **out_json, struct pl_app *app, const void *like, 
                                     .vaults = f.vaults,
                                     .document = pl_span(order->document, order->document_bytes)};
     PL_TRY(pl_approval_spec_fill(&spec, order));
+    spec.is_part_of_widening = spec.op == f.statement.op && !pl_seat_undoes_restriction(&f.at[0]);
     for (size_t i = 0; i < f.vaults; i++) {
         v[i] = (struct pl_approval_vault){.version = f.at[i].act.policy_version,
+                                          .restrictions = f.at[i].act.restrictions,
                                           .policy = pl_policy_text(f.at[i].policy)};
         memcpy(v[i].handle, f.at[i].act.handle, sizeof(v[i].handle));
         memcpy(v[i].vault_id, f.at[i].act.vault_id, sizeof(v[i].vault_id));

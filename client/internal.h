@@ -249,6 +249,7 @@ struct pl_vc {
     unsigned tries, pause_ms; /* before the last connection, for want of room at the vault */
     struct pl_wr body;        /* of a request that may be repeated; wiped */
     char method[8], path[128], idem[33];
+    char item[PL_B64U_LEN(16) + 1]; /* the header Pleiad-Item of a creation; empty: none */
 };
 /* Asks on a bound connection (READY or DONE, asserted): nothing secret can be sent before. The body
  * is copied. */

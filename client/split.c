@@ -192,6 +192,14 @@ static pl_err make_create(struct split *s, const struct pl_vc *vc)
     return write_create(c, &m, share_of(s, c), &s->w.app->secrets, s->resplit.vouchers.bytes);
 }
 
+static void name_predecessor(struct pl_vc *vc, const struct pl_resplit *resplit)
+{
+    const uint8_t *handle =
+        resplit->predecessor ? resplit->predecessor(resplit->arg, vc->place.vault_id) : NULL;
+    if (handle)
+        pl_b64u(vc->item, pl_span(handle, 16));
+}
+
 static pl_err new_idempotency(struct pl_vc *vc)
 {
     uint8_t random[16];
@@ -238,6 +246,7 @@ static pl_err begin_create(struct split *s, unsigned n)
         struct pl_vc *vc = &s->w.fan.vc[i];
         if (!s->c[i].chosen)
             continue;
+        name_predecessor(vc, &s->resplit);
         pl_err e = new_idempotency(vc);
         if (e == PL_OK)
             pl_vc_ask_with(vc, "POST", "/v1/keys", s->c[i].request);
@@ -335,6 +344,7 @@ static void ask_chosen(struct split *s, const char *method, const char *rest)
         if (!s->c[i].prepared || vc->state != PL_VC_DONE)
             continue;
         pl_key_path(path, s->c[i].handle, rest);
+        *vc->item = '\0';
         if (new_idempotency(vc) != PL_OK)
             vc->idem[0] = 0; /* the request is then not repeated */
         pl_vc_ask(vc, method, path, *rest ? PL_LIT("{}") : (struct pl_span){0});

@@ -73,6 +73,9 @@ struct pl_resplit {
     /* Runs before any share is activated, and may use the app. An error ends the split. May be
      * NULL. */
     pl_err (*announce)(void *arg, struct pl_span descriptor);
+    /* The handle of the share that a new one at this vault replaces, or NULL. The new share then
+     * inherits its numbered holds. May be NULL. */
+    const uint8_t *(*predecessor)(void *arg, const uint8_t vault_id[static 32]);
     /* Replaces pl_split_commit(), and may use the app. May be NULL. */
     pl_err (*commit)(void *arg, const struct pl_split_files *f);
     void *arg;

@@ -37,6 +37,7 @@ static pl_err take_policy(struct pl_reply *reply)
     PL_REQUIRE(memcmp(pl_policy_sha256(s->was), m.policy_sha256, 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(m.version > 0, VAULT_ANSWER);
     s->version = m.version;
+    s->restrictions = m.restrictions;
     s->pending = m.pending;
     return PL_OK;
 }

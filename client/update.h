@@ -17,6 +17,7 @@
 struct pl_update_seat {
     uint8_t vault_id[32], handle[16];
     uint64_t version;             /* of the policy there; 0: it did not answer */
+    uint64_t restrictions;        /* as in struct pl_act */
     bool pending;                 /* whoever runs the vault can still undo the last change of it */
     struct pl_policy *was, *next; /* next NULL: not planned */
     struct pl_act act;

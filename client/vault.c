@@ -280,6 +280,7 @@ static pl_err send(struct pl_vc *vc)
             vc->fan->anchor ? pl_token_for(app_of(vc), vc->place.vault_id) : (struct pl_span){0},
         .on_behalf_of = vc->fan->anchor && *pl_on_behalf_of() ? pl_span_str(pl_on_behalf_of())
                                                               : (struct pl_span){0},
+        .item = *vc->item ? pl_span_str(vc->item) : (struct pl_span){0},
         .features = PL_FEATURES_ALL,
         .body = pl_wr_span(&vc->body),
     };

@@ -1,7 +1,9 @@
 /* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
 #include "client/admin/overtaken.h"
+#include "client/base/whole_item.h"
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/custody/item.h"
 #include "client/hsm/verdict.h"
 #include "client/shares/given.h"
 #include "policy/change.h"
@@ -381,7 +383,9 @@ static pl_err send_change(void *arg)
     const struct change *c = arg;
     PL_TRY(pl_admin_begin(c->admin));
     const struct pl_recover_order order = pl_admin_order(c->admin, &c->options);
+    pl_mean_whole_item(pl_is_whole_item(c->admin->path, &order));
     pl_err e = act[c->change](c->admin->app, &order, &c->admin->report);
+    pl_mean_whole_item(false);
     if (c->options.resume && pl_err_code(e) == PL_E_KEYS_SOME)
         e = excuse_repetition(c->admin, c->change);
     return pl_admin_leave(c->admin, e);

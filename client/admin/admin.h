@@ -25,6 +25,7 @@ struct pl_admin {
     struct pl_descriptor_info info;
     struct pl_hsm_key *owned; /* a data owner's key, with a replica for each of info.vault */
     bool examined;            /* the request that it presents is known not to be overtaken */
+    bool is_part_of_widening; /* see pl_approval_request_part() */
 
     /* The rest is cleared by pl_admin_begin(). */
     struct pl_report report; /* the first error of each vault */

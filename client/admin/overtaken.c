@@ -1,6 +1,7 @@
-/* Whether a key was restricted after a request was made that would undo that. Freezing a frozen key
- * changes nothing that a description shows, so this reads the key's log. A policy that keeps the
- * log from the caller leaves the question to the signers. */
+/* Whether a key was restricted after a request was made that would undo that. If the request names
+ * the restrictions of its copies, those decide, and the key's log only says what has happened.
+ * Otherwise the log decides, and a policy that keeps it from the caller leaves the question to the
+ * signers. */
 #include "client/admin/overtaken.h"
 #include "client/approvals/approval.h"
 #include "client/vault_list/team.h"
@@ -136,6 +137,58 @@ pl_err pl_admin_check_since_marks(struct pl_admin *key, const struct pl_approval
     return search_logs(key, request, q, 0);
 }
 
+bool pl_approval_names_restrictions(const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    for (size_t i = 0; i < f->vaults; i++)
+        if (f->at[i].act.restrictions)
+            return true;
+    return false;
+}
+
+/* Sets q->vaults to those of `among` that have counted a further restriction. */
+static void compare_restrictions(struct pl_log_question *q, struct pl_admin *key,
+                                 const struct pl_approval *request, uint64_t among)
+{
+    const struct pl_approval_file *f = &request->content->file;
+    q->vaults = q->unrestricted = 0;
+    (void)!pl_admin_read_policy(key); /* a vault that shows none still refuses by itself */
+    for (size_t v = 0; v < key->update.vaults; v++)
+        for (size_t i = 0; i < f->vaults; i++) {
+            const struct pl_update_seat *now = &key->update.at[v];
+            const struct pl_act *named = &f->at[i].act;
+            if (!now->restrictions || !named->restrictions ||
+                memcmp(now->vault_id, named->vault_id, PL_ID_BYTES) != 0)
+                continue;
+            if (now->restrictions != named->restrictions && among >> v & 1)
+                q->vaults |= UINT64_C(1) << v;
+            else
+                q->unrestricted |= UINT64_C(1) << v;
+        }
+    pl_hsm_enter();
+}
+
+/* One vault may lie, or may only now have been repaired, so it takes half of them. */
+static pl_err check_named(struct pl_admin *key, const struct pl_approval *request,
+                          struct pl_log_question q, int64_t after_s)
+{
+    compare_restrictions(&q, key, request, q.vaults);
+    if (q.vaults && pl_approval_sets_min_version(request))
+        PL_TRY(omit_unaffected(&q, key, request));
+    if (!q.vaults || pl_count_bits(q.vaults) < pl_count_bits(q.unrestricted))
+        return PL_OK;
+    const pl_err e = search_logs(key, request, q, after_s);
+    if (pl_err_code(e) == PL_E_CHANGE_OVERTAKEN)
+        return e;
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "was restricted after the request was made");
+}
+
+pl_err pl_admin_check_restrictions(struct pl_admin *key, const struct pl_approval *request,
+                                   struct pl_log_question q)
+{
+    return check_named(key, request, q, 0);
+}
+
 pl_err pl_log_marks_write(struct pl_wr *out, struct pl_hsm *hsm)
 {
     struct pl_changes *changes PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*changes));
@@ -179,9 +232,11 @@ static bool widens_policy(const struct pl_approval *a)
 
 bool pl_approval_undoes_restriction(const struct pl_approval *a)
 {
-    const enum pl_op op = a->content->file.statement.op;
-    return pl_approval_about(a)->targets && (op == PL_OP_UNFREEZE || op == PL_OP_RESTORE ||
-                                             pl_approval_sets_min_version(a) || widens_policy(a));
+    const struct pl_approval_file *f = &a->content->file;
+    for (size_t i = 0; i < f->vaults; i++)
+        if (pl_seat_undoes_restriction(&f->at[i]))
+            return true;
+    return false;
 }
 
 /* The vaults at which the key is not active, or has another policy than the request expects. */
@@ -209,6 +264,10 @@ static pl_err check_since_date(struct pl_admin *key, struct pl_hsm *hsm,
     const int64_t date_s = pl_approval_about(request)->issued_s;
     const bool is_member = pl_log_marks_write(&ends, hsm) == PL_OK;
     pl_hsm_enter();
+    if (pl_approval_names_restrictions(request) && !widens_policy(request)) {
+        const struct pl_log_question q = {.vaults = UINT64_MAX, .marks = pl_wr_span(&ends)};
+        return pl_overtaken_name_key(check_named(key, request, q, date_s), key->info.name);
+    }
     if (!is_member)
         return PL_OK;
     const uint64_t vaults = widens_policy(request) ? find_refusing(key, request) : UINT64_MAX;

@@ -1,5 +1,6 @@
 /* Requests about a team's key that a later freeze, deletion or minimum version has overtaken. The
- * vaults accept such a request, so every program that signs or presents one asks first. */
+ * vaults refuse such a request only if it names the restrictions of its copies, and cannot say why.
+ * Every program that signs or presents one therefore asks first. */
 #ifndef PL_CLIENT_ADMIN_OVERTAKEN_H
 #define PL_CLIENT_ADMIN_OVERTAKEN_H
 
@@ -25,6 +26,11 @@ bool pl_approval_sets_min_version(const struct pl_approval *a);
 PL_CHECKED pl_err pl_admin_check_since_marks(struct pl_admin *key,
                                              const struct pl_approval *request,
                                              struct pl_log_question q);
+bool pl_approval_names_restrictions(const struct pl_approval *a);
+/* The same for such a request, whose numbers are compared at q.vaults. */
+PL_CHECKED pl_err pl_admin_check_restrictions(struct pl_admin *key,
+                                              const struct pl_approval *request,
+                                              struct pl_log_question q);
 /* Adds that name and the remedy to the detail of CHANGE_OVERTAKEN, and returns `e`. */
 PL_CHECKED pl_err pl_overtaken_name_key(pl_err e, const char *key);
 /* For a call that is about to present these files. CHANGE_OVERTAKEN. */

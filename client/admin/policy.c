@@ -4,6 +4,8 @@
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/base/whole_item.h"
+#include "client/custody/item.h"
 #include "client/hsm/verdict.h"
 #include "client/records/sync/sync.h"
 #include "client/records/kinds/wanted.h"
@@ -432,7 +434,9 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     const bool retires = admin->update.op == PL_OP_RETIRE;
     bool noted = retires && pl_admin_note_template(admin) == PL_OK;
     PL_TRY(pl_admin_enter(admin));
+    pl_mean_whole_item(may_restrict(admin) && pl_is_whole_item(admin->path, &admin->key));
     pl_err e = apply_leased(admin, &o);
+    pl_mean_whole_item(false);
     admin->apply = NULL;
     PL_TRY(reach_other_copies(&warning, admin, e));
     if (admin->remains) {

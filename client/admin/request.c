@@ -1,5 +1,6 @@
 /* Requesting an approval for an operation on a handle's key. */
 #include "client/admin/admin.h"
+#include "client/approval.h"
 
 #include <string.h>
 
@@ -34,7 +35,10 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
         order.requester = requester;
     }
     /* A plan relies on the report of the call that made it. */
-    return pl_approval_request(out_json, a->app, &order, a->apply ? &a->step : &a->report);
+    struct pl_report *report = a->apply ? &a->step : &a->report;
+    if (a->is_part_of_widening)
+        return pl_approval_request_part(out_json, a->app, &order, report);
+    return pl_approval_request(out_json, a->app, &order, report);
 }
 
 pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,

@@ -500,6 +500,10 @@ static void tell_rules(const struct page *p)
                         "Let only the quorum destroy a key before its seven days are over, or "
                         "bring back a retired version. Let no single vault vouch for an "
                         "application. This cannot be undone.");
+    if (p->is->numbered_holds && !p->was->numbered_holds)
+        pl_display_line(p->w, "Have the vaults apply each restriction to later copies, and refuse "
+                              "approvals from before it. This cannot be undone, and release 0.5.0 "
+                              "can then no longer request or sign a roster.");
 }
 
 /* Appends an annex that has only the roster's logins, wherever those are. */
@@ -526,6 +530,7 @@ static void tell_annex(const struct page *p)
                                        "/logins_sha256",
                                        "/policies_sha256",
                                        ("/" PL_ANNEX_P256),
+                                       ("/" PL_ANNEX_NUMBERED),
                                        ("/" PL_ANNEX_CUSTOMERS),
                                        NULL};
     const bool tells_holds =

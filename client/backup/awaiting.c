@@ -1,6 +1,7 @@
 /* The listed copies that await the quorum's confirmation: see listed.h. */
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
+#include "client/backup/later.h"
 #include "client/backup/listed.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/owners_repair.h"
@@ -50,11 +51,14 @@ pl_err pl_listed_hold_back(struct pl_hsm *hsm, const struct pl_place *place,
 /* ---- Later restrictions ---------------------------------------------------------------------- */
 
 /* Why a restored copy stays frozen, or NULL. Its deletion is what the restore is to undo. */
-static const char *judge(const struct pl_listed_vaults *all, const struct pl_health_entry *e,
-                         const struct pl_copy *copy)
+static const char *judge(const struct pl_listed_vaults *all, const struct pl_later *later,
+                         const struct pl_health_entry *e, const struct pl_copy *copy)
 {
+    uint8_t bytes[PL_VAULTS_MAX * PL_HANDLE_BYTES];
+    struct pl_wr handles = pl_wr_fixed(bytes, sizeof(bytes));
     PL_EACH_HOLDER(other, e) {
         struct pl_copy shown = *other->is;
+        pl_wr_bytes(&handles, PL_ARR(other->holder.handle));
         /* A deleted copy may be newer than the backup's, even if it has returned. */
         if (awaits(all, other) || shown.state == PL_COPY_DELETED)
             shown.state = PL_COPY_ACTIVE;
@@ -62,7 +66,8 @@ static const char *judge(const struct pl_listed_vaults *all, const struct pl_hea
         if (why)
             return why;
     }
-    return pl_review_by_record(e->plan.state, e->plan.policy, e->plan.min_version, copy);
+    const char *why = pl_review_by_record(e->plan.state, e->plan.policy, e->plan.min_version, copy);
+    return why ? why : pl_review_by_numbers(later, pl_wr_span(&handles), copy);
 }
 
 struct verdict {
@@ -85,13 +90,13 @@ static pl_err require_holders(const struct pl_listed_vaults *all, const struct p
 }
 
 static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults *all,
-                          const struct pl_health_entry *e)
+                          const struct pl_later *later, const struct pl_health_entry *e)
 {
     const char *why = NULL;
     PL_EACH_HOLDER(c, e) {
         verdict->is_held |= c->is->held;
         if (!why && awaits(all, c))
-            why = judge(all, e, c->is);
+            why = judge(all, later, e, c->is);
     }
     PL_EACH_HOLDER(c, e)
         if (why && awaits(all, c))
@@ -102,7 +107,8 @@ static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults
 
 /* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
 static pl_err review_item(const struct pl_listed_review *review, const struct pl_listed_vaults *all,
-                          const struct pl_health *h, const struct pl_health_entry *item)
+                          const struct pl_later *later, const struct pl_health *h,
+                          const struct pl_health_entry *item)
 {
     struct pl_owners_repair order = {.only_grants = true, .survivors = all->answered};
     struct verdict verdict = {0};
@@ -111,7 +117,7 @@ static pl_err review_item(const struct pl_listed_review *review, const struct pl
     else
         PL_EACH_PART(e, item) {
             PL_TRY(require_holders(all, e, review->force));
-            PL_TRY(review_part(&verdict, all, e));
+            PL_TRY(review_part(&verdict, all, later, e));
         }
     const char *news = verdict.is_held
                            ? "comes back from the backup, but a hold still stops it; afterwards, "
@@ -132,6 +138,8 @@ static size_t count_all(const struct pl_listed_vaults *all)
 static pl_err review_all(struct pl_listed_review *review, const struct pl_listed_vaults *all)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_later later PL_CLEANUP(pl_later_free) = {.undeletes = true};
+    PL_TRY(pl_later_gather(&later, all->hsm));
     PL_TRY(pl_inventory_take(&h, all->hsm, NULL));
     PL_REQUIRE(!h->summary.records_unread, RECORD_FEW);
     review->unnamed = count_all(all);
@@ -139,7 +147,7 @@ static pl_err review_all(struct pl_listed_review *review, const struct pl_listed
         const size_t n = pl_listed_count_awaiting(all, h->entry[i]);
         review->unnamed -= n < review->unnamed ? n : review->unnamed;
         if (n)
-            PL_TRY(review_item(review, all, h, h->entry[i]));
+            PL_TRY(review_item(review, all, &later, h, h->entry[i]));
     }
     return PL_OK;
 }

@@ -7,6 +7,7 @@
 #include "client/store/kv_names.h"
 #include "platform/name.h"
 #include "pleiad/team.h"
+#include "private/aftermath.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -440,6 +441,14 @@ static pl_err explain_missing(const struct listing *l)
     return PL_OK;
 }
 
+/* The backups beside the chosen one know what was restricted after it. */
+static pl_err keep_later_holds(const struct listing *l)
+{
+    char backups[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(backups, l->choice.path, "/.."));
+    return pl_hsm_keep_holds_of(l->hsm, backups);
+}
+
 static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
 {
     const bool has_begun = has_begun_item(l);
@@ -452,6 +461,7 @@ static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
     }
     if (*l->choice.path) {
         PL_TRY(open_source(l));
+        PL_TRY(keep_later_holds(l));
         PL_TRY(write_plan(out->plan, l));
         out->missing = count_missing(l);
     }

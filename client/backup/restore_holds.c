@@ -1,6 +1,7 @@
 /* Holds in the review of a restore. Its inventory has given the folder's holds to the vaults. */
 #include "client/backup/restore_report.h"
 #include "client/backup/unrecorded.h"
+#include "client/holds/numbered.h"
 #include "client/inventory/holds.h"
 #include "client/vault_list/team.h"
 #include "private/aftermath.h"
@@ -13,17 +14,21 @@ enum { DIGESTS_BYTES = 1 << 28 };
 static pl_err keep_holds_of(struct pl_document_sources from, const char *backups)
 {
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
+    struct pl_numbered_set numbered PL_CLEANUP(pl_numbered_set_free) = {0};
     char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hold_set_open(&set, from, pl_anchor_roster(from.anchor)));
+    PL_TRY(pl_numbered_set_read(&numbered, from.folder));
     PL_TRY(pl_hsm_join(directory, backups, "/"));
     DIR *d PL_CLEANUP(pl_dir_cleanup) = opendir(directory);
     for (const struct dirent *one; d && (one = readdir(d));) { /* "." may be a backup itself */
         PL_TRY(pl_hsm_join(path, directory, one->d_name));
-        if (strcmp(one->d_name, "..") != 0)
-            PL_TRY(pl_hold_set_read(&set, from.app->crypto, path));
+        if (strcmp(one->d_name, "..") == 0)
+            continue;
+        PL_TRY(pl_hold_set_read(&set, from.app->crypto, path));
+        PL_TRY(pl_numbered_set_read(&numbered, path));
     }
     pl_hold_set_keep(&set, from.folder);
-    return PL_OK;
+    return pl_numbered_set_keep(&numbered, from.folder);
 }
 
 pl_err pl_hsm_keep_holds_of(struct pl_hsm *hsm, const char *backups)

@@ -1,6 +1,7 @@
 /* What precedes the confirmation of a restore: the team's records, and the keys that have changed
  * since the backup. */
 #include "client/custody/custody.h"
+#include "client/backup/later.h"
 #include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
 #include "client/inventory/holds.h"
@@ -76,6 +77,7 @@ struct review {
     struct pl_health *inventory; /* from before the review changed anything */
     struct pl_loss_list losses;
     struct pl_wr reverted; /* the record names of the reverted secrets among those */
+    struct pl_later later;
 };
 
 static void review_free(struct review *r)
@@ -84,6 +86,7 @@ static void review_free(struct review *r)
     pl_wr_free(&r->reverted);
     pl_health_free(r->inventory);
     pl_loss_list_free(&r->losses);
+    pl_later_free(&r->later);
     pl_run_end(&r->run);
 }
 
@@ -123,6 +126,17 @@ static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *c
     return pl_review_by_record(c->plan.state, c->wanted.m.policy, c->wanted.m.min_version, copy);
 }
 
+static const char *by_numbers(const struct review *r, const struct pl_custody *c,
+                              const struct pl_copy *copy)
+{
+    uint8_t bytes[(PL_VAULTS_MAX + 1) * PL_HANDLE_BYTES];
+    struct pl_wr handles = pl_wr_fixed(bytes, sizeof(bytes));
+    pl_wr_bytes(&handles, PL_ARR(copy->handle));
+    for (size_t i = 0; i < c->stored.d.m.vaults.n; i++)
+        pl_wr_bytes(&handles, PL_ARR(c->stored.d.m.vaults.v[i].handle));
+    return pl_review_by_numbers(&r->later, pl_wr_span(&handles), copy);
+}
+
 /* When a confirmation is repeated, the vaults that have already carried it out are no survivors. */
 static bool has_confirmed(const struct review *r, const struct pl_copy *other)
 {
@@ -157,6 +171,8 @@ static const char *judge(const struct review *r, const struct pl_custody *c,
         stopped_elsewhere |= why != NULL;
     }
     const char *why = by_wanted(c, copy);
+    if (!why)
+        why = by_numbers(r, c, copy);
     return why || !stopped_elsewhere ? why
                                      : "stays frozen, because it is frozen, deleted or changed in "
                                        "a vault whose restore is already confirmed";
@@ -645,6 +661,7 @@ static void review_owners(struct review *r)
 static pl_err review_folder(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
+    PL_TRY(pl_later_gather(&r->later, r->run.hsm));
     PL_TRY(review_records(r));
     PL_TRY(pl_each_key_run(&each));
     note_failure(r, "(builds)", pl_review_retirements(r->run.hsm, r->inventory, counted));

@@ -1,6 +1,7 @@
 /* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
  * Only then are the vaults given receipts, and older good backups removed. */
 #include "client/hsm/round.h"
+#include "client/holds/numbered.h"
 #include "client/hsm/silence.h"
 #include "client/hsm/compat/older.h"
 #include "client/store/stored.h"
@@ -171,6 +172,16 @@ static pl_err add_holds(struct taking *t)
     return n ? add_file(t, PL_HOLDS_DIRECTORY "/all.jsonl", pl_wr_span(&lines)) : PL_OK;
 }
 
+/* They tell a restore from an earlier backup what was restricted since. */
+static pl_err add_numbered_holds(struct taking *t)
+{
+    struct pl_numbered_set set PL_CLEANUP(pl_numbered_set_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_numbered_set_fetch(&set, t->d.hsm));
+    PL_TRY(pl_numbered_set_write(&text, &set));
+    return set.n ? add_file(t, PL_NUMBERED_FILE, pl_wr_span(&text)) : PL_OK;
+}
+
 static pl_err add_instance(struct taking *t)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INSTANCE_FILE_BYTES);
@@ -194,6 +205,7 @@ static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
     for (size_t i = 0; i < t->list->chain.n; i++)
         PL_TRY(add_annex(t, t->list->chain.roster[i]));
     PL_TRY(add_holds(t));
+    PL_TRY(add_numbered_holds(t));
     PL_TRY(add_config(t));
     PL_TRY(add_instance(t));
     PL_TRY(pl_folder_each_trusted(t->d.hsm->folder, add_file, t));

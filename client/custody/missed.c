@@ -73,8 +73,6 @@ static bool can_hold(const struct pl_custody *c)
 {
     struct pl_missed *m = c->run->missed;
     bool may;
-    if (pl_descriptor_is_unlinkable(&c->stored.d)) /* a hold lists all handles for every vault */
-        return false;
     if (m && m->team == MISSED_UNASKED) {
         const struct pl_failure before = *pl_failure_last();
         m->team = pl_hsm_may_hold(&may, c->run->hsm) == PL_OK && may && is_teams_alone(c)
@@ -83,6 +81,18 @@ static bool can_hold(const struct pl_custody *c)
         (void)pl_failure_restore(&before);
     }
     return m && m->team == MISSED_HOLDABLE;
+}
+
+/* A hold is public, so that of such a secret names only the shares of one vault. */
+static bool is_unlinkable(const struct pl_custody *c)
+{
+    return pl_descriptor_is_unlinkable(&c->stored.d);
+}
+
+static bool would_link(const struct pl_custody *c, const uint8_t *vault_id)
+{
+    const struct pl_missed *m = c->run->missed;
+    return is_unlinkable(c) && m && *m->vault && !pl_id_starts_with(vault_id, m->vault);
 }
 
 static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bool frozen)
@@ -95,6 +105,8 @@ static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bo
     }
     /* Shares from before a reshare never get a new policy, so they are frozen instead. */
     PL_EACH_COPY(copy, &c->plan) {
+        if (is_unlinkable(c) && memcmp(copy->vault_id, vault_id, PL_ID_BYTES) != 0)
+            continue;
         const bool is_old =
             pl_plan_is_superseded(&c->plan, copy) && m->result.subject == PL_API_HOLD_POLICY;
         pl_wr_bytes(frozen || is_old ? &m->frozen_tags : &m->tags,
@@ -112,7 +124,8 @@ bool pl_custody_is_away(const struct pl_custody *c, const struct pl_copy *copy)
 
 bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
-    if ((!pl_custody_is_away(c, copy) && !copy->pending) || !can_hold(c))
+    if ((!pl_custody_is_away(c, copy) && !copy->pending) || would_link(c, copy->vault_id) ||
+        !can_hold(c))
         return false;
     note_handles(c, copy->vault_id, frozen);
     return true;
@@ -129,11 +142,14 @@ static bool is_unconfirmed(pl_err why)
 bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report)
 {
     size_t made = 0, refused = 0;
+    bool links = false;
     for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
         made += !v->why;
         refused += v->why && !is_unconfirmed(v->why);
+        links |= v->why && would_link(c, v->vault_id);
     }
-    if (made == report->vaults || made <= refused || !can_hold(c))
+    links |= is_unlinkable(c) && made + 1 < report->vaults;
+    if (made == report->vaults || made <= refused || links || !can_hold(c))
         return false;
     for (struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
         if (!v->why)

@@ -1,6 +1,6 @@
 /* A restriction that has missed a vault. An administrator then signs a hold (policy/holds/hold.h)
  * for the key's handles, which the other vaults pass on, and the command succeeds without that
- * vault. An unlinkable secret gets no hold. */
+ * vault. An unlinkable secret can do without only one vault. */
 #ifndef PL_CLIENT_CUSTODY_MISSED_H
 #define PL_CLIENT_CUSTODY_MISSED_H
 

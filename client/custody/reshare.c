@@ -4,6 +4,7 @@
  * Nothing touches the old shares before the new descriptor is stored. After an interruption, a
  * complete set of new shares is used, and an incomplete or outdated one is retired in its turn. */
 #include "client/custody/reshare.h"
+#include "client/custody/item.h"
 #include "client/hsm/hsm.h"
 #include "client/hsm/verdict.h"
 #include "client/store/kv_names.h"
@@ -434,6 +435,23 @@ static pl_err announce(void *arg, struct pl_span descriptor)
     return e;
 }
 
+static const uint8_t *find_predecessor(void *arg, const uint8_t vault_id[static PL_ID_BYTES])
+{
+    const struct pl_reshare *r = arg;
+    const struct pl_api_descriptor *m = &r->c->stored.d.m;
+    for (size_t i = 0; i < m->vaults.n; i++)
+        if (memcmp(place_now(r, i).vault_id, vault_id, PL_ID_BYTES) == 0)
+            return m->vaults.v[i].handle;
+    return NULL;
+}
+
+/* Each generation of a disk, or of a secret outside the store, is restricted by its own descriptor.
+ */
+static bool inherits_holds(const struct pl_reshare *r)
+{
+    return r->o.anchor->team && pl_is_stored_item(r->c->path, &r->c->stored.d);
+}
+
 static pl_err make_shares(struct pl_reshare *r)
 {
     struct candidates *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
@@ -463,6 +481,7 @@ static pl_err make_shares(struct pl_reshare *r)
                                        .preference = c->preference,
                                        .keeps_apart = r->keeps_apart,
                                        .announce = announces(r) ? announce : NULL,
+                                       .predecessor = inherits_holds(r) ? find_predecessor : NULL,
                                        .arg = r};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }

@@ -3,6 +3,7 @@
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/generations.h"
 #include "client/custody/missed.h"
+#include "client/holds/numbered.h"
 #include "client/hsm/verdict.h"
 #include "client/records/kinds/kv_entry.h"
 #include "client/vault_list/team.h"
@@ -52,14 +53,22 @@ static bool must_record(const struct pl_run *run, const struct pl_state_order *o
            pl_store_cache_has(folder, PL_CACHE_DIRECTORY, "");
 }
 
-/* A stopped client must not delay a freeze that the vaults have taken. A hold stops the replicas
- * and members that it goes on to make. It could not name the new shares of a split secret. */
+/* A signed hold stops the replicas and members that the lease's holder goes on to make. New shares
+ * have other handles, but the vaults have stopped those that inherit from the frozen ones. */
+static bool stops_later_copies(const struct pl_custody *c)
+{
+    if (!pl_plan_has_own_handles(&c->plan))
+        return pl_custody_hold_frozen(c);
+    return pl_run_is_administrator(c->run) && pl_hsm_numbers_holds(c->run->hsm);
+}
+
+/* A stopped client must not delay a freeze that the vaults have taken. */
 static bool back_with_hold(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o)
 {
     const bool is_held = o->change == PL_HSM_FREEZE && pl_answered(o->report) &&
                          !pl_report_is_refused(o->report, o->report->vaults, run->anchor) &&
                          open_key(c, run, o, PL_CUSTODY_READING, false) == PL_OK && c->leased &&
-                         !pl_plan_has_own_handles(&c->plan) && pl_custody_hold_frozen(c);
+                         stops_later_copies(c);
     pl_custody_close(c);
     return is_held;
 }

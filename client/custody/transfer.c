@@ -133,9 +133,10 @@ pl_err pl_custody_request_at(struct pl_hsm_result **out, const struct pl_custody
     for (size_t i = 0; i < n; i++) {
         const struct pl_policy *policy;
         PL_TRY(policy_at(&policy, c, copy[i]));
-        vault[i] =
-            (struct pl_approval_vault){.version = pl_location_of(c, copy[i])->seen.policy_version,
-                                       .policy = pl_policy_text(policy)};
+        vault[i] = (struct pl_approval_vault){
+            .version = pl_location_of(c, copy[i])->seen.policy_version,
+            .restrictions = pl_location_of(c, copy[i])->seen.restrictions,
+            .policy = pl_policy_text(policy)};
         memcpy(vault[i].vault_id, copy[i]->vault_id, sizeof(vault[i].vault_id));
         memcpy(vault[i].handle, copy[i]->handle, sizeof(vault[i].handle));
     }

@@ -6,6 +6,7 @@
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
+#include "policy/holds/numbered.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -464,6 +465,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
                              ? pl_token_for(c->channel->all->app, replica->place.vault_id)
                              : (struct pl_span){0},
         .on_behalf_of = *x->on_behalf_of ? pl_span_str(x->on_behalf_of) : (struct pl_span){0},
+        .item = x->whole_item ? PL_LIT(PL_ITEM_WHOLE) : (struct pl_span){0},
         .features = PL_FEATURES_ALL,
         .body = x->body,
     };

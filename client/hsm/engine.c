@@ -1,6 +1,7 @@
 /* The I/O thread and the queue through which other threads reach it. */
 #include "client/hsm/channel.h"
 #include "client/base/behalf.h"
+#include "client/base/whole_item.h"
 #include "pleiad/access.h"
 
 #include <poll.h>
@@ -80,6 +81,7 @@ pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
     const bool inside = pl_engine_is_current(engine);
     if (!*x->on_behalf_of && !pl_only_observes(x->as))
         memcpy(x->on_behalf_of, pl_on_behalf_of(), strlen(pl_on_behalf_of()) + 1);
+    x->whole_item |= pl_means_whole_item();
     pthread_mutex_lock(&engine->lock);
     pl_err e = PL_OK;
     if (engine->stop)

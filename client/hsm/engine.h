@@ -69,6 +69,7 @@ struct pl_exchange {
     int64_t redial_until_ms; /* it fails then in an outage of all replicas; 0: at the deadline */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
     char on_behalf_of[PL_LIMIT_ON_BEHALF_BYTES + 1]; /* empty: as the submitting thread has set */
+    bool whole_item;                                 /* as the submitting thread has set */
     /* Each of these is filled in before `done` is called, unless it is NULL. */
     struct pl_report_vault *seen; /* if it fails */
     struct pl_claims *claims;     /* if a vault was reached */

@@ -142,6 +142,8 @@ static void advise_on_protections(struct pl_health *h, const struct pl_roster *r
         consequence = "nobody can be suspended, and one agent can destroy a key at once";
     else if (with_holds && !pl_roster_is_strict(with_holds))
         consequence = "one agent can destroy a key at once";
+    else if (with_holds && !pl_roster_numbers_holds(with_holds))
+        consequence = "a reshare, a restore or an earlier approval can undo a restriction";
     if (!consequence)
         return;
     say(&p, "pleiad team upgrade", "the team lacks protections, so %s%s", consequence,

@@ -55,6 +55,7 @@ static pl_err take_policy(struct pl_observed *o, struct pl_crypto *c,
     PL_TRY(pl_parse(&parsed, PL_API_policy, &m, pl_result_span(answer)));
     PL_TRY(pl_policy_common(c, o->common, m.policy));
     o->policy_version = m.version;
+    o->restrictions = m.restrictions;
     return pl_policy_load(&o->policy, c, m.policy, NULL);
 }
 

@@ -17,6 +17,7 @@ struct pl_observed {
     struct pl_policy *policy; /* NULL: not read */
     uint8_t common[32];       /* pl_policy_common() of it */
     uint64_t policy_version;
+    uint64_t restrictions; /* with the policy; as in struct pl_act */
 };
 
 struct pl_survey {

@@ -97,10 +97,10 @@ static pl_err read_items(struct pl_waiting *w)
     for (size_t i = 0; i < found.keys; i++)
         PL_REQUIRE(is_requested_by(w->item[i], w->manifest.signer), APPROVAL_FILE);
     PL_REQUIRE(memcmp(found.id, w->info.id, sizeof(found.id)) == 0 && found.keys == w->info.keys &&
-                   found.serial == w->info.serial && found.lapses_s == w->info.lapses_s &&
-                   strcmp(found.op, w->info.op) == 0,
+                   (found.serial == w->info.serial || w->info.has_lost_roster) &&
+                   found.lapses_s == w->info.lapses_s && strcmp(found.op, w->info.op) == 0,
                APPROVAL_FILE);
-    return PL_OK;
+    return w->info.has_lost_roster ? pl_waiting_set_roster(w, NULL) : PL_OK;
 }
 
 pl_err pl_waiting_take_body(struct pl_waiting *w, const struct pl_team *team)

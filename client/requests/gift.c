@@ -228,13 +228,15 @@ static pl_err split(struct giving *g, const struct pl_gift_spec *spec)
     return pl_tracking_record(&g->tracking, pl_wr_span(&g->descriptor), PL_SPLIT_IN_USE);
 }
 
-/* With `policy` empty, the item deletes the key. */
+/* With `policy` empty, the item deletes the key. A new value would undo a later freeze of the
+ * present one, so that freeze voids the deletion. */
 static pl_err add_item(struct pl_waiting **w, const struct giving *g, struct pl_span descriptor,
                        struct pl_span policy)
 {
     struct pl_admin *key PL_CLEANUP(pl_admin_cleanup) = NULL;
     struct pl_approval *item PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_admin_load(&key, g->hsm, descriptor.p, descriptor.n, g->stored));
+    key->is_part_of_widening = true;
     if (policy.n)
         PL_TRY(pl_admin_plan_policy(
             key, &PL_POLICY_SPEC(.policy = pl_bytes_of(policy), .owner_name = "team")));

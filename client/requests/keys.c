@@ -124,6 +124,11 @@ static pl_err read_policies(struct findings *f, const struct pl_approval *item,
 static pl_err check_unrestricted(const struct findings *f, const struct pl_waiting *w,
                                  const struct pl_approval *item, struct pl_admin *key)
 {
+    if (pl_approval_names_restrictions(item))
+        return pl_admin_check_restrictions(
+            key, item, (struct pl_log_question){.vaults = ~f->done, .marks = w->manifest.marks});
+    if (pl_approval_narrows(item))
+        return PL_OK;
     const uint64_t vaults =
         (pl_approval_sets_min_version(item) ? f->answered : f->inactive) & ~f->done;
     const struct pl_log_question q = {vaults, f->answered & ~vaults, w->manifest.marks};
@@ -228,7 +233,7 @@ pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
 {
     struct findings f = {0};
     pl_err e = find_item_progress(out_done, &f, w, i, key);
-    if (e == PL_OK && !*out_done && !pl_approval_narrows(w->item[i]))
+    if (e == PL_OK && !*out_done)
         e = check_unrestricted(&f, w, w->item[i], key);
     return name_key(e, key);
 }

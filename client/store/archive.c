@@ -1,17 +1,21 @@
 /* Renaming the files of a deleted key, so that its name can be used again. */
 #include "client/store/store.h"
 
+#include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
+
+#define ARCHIVED ".deleted-"
 
 enum { SAME_SECOND_MAX = 100 };
 
 static pl_err archived_path(char out[static PL_HSM_PATH_SIZE], const char *path, uint64_t number)
 {
     char ending[32];
-    snprintf(ending, sizeof(ending), ".deleted-%" PRIu64, number);
+    snprintf(ending, sizeof(ending), ARCHIVED "%" PRIu64, number);
     return pl_hsm_join(out, path, ending);
 }
 
@@ -42,4 +46,21 @@ pl_err pl_hsm_folder_archive(char out[PL_HSM_PATH_SIZE], const char *folder, con
     PL_TRY(pl_store_path(from, folder, name, PL_STORE_WANTED));
     PL_TRY(pl_store_beside(to, out, PL_STORE_WANTED));
     return move_if_present(from, to);
+}
+
+pl_err pl_store_each_archived(const char *folder, const char *name,
+                              pl_err (*visit)(void *arg, const char *path), void *arg)
+{
+    char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE], start[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(directory, folder, PL_STORE_DIRECTORY "/"));
+    PL_TRY(pl_hsm_join(start, name, ".key" ARCHIVED));
+    const size_t n = strlen(start);
+    DIR *d PL_CLEANUP(pl_dir_cleanup) = opendir(directory);
+    for (const struct dirent *file; d && (file = readdir(d));) {
+        if (strncmp(file->d_name, start, n) != 0 || strchr(file->d_name + n, '.'))
+            continue;
+        PL_TRY(pl_hsm_join(path, directory, file->d_name));
+        PL_TRY(visit(arg, path));
+    }
+    return PL_OK;
 }

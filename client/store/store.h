@@ -54,6 +54,10 @@ bool pl_store_locate(char out_folder[static PATH_MAX], char out_name[static PL_H
                      const char *descriptor);
 /* Whether the descriptor's file is called NAME.key, in any directory. */
 bool pl_store_is_named(const char *descriptor, const char *name);
+/* Visits the descriptors of this name that pl_hsm_folder_archive() has renamed. It reads the whole
+ * directory, and ends with the first error of `visit`. */
+PL_CHECKED pl_err pl_store_each_archived(const char *folder, const char *name,
+                                         pl_err (*visit)(void *arg, const char *path), void *arg);
 /* Creates keys/ if it is missing, and with `cache` also keys/.records/. */
 PL_CHECKED pl_err pl_store_create(const char *folder, bool cache);
 /* Writes FOLDER/keys/NAME.SUFFIX durably. With a digest, the file is set aside for a person as

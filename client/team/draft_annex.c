@@ -80,6 +80,18 @@ static pl_err add_protections(struct pl_team *team)
     return pl_team_draft_annex_member(team, "strict", PL_LIT("true"));
 }
 
+/* Older vaults keep the other protections, and a later upgrade adds this one. */
+static pl_err add_numbered_holds(struct pl_team *team, const struct pl_api_roster *vaults)
+{
+    const pl_err e = pl_team_supports_feature(team, vaults, PL_FEATURE_NUMBERED_HOLDS, true);
+    if (pl_err_code(e) == PL_E_TEAM_CHANGE && !pl_team_is_strict(team)) {
+        pl_hsm_enter();
+        return PL_OK;
+    }
+    PL_TRY(e);
+    return pl_team_draft_annex_member(team, PL_ANNEX_NUMBERED, PL_LIT("true"));
+}
+
 pl_err pl_team_upgrade_fully(struct pl_team *team)
 {
     pl_hsm_enter();
@@ -87,7 +99,8 @@ pl_err pl_team_upgrade_fully(struct pl_team *team)
     const bool takes_holds = pl_json_member(pl_team_draft_annex(team), "holds").n > 0;
     PL_TRY(pl_team_supports_annex(team, &pl_anchor_roster(team->anchor)->m, PL_ANNEX_FIRST,
                                   !takes_holds));
-    return add_protections(team);
+    PL_TRY(add_protections(team));
+    return add_numbered_holds(team, &pl_anchor_roster(team->anchor)->m);
 }
 
 pl_err pl_draft_protect_new_team(struct pl_team *team)
@@ -99,7 +112,8 @@ pl_err pl_draft_protect_new_team(struct pl_team *team)
     }
     PL_TRY(e);
     PL_TRY(pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, true));
-    return add_protections(team);
+    PL_TRY(add_protections(team));
+    return add_numbered_holds(team, &team->draft->m);
 }
 
 /* ---- The default for P-256 keys -------------------------------------------------------------- */
@@ -233,6 +247,8 @@ pl_err pl_draft_check_newcomers(const struct pl_team *team)
             vault[added.vaults.n++] = d->vault[i];
     if (!team->info.upgraded || !added.vaults.n)
         return PL_OK;
+    if (now->numbered_holds)
+        return pl_team_supports_feature(team, &added, PL_FEATURE_NUMBERED_HOLDS, false);
     if (now->customers.n)
         return pl_team_supports_feature(team, &added, PL_FEATURE_CUSTOMERS, false);
     if (now->threshold_p256)

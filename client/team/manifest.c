@@ -309,6 +309,11 @@ bool pl_team_is_strict(const struct pl_team *team)
     return pl_roster_is_strict(pl_anchor_roster(team->anchor));
 }
 
+bool pl_team_numbers_holds(const struct pl_team *team)
+{
+    return pl_roster_numbers_holds(pl_anchor_roster(team->anchor));
+}
+
 pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const char *member)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);

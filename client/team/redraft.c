@@ -36,9 +36,17 @@ static pl_err conflict(const char *what, const char *name)
 static const char *const roster_fields[] = {
     "basis",    "date",   "groups",   "members", "new_basis", "nonce",     "passkeys", "policies",
     "previous", "quorum", "replicas", "serial",  "team",      "threshold", NULL};
-static const char *const annex_fields[] = {
-    "applications",  "customers",       "holds",  "logins", "logins_bytes",
-    "logins_sha256", "policies_sha256", "strict", "typ",    NULL};
+static const char *const annex_fields[] = {"applications",
+                                           "customers",
+                                           "holds",
+                                           "logins",
+                                           "logins_bytes",
+                                           "logins_sha256",
+                                           "numbered_holds",
+                                           "policies_sha256",
+                                           "strict",
+                                           "typ",
+                                           NULL};
 
 /* Refuses if `other` lacks a field of `object`, or has another value, and the field is not merged.
  */
@@ -306,7 +314,7 @@ static pl_err merge(struct pl_team *team, const struct pl_approval *request)
     PL_TRY(pl_draft_begin(team));
     PL_TRY(pl_roster_draft_load(&m.ours, team));
     PL_TRY(check_kind(&m));
-    if (m.is->strict && !m.was->strict)
+    if ((m.is->strict && !m.was->strict) || (m.is->numbered_holds && !m.was->numbered_holds))
         PL_TRY(pl_team_upgrade_fully(team));
     PL_TRY(merge_people(&m));
     PL_TRY(merge_policies(&m));

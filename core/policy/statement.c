@@ -122,9 +122,12 @@ pl_err pl_target(struct pl_crypto *c, uint8_t out[static 32], enum pl_typ typ,
     static const struct pl_act unborn;
     bool birth = pl_op_row(act->op)->event == PL_EVENT_CREATE;
     const struct pl_act *key = birth ? &unborn : act;
-    uint8_t version[8], params[32];
+    uint8_t version[8], params[32], restrictions[8];
     struct pl_wr w = pl_wr_fixed(version, sizeof(version));
+    struct pl_wr named = pl_wr_fixed(restrictions, sizeof(restrictions));
     pl_wr_be64(&w, key->policy_version);
+    if (key->restrictions)
+        pl_wr_be64(&named, key->restrictions);
     PL_TRY(vault_params_sha256(c, params, typ, act));
     const struct pl_span parts[] = {
         PL_LIT("pleiad target 1"),
@@ -134,6 +137,7 @@ pl_err pl_target(struct pl_crypto *c, uint8_t out[static 32], enum pl_typ typ,
         PL_ARR(version),
         PL_ARR(key->policy_sha256),
         PL_ARR(params),
+        pl_wr_span(&named),
     };
     return pl_sha256(c, out, parts, sizeof(parts) / sizeof(parts[0]));
 }

@@ -126,6 +126,7 @@ struct pl_act {
     uint8_t handle[PL_HANDLE_BYTES]; /* these three are zero for a birth */
     uint64_t policy_version;
     uint8_t policy_sha256[32];
+    uint64_t restrictions; /* of the copy, as its vault counts them; 0: the statement names none */
     struct pl_params params;
 };
 
@@ -134,7 +135,8 @@ bool pl_about_profile(enum pl_op op);
 PL_CHECKED pl_err pl_params_sha256(struct pl_crypto *c, uint8_t out[static 32], enum pl_op op,
                                    const struct pl_params *p);
 /* SHA-256("pleiad target 1" || nonce || vault_id || handle || u64 policy_version || policy_sha256
- * || SHA-256(per-vault parameters)); the integer is big-endian. */
+ * || SHA-256(per-vault parameters) || u64 restrictions); integers are big-endian, and the last is
+ * absent if it is 0. */
 PL_CHECKED pl_err pl_target(struct pl_crypto *c, uint8_t out[static 32], enum pl_typ typ,
                             const uint8_t nonce[static PL_NONCE_BYTES], const struct pl_act *act);
 
@@ -265,7 +267,8 @@ PL_CHECKED pl_err pl_proof_verify(struct pl_crypto *c, struct pl_signer *out,
                                   const struct pl_carrier *carrier, const char *typ,
                                   const uint8_t statement_sha256[static 32],
                                   uint8_t proof[static PL_PROOF_BYTES]);
-/* STATEMENT_TARGET unless one of its targets is this act at this vault. */
+/* STATEMENT_TARGET unless one of its targets is this act at this vault, with or without its
+ * `restrictions`. */
 PL_CHECKED pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement *s,
                                              const struct pl_act *act);
 /* 64 lower-case hex digits. */

@@ -292,8 +292,8 @@ pl_err pl_statement_verify(struct pl_crypto *c, struct pl_statement *out, struct
 
 /* ---- What it covers ------------------------------------------------------------------------- */
 
-pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement *s,
-                                  const struct pl_act *act)
+static pl_err find_target(struct pl_crypto *c, const struct pl_statement *s,
+                          const struct pl_act *act)
 {
     uint8_t mine[32];
     PL_TRY(pl_target(c, mine, s->typ, s->nonce, act));
@@ -302,6 +302,16 @@ pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement
             return PL_OK;
     }
     return PL_FAIL(STATEMENT_TARGET);
+}
+
+pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement *s,
+                                  const struct pl_act *act)
+{
+    struct pl_act unnumbered = *act;
+    unnumbered.restrictions = 0;
+    const pl_err e = find_target(c, s, &unnumbered);
+    return pl_err_code(e) == PL_E_STATEMENT_TARGET && act->restrictions ? find_target(c, s, act)
+                                                                        : e;
 }
 
 /* What the signer saw is what this vault would have shown him. */

@@ -17,6 +17,27 @@ pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct chang
     return PL_OK;
 }
 
+pl_err pl_vault_make(struct pl_vault *v, const struct pl_log *log, struct change *ch, bool narrows)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
+    struct record *next;
+    PL_TRY(pl_change_write(&w, ch));
+    const pl_err room = log->room(log->ctx, 1, w.n);
+    PL_TRY(narrows && pl_err_class(room) == PL_C_LOCKED ? PL_OK : room);
+    PL_TRY(pl_vault_next_record(v, &next, ch, 0, NULL));
+    const pl_err e = pl_vault_reserve(v, ch, next);
+    if (e != PL_OK) {
+        pl_record_put(next);
+        return e;
+    }
+    const bool is_logged = room == PL_OK || pl_log_defers(log, w.n);
+    const uint64_t index = is_logged ? log->append(log->ctx, ch->kind, pl_wr_span(&w)) : 0;
+    if (next)
+        pl_record_date(next, ch, index);
+    pl_vault_apply(v, ch, index, next);
+    return PL_OK;
+}
+
 pl_err pl_vault_boot(struct pl_vault *v, const struct pl_log *log, const struct pl_boot *boot)
 {
     struct change ch = {.kind = PL_ENTRY_BOOT, .now = boot->now, .count = boot->tail_cut_bytes};

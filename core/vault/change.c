@@ -47,6 +47,7 @@
  *     SUPPLEMENT        vec a supplement that the next roster names, and the last one did not
  *     HOLD              vec the signed hold; if empty, 16 id of a hold, 8 tag of a key and u64 the
  *                       entry that made the copy, which has made the hold's change
+ *     NUMBERED          vec numbered holds (policy/holds/numbered.h)
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
  *     LINE              32 the other vault's id, vec its line (vault/team/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
@@ -64,6 +65,7 @@
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry
  * that an auditor is shown holds nothing of it.
  */
+#include "policy/holds/numbered.h"
 #include "policy/team/annex.h"
 #include "vault/internal.h"
 
@@ -352,6 +354,8 @@ static void code_change(struct coder *k, struct change *ch)
         code_collateral(k, ch);
     else if (ch->kind == PL_ENTRY_HOLD)
         code_hold(k, ch);
+    else if (ch->kind == PL_ENTRY_NUMBERED)
+        pl_code_vec(k, &ch->numbered, (size_t)NUMBERED_PER_ENTRY * PL_NUMBERED_BYTES);
     else if (ch->kind == PL_ENTRY_KEEP)
         pl_code_bytes(k, ch->child, sizeof(ch->child));
     else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE ||

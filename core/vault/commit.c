@@ -3,6 +3,7 @@
 #include "vault/customer.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
+#include "vault/holds/numbered.h"
 #include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -205,6 +206,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
     if (t->answered)
         return PL_OK;
     PL_TRY(pl_holds_check(v, t));
+    PL_TRY(pl_numbered_check(v, t));
     if (t->asked == PL_OP_CREATE || t->next)
         PL_REQUIRE(pl_vault_admits(v, (t->next ? t->next : t->policy)->policy), UNLOCK_POLICY);
     PL_TRY(pl_check_further(t));
@@ -455,6 +457,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : pl_check_arrival(v, t));
     PL_TRY(pl_end_replaced_copy(v, t, log));
     PL_TRY(may_undo(t) ? pl_holds_note_freed(v, log, t->record, t->change.now) : PL_OK);
+    PL_TRY(pl_numbered_note(v, t, log));
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);

@@ -17,11 +17,12 @@
 #include "vault/versions.h"
 
 enum {
-    PRINCIPALS_TEXT = 512, /* names of matched principals in an entry, comma separated */
-    LAPSE_MAX = 256,       /* keys that one entry ends */
-    SWEEP_STEP = 64,       /* keys looked at while the mutex is held */
-    SWEEP_PARTS = 2,       /* and parts of tables */
-    FLOOR_STEP_S = 60,     /* the floor of time rises once it is this old, or with a lapse */
+    PRINCIPALS_TEXT = 512,  /* names of matched principals in an entry, comma separated */
+    LAPSE_MAX = 256,        /* keys that one entry ends */
+    NUMBERED_PER_ENTRY = 4, /* holds */
+    SWEEP_STEP = 64,        /* keys looked at while the mutex is held */
+    SWEEP_PARTS = 2,        /* and parts of tables */
+    FLOOR_STEP_S = 60,      /* the floor of time rises once it is this old, or with a lapse */
     SNAPSHOT_ITEM_MAX = 512 * 1024,
     TRACE_MAX = 8 * 1024, /* of an explanation in a refusal; a longer one has to be asked for */
 };
@@ -188,6 +189,7 @@ struct change {
         config; /* CONFIG_CHANGE, CONFIG, ROSTER: the signed document; CONFIG: may be empty */
     struct pl_span hold; /* HOLD: the signed envelope; if empty, the entry notes a copy */
     struct freed_copy freed;
+    struct pl_span numbered; /* NUMBERED: holds, as in policy/holds/numbered.h */
     uint8_t random[16]; /* BOOT */
     struct birth birth; /* CREATE and RETURNED, and what follows */
     uint8_t sealed_sha256[32];
@@ -247,6 +249,7 @@ struct record {
     enum pl_state state;
     bool kept;               /* see struct copies; it is never cleared */
     uint64_t version;        /* of the record: grows with every change */
+    uint64_t restricted;     /* that version after the last freeze, deletion or minimum version */
     uint64_t policy_version; /* 1 at birth */
     int64_t changed_s; /* by then anything had last been done but proposing and promoting builds,
                         * and, while it was frozen, freezing it and dropping proposals */
@@ -287,6 +290,9 @@ bool pl_share_is_versioned(const struct record *r);
 /* Opens a share into the arena. */
 PL_CHECKED pl_err pl_record_share(struct pl_span *out, const struct pl_env *env,
                                   const struct record *r);
+/* A number above 0 that grows with each restriction of this copy, and is higher at any later copy
+ * with its handle. Statements can name it; see struct pl_act. */
+uint64_t pl_record_restrictions(const struct record *r);
 /* Neither prepared nor deleted. */
 bool pl_record_is_live(const struct record *r);
 /* Is this the key that let it be made? */
@@ -494,6 +500,7 @@ struct pl_vault {
     struct pl_map shares;   /* commitment -> the handle of the oldest share that has it */
     struct pl_map owned;    /* pl_owned_slot() -> the handle of a data owner's key */
     uint64_t deletions;     /* of such keys, among `spent` */
+    struct pl_map numbered; /* tag || subject || 0^15 -> struct pl_numbered */
     struct pl_map rounds;   /* see member/rounds.c */
     size_t round_slots;
     struct searches searches;
@@ -516,6 +523,10 @@ struct pl_vault {
 bool pl_vault_drains(const struct pl_vault *v);
 /* An entry that changes no record. */
 PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch);
+/* A change that the vault makes by itself, which may be of a key's state or minimum version. If it
+ * `narrows`, it happens even while the log is locked, as such a request does. */
+PL_CHECKED pl_err pl_vault_make(struct pl_vault *v, const struct pl_log *log, struct change *ch,
+                                bool narrows);
 
 /* team.c. A roster from this entry of the log, or from a snapshot if `index` is 0. */
 PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text,

@@ -4,6 +4,7 @@
  *
  * The floor never falls. So that a clock that was ahead does not block fresh approvals afterwards,
  * it rises only just above the spent statements that have expired. Grants wait for it. */
+#include "vault/holds/numbered.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -74,6 +75,7 @@ static int64_t sweep_parts(struct pl_vault *v, struct pl_interval now)
             wanted_s = floor_s > wanted_s ? floor_s : wanted_s;
         }
         pl_open_rounds_sweep(v, v->sweep_part, now);
+        pl_numbered_sweep(v, v->sweep_part, now);
         v->sweep_part = (v->sweep_part + 1) % PL_MAP_PARTS;
     }
     return wanted_s;

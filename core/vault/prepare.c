@@ -319,6 +319,7 @@ static void describe_act(struct pl_turn *t, const struct pl_env *env)
         return;
     memcpy(t->act.handle, t->call.handle, sizeof(t->act.handle));
     t->act.policy_version = t->record ? t->record->policy_version : 1;
+    t->act.restrictions = t->record ? pl_record_restrictions(t->record) : 1;
     memcpy(t->act.policy_sha256, pl_policy_sha256(t->policy->policy), 32);
 }
 

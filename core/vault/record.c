@@ -115,6 +115,8 @@ pl_err pl_record_fits(const struct record *r, enum pl_op op)
     return PL_OK;
 }
 
+uint64_t pl_record_restrictions(const struct record *r) { return r->born + r->restricted; }
+
 bool pl_record_is_live(const struct record *r)
 {
     return r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||

@@ -4,6 +4,7 @@
  * does again: every entry is applied at most once to what it changes. */
 #include "policy/team/annex.h"
 #include "vault/data_owner.h"
+#include "vault/holds/numbered.h"
 #include "vault/internal.h"
 #include "vault/team/team.h"
 
@@ -27,6 +28,9 @@ enum tag {
     TAG_COLLATERAL, /* these come before the end */
     TAG_HOLD,       /* these follow the rosters */
     TAG_SUPPLEMENT, /* before a roster, unless the previous roster names it too */
+    TAG_RESTRICTED, /* may follow a record */
+    TAG_NUMBERED,   /* the last table */
+    TAGS
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -205,12 +209,13 @@ static void code_page(struct coder *k, void *value)
 static const struct {
     size_t at;
     void (*code)(struct coder *k, void *value);
-} tables[TAG_END] = {
+} tables[TAGS] = {
     [TAG_SPENT] = {offsetof(struct pl_vault, spent), code_spent},
     [TAG_GRANT] = {offsetof(struct pl_vault, grants), code_grant},
     [TAG_IDEM] = {offsetof(struct pl_vault, idem), code_idem},
     [TAG_USES] = {offsetof(struct pl_vault, uses), pl_code_uses},
     [TAG_PAGE] = {offsetof(struct pl_vault, pages), code_page},
+    [TAG_NUMBERED] = {offsetof(struct pl_vault, numbered), pl_code_numbered},
 };
 
 static struct pl_map *table_of(struct pl_vault *v, enum tag tag)
@@ -356,6 +361,15 @@ static void take_end(struct pl_frozen *f, const struct pl_vault *v)
     end_item(&f->item, from);
 }
 
+static enum tag next_tag(enum tag at)
+{
+    if (at == TAG_PAGE)
+        return TAG_NUMBERED;
+    if (at == TAG_NUMBERED)
+        return TAG_END;
+    return at == TAG_END ? TAG_NONE : at + 1;
+}
+
 bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
 {
     put_records(f);
@@ -373,7 +387,7 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
         take_end(f, v);
     else
         more = take_parts(f, v);
-    f->at = more ? f->at : f->at == TAG_END ? TAG_NONE : f->at + 1;
+    f->at = more ? f->at : next_tag(f->at);
     return true;
 }
 
@@ -388,6 +402,15 @@ static void write_renewed(struct pl_frozen *f, const struct record *r)
         return;
     const size_t from = begin_item(&f->item, TAG_RENEWED);
     pl_wr_be64(&f->item, r->renewed);
+    end_item(&f->item, from);
+}
+
+static void write_restricted(struct pl_frozen *f, const struct record *r)
+{
+    if (!r->restricted || !pl_roster_numbers_holds(pl_chain_head(&f->rosters)))
+        return;
+    const size_t from = begin_item(&f->item, TAG_RESTRICTED);
+    pl_wr_be64(&f->item, r->restricted);
     end_item(&f->item, from);
 }
 
@@ -409,6 +432,7 @@ static bool next_record(struct pl_frozen *f)
         pl_code_copies(&k, &copies);
     end_item(&f->item, from);
     write_renewed(f, r);
+    write_restricted(f, r);
     return true;
 }
 
@@ -493,6 +517,14 @@ static pl_err load_renewed(struct pl_vault *v, struct coder *k)
     return PL_OK;
 }
 
+static pl_err load_restricted(struct pl_vault *v, struct coder *k)
+{
+    struct record *r;
+    PL_REQUIRE(pl_order_newest(&v->order, &r, 1) == 1, SNAPSHOT_STATE);
+    r->restricted = pl_rd_be64(&k->r);
+    return PL_OK;
+}
+
 static pl_err load_collateral(struct pl_vault *v, struct coder *k)
 {
     const uint64_t index = pl_rd_be64(&k->r);
@@ -531,7 +563,7 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
         return pl_obeyed_load(v, c, &k.r);
     if (tag == TAG_HEAD)
         PL_TRY(load_head(v, c, &k));
-    else if (tag > TAG_RECORD && tag < TAG_END)
+    else if (tag < TAGS && tables[tag].code)
         PL_TRY(load_table(v, tag, &k));
     else if (tag == TAG_CELL)
         PL_TRY(pl_registers_load(v, &k));
@@ -539,6 +571,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
         code_milestones(&k, &v->milestones);
     else if (tag == TAG_RENEWED)
         PL_TRY(load_renewed(v, &k));
+    else if (tag == TAG_RESTRICTED)
+        PL_TRY(load_restricted(v, &k));
     else if (tag == TAG_END)
         code_end(&k, &v->until, &v->floor_s, &v->archived, &v->backup);
     else

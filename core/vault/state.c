@@ -1,5 +1,6 @@
 /* The state, and the only function that writes it. */
 #include "vault/data_owner.h"
+#include "vault/holds/numbered.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/records/register_state.h"
@@ -34,6 +35,7 @@ pl_err pl_vault_new(struct pl_vault **out, const struct pl_vault_self *self,
     pl_map_init(&v->pages, sizeof(struct page), s);
     pl_map_init(&v->shares, PL_HANDLE_BYTES, s);
     pl_map_init(&v->owned, PL_HANDLE_BYTES, s);
+    pl_map_init(&v->numbered, sizeof(struct pl_numbered), s);
     pl_map_init(&v->rounds, sizeof(struct ring *), s);
     v->floor_s = v->believed_s = INT64_MIN;
     v->loading = pl_wr_heap(2 * SNAPSHOT_ITEM_MAX);
@@ -61,6 +63,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_map_free(&v->shares);
     pl_map_free(&v->owned);
     pl_map_free(&v->pages);
+    pl_map_free(&v->numbered);
     pl_wr_free(&v->loading);
     pl_wr_free(&v->material);
     pl_wr_free(&v->supplement[0]);
@@ -129,6 +132,7 @@ pl_err pl_vault_reserve(struct pl_vault *v, const struct change *ch, const struc
         PL_TRY(pl_map_reserve(&v->pages, ch->log, 0));
     PL_TRY(pl_uses_reserve(v, ch));
     PL_TRY(pl_registers_reserve(v, ch));
+    PL_TRY(pl_numbered_reserve(v, ch->numbered));
     if (ch->has_idem) {
         PL_TRY(pl_map_reserve(&v->idem, ch->idem, 0));
         PL_TRY(pl_map_reserve(&v->callers, ch->caller, 0));
@@ -310,6 +314,14 @@ static bool is_owners_change(const struct record *r, const struct change *ch)
            ch->op != PL_OP_CEREMONY && !same;
 }
 
+/* Statements name the version of the policy anyway. A rotation that adds no version sets the
+ * minimum version. */
+static bool is_restriction(const struct change *ch)
+{
+    return ch->op == PL_OP_FREEZE || ch->op == PL_OP_DELETE ||
+           (ch->kind == PL_ENTRY_ROTATE && !ch->use.version);
+}
+
 static enum pl_state granted_state(const struct policy_ref *policy, enum pl_op op,
                                    enum pl_state otherwise)
 {
@@ -348,6 +360,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
         copy = pl_record_reshape(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
+    if (is_restriction(ch))
+        copy->restricted = copy->version;
     copy->birth.awaits_confirmation = false;
     copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
                                  pl_roster_takes_holds(pl_chain_head(&v->rosters));
@@ -401,6 +415,7 @@ void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
     pl_note_approved_export(v, ch);
     track_backups(v, ch, index, fresh);
     pl_registers_apply(v, ch, index);
+    pl_numbered_apply(v, ch->numbered);
     v->applied = index >= v->applied ? index + 1 : v->applied;
     if (ch->kind == PL_ENTRY_LAPSE && ch->now.earliest_s > v->floor_s)
         v->floor_s = ch->now.earliest_s;

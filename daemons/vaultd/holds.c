@@ -92,6 +92,22 @@ pl_err serve_holds(const struct routed *q, struct parked *p)
         &p->body, &(struct pl_api_signed_hold_list){pl_wr_span(&keys), pl_wr_span(&envelope)});
 }
 
+pl_err serve_numbered_holds(const struct routed *q, struct parked *p)
+{
+    struct pl_wr holds PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANSWERED_BYTES);
+    const struct client *cl = pl_conn_user(q->c);
+    struct vaultd *vd = q->w->vd;
+    struct pl_api_numbered_query query;
+    struct pl_api_numbered_page m;
+    PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
+    PL_TRY(pl_api_read_numbered_query(
+        &query, &(struct pl_api_in){.body = q->r->body, .scratch = q->w->env.secrets}));
+    pthread_mutex_lock(&vd->mutex);
+    const pl_err e = pl_vault_list_numbered(&m, &holds, vd->vault, &cl->peer, query.from);
+    pthread_mutex_unlock(&vd->mutex);
+    return e == PL_OK ? pl_api_write_numbered_page(&p->body, &m) : e;
+}
+
 /* ---- Exchanges ------------------------------------------------------------------------------- */
 
 struct exchange {

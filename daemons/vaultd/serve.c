@@ -473,7 +473,8 @@ pl_err serve_key(const struct routed *q, struct parked *p)
                            .idempotency_key = r->idempotency_key,
                            .authorization = r->authorization,
                            .if_match = r->if_match,
-                           .on_behalf_of = r->on_behalf_of};
+                           .on_behalf_of = r->on_behalf_of,
+                           .item = r->item};
     struct follow_up next = {.due = false};
     (void)p;
     PL_TRY(pl_call_route(&call, r->method, r->path));

@@ -45,6 +45,7 @@ struct pl_waiting_info {
     int64_t date_s;         /* Unix time */
     int64_t lapses_s;       /* from then on, nobody can approve or renew it */
     bool in_force;          /* its roster is the present one, so the change is only unfinished */
+    bool has_lost_roster;   /* that only ended holds, and was overtaken; `serial` is then 0 */
     int64_t last_written_s; /* as the last writer claims */
     bool vouched;           /* in a pl_waiting_list: that writer was an administrator */
     /* A joint request makes the changes of these requests of the same member, in one roster. */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NV_MAX = 12, PROBLEM_MAX = 512 };
+enum { NV_MAX = 13, PROBLEM_MAX = 512 };
 
 struct nv_list {
     nghttp2_nv nv[NV_MAX];
@@ -159,6 +159,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
     put_optional(&l, "if-match", r->if_match, false);
     put_optional(&l, "if-none-match", r->if_none_match, false);
     put_optional(&l, "pleiad-on-behalf-of", r->on_behalf_of, true);
+    put_optional(&l, "pleiad-item", r->item, true);
     put_optional(&l, "pleiad-features", pl_features_write(features, r->features), false);
     if (r->body.n)
         put(&l, "content-length", pl_span_str(length), false);

@@ -37,7 +37,7 @@ struct pl_request {
     struct pl_span method, path;                                 /* path with its query, as sent */
     struct pl_span content_type, authorization, idempotency_key; /* .p NULL: absent */
     struct pl_span if_match, if_none_match;                      /* the same */
-    struct pl_span on_behalf_of;                                 /* the same */
+    struct pl_span on_behalf_of, item;                           /* the same */
     uint32_t features; /* pleiad-features, as in api/feature.h. HTTP/2 only */
     struct pl_span body;
 };

@@ -123,6 +123,7 @@ static const struct {
     [H2_IF_MATCH] = {"if-match", true, false},
     [H2_IF_NONE_MATCH] = {"if-none-match", true, false},
     [H2_ON_BEHALF_OF] = {"pleiad-on-behalf-of", true, false},
+    [H2_ITEM] = {"pleiad-item", true, false},
     [H2_CONTENT_LENGTH] = {"content-length", true, true},
     [H2_RETRY_AFTER] = {"retry-after", false, true},
     [H2_ETAG] = {"etag", false, true},
@@ -209,6 +210,7 @@ struct pl_request pl_h2_request_of(const struct h2_stream *s)
         .if_match = s->field[H2_IF_MATCH],
         .if_none_match = s->field[H2_IF_NONE_MATCH],
         .on_behalf_of = s->field[H2_ON_BEHALF_OF],
+        .item = s->field[H2_ITEM],
         .features = pl_features_read(s->field[H2_FEATURES]),
         .body = pl_span(s->in.p, s->in.n),
     };

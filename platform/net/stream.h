@@ -20,6 +20,7 @@ enum h2_field {
     H2_IF_MATCH,
     H2_IF_NONE_MATCH,
     H2_ON_BEHALF_OF,
+    H2_ITEM,
     H2_CONTENT_LENGTH,
     H2_RETRY_AFTER,
     H2_ETAG,

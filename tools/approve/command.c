@@ -259,6 +259,8 @@ static int finish(const struct review *v)
         return code;
     }
     discard(v);
+    if (info->has_lost_roster)
+        tool_warn_of_holds(v->r->t);
     printf("request %s is complete\n", info->code);
     return TOOL_DONE;
 }

@@ -43,6 +43,10 @@ static size_t name_old_mounts(struct tool *t, const struct pl_health *inventory)
 
 static void say_consequences(const struct tool *t, const struct tool_team *team)
 {
+    tool_note(t, "after the upgrade, programs of release 0.5.0 and earlier cannot sign a change of "
+                 "the team, or a newer program's request to undo a restriction");
+    if (pl_team_is_strict(team->team))
+        return;
     tool_note(t,
               "after the upgrade, it takes the quorum to destroy a key before its seven days are "
               "over, or to lower a minimum version");
@@ -101,7 +105,7 @@ int tool_team_upgrade(struct tool *t)
     int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    if (pl_team_is_strict(team.team))
+    if (pl_team_numbers_holds(team.team))
         tool_note(t, "the team is upgraded already");
     else
         code = propose(t, &team);

@@ -219,6 +219,12 @@ void pl_request_manifest_read(struct pl_waiting_info *info, struct pl_request_ma
     (void)pl_request_refuse(info, PL_FAIL(APPROVAL_FILE), "%s", forgery);
 }
 
+/* The roster of such a request only ends the signed holds on its keys. */
+static bool can_do_without_roster(const struct pl_waiting_info *info)
+{
+    return info->keys && (strcmp(info->op, "unfreeze") == 0 || strcmp(info->op, "restore") == 0);
+}
+
 void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *roster)
 {
     int64_t now_s = INT64_MAX - AHEAD_S;
@@ -227,6 +233,10 @@ void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *rost
     info->in_force = memcmp(info->id, roster->sha256, sizeof(info->id)) == 0;
     if (info->in_force)
         return;
+    if (info->serial && info->serial < roster->m.serial && can_do_without_roster(info)) {
+        info->has_lost_roster = true;
+        info->serial = 0;
+    }
     if (info->serial && info->serial < roster->m.serial)
         (void)pl_request_refuse(info, PL_FAIL(ROSTER_STALE),
                                 "another change of the team has overtaken it; if its change is "

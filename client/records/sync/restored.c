@@ -214,6 +214,28 @@ static pl_err put_merged(struct pl_bundle *b, const struct pl_sync *r, const str
     return pl_bundle_put_wanted(b, r->reg.crypto, m);
 }
 
+struct archive_search {
+    struct pl_span key;
+    bool found;
+};
+
+static pl_err compare_archived(void *arg, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct archive_search *s = arg;
+    s->found |= pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
+                pl_kinship_of(s->key, pl_wr_span(&text)) != PL_KIN_NONE;
+    return PL_OK;
+}
+
+/* An agent archives the files of a key that its application has deleted. */
+static bool has_archived(const struct pl_sync *r, struct pl_span key)
+{
+    struct archive_search s = {.key = key};
+    return pl_store_each_archived(r->cache.folder, r->cell.name, compare_archived, &s) == PL_OK &&
+           s.found;
+}
+
 /* Whether the folder has seen the record's key give up its name. It has then set that descriptor
  * aside, and has either no key of this name or a lost one. */
 static bool has_seen_end(const struct pl_sync *r, const struct pl_bundle *next,
@@ -224,7 +246,8 @@ static bool has_seen_end(const struct pl_sync *r, const struct pl_bundle *next,
         (pl_kinship_of(theirs->key, own->key) != PL_KIN_NONE || !pl_key_is_lost(r, own->key)))
         return false;
     return pl_store_has_kept(r->cache.folder, r->cell.name, key->suffix, key->sha256) ||
-           (own->key.n && pl_was_created_before(theirs->key, own->key));
+           (own->key.n && pl_was_created_before(theirs->key, own->key)) ||
+           has_archived(r, theirs->key);
 }
 
 pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,

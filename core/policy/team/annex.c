@@ -151,6 +151,7 @@ static pl_err take_annex(struct pl_roster *r, struct pl_crypto *c, struct pl_spa
     const struct pl_span manifest = pl_json_member(text, "holds");
     PL_TRY(manifest.n ? read_manifest(r, manifest) : PL_OK);
     r->strict = pl_span_is(pl_json_member(text, "strict"), "true");
+    r->numbered_holds = pl_span_is(pl_json_member(text, PL_ANNEX_NUMBERED), "true");
     r->threshold_p256 = pl_span_is(pl_json_member(text, PL_ANNEX_P256), "true");
     free(r->annexed);
     r->annexed = malloc(size);
@@ -288,6 +289,8 @@ static const char *find_dropped(const struct pl_roster *now, const struct pl_ros
     if (pl_json_member(now->annex, PL_ANNEX_BUILDS).n &&
         !pl_json_member(next->annex, PL_ANNEX_BUILDS).n)
         return "it drops the member for the lists of builds, which must stay even if it is empty";
+    if (now->numbered_holds && !next->numbered_holds)
+        return "it drops the numbered holds";
     return now->strict && !next->strict ? "it drops the strict rules" : NULL;
 }
 

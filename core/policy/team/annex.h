@@ -25,6 +25,7 @@
 #define PL_ANNEX_FIRST  "{\"holds\":{},\"typ\":\"" PL_ANNEX_TYP "\"}"
 #define PL_ANNEX_ROUTE  "/v1/team/annexes/"
 #define PL_ANNEX_P256   "threshold_p256"
+#define PL_ANNEX_NUMBERED "numbered_holds"
 #define PL_ANNEX_CUSTOMERS "customers"
 #define PL_ANNEX_LOGINS "logins"
 #define PL_ANNEX_LOGINS_BYTES "logins_bytes"
@@ -82,8 +83,8 @@ PL_CHECKED pl_err pl_roster_receive(struct pl_roster **out, struct pl_crypto *c,
 
 /* What a vault and a signer require of `next` besides pl_roster_follows(): it does not drop the
  * annex, adds one only as a new basis, has all parts of an annex that this program understands, and
- * keeps the manifest and the strict rules. `now` and `out_why` may be NULL. ROSTER_ANNEX,
- * NO_MEMORY. */
+ * keeps the manifest, the strict rules and the numbered holds. `now` and `out_why` may be NULL.
+ * ROSTER_ANNEX, NO_MEMORY. */
 PL_CHECKED pl_err pl_annex_follows(const struct pl_roster *now, const struct pl_roster *next,
                                    const char **out_why);
 

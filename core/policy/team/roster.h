@@ -97,7 +97,7 @@ struct pl_roster {
     /* From the annex, and zero while its text is not known. */
     struct pl_manifest manifest;
     struct pl_build_lists listed;
-    bool strict, threshold_p256;
+    bool strict, threshold_p256, numbered_holds;
     struct pl_span customers; /* see policy/customer.h; empty: none */
 
     /* Private. */
@@ -143,6 +143,11 @@ PL_CHECKED pl_err pl_roster_follows(const struct pl_roster *now, const struct pl
 static inline bool pl_roster_has_annex(const struct pl_roster *r) { return r && r->annex_sha256; }
 /* Whether the quorum has reserved early destruction, and the revival of versions, for itself. */
 static inline bool pl_roster_is_strict(const struct pl_roster *r) { return r && r->strict; }
+/* Whether the vaults keep numbered holds (policy/holds/numbered.h). */
+static inline bool pl_roster_numbers_holds(const struct pl_roster *r)
+{
+    return r && r->numbered_holds;
+}
 static inline bool pl_roster_takes_holds(const struct pl_roster *r)
 {
     return r && r->manifest.exists;

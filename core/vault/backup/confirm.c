@@ -1,5 +1,6 @@
 /* Unfreezing restored copies once a roster confirms them: see backup.h. */
 #include "vault/backup/internal.h"
+#include "vault/holds/numbered.h"
 #include "vault/ops/ops.h"
 
 #include <string.h>
@@ -19,26 +20,13 @@ bool pl_record_awaits_roster(const struct pl_vault *v, const struct record *r)
 pl_err pl_restored_change(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
                           const uint8_t *handle, enum pl_op op)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     struct change ch = {.kind = pl_change_kind(op),
                         .op = op,
                         .now = now,
                         .rule = PL_LIT("roster.restored"),
                         .has_handle = true};
-    struct record *next;
     memcpy(ch.handle, handle, sizeof(ch.handle));
-    PL_TRY(pl_change_write(&w, &ch));
-    PL_TRY(log->room(log->ctx, 1, w.n));
-    PL_TRY(pl_vault_next_record(v, &next, &ch, 0, NULL));
-    const pl_err e = pl_vault_reserve(v, &ch, next);
-    if (e != PL_OK) {
-        pl_record_put(next);
-        return e;
-    }
-    const uint64_t index = log->append(log->ctx, ch.kind, pl_wr_span(&w));
-    pl_record_date(next, &ch, index);
-    pl_vault_apply(v, &ch, index, next);
-    return PL_OK;
+    return pl_vault_make(v, log, &ch, false);
 }
 
 /* The size of the log below which the roster confirms restored copies; 0 if it confirms none. For a
@@ -68,6 +56,17 @@ static pl_err finish(uint64_t *wait, struct pl_vault *v, const struct pl_log *lo
     return PL_OK;
 }
 
+/* A freeze ends the copy's wait for a confirmation. */
+static pl_err confirm(struct pl_vault *v, const struct pl_log *log, struct pl_interval now,
+                      const struct record *r)
+{
+    if (pl_restored_copy_is_behind(v, r))
+        return pl_restored_change(v, log, now, r->handle, PL_OP_FREEZE);
+    if (!pl_restore_is_unconfirmed(v))
+        PL_TRY(pl_numbered_note_revival(v, log, now, r));
+    return pl_restored_change(v, log, now, r->handle, PL_OP_UNFREEZE);
+}
+
 pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
                           const struct pl_log *log, struct pl_interval now)
 {
@@ -83,7 +82,7 @@ pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
     for (size_t i = 0; i < n; i++) {
         const uint64_t born = r[i]->born;
         if (born < size && pl_record_awaits_roster(v, r[i]))
-            PL_TRY(pl_restored_change(v, log, now, r[i]->handle, PL_OP_UNFREEZE));
+            PL_TRY(confirm(v, log, now, r[i]));
         v->confirm_order = born + 1;
     }
     *out_more = n > 0;

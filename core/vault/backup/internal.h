@@ -57,7 +57,7 @@ static inline struct record **pl_held_keys(const struct pl_held_changes *held)
 
 /* Whether a confirmation would unfreeze this copy. */
 bool pl_record_awaits_roster(const struct pl_vault *v, const struct record *r);
-/* Logs and applies an unfreeze or a deletion that is part of a restore, and has no caller. */
+/* Logs and applies a change of state that is part of a restore, and has no caller. */
 PL_CHECKED pl_err pl_restored_change(struct pl_vault *v, const struct pl_log *log,
                                      struct pl_interval now, const uint8_t *handle, enum pl_op op);
 

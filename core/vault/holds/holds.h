@@ -24,6 +24,14 @@ struct pl_retired_builds *pl_vault_retired(struct pl_vault *v);
 /* The newest roster and every hold are in the log once this many entries are. */
 uint64_t pl_vault_holds_wait(const struct pl_vault *v);
 
+/* ---- numbered_table.c ------------------------------------------------------------------------ */
+
+/* The page of numbered holds that begins at `from`. out->holds borrows from `holds`. DENIED unless
+ * the caller is an administrator or a maintainer. */
+PL_CHECKED pl_err pl_vault_list_numbered(struct pl_api_numbered_page *out, struct pl_wr *holds,
+                                         const struct pl_vault *v, const struct pl_peer *peer,
+                                         uint64_t from);
+
 /* ---- share.c: what a vault tells others; all but the last need a roster ---------------------- */
 
 /* What claims between witnesses cover: the roster's digest, together with the holds in force if it

@@ -124,7 +124,8 @@ static bool returns(bool force)
 {
     bool is_back = false;
     const struct pl_listed_review review = {.force = force, .tell = note_return, .arg = &is_back};
-    return review_item(&review, &vaults, &inventory, &item) == PL_OK && is_back;
+    return review_item(&review, &vaults, &(struct pl_later){0}, &inventory, &item) == PL_OK &&
+           is_back;
 }
 #define RETURNS(force, ...) (restore_first_copy(), __VA_ARGS__, returns(force))
 

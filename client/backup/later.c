@@ -1,0 +1,82 @@
+#include "client/backup/later.h"
+
+void pl_later_free(struct pl_later *l)
+{
+    pl_numbered_set_free(&l->vaults);
+    pl_numbered_set_free(&l->stored);
+}
+
+pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm)
+{
+    PL_TRY(pl_numbered_set_fetch(&l->vaults, hsm));
+    return hsm->folder ? pl_numbered_set_read(&l->stored, hsm->folder) : PL_OK;
+}
+
+static const struct pl_numbered *higher(const struct pl_numbered *a, const struct pl_numbered *b)
+{
+    if (!a || !b)
+        return a ? a : b;
+    if (a->number != b->number)
+        return a->number > b->number ? a : b;
+    return pl_numbered_level(a) >= pl_numbered_level(b) ? a : b;
+}
+
+/* Each share of a secret has a tag of its own, and a hold on any of them is about the secret. */
+static const struct pl_numbered *find_highest(const struct pl_later *l,
+                                              const struct pl_numbered_set *in,
+                                              struct pl_span handles,
+                                              enum pl_numbered_subject subject)
+{
+    const struct pl_numbered *found = NULL;
+    for (size_t at = 0; at < handles.n; at += PL_HANDLE_BYTES) {
+        const uint8_t *handle = handles.p + at;
+        const struct pl_numbered *heir = pl_numbered_set_find(&l->vaults, handle, PL_NUMBERED_HEIR);
+        if (!heir)
+            heir = pl_numbered_set_find(&l->stored, handle, PL_NUMBERED_HEIR);
+        found = higher(found, pl_numbered_set_find(in, handle, subject));
+        if (heir)
+            found = higher(found, pl_numbered_set_find(in, heir->result, subject));
+    }
+    return found;
+}
+
+static bool lacks(const struct pl_copy *copy, const struct pl_numbered *hold)
+{
+    if (!hold)
+        return false;
+    switch (hold->subject) {
+    case PL_NUMBERED_POLICY:
+        return pl_copy_has_other_policy(copy, hold->result);
+    case PL_NUMBERED_MIN_VERSION:
+        return copy->min_version && copy->min_version < pl_numbered_level(hold);
+    default:
+        return pl_numbered_level(hold) != 0;
+    }
+}
+
+const char *pl_review_by_numbers(const struct pl_later *l, struct pl_span handles,
+                                 const struct pl_copy *copy)
+{
+    static const struct {
+        enum pl_numbered_subject subject;
+        const char *why;
+    } rules[] = {
+        {PL_NUMBERED_DELETED,
+         "stays frozen, because it was deleted after the backup; delete it again"},
+        {PL_NUMBERED_POLICY,
+         "stays frozen, because it got another policy after the backup; repeat that change"},
+        {PL_NUMBERED_MIN_VERSION,
+         "stays frozen, because versions that it allows were retired after the backup"},
+        {PL_NUMBERED_FROZEN, "stays frozen, because it was frozen after the backup"},
+    };
+    for (size_t i = 0; i < sizeof(rules) / sizeof(*rules); i++) {
+        const enum pl_numbered_subject subject = rules[i].subject;
+        if (subject == PL_NUMBERED_DELETED && l->undeletes)
+            continue;
+        const struct pl_numbered *live = find_highest(l, &l->vaults, handles, subject);
+        const struct pl_numbered *stored = find_highest(l, &l->stored, handles, subject);
+        if (lacks(copy, live) || lacks(copy, higher(live, stored)))
+            return rules[i].why;
+    }
+    return NULL;
+}

@@ -1,0 +1,7 @@
+#include "client/base/whole_item.h"
+
+static _Thread_local bool current;
+
+void pl_mean_whole_item(bool is_meant) { current = is_meant; }
+
+bool pl_means_whole_item(void) { return current; }

@@ -1,0 +1,34 @@
+/* Numbered holds (policy/holds/numbered.h) in the library. Vaults make them. Backups store them, a
+ * restore copies those into the leader's folder, and its review judges restored copies by them. */
+#ifndef PL_CLIENT_HOLDS_NUMBERED_H
+#define PL_CLIENT_HOLDS_NUMBERED_H
+
+#include "client/holds/holds.h"
+#include "policy/holds/numbered.h"
+
+#define PL_NUMBERED_FILE PL_HOLDS_DIRECTORY "/numbered"
+
+/* Whether the team's vaults keep such holds. False if the roster's annex cannot be found. */
+bool pl_hsm_numbers_holds(struct pl_hsm *hsm);
+
+/* For each tag and subject, the hold with the highest number among those that were added. */
+struct pl_numbered_set {
+    struct pl_numbered *at;
+    size_t n;
+};
+void pl_numbered_set_free(struct pl_numbered_set *set);
+/* NULL if there is none. */
+const struct pl_numbered *pl_numbered_set_find(const struct pl_numbered_set *set,
+                                               const uint8_t tag[static PL_HANDLE_BYTES],
+                                               enum pl_numbered_subject subject);
+/* Adds the holds of the team's vaults. A vault that fails is skipped, since the caller's own
+ * requests show that. */
+PL_CHECKED pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_hsm *hsm);
+/* Adds those of a folder or a backup, if it has any. BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_numbered_set_read(struct pl_numbered_set *set, const char *folder);
+/* Sets *out to the contents of PL_NUMBERED_FILE. Free it in any case. */
+PL_CHECKED pl_err pl_numbered_set_write(struct pl_wr *out, const struct pl_numbered_set *set);
+/* Stores them in a folder. */
+PL_CHECKED pl_err pl_numbered_set_keep(const struct pl_numbered_set *set, const char *folder);
+
+#endif
