@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define FILE_HEAD "pleiad numbered holds 1\n"
 
@@ -111,7 +112,7 @@ pl_err pl_numbered_set_read(struct pl_numbered_set *set, const char *folder)
     const struct pl_span head = PL_LIT(FILE_HEAD);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, PL_NUMBERED_FILE));
-    if (!pl_file_there(path))
+    if (access(path, F_OK) != 0) /* `folder` may be any entry of a folder of backups */
         return PL_OK;
     PL_TRY(pl_hsm_explain(pl_file_read(&text, path, FILE_BYTES), "%s", path));
     struct pl_rd in = pl_rd(pl_wr_span(&text));

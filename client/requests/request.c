@@ -169,6 +169,16 @@ bool pl_waiting_is_overtaken(const struct pl_waiting *w, const struct pl_team *t
     return pl_request_is_overtaken(&w->info, &team->anchor->list->chain);
 }
 
+bool pl_waiting_outlasts_roster(struct pl_waiting *w, const struct pl_team *team)
+{
+    struct pl_waiting_info info = w->info;
+    pl_request_judge(&info, pl_anchor_roster(team->anchor));
+    if (!info.has_lost_roster)
+        return false;
+    w->info = info;
+    return pl_waiting_set_roster(w, NULL) == PL_OK;
+}
+
 pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team)
 {
     for (size_t i = 0; !w->info.in_force && i < w->items; i++)

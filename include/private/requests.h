@@ -118,6 +118,8 @@ struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item,
 bool pl_waiting_roster_is_first(const struct pl_waiting *w);
 /* Whether it changes the team, and another change has come into force instead. */
 bool pl_waiting_is_overtaken(const struct pl_waiting *w, const struct pl_team *team);
+/* Whether the request stays valid although its roster is overtaken, which it then drops. */
+bool pl_waiting_outlasts_roster(struct pl_waiting *w, const struct pl_team *team);
 /* Tells each item who the team's members are; see pl_team_check(). */
 pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
 /* After that check: the most signatures that any item still needs. */

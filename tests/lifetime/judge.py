@@ -36,7 +36,6 @@ class Lapse(Enum):
     FAILED_REPETITION = auto()  # a regular expression for the refusal which shows that the change was made
     FAILED_RETIREMENT = auto()  # whether the build was listed
     FAILED_CLEANUP = auto()  # how many requests to delete these former shares have not failed
-    PARTIAL_RESTRICTION = auto()
     HOST_STAYS = auto()  # The model gives up a refused replacement.
     LEFT_BY_REPAIR = auto()
     REPEATED_BY_MAINTAINER = auto()  # the line that it has printed
@@ -139,9 +138,6 @@ def meets_tamperer(call):
 
 
 def has_rival(call):
-    """An unfreeze has a roster if it ends a hold."""
-    if call.event == 'unfreeze':
-        return call.thing.has_hold and roster_is_changing(call)
     return call.event in RIVALS and call.troubles.rivals > RIVALS[call.event]
 
 
@@ -153,9 +149,7 @@ def may_have_lease(call, node):
 
 def waits_for_stopped_client(call):
     others = call.troubles.clients() - {node_of(call.failure.who or '')}
-    needs_lease = call.event not in USES
-    if call.event == 'freeze':
-        needs_lease = call.thing.is_rebuilt or call.thing.is_unlinkable
+    needs_lease = call.event not in (*USES, 'freeze')
     return not is_final(call.failure) and needs_lease and any(may_have_lease(call, node) for node in others)
 
 
@@ -214,12 +208,6 @@ def build_may_be_unknown(call):
 def rival_has_deleted_shares(call):
     """If two lanes ask at once, the first approval ends the shares' record, and so overtakes the other request."""
     return call.detail > 1 and 'has no record of the copies' in call.failure.text
-
-
-def has_missed_one_unlinkable_share(call):
-    """The command may have to be repeated, but one share opens nothing."""
-    return (call.thing.is_unlinkable and call.failure.status == 3 and len(call.troubles.vaults()) == 1 and
-            re.search('failed at 1 of 4 vaults|IS IN FORCE at the copies', call.failure.text))
 
 
 def host_has_deleted_key(call):
@@ -411,7 +399,6 @@ EXCUSES = [
     Excuse(Lapse.FAILED_CALL, running_host_has_last_pin, REPLACEMENT, 'APPROVAL_REFUSED'),
     Excuse(Lapse.FAILED_CALL, running_host_has_unfinished_split, REPLACEMENT, 'CONSTELLATION_MEMBER'),
     Excuse(Lapse.FAILED_PRESENTATION, rivals_have_wasted_approval, 'sign ', 'STATEMENT_SPENT'),
-    Excuse(Lapse.PARTIAL_RESTRICTION, has_missed_one_unlinkable_share),
     Excuse(Lapse.HOST_STAYS, host_has_deleted_key),
     Excuse(Lapse.HOST_STAYS, host_has_frozen_unlinkable_share),
     Excuse(Lapse.LEFT_BY_REPAIR, is_unfinished_split, REPAIR, 'KEYS_SOME RECOVER_FEW'),

@@ -25,19 +25,13 @@ def note_miss(life, things):
     has_missed = life.team.has_said(UNCONFIRMED)
     for thing in things if has_missed else ():
         thing.past.append('missed')
-        thing.had_hold = thing.has_hold = True
+        thing.had_hold = True
     return has_missed
 
 
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
     """A repair must finish it at a vault that has missed it, unless it needs the quorum."""
-    try:
-        restriction(admin, *args)
-    except Failed as failure:
-        if not is_excused(Lapse.PARTIAL_RESTRICTION, life, thing, failure):
-            raise
-        thing.past.append('missed')
-        needs_quorum = True
+    restriction(admin, *args)
     note_miss(life, [thing])
     thing.deletion = None
     made = Restriction(life.step.event, lambda other: restriction(other, *args), life.troubles.running_hosts())
@@ -130,7 +124,7 @@ def freeze(life, thing, admin):
 
 def unfreeze(life, thing, admin):
     thing.unfreeze(admin)
-    thing.state, thing.has_hold = ACTIVE, False
+    thing.state = ACTIVE
 
 
 def unfreeze_many(life, thing, admin):

@@ -67,7 +67,6 @@ class Promises:
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     had_hold: bool = False  # A vault has not confirmed one of its restrictions.
     is_from_backup: bool = False  # `pleiad key restore --from` has brought it back.
-    has_hold: bool = False  # That has happened since its last unfreeze.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     uses: int = 0  # acknowledged since a vault's log was last destroyed
     version: int = 1  # the newest that a use has shown, or that the acknowledged rotations imply

@@ -153,8 +153,10 @@ static pl_err examine(struct tool_asking *a)
     PL_TRY(info->keys ? tool_requests_examine(r, a->request) : PL_OK);
     const bool keys_done = !info->keys || tool_requests_are_done(r);
     PL_TRY(roster ? tool_requests_reopen(r) : PL_OK);
-    if (!roster || memcmp(pl_team_about(r->team)->roster_sha256,
-                          pl_approval_about(roster)->challenge, PL_SHA256_BYTES) == 0)
+    if (!roster ||
+        memcmp(pl_team_about(r->team)->roster_sha256, pl_approval_about(roster)->challenge,
+               PL_SHA256_BYTES) == 0 ||
+        pl_waiting_outlasts_roster(a->request, r->team))
         a->state = keys_done ? TOOL_COMPLETED : a->state;
     else if (pl_team_about(r->team)->serial > info->serial)
         return pl_hsm_explain(PL_FAIL(ROSTER_STALE), "another change of the team has overtaken "

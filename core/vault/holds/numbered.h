@@ -25,7 +25,7 @@ void pl_numbered_sweep(struct pl_vault *v, size_t part, struct pl_interval now);
 
 /* ---- numbered_rules.c ------------------------------------------------------------------------ */
 
-/* For a request that the key's policy allows. STATE, POLICY_VERSION. */
+/* For a request that the key's policy allows. STATE, POLICY_VERSION, POLICY_MISSED. */
 PL_CHECKED pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t);
 /* Before the entry of a request that will be carried out: logs its holds, and the changes that
  * those make to other copies. A full table is no error. */

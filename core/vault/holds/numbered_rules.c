@@ -76,12 +76,9 @@ pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
     const struct record *predecessor = find_predecessor(v, t);
     if (predecessor)
         return check_heir(t, predecessor);
-    if (t->asked != PL_OP_UNFREEZE || !t->record || !has_missed_policy(v, t->record))
-        return PL_OK;
-    t->cause = PL_API_CAUSE_HELD;
-    return pl_turn_refuse(t, PL_FAIL(STATE),
-                          "this copy has missed a change of its policy; first repeat that change, "
-                          "or choose its policy with `pleiad policy set`");
+    if (t->asked == PL_OP_UNFREEZE && t->record)
+        PL_REQUIRE(!has_missed_policy(v, t->record), POLICY_MISSED);
+    return PL_OK;
 }
 
 /* ---- One entry's holds ----------------------------------------------------------------------- */

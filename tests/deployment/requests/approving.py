@@ -681,7 +681,7 @@ def interrupted():
 
 
 def void_roster():
-    """An unfreeze that ends a hold includes a roster, which another change of the team can overtake."""
+    """An unfreeze that ends a hold includes a roster. Another change of the team overtakes only that roster."""
     team = Reference()
     create(team, 'release')
     stop(next(iter(vaults())))
@@ -691,18 +691,8 @@ def void_roster():
     ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'release', typing='yes\n')
     ann.shows(CODE.pattern)
     team.does('ben', 'team', 'add', '--group', 'rivals', 'ben', *team.quorum('ben'))
-    ok('the waiting command notices that', ann.ends() == 1 and 'has overtaken it' in ann.screen, ann.screen)
-    ok('and the key stays frozen', not signs(team, 'ann', 'release'))
-
-    stop(next(iter(vaults())))
-    team.does('cy', 'key', 'freeze', '--key', 'release')
-    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
-    team.does('ann', 'repair', '--all')
-    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
-    team.does('ben', 'team', 'add', '--group', 'others', 'ben', *team.quorum('ben'))
-    ben = Typed(team, 'ben', 'approve', code, typing='yes\n')
-    ok('a colleague takes over an overtaken unfreeze', ben.ends() == 0, ben.screen)
-    works('and another completes it', approve(team, 'cy', CODE.search(ben.screen)[1]))
+    works('one colleague still completes the unfreeze', approve(team, 'ben', CODE.search(ann.screen)[1]))
+    ok('the waiting command succeeds', ann.ends() == 0, ann.screen)
     ok('the key then signs', signs(team, 'ann', 'release'))
 
 

@@ -376,6 +376,19 @@ def losses():
     team.reads('after which it takes a new value', 'later')
 
 
+def restricted():
+    """A new value must not undo a later freeze of the present one."""
+    team = Shop()
+    team.give('first')
+    code = team.offer('second')
+    team.does('cy', 'key', 'freeze', '--key', TOKEN)
+    done = approve(team, 'ben', code)
+    ok('the freeze voids the request', done.returncode == 1 and 'CHANGE_OVERTAKEN' in said(done), said(done))
+    ok('so the application reads nothing', team.reading().returncode != 0)
+    team.give('third')
+    team.reads('a request from after the freeze works', 'third')
+
+
 SCENARIOS = (giving, refusals, planting, altered, taken_over, liar, mixed, overtaken, policies, replacing, outage,
-             losses)
+             losses, restricted)
 play({test.__name__: test for test in SCENARIOS}[sys.argv[1]], end)

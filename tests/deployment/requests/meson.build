@@ -14,7 +14,7 @@ test('pasted', simulated, args: [files('pasted.py')], env: reference_env, depend
 descriptor_records = executable('descriptor_records', 'descriptor_records.c', kwargs: records_args)
 foreach name : ['giving', 'refusals', 'planting', 'replacing',
     'outage', 'losses', 'altered', 'mixed', 'overtaken',
-    'policies', 'taken_over', 'liar']
+    'policies', 'taken_over', 'liar', 'restricted']
   test('given_' + name, simulated, args: [files('giving.py'), name],
     env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
     depends: reference_programs + [descriptor_records, vaultd_lying],

@@ -47,6 +47,10 @@ foreach name : ['suspension', 'missed', 'guards', 'old_approval', 'other_owner',
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+foreach name : ['stalled_reshares', 'unlinkable_outage', 'old_approvals', 'forgetful_restore', 'listed_restore']
+  test('numbered_' + name, simulated, args: [files('numbered_holds.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
 test('early_configuration', simulated, args: files('early_configuration.py'), env: reference_env,
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
