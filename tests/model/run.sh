@@ -60,6 +60,14 @@ holds generation
 found generation 'assertion violated' -DSNAPSHOT_FIRST
 found generation 'assertion violated' -DPARTS_LAST
 holds lines
+holds numbered
+holds numbered -DNARROWS
+for weakness in NO_RELATIVES ANY_HEIR NO_REVIEW; do
+    found numbered 'assertion violated' "-D$weakness"
+    found numbered 'assertion violated' "-D$weakness" -DNARROWS
+done
+found numbered 'assertion violated' -DUNNUMBERED
+found numbered 'assertion violated' -DONLY_ACTIVE
 while read -r first second liar bug; do
     flags=("-DFIRST=$first" "-DSECOND=$second" "-DLIAR=$liar" "-DBUG=${bug:-0}")
     if [ -z "$bug" ]; then holds holds "${flags[@]}"; else found holds 'assertion violated' "${flags[@]}"; fi

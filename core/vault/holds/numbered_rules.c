@@ -219,16 +219,18 @@ static struct change change_by_hold(const struct pl_turn *t, const uint8_t *hand
     return ch;
 }
 
-/* A share with another policy may be beyond the caller's rights. */
+/* A share with another policy may be beyond the caller's rights. A frozen one is frozen again,
+ * which voids the approvals to unfreeze it. */
 static pl_err stop_relative(struct pl_vault *v, const struct pl_turn *t, const struct pl_log *log,
                             const uint8_t handle[static PL_HANDLE_BYTES])
 {
     const struct record *r = pl_vault_find(v, handle);
     if (r == t->record || !pl_copy_can_be_held(r) ||
-        (r->state != PL_STATE_ACTIVE && r->state != PL_STATE_PREPARED))
+        (r->state != PL_STATE_ACTIVE && r->state != PL_STATE_PREPARED &&
+         r->state != PL_STATE_FROZEN))
         return PL_OK;
     const bool is_alike = has_policy(r->policy, t->policy->common);
-    const bool deletes = t->call.op == PL_OP_DELETE && is_alike;
+    const bool deletes = t->call.op == PL_OP_DELETE && is_alike && r->state == PL_STATE_ACTIVE;
     if (!is_alike && !is_by_team(t))
         return PL_OK;
     struct change ch = change_by_hold(t, handle, deletes ? PL_OP_DELETE : PL_OP_FREEZE);

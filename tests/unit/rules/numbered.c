@@ -174,6 +174,9 @@ TEST(a_restriction_reaches_the_other_shares_of_a_secret)
     YES(heir->state = PL_STATE_PREPARED);
     CHECK(state_of(heir) == PL_STATE_DESTROYED);
     YES(w.room = PL_FAIL(LOG_LOCKED));
+    const uint64_t restrictions = pl_record_restrictions(pl_vault_find(v, heir->handle));
+    has_seen(PL_OP_FREEZE);
+    CHECK(pl_record_restrictions(pl_vault_find(v, heir->handle)) > restrictions);
     NO(of_one_copy());
     NO(whole(PL_OP_DELETE), of_one_copy());
     NO(whole(PL_OP_UPDATE_POLICY), of_one_copy());
