@@ -78,6 +78,7 @@ compat_tests = {
   'compat_backup_pins': {'script': 'backup_pins.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_deleted': {'script': 'backup_deleted.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_backup_ledger': {'script': 'backup_ledger.py'},
+  'compat_numbered_holds': {'script': 'numbered_holds.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_replaced': {'script': 'replaced_values.py'},
   'compat_restore_bbe2c74c': {'script': 'restore.py', 'args': ['bbe2c74c'], 'also': [pleiad_secret]},
   'compat_restore_b91f6dae': {'script': 'restore.py', 'args': ['b91f6dae'], 'also': [pleiad_secret]},

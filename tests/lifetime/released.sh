@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
-# It also takes a team of that release, and one each of 0.3.0 and 0.4.0, through the steps of docs/UPGRADING.md.
+# It also takes a team of that release, and one each of 0.3.0 to 0.5.0, through the steps of docs/UPGRADING.md.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c
@@ -22,6 +22,9 @@ build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.3.0 \
 
 build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.4.0 \
     "$(tests/lifetime/build_release.sh 05ffe1e8)/tools/pleiad" build/gcc/tools/pleiad
+
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py 0.5.0 \
+    "$(tests/lifetime/build_release.sh 91459db2)/tools/pleiad" build/gcc/tools/pleiad
 
 ninja -C build/release-05ffe1e8/build/gcc daemons/vaultd/pleiad-vaultd > /dev/null
 ci/meson.py build gcc daemons/vaultd/pleiad-vaultd > /dev/null

@@ -68,7 +68,7 @@ RELEASED_THINGS = {
               **{name: THINGS[name] for name in ('threshold-agreer', 'login-role', 'application-key',
                                                  'application-replicas', 'data-owners-key')}},
 }
-RELEASED_THINGS['0.4.0'] = RELEASED_THINGS['0.3.0']
+RELEASED_THINGS['0.5.0'] = RELEASED_THINGS['0.4.0'] = RELEASED_THINGS['0.3.0']
 
 
 def create_all(team, admin, release):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A team of an earlier release, with every kind of thing, takes the steps of UPGRADING.md under load. TAP.
 
-    upgrade.py 0.2.0|0.3.0|0.4.0 RELEASED NEW     the `pleiad` of each, in its build folder; released.sh runs it
+    upgrade.py 0.2.0|0.3.0|0.4.0|0.5.0 RELEASED NEW    the `pleiad` of each, in its build folder; released.sh runs it
 """
 import copy
 import glob
@@ -23,6 +23,7 @@ from harness.reference import (AGENTS, Build, Failed, Host, end, ok, play, polic
 from by_hand import ByHand  # noqa: E402
 from harness.founded import upgrade_steps  # noqa: E402
 from harness.gnupg import Holder, keyring, stop_agents  # noqa: E402
+from harness.parcel import Courier  # noqa: E402
 from user_model import Violation  # noqa: E402
 from operators import Operators  # noqa: E402
 from released_things import OutsideKey, create_all  # noqa: E402
@@ -228,6 +229,75 @@ class Upgrade:
            old.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
         done = old.at('cy', 'audit', 'read', '--key', 'cy-split')
         ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
+
+
+class From050(Upgrade):
+    """The team also has frozen items, a narrowing that one vault has missed, and waiting requests to unfreeze.
+
+    The maintainer starts late, since it would deliver that narrowing before the upgrade."""
+    FROZEN = 'frozen', 'thawed', 'refrozen'
+
+    def __init__(self):
+        old = Operators()
+        super().__init__(old, Phase(excuses_stops=False))
+        shared = write('shared.json', old.does('ann', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
+        for name in 'hidden', 'hidden-frozen':
+            old.does('ann', 'key', 'split', '--name', name, '--unlinkable', input='a secret')
+        for name in self.FROZEN:
+            old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name)
+        for name in *self.FROZEN, 'hidden-frozen':
+            old.does('ann', 'key', 'freeze', '--key', name)
+        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'narrowed', '--replicas', '4', '--policy', shared)
+        old.hosts[0].kill()
+        old.does('ann', 'key', 'disallow', '--key', 'narrowed', '--to', 'ben', '--op', 'sign')
+        old.hosts[0].start()
+        old.await_vaults()
+        self.requests = {name: old.ask('ann', 'key', 'unfreeze', '--key', name) for name in self.FROZEN[1:]}
+
+    def steps(self):
+        return (self.install, self.update_vaults, self.check_restrictions, self.upgrade_team, self.check_restrictions,
+                self.end_waiting, self.start_maintainer, self.update_agents, self.check_restrictions, self.unfreeze)
+
+    def check_restrictions(self):
+        for name, team in ('released', self.old), ('new', self.team):
+            refused(f'the key is frozen for a {name} client', team.at('ann', 'sign', '--key', 'frozen', input='text'), 'frozen')
+            refused('and so is the secret', team.at('ann', 'key', 'recover', '--key', 'hidden-frozen'), 'frozen')
+            ok('the other secret opens', team.does('ann', 'key', 'recover', '--key', 'hidden') == 'a secret')
+        served = {who: self.count_serving(who, 'narrowed') for who in ('ann', 'ben')}
+        ok('no vault serves the removed client', served['ann'] >= 3 and served['ben'] == 0, served)
+
+    def count_serving(self, who, name):
+        key = json.loads(read(f'{self.team.folder("ann")}/keys/{name}.key'))
+        courier = Courier(self.team, who, {vault['vault_id']: vault['endpoint'] for vault in key['vaults']})
+        return sum(works([partial(courier.call, vault['vault_id'], f'keys/{vault["handle"]}/sign', {'data': 'dGV4dA'})])[0]
+                   for vault in key['vaults'])
+
+    def upgrade_team(self):
+        team = self.team
+        ok('status asks for the upgrade', 'pleiad team upgrade' in team.at('ann', 'status').stdout)
+        request = team.ask('ann', 'team', 'upgrade')
+        ok('the command warns about released programs', team.has_said('cannot sign a change of the team'))
+        self.phase.change(team.approve, 'ben', request)
+
+    def end_waiting(self):
+        team = self.team
+        team.approve('ben', self.requests['thawed'])
+        ok("the release's request outlasts the upgrade", self.old.does('ann', 'sign', '--key', 'thawed', input='text'))
+        self.old.does('cy', 'key', 'freeze', '--key', 'refrozen')
+        refused('but not a later freeze', team.at('ben', 'approve', self.requests['refrozen'], '--yes'), 'CHANGE_OVERTAKEN')
+        team.does('ann', 'approve', self.requests['refrozen'], '--decline')
+
+    def start_maintainer(self):
+        self.maintainer = Service(self.team, *BACKUPS, *ARCHIVE)
+        self.await_backup()
+
+    def unfreeze(self):
+        team = self.team
+        for name in 'frozen', 'refrozen', 'hidden-frozen':
+            self.phase.change(team.approve, 'ben', team.ask('ann', 'key', 'unfreeze', '--key', name))
+        ok('the quorum unfreezes what the release has frozen',
+           self.old.does('ann', 'sign', '--key', 'frozen', input='text') and
+           self.old.does('ann', 'key', 'recover', '--key', 'hidden-frozen') == 'a secret')
 
 
 class From040(Upgrade):
@@ -517,7 +587,7 @@ def missed_freeze(old, team):
 
 
 def test():
-    upgrade = {'0.2.0': From020, '0.3.0': From030, '0.4.0': From040}[RELEASE]()
+    upgrade = {'0.2.0': From020, '0.3.0': From030, '0.4.0': From040, '0.5.0': From050}[RELEASE]()
     upgrade.run()
     upgrade.old.stop()
 

@@ -5,7 +5,7 @@ import shutil
 import time
 
 from harness.killing import can_kill, kill
-from harness.reference import Reference, end, ok, play, said, works
+from harness.reference import Reference, end, ok, play, works
 
 LEASE_S = 70
 ACTIVATION = 'send:*:POST:/v1/keys/*/activate'
@@ -18,21 +18,15 @@ def test():
     team, names = Reference(), []
     for who, options in ('ann', ()), ('ann', ('--unlinkable',)), ('agent1', ()):
         for point in POINTS:
-            # Only a hold reaches shares that are not active yet, and an unlinkable secret gets none.
-            names.append((who, name := team.new_name('secret'), bool(options) and point == POINTS[0]))
+            names.append((who, name := team.new_name('secret')))
             team.does(who, 'key', 'split', '--name', name, *options, input='text')
             ok(f'the reshare of {name} is killed',
                team.at(who, 'key', 'reshare', '--key', name, env=kill(*point)).returncode < 0)
     time.sleep(LEASE_S)
-    for who, name, is_unreachable in names:
+    for who, name in names:
         files = [shutil.copy(file, team.new_name('kept') + '.key')
                  for file in glob.glob(f'{team.folder(who)}/keys/{name}.key*') if not file.endswith('journal')]
-        done = team.at('cy', 'key', 'freeze', '--key', name)
-        if is_unreachable:
-            ok('the freeze reports shares that it cannot reach',
-               done.returncode == 3 and 'a reshare is under way' in said(done), said(done))
-        else:
-            works('Cy freezes it', done)
+        works('Cy freezes it', team.at('cy', 'key', 'freeze', '--key', name))
         read = [file for file in files if team.at(who, 'key', 'recover', '--key', './' + file).stdout == 'text']
         ok(f'no descriptor of {name} yields it', len(files) > 1 and not read, files, read)
 
