@@ -139,9 +139,9 @@ static pl_err review_all(struct pl_listed_review *review, const struct pl_listed
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_later later PL_CLEANUP(pl_later_free) = {.undeletes = true};
-    PL_TRY(pl_later_gather(&later, all->hsm));
     PL_TRY(pl_inventory_take(&h, all->hsm, NULL));
     PL_REQUIRE(!h->summary.records_unread, RECORD_FEW);
+    PL_TRY(pl_later_gather(&later, all->hsm, h));
     review->unnamed = count_all(all);
     for (size_t i = 0; i < h->entries; i++) {
         const size_t n = pl_listed_count_awaiting(all, h->entry[i]);

@@ -1,4 +1,7 @@
 #include "client/backup/later.h"
+#include "client/inventory/health.h"
+
+#include <string.h>
 
 void pl_later_free(struct pl_later *l)
 {
@@ -6,10 +9,21 @@ void pl_later_free(struct pl_later *l)
     pl_numbered_set_free(&l->stored);
 }
 
-pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm)
+pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm, const struct pl_health *inventory)
 {
-    PL_TRY(pl_numbered_set_fetch(&l->vaults, hsm));
-    return hsm->folder ? pl_numbered_set_read(&l->stored, hsm->folder) : PL_OK;
+    uint8_t ids[PL_VAULTS_MAX][PL_ID_BYTES];
+    struct pl_wr unread = pl_wr_fixed(ids[0], sizeof(ids));
+    PL_TRY(pl_numbered_set_fetch(&l->vaults, &unread, hsm));
+    PL_TRY(hsm->folder ? pl_numbered_set_read(&l->stored, hsm->folder) : PL_OK);
+    for (size_t i = 0; i < inventory->summary.members; i++) {
+        const struct pl_health_vault *v = inventory->vault[i];
+        if (v->answered && !v->error && memmem(ids, unread.n, v->place.vault_id, PL_ID_BYTES))
+            return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                                  "the vault at %s has not said what was restricted after the "
+                                  "backup; repeat the command, and if that fails, stop that vault",
+                                  v->place.endpoint);
+    }
+    return PL_OK;
 }
 
 static const struct pl_numbered *higher(const struct pl_numbered *a, const struct pl_numbered *b)

@@ -5,14 +5,18 @@
 #include "client/holds/numbered.h"
 #include "client/plan/plan.h"
 
+struct pl_health;
+
 /* Whoever stores backups can alter their holds, so those never end a hold of the vaults. */
 struct pl_later {
     struct pl_numbered_set vaults, stored;
     bool undeletes; /* the restore is meant to undo deletions */
 };
 void pl_later_free(struct pl_later *l);
-/* Gathers the holds of the vaults and of the caller's folder. */
-PL_CHECKED pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm);
+/* Gathers the holds of the vaults and of the caller's folder. KEYS_SOME if a vault withholds its
+ * own although it has answered for the inventory. */
+PL_CHECKED pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm,
+                                  const struct pl_health *inventory);
 /* Why a restored copy stays frozen, or NULL. `handles` are those of the item's holders. */
 const char *pl_review_by_numbers(const struct pl_later *l, struct pl_span handles,
                                  const struct pl_copy *copy);

@@ -661,7 +661,7 @@ static void review_owners(struct review *r)
 static pl_err review_folder(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
-    PL_TRY(pl_later_gather(&r->later, r->run.hsm));
+    PL_TRY(pl_later_gather(&r->later, r->run.hsm, r->inventory));
     PL_TRY(review_records(r));
     PL_TRY(pl_each_key_run(&each));
     note_failure(r, "(builds)", pl_review_retirements(r->run.hsm, r->inventory, counted));

@@ -177,7 +177,7 @@ static pl_err add_numbered_holds(struct taking *t)
 {
     struct pl_numbered_set set PL_CLEANUP(pl_numbered_set_free) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(pl_numbered_set_fetch(&set, t->d.hsm));
+    PL_TRY(pl_numbered_set_fetch(&set, NULL, t->d.hsm));
     PL_TRY(pl_numbered_set_write(&text, &set));
     return set.n ? add_file(t, PL_NUMBERED_FILE, pl_wr_span(&text)) : PL_OK;
 }

@@ -15,13 +15,21 @@ enum {
     VAULT_BYTES = PL_LIMIT_NUMBERED_HOLDS * PL_NUMBERED_BYTES,
 };
 
-bool pl_hsm_numbers_holds(struct pl_hsm *hsm)
+static pl_err read_switch(bool *out, struct pl_hsm *hsm)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm}));
+    *out = pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_NUMBERED), "true");
+    return PL_OK;
+}
+
+bool pl_hsm_numbers_holds(struct pl_hsm *hsm)
+{
+    bool is_on = false;
     const struct pl_failure before = *pl_failure_last();
-    const pl_err e = pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm});
+    const pl_err e = read_switch(&is_on, hsm);
     (void)pl_failure_restore(&before);
-    return e == PL_OK && pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_NUMBERED), "true");
+    return e == PL_OK && is_on;
 }
 
 /* ---- Sets ------------------------------------------------------------------------------------ */
@@ -160,6 +168,7 @@ struct fetch {
         struct pl_wr holds;
         uint8_t query[48];
         uint64_t from, starts;
+        bool is_complete;
     } side[PL_VAULTS_MAX];
 };
 
@@ -196,6 +205,7 @@ static bool take_page(struct pl_round *r, size_t i)
     const bool has_restarted = s->from && m.starts != s->starts;
     s->starts = m.starts;
     pl_wr_bytes(&s->holds, m.holds);
+    s->is_complete = !s->holds.bad && !has_restarted && !m.has_next;
     if (s->holds.bad || !m.holds.n)
         return false;
     if (has_restarted)
@@ -219,19 +229,26 @@ static pl_err fetch_pages(struct fetch *f, struct pl_document_sources from)
     return pl_roster_round_run(f->r, from);
 }
 
-pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_hsm *hsm)
+pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_wr *out_unread,
+                             struct pl_hsm *hsm)
 {
-    if (!pl_hsm_numbers_holds(hsm))
+    bool is_on = false;
+    PL_TRY(read_switch(&is_on, hsm));
+    if (!is_on)
         return PL_OK;
     struct fetch *f PL_CLEANUP(fetch_free) = calloc(1, sizeof(*f));
     PL_REQUIRE(f, NO_MEMORY);
     pl_hsm_lock(hsm);
-    PL_TRY(pl_hsm_unlock(hsm, fetch_pages(f, pl_hsm_sources(hsm))));
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+    const struct pl_document_sources from = pl_hsm_sources(hsm);
+    const size_t vaults = from.vaults->vaults.n;
+    PL_TRY(pl_hsm_unlock(hsm, fetch_pages(f, from)));
+    for (size_t i = 0; i < vaults; i++) {
         const struct pl_wr *holds = &f->side[i].holds;
         const pl_err e = holds->n ? add_all(set, pl_span(holds->p, holds->n)) : PL_OK;
         if (pl_err_code(e) != PL_E_HOLD_FORM)
             PL_TRY(e);
+        if (out_unread && (e != PL_OK || !f->side[i].is_complete))
+            pl_wr_bytes(out_unread, PL_ARR(f->r->vault[i].place.vault_id));
     }
     return PL_OK;
 }

@@ -21,9 +21,10 @@ void pl_numbered_set_free(struct pl_numbered_set *set);
 const struct pl_numbered *pl_numbered_set_find(const struct pl_numbered_set *set,
                                                const uint8_t tag[static PL_HANDLE_BYTES],
                                                enum pl_numbered_subject subject);
-/* Adds the holds of the team's vaults. A vault that fails is skipped, since the caller's own
- * requests show that. */
-PL_CHECKED pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_hsm *hsm);
+/* Adds the holds of the team's vaults. Unless `out_unread` is NULL, it gets the id of each vault
+ * that has not given all of them. */
+PL_CHECKED pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_wr *out_unread,
+                                        struct pl_hsm *hsm);
 /* Adds those of a folder or a backup, if it has any. BACKUP_DAMAGED. */
 PL_CHECKED pl_err pl_numbered_set_read(struct pl_numbered_set *set, const char *folder);
 /* Sets *out to the contents of PL_NUMBERED_FILE. Free it in any case. */

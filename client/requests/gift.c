@@ -317,14 +317,22 @@ static struct pl_span descriptor_of(const struct pl_admin *key)
     return pl_span(key->key.descriptor, key->key.descriptor_bytes);
 }
 
-pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w, const struct pl_admin *key)
+pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w, const struct pl_admin *key,
+                       bool has_begun)
 {
     struct name n PL_CLEANUP(name_close) = {0};
     PL_TRY(check_requested(w, descriptor_of(key)));
     PL_TRY(name_read(&n, key->hsm, stored_name(w)));
-    *out_named = pl_is_same_key(pl_wr_span(&n.holder), descriptor_of(key));
-    if (*out_named || pl_waiting_names_copy(w->item[w->items - 1], pl_wr_span(&n.holder)) ||
-        !n.holder.n || pl_key_is_gone(n.record, pl_wr_span(&n.holder)) != PL_FALSE)
+    const struct pl_span holder = pl_wr_span(&n.holder);
+    *out_named = pl_is_same_key(holder, descriptor_of(key));
+    if (*out_named || !holder.n)
+        return PL_OK;
+    if (pl_waiting_names_copy(w->item[w->items - 1], holder))
+        return has_begun || pl_key_is_gone(n.record, holder) != PL_TRUE
+                   ? PL_OK
+                   : pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                                    "was deleted after the request was made");
+    if (pl_key_is_gone(n.record, holder) != PL_FALSE)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                           "has got another value since the request was made");

@@ -58,8 +58,7 @@ static const struct record *find_predecessor(const struct pl_vault *v, const str
     return is_numbered(t->roster, r) && r->birth.type == PL_KEY_RAW_SHARE ? r : NULL;
 }
 
-/* With the same policy, nobody can do more to the heir than to its predecessor, so a false claim
- * gains nothing. */
+/* With the same policy, whoever can freeze the heir can also freeze its predecessor. */
 static pl_err check_heir(struct pl_turn *t, const struct record *predecessor)
 {
     if (!has_policy(t->policy, predecessor->policy->common))
@@ -219,7 +218,8 @@ static struct change change_by_hold(const struct pl_turn *t, const uint8_t *hand
     return ch;
 }
 
-/* A share with another policy may be beyond the caller's rights. A frozen one is frozen again,
+/* No relative is deleted, since its heir's claim may be false. A share with another policy may be
+ * beyond the caller's rights. A frozen one is frozen again,
  * which voids the approvals to unfreeze it. */
 static pl_err stop_relative(struct pl_vault *v, const struct pl_turn *t, const struct pl_log *log,
                             const uint8_t handle[static PL_HANDLE_BYTES])
@@ -229,11 +229,9 @@ static pl_err stop_relative(struct pl_vault *v, const struct pl_turn *t, const s
         (r->state != PL_STATE_ACTIVE && r->state != PL_STATE_PREPARED &&
          r->state != PL_STATE_FROZEN))
         return PL_OK;
-    const bool is_alike = has_policy(r->policy, t->policy->common);
-    const bool deletes = t->call.op == PL_OP_DELETE && is_alike && r->state == PL_STATE_ACTIVE;
-    if (!is_alike && !is_by_team(t))
+    if (!has_policy(r->policy, t->policy->common) && !is_by_team(t))
         return PL_OK;
-    struct change ch = change_by_hold(t, handle, deletes ? PL_OP_DELETE : PL_OP_FREEZE);
+    struct change ch = change_by_hold(t, handle, PL_OP_FREEZE);
     if (r->state == PL_STATE_PREPARED) {
         ch = pl_lapse_entry(v, t->change.now, INT64_MIN);
         ch.lapsed = pl_span(handle, PL_HANDLE_BYTES);

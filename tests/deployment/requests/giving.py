@@ -377,16 +377,20 @@ def losses():
 
 
 def restricted():
-    """A new value must not undo a later freeze of the present one."""
+    """A new value must not undo a later restriction of the present one. Cy's folder always knows an earlier value."""
     team = Shop()
     team.give('first')
-    code = team.offer('second')
-    team.does('cy', 'key', 'freeze', '--key', TOKEN)
-    done = approve(team, 'ben', code)
-    ok('the freeze voids the request', done.returncode == 1 and 'CHANGE_OVERTAKEN' in said(done), said(done))
-    ok('so the application reads nothing', team.reading().returncode != 0)
-    team.give('third')
-    team.reads('a request from after the freeze works', 'third')
+    for verbs in 'freeze', 'delete', 'freeze delete', 'delete destroy':
+        code = team.offer('second')
+        for verb in verbs.split():
+            done = team.at('cy', 'key', verb, '--key', TOKEN, *['--yes'] * (verb != 'freeze'))
+            waits = done.returncode and CODE.search(done.stderr)
+            works(f'Cy can {verb} the present value', approve(team, 'ben', waits[1]) if waits else done)
+        done = approve(team, 'ben', code)
+        ok('that voids the request', done.returncode == 1 and 'CHANGE_OVERTAKEN' in said(done), said(done))
+        ok('so the application reads nothing', team.reading().returncode != 0)
+        team.give('third')
+        team.reads('a later request works', 'third')
 
 
 SCENARIOS = (giving, refusals, planting, altered, taken_over, liar, mixed, overtaken, policies, replacing, outage,

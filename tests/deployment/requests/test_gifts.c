@@ -95,7 +95,8 @@ static const struct pl_waiting *load_item(size_t i, struct gift facts)
     loaded.key.descriptor_bytes = 3;
     return &w;
 }
-#define EXAMINE(...) pl_gift_examine(&named, load_item(0, (struct gift){__VA_ARGS__}), &loaded)
+#define EXAMINE_AT(has_begun, ...) pl_gift_examine(&named, load_item(0, (struct gift){__VA_ARGS__}), &loaded, has_begun)
+#define EXAMINE(...) EXAMINE_AT(false, __VA_ARGS__)
 
 TEST(a_gift_replaces_no_later_value)
 {
@@ -105,6 +106,8 @@ TEST(a_gift_replaces_no_later_value)
     CHECK_OK(EXAMINE(.holder = ""));
     CHECK_OK(EXAMINE(.holder = "later", .holder_is_gone = true));
     CHECK_ERR(EXAMINE(.holder = "later"), CHANGE_OVERTAKEN);
+    CHECK_ERR(EXAMINE(.holder = "old", .holder_is_gone = true), CHANGE_OVERTAKEN);
+    CHECK_OK(EXAMINE_AT(true, .holder = "old", .holder_is_gone = true));
     CHECK_ERR(EXAMINE(.altered = true), CHANGE_OVERTAKEN);
     CHECK_ERR(EXAMINE(.unsigned_descriptor = true), CHANGE_OVERTAKEN);
 }

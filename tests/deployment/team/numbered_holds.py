@@ -107,6 +107,18 @@ def stalled_reshares():
         ok('the secret is not lost', serves(team, 'ann', name, kind), said(team.at('ann', 'key', 'status', '--key', name)))
 
 
+def old_descriptors():
+    """A restriction through a copy of an earlier descriptor concerns only the shares that this names."""
+    team = Reference()
+    for kind, how in itertools.product(SECRETS, ('freeze', 'narrow')):
+        create(team, name := f'{kind}-{how}', kind)
+        kept = shutil.copy(f'{team.folder("ann")}/keys/{name}.key', f'./{name}.json')
+        team.does('ann', 'key', 'reshare', '--key', name)
+        done = restrict(team, 'ann', kept, kind, how)
+        ok(f'{name}: the command names the other shares', f'repeat the command with --key {name}' in said(done), said(done))
+        ok('the secret still opens', serves(team, 'ben', name, kind))
+
+
 def unlinkable_outage():
     team = Team()
     for how in RESTRICTIONS:
@@ -145,8 +157,8 @@ def vaults_accepting(team, file, op):
 def old_approvals():
     team = Team()
 
-    def approval(op, name):
-        return team.approval('ann', 'approval', 'request', '--op', op, '--key', name)[1]
+    def approval(op, name, *options):
+        return team.approval('ann', 'approval', 'request', '--op', op, '--key', name, *options)[1]
 
     def delete_again(name):
         agree(team, 'cy', 'key', 'restore', '--key', name)
@@ -159,8 +171,10 @@ def old_approvals():
         create(team, name, kind)
         works(f'{name}: the item is stopped', restrict(team, 'cy', name, kind, how))
         old = approval(op, name)
+        renewed = approval(op, name, '--like', old)
         restrict_again(name)
         ok('no vault takes an approval from before the second restriction', not vaults_accepting(team, old, op))
+        ok('nor a renewed one', not vaults_accepting(team, renewed, op))
         refused('the command says why', team.at('ann', 'key', op, '--key', name, '--approval', old), 'CHANGE_OVERTAKEN')
         fresh = approval(op, name)
         team.does('ann', 'team', 'add', '--group', team.new_name('group'), 'ben', *team.quorum())
@@ -265,5 +279,5 @@ def listed_restore():
     ok('and the first version stays retired', done.returncode == 1, said(done))
 
 
-play({each.__name__: each for each in (stalled_reshares, unlinkable_outage, old_approvals, forgetful_restore,
-                                       listed_restore)}[sys.argv[1]], end)
+play({each.__name__: each for each in (stalled_reshares, old_descriptors, unlinkable_outage, old_approvals,
+                                       forgetful_restore, listed_restore)}[sys.argv[1]], end)

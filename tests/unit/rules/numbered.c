@@ -168,7 +168,7 @@ TEST(a_restriction_reaches_the_other_shares_of_a_secret)
     YES(UNCHANGED);
     CHECK(state_of(heir) == PL_STATE_FROZEN && state_of(copy) == PL_STATE_ACTIVE);
     YES(whole(PL_OP_DELETE));
-    CHECK(state_of(heir) == PL_STATE_DELETED);
+    CHECK(state_of(heir) == PL_STATE_FROZEN);
     YES(whole(PL_OP_UPDATE_POLICY));
     CHECK(state_of(heir) == PL_STATE_FROZEN);
     YES(heir->state = PL_STATE_PREPARED);
@@ -287,6 +287,14 @@ TEST(holds_expire_but_the_links_of_present_shares_stay)
     sweep_after(73);
     CHECK(v->numbered.n == 2);
     sweep_after(75);
+    CHECK(v->numbered.n == 0);
+
+    ROW(OK, whole(PL_OP_UPDATE_POLICY));
+    sweep_after(38);
+    CHECK(hold(PL_NUMBERED_POLICY));
+    CHECK_OK(pl_restore_drop(v, &w.log, env.now, heir->handle));
+    sweep_after(76);
+    sweep_after(77);
     CHECK(v->numbered.n == 0);
 }
 

@@ -154,6 +154,37 @@ TEST(a_restriction_counts_even_for_a_request_that_is_already_prepared)
     ROW(TURN_AGAIN, meanwhile = change_config);
 }
 
+static void freeze_again(void)
+{
+    struct change ch = {
+        .kind = PL_ENTRY_FREEZE, .op = PL_OP_FREEZE, .now = env.now, .has_handle = true};
+    SET(ch.handle, copy->handle);
+    CHECK_OK(pl_vault_make(v, &w.log, &ch, true));
+}
+
+static void approve_and_freeze_again(void)
+{
+    w.turn->statements = 1;
+    freeze_again();
+}
+
+static void unfreeze_key(void)
+{
+    use_key();
+    roster->numbered_holds = true;
+    as(ADMIN);
+    posts("/freeze", "");
+    done();
+    posts("/unfreeze", "");
+}
+
+TEST(an_approved_unfreeze_is_judged_again_after_a_further_freeze)
+{
+    rows_of(unfreeze_key, send);
+    ROW(OK, meanwhile = freeze_again);
+    ROW(TURN_AGAIN, meanwhile = approve_and_freeze_again);
+}
+
 /* The vault unseals a replica's secret to prepare its next version. */
 static bool was_unsealed;
 static void note_unsealing(void) { was_unsealed = w.turn->sealed.n > 0; }

@@ -366,8 +366,37 @@ static const char *exchange_with(unsigned vault, struct pl_span body)
     return world_copy(pl_wr_span(&out));
 }
 
+/* Each of the vault's pages has one freeze, whose tag begins with the numbers of both. */
+static const char *page_of_holds(unsigned vault, struct pl_span body)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    struct pl_wr holds PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NUMBERED_BYTES);
+    struct pl_api_numbered_query asked;
+    MUST(pl_parse(&memory, PL_API_numbered_query, &asked, body));
+    if (asked.from && world.vaults.withholding >> vault & 1)
+        return "{}";
+    pl_numbered_write(&holds, &(struct pl_numbered){.tag = {(uint8_t)vault, (uint8_t)asked.from},
+                                                    .subject = PL_NUMBERED_FROZEN,
+                                                    .number = (uint64_t)world.now_s,
+                                                    .result = {[3] = 1}});
+    MUST(pl_api_write_numbered_page(
+        &out, &(struct pl_api_numbered_page){.holds = pl_wr_span(&holds),
+                                             .has_next = asked.from + 1 < WORLD_PAGES,
+                                             .next = asked.from + 1,
+                                             .starts = 1}));
+    return world_copy(pl_wr_span(&out));
+}
+
+static bool is_paged(const struct pl_round *r)
+{
+    return strcmp(r->path, PL_HOLDS_ROUTE "/numbered") == 0;
+}
+
 static const char *answer_of(unsigned vault, const struct pl_round *r, size_t i)
 {
+    if (is_paged(r))
+        return page_of_holds(vault, r->each[i].body);
     if (strcmp(r->path, PL_HOLDS_ROUTE "/exchange") == 0)
         return exchange_with(vault, r->each[i].body);
     if (strcmp(r->path, PL_HOLDS_ROUTE) != 0)
@@ -387,6 +416,10 @@ DOUBLE(pl_err, pl_round_run_as, struct pl_round *r, UNUSED struct pl_app *app,
         r->answer[i] = is_silent ? pl_result_failed(refusal, "")
                                  : pl_result_new(pl_span_str(answer_of(vault, r, i)), 0);
         r->answer[i]->features = 1u << PL_FEATURE_SUPPLEMENTS;
+        while (is_paged(r) && r->answered(r, i)) {
+            pl_hsm_result_free(r->answer[i]);
+            r->answer[i] = pl_result_new(pl_span_str(answer_of(vault, r, i)), 0);
+        }
         if (r->report)
             r->report->vault[i].why = is_silent ? refusal : NULL;
     }

@@ -7,6 +7,7 @@
 #define PL_TESTS_DEPLOYMENT_TEAM_RULES_TEAM_WORLD_H
 
 #include "client/approvals/approval.h"
+#include "client/holds/numbered.h"
 #include "client/team/builds.h"
 
 #include "deployment/team/rules/rows.h"
@@ -24,7 +25,7 @@
 #define KEEPS "'holds':{'kept':@}"
 #define NO_ANNEX   "none"
 
-enum { SERIAL = 5, WORLD_VAULTS = 5, WORLD_HOLDS = 80, DAY = 86400 };
+enum { SERIAL = 5, WORLD_VAULTS = 5, WORLD_HOLDS = 80, WORLD_PAGES = 3, DAY = 86400 };
 
 /* How a roster differs from the default, which has a quorum of two and an empty manifest. */
 struct roster_spec {
