@@ -41,24 +41,22 @@ size_t pl_listed_count_awaiting(const struct pl_listed_vaults *all,
 }
 
 pl_err pl_listed_hold_back(struct pl_hsm *hsm, const struct pl_place *place,
-                           const uint8_t handle[static 16])
+                           const uint8_t handle[static 16], const struct pl_api_operation *freeze)
 {
     struct pl_replica copy = {.place = *place};
     pl_key_prefix(copy.prefix, handle, NULL);
-    return pl_review_freeze(hsm, &copy);
+    return pl_review_freeze(hsm, &copy, freeze);
 }
 
 /* ---- Later restrictions ---------------------------------------------------------------------- */
 
 /* Why a restored copy stays frozen, or NULL. Its deletion is what the restore is to undo. */
 static const char *judge(const struct pl_listed_vaults *all, const struct pl_later *later,
-                         const struct pl_health_entry *e, const struct pl_copy *copy)
+                         const struct pl_health_entry *e, struct pl_span handles,
+                         const struct pl_copy *copy)
 {
-    uint8_t bytes[PL_VAULTS_MAX * PL_HANDLE_BYTES];
-    struct pl_wr handles = pl_wr_fixed(bytes, sizeof(bytes));
     PL_EACH_HOLDER(other, e) {
         struct pl_copy shown = *other->is;
-        pl_wr_bytes(&handles, PL_ARR(other->holder.handle));
         /* A deleted copy may be newer than the backup's, even if it has returned. */
         if (awaits(all, other) || shown.state == PL_COPY_DELETED)
             shown.state = PL_COPY_ACTIVE;
@@ -67,7 +65,7 @@ static const char *judge(const struct pl_listed_vaults *all, const struct pl_lat
             return why;
     }
     const char *why = pl_review_by_record(e->plan.state, e->plan.policy, e->plan.min_version, copy);
-    return why ? why : pl_review_by_numbers(later, pl_wr_span(&handles), copy);
+    return why ? why : pl_review_by_numbers(later, handles, copy);
 }
 
 struct verdict {
@@ -92,15 +90,22 @@ static pl_err require_holders(const struct pl_listed_vaults *all, const struct p
 static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults *all,
                           const struct pl_later *later, const struct pl_health_entry *e)
 {
+    uint8_t room[PL_VAULTS_MAX * PL_HANDLE_BYTES];
+    struct pl_wr handles = pl_wr_fixed(room, sizeof(room));
     const char *why = NULL;
+    PL_EACH_HOLDER(c, e)
+        pl_wr_bytes(&handles, PL_ARR(c->holder.handle));
     PL_EACH_HOLDER(c, e) {
         verdict->is_held |= c->is->held;
         if (!why && awaits(all, c))
-            why = judge(all, later, e, c->is);
+            why = judge(all, later, e, pl_wr_span(&handles), c->is);
     }
-    PL_EACH_HOLDER(c, e)
-        if (why && awaits(all, c))
-            PL_TRY(pl_listed_hold_back(all->hsm, &c->vault->place, c->holder.handle));
+    PL_EACH_HOLDER(c, e) {
+        if (!why || !awaits(all, c))
+            continue;
+        const struct pl_api_operation freeze = pl_later_freeze(later, pl_wr_span(&handles), c->is);
+        PL_TRY(pl_listed_hold_back(all->hsm, &c->vault->place, c->holder.handle, &freeze));
+    }
     verdict->why = why ? why : verdict->why;
     return PL_OK;
 }

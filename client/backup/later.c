@@ -68,6 +68,32 @@ static bool lacks(const struct pl_copy *copy, const struct pl_numbered *hold)
     }
 }
 
+/* The hold that a copy lacks, or NULL. */
+static const struct pl_numbered *find_missed(const struct pl_later *l, struct pl_span handles,
+                                             const struct pl_copy *copy,
+                                             enum pl_numbered_subject subject)
+{
+    const struct pl_numbered *live = find_highest(l, &l->vaults, handles, subject);
+    const struct pl_numbered *highest = higher(live, find_highest(l, &l->stored, handles, subject));
+    if (lacks(copy, highest))
+        return highest;
+    return lacks(copy, live) ? live : NULL;
+}
+
+struct pl_api_operation pl_later_freeze(const struct pl_later *l, struct pl_span handles,
+                                        const struct pl_copy *copy)
+{
+    const struct pl_numbered *policy = find_missed(l, handles, copy, PL_NUMBERED_POLICY);
+    const uint32_t level =
+        pl_numbered_level(find_missed(l, handles, copy, PL_NUMBERED_MIN_VERSION));
+    struct pl_api_operation freeze = {.has_missed_policy = policy != NULL,
+                                      .has_missed_min_version = level != 0,
+                                      .missed_min_version = level};
+    if (policy)
+        memcpy(freeze.missed_policy, policy->result, sizeof(freeze.missed_policy));
+    return freeze;
+}
+
 const char *pl_review_by_numbers(const struct pl_later *l, struct pl_span handles,
                                  const struct pl_copy *copy)
 {
@@ -85,11 +111,8 @@ const char *pl_review_by_numbers(const struct pl_later *l, struct pl_span handle
     };
     for (size_t i = 0; i < sizeof(rules) / sizeof(*rules); i++) {
         const enum pl_numbered_subject subject = rules[i].subject;
-        if (subject == PL_NUMBERED_DELETED && l->undeletes)
-            continue;
-        const struct pl_numbered *live = find_highest(l, &l->vaults, handles, subject);
-        const struct pl_numbered *stored = find_highest(l, &l->stored, handles, subject);
-        if (lacks(copy, live) || lacks(copy, higher(live, stored)))
+        const bool is_undone = subject == PL_NUMBERED_DELETED && l->undeletes;
+        if (!is_undone && find_missed(l, handles, copy, subject))
             return rules[i].why;
     }
     return NULL;

@@ -21,4 +21,9 @@ PL_CHECKED pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm,
 const char *pl_review_by_numbers(const struct pl_later *l, struct pl_span handles,
                                  const struct pl_copy *copy);
 
+/* The freeze that keeps such a copy frozen. It has the later policy and minimum version, without
+ * which the copy's vault would let an unfreeze undo those. */
+struct pl_api_operation pl_later_freeze(const struct pl_later *l, struct pl_span handles,
+                                        const struct pl_copy *copy);
+
 #endif

@@ -282,7 +282,7 @@ static pl_err hold_back_others(struct listing *l)
             PL_TRY(pl_held_find(&held, h, v, handle));
             if (!held || has_handle(&l->handles, handle))
                 continue;
-            PL_TRY(pl_listed_hold_back(l->hsm, place, handle));
+            PL_TRY(pl_listed_hold_back(l->hsm, place, handle, NULL));
             n++;
         }
     }

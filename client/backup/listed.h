@@ -116,8 +116,9 @@ const struct pl_health_entry *pl_listed_living(const struct pl_listed_choice *c,
 /* How many copies of this item or part await a confirmation. */
 size_t pl_listed_count_awaiting(const struct pl_listed_vaults *all,
                                 const struct pl_health_entry *item);
-/* Keeps one copy frozen although the quorum confirms its restore. */
+/* Keeps one copy frozen although the quorum confirms its restore, with pl_review_freeze(). */
 PL_CHECKED pl_err pl_listed_hold_back(struct pl_hsm *hsm, const struct pl_place *place,
-                                      const uint8_t handle[static 16]);
+                                      const uint8_t handle[static 16],
+                                      const struct pl_api_operation *freeze);
 
 #endif

@@ -50,7 +50,7 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
             return pl_hsm_explain(at->seen.error, "vault %s", pl_short_id(&at->replica.place).text);
         if (!why || (copy->state != PL_COPY_FROZEN && copy->state != PL_COPY_HIDDEN))
             continue;
-        PL_TRY(pl_review_freeze(run->hsm, &at->replica));
+        PL_TRY(pl_review_freeze(run->hsm, &at->replica, NULL));
         reason = why;
     }
     if (reason)

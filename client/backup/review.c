@@ -126,15 +126,16 @@ static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *c
     return pl_review_by_record(c->plan.state, c->wanted.m.policy, c->wanted.m.min_version, copy);
 }
 
-static const char *by_numbers(const struct review *r, const struct pl_custody *c,
-                              const struct pl_copy *copy)
+enum { HANDLES_BYTES = (PL_VAULTS_MAX + 1) * PL_HANDLE_BYTES };
+
+static struct pl_span handles_of(uint8_t room[static HANDLES_BYTES], const struct pl_custody *c,
+                                 const struct pl_copy *copy)
 {
-    uint8_t bytes[(PL_VAULTS_MAX + 1) * PL_HANDLE_BYTES];
-    struct pl_wr handles = pl_wr_fixed(bytes, sizeof(bytes));
+    struct pl_wr handles = pl_wr_fixed(room, HANDLES_BYTES);
     pl_wr_bytes(&handles, PL_ARR(copy->handle));
     for (size_t i = 0; i < c->stored.d.m.vaults.n; i++)
         pl_wr_bytes(&handles, PL_ARR(c->stored.d.m.vaults.v[i].handle));
-    return pl_review_by_numbers(&r->later, pl_wr_span(&handles), copy);
+    return pl_wr_span(&handles);
 }
 
 /* When a confirmation is repeated, the vaults that have already carried it out are no survivors. */
@@ -170,9 +171,10 @@ static const char *judge(const struct review *r, const struct pl_custody *c,
             return why;
         stopped_elsewhere |= why != NULL;
     }
+    uint8_t room[HANDLES_BYTES];
     const char *why = by_wanted(c, copy);
     if (!why)
-        why = by_numbers(r, c, copy);
+        why = pl_review_by_numbers(&r->later, handles_of(room, c, copy), copy);
     return why || !stopped_elsewhere ? why
                                      : "stays frozen, because it is frozen, deleted or changed in "
                                        "a vault whose restore is already confirmed";
@@ -222,7 +224,10 @@ static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const ch
     PL_EACH_COPY(copy, &c->plan) {
         if (!why || !awaits(r, copy))
             continue;
-        PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica));
+        uint8_t room[HANDLES_BYTES];
+        const struct pl_api_operation freeze =
+            pl_later_freeze(&r->later, handles_of(room, c, copy), copy);
+        PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica, &freeze));
         any = true;
     }
     if (any)
@@ -507,7 +512,7 @@ static pl_err deliver_freeze(struct review *r, const char *name, const struct pl
     PL_EACH_COPY(copy, &c.plan) {
         if (!pl_is_narrowing(c.plan.state) || !copy->state_due || copy->state != PL_COPY_ACTIVE)
             continue;
-        PL_TRY(pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica));
+        PL_TRY(pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica, NULL));
         report(r, name, "is now frozen in a surviving vault that missed its freeze or deletion",
                PL_OK);
     }

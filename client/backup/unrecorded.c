@@ -76,13 +76,19 @@ const char *pl_review_by_record(enum pl_hsm_change state, const uint8_t policy[s
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
-pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy)
+pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
+                        const struct pl_api_operation *freeze)
 {
+    uint8_t text[192];
+    struct pl_wr body = pl_wr_fixed(text, sizeof(text));
+    struct pl_api_operation m = freeze ? *freeze : (struct pl_api_operation){0};
+    m.has_statements = true;
+    PL_TRY(pl_api_write_operation(&body, &m));
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = copy,
                                                        .vaults = 1,
                                                        .method = "POST",
                                                        .path = "/freeze",
-                                                       .body = PL_LIT("{\"statements\":[]}"),
+                                                       .body = pl_wr_span(&body),
                                                        .as = PL_AS_OWNER,
                                                        .repeatable = true};
     PL_TRY(pl_round_run(&round, hsm));
@@ -243,7 +249,7 @@ static pl_err review_copy(const struct lists *l, struct copy *c, const char *nam
                               "its disk or descriptor, and then use --force",
                               fact);
     const struct pl_replica at = replica_of(c);
-    PL_TRY(pl_review_freeze(l->hsm, &at));
+    PL_TRY(pl_review_freeze(l->hsm, &at, NULL));
     snprintf(note, sizeof(note), "stays frozen, because the %s %s",
              c->share ? "matching share" : "replica", fact);
     l->order->report(l->order->arg, name, note, NULL);

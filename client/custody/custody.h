@@ -144,6 +144,7 @@ struct pl_custody {
     bool marked;              /* DESCRIPTOR.hand-over exists */
     bool old_journal;         /* DESCRIPTOR.replicate exists */
     bool reshared; /* the file has a later generation than the descriptor that the caller gave */
+    bool replaced; /* or is that of another key */
     bool moved;    /* it names other vaults than that one */
     bool was_finished; /* the descriptor already has the recorded transfer */
     bool surveyed;     /* and no copy has lost access since */

@@ -324,6 +324,7 @@ static pl_err read_descriptor(struct pl_custody *c)
             return PL_OK;
         }
         c->reshared = e == PL_OK && c->stored.d.m.generation > opened.m.generation;
+        c->replaced = e == PL_OK && !c->reshared;
     }
     pl_stored_close(&c->stored);
     pl_sync_close(&c->record);

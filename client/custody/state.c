@@ -101,14 +101,16 @@ static pl_err open_to_change(struct pl_custody *c, struct pl_failure *out_busy, 
 }
 
 /* A freeze goes first to the vaults that the folder knows, and waits for no lock and no disk. If
- * the team's record names other copies, it is then sent to those. */
+ * the team's record names other copies, it is then sent to those. They may be of another key only
+ * if the freeze has found none to stop. */
 static pl_err freeze_and_open(struct pl_custody *c, struct pl_failure *out_sent,
                               struct pl_failure *out_busy, struct pl_run *run, struct pl_hsm *hsm,
                               const struct pl_state_order *o)
 {
     pl_failure_keep(out_sent, o->send(o->arg));
     PL_TRY(open_to_change(c, out_busy, run, hsm, o));
-    if (!c->plan.of_team || !(c->moved || c->reshared) || o->key->approvals)
+    const bool follows = c->moved || c->reshared || (c->replaced && out_sent->error != PL_OK);
+    if (!c->plan.of_team || !follows || o->key->approvals)
         return PL_OK;
     pl_custody_close(c);
     const pl_err reloaded = o->reload(o->arg);

@@ -780,6 +780,8 @@ struct pl_turn {
     struct pl_span shown, shown_by; /* rotate, transfer: another vault's key statement */
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */
     uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
+    uint32_t missed_min_version;    /* freeze: what a restored copy lacks; 0: nothing */
+    uint8_t missed_policy[32];      /* likewise */
     bool has_source;                /* create: change.spent[0] is an import or a ticket */
     enum pl_op further;             /* of a use: see pl_further_op() */
     bool has_parent;                /* create: from a ticket of this key: */

@@ -79,6 +79,8 @@ static pl_err read_plain(struct pl_turn *t, struct pl_api_create *m, struct pl_a
         return PL_OK;
     PL_TRY(pl_api_read_operation(&o, in));
     t->only_prepared = o.prepared;
+    t->missed_min_version = (uint32_t)o.missed_min_version;
+    memcpy(t->missed_policy, o.missed_policy, sizeof(t->missed_policy));
     m->statements = o.statements;
     return PL_OK;
 }

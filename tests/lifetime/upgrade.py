@@ -247,10 +247,12 @@ class From050(Upgrade):
             old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name)
         for name in *self.FROZEN, 'hidden-frozen':
             old.does('ann', 'key', 'freeze', '--key', name)
-        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'narrowed', '--replicas', '4', '--policy', shared)
-        old.hosts[0].kill()
+        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'narrowed', '--replicas', '3', '--policy', shared)
+        holders = old.does('ann', 'key', 'status', '--key', 'narrowed')
+        away = next(host for host in old.hosts if host.endpoint in holders)
+        away.kill()
         old.does('ann', 'key', 'disallow', '--key', 'narrowed', '--to', 'ben', '--op', 'sign')
-        old.hosts[0].start()
+        away.start()
         old.await_vaults()
         self.requests = {name: old.ask('ann', 'key', 'unfreeze', '--key', name) for name in self.FROZEN[1:]}
 
@@ -264,11 +266,12 @@ class From050(Upgrade):
             refused('and so is the secret', team.at('ann', 'key', 'recover', '--key', 'hidden-frozen'), 'frozen')
             ok('the other secret opens', team.does('ann', 'key', 'recover', '--key', 'hidden') == 'a secret')
         served = {who: self.count_serving(who, 'narrowed') for who in ('ann', 'ben')}
-        ok('no vault serves the removed client', served['ann'] >= 3 and served['ben'] == 0, served)
+        ok('no vault serves the removed client', served['ann'] >= 2 and served['ben'] == 0, served)
 
     def count_serving(self, who, name):
         key = json.loads(read(f'{self.team.folder("ann")}/keys/{name}.key'))
-        courier = Courier(self.team, who, {vault['vault_id']: vault['endpoint'] for vault in key['vaults']})
+        listed = json.loads(self.team.does('ann', 'constellation', 'status', '--json'))['vaults']
+        courier = Courier(self.team, who, {vault['vault_id']: vault['endpoint'] for vault in listed})
         return sum(works([partial(courier.call, vault['vault_id'], f'keys/{vault["handle"]}/sign', {'data': 'dGV4dA'})])[0]
                    for vault in key['vaults'])
 
@@ -285,7 +288,6 @@ class From050(Upgrade):
         ok("the release's request outlasts the upgrade", self.old.does('ann', 'sign', '--key', 'thawed', input='text'))
         self.old.does('cy', 'key', 'freeze', '--key', 'refrozen')
         refused('but not a later freeze', team.at('ben', 'approve', self.requests['refrozen'], '--yes'), 'CHANGE_OVERTAKEN')
-        team.does('ann', 'approve', self.requests['refrozen'], '--decline')
 
     def start_maintainer(self):
         self.maintainer = Service(self.team, *BACKUPS, *ARCHIVE)

@@ -286,17 +286,26 @@ static pl_err follow_pin(struct pl_sync *r, struct sides *s)
     return install(r, s, true);
 }
 
-/* The quorum needs the descriptor of the key that it is to delete. */
+/* The quorum needs the descriptor of the key that it is to delete, and a freeze cannot wait for
+ * that. Always fails, since the name is disputed. */
 static pl_err keep_rivals(const struct pl_sync *r)
 {
-    for (const struct pl_value *v = r->cell.pins.key; v < r->cell.pins.key + 2; v++) {
-        const struct pl_span text = pl_payload_file(v->payload, PL_STORE_KEY);
+    const char *suffix = pl_store_row(PL_STORE_KEY)->suffix;
+    char path[PL_HSM_PATH_SIZE], id[2][2 * PL_STORE_ID_BYTES + 1];
+    const struct pl_value *chosen;
+    PL_TRY(pl_sync_path(path, r, suffix));
+    for (size_t i = 0; i < 2; i++) {
+        const struct pl_span text = pl_payload_file(r->cell.pins.key[i].payload, PL_STORE_KEY);
         uint8_t digest[32];
         PL_TRY(pl_sha256_one(r->reg.crypto, digest, text));
-        PL_TRY(pl_store_write(r->cache.folder, r->cell.name, pl_store_row(PL_STORE_KEY)->suffix,
-                              digest, text));
+        PL_TRY(pl_store_write(r->cache.folder, r->cell.name, suffix, digest, text));
+        pl_hex(id[i], pl_span(digest, PL_STORE_ID_BYTES));
     }
-    return PL_OK;
+    const pl_err e = pl_pins_choose(&chosen, &r->reg, &r->cell);
+    return pl_hsm_explain(
+        e,
+        "%s; to stop both keys at once, run `pleiad key freeze --key %s.kept-%s --key %s.kept-%s`",
+        pl_hsm_detail(), path, id[0], path, id[1]);
 }
 
 /* News of the key that the folder knows needs no majority. */

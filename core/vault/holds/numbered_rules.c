@@ -275,6 +275,21 @@ static void add_decision(struct draft *d, const struct pl_turn *t, bool is_whole
         add_level(d, PL_NUMBERED_DELETED, op == PL_OP_DELETE);
 }
 
+/* The review of a restore passes on what other vaults or later backups know. That can only add to
+ * what this vault asks of the copy. */
+static void add_missed(struct draft *d, const struct pl_turn *t)
+{
+    const struct record *r = t->record;
+    const struct pl_span policy = PL_ARR(t->missed_policy);
+    if (t->call.op != PL_OP_FREEZE || r->accepted != 0 || !is_by_team(t))
+        return;
+    if (!pl_span_zero(policy) && !has_policy(r->policy, policy.p))
+        add(d, d->tag, PL_NUMBERED_POLICY, policy);
+    if (t->missed_min_version >
+        pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_MIN_VERSION)))
+        add_level(d, PL_NUMBERED_MIN_VERSION, t->missed_min_version);
+}
+
 /* Whoever has lost their right by a later policy must not speak for the item through an old share.
  */
 static pl_err note_change(struct draft *d, const struct pl_turn *t, const struct pl_log *log)
@@ -291,6 +306,7 @@ static pl_err note_change(struct draft *d, const struct pl_turn *t, const struct
     if (is_whole && (op == PL_OP_FREEZE || op == PL_OP_DELETE || t->next))
         PL_TRY(stop_relatives(d, t, log));
     add_decision(d, t, is_whole);
+    add_missed(d, t);
     return log_draft(d, log, pl_op_row(op)->narrows);
 }
 

@@ -238,7 +238,7 @@ def limits(team):
 
     with team.without_holder('db') as vault:
         done = team.at('ann', 'key', 'freeze', '--key', 'db')
-    ok('a freeze names the vault that it has missed', done.returncode == 3 and vault in done.stderr, said(done))
+    ok('a freeze names the vault that it has missed', done.returncode == 0 and vault in done.stderr, said(done))
     ok('that share does not open it', not team.recovers('db'))
     ok('the status advises a repair', [piece['command'] for piece in team.advice('db')] == ['pleiad repair --all'],
        team.advice('db'))
@@ -248,7 +248,7 @@ def limits(team):
     # Its retired shares name the vault that was lost, whose successor must not pass for one that is down.
     with team.without_holder('db') as vault:
         done = team.by_quorum('key', 'delete', '--key', 'db')
-    ok('a deletion names it too', done.returncode == 3 and vault in done.stdout and 'RECORD_FEW' not in said(done),
+    ok('a deletion names it too', done.returncode == 0 and vault in said(done) and 'RECORD_FEW' not in said(done),
        said(done))
     ok('the status asks for a repetition', 'repeat `pleiad key delete`' in str(team.advice('db')), team.advice('db'))
     works('which succeeds', team.by_quorum('key', 'delete', '--key', 'db'))

@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 
 from forging import canonical, forged, stated
@@ -149,6 +150,18 @@ def false_entries(team):
     ok('nor does it give the name to a rival', done.returncode and 'different keys' in done.stderr, said(done))
 
 
+def disputed_freeze(team):
+    key, rival = create(team, 'ben', 'twice', 3, named=False), create(team, 'cy', 'twice', 4, named=False)
+    record(team, key, key['vaults'], '--pin')
+    record(team, rival, [entry for entry in rival['vaults'] if entry['vault_id'] == spare_vault(key)], '--pin')
+    folder = new_folder(team, 'ben')
+    done = team.at(folder, 'key', 'freeze', '--key', 'twice')
+    remedy = re.search(r'to stop both keys at once, run `pleiad ([^`]*)`', done.stderr)
+    ok('the freeze of a disputed name says what works', done.returncode and remedy, said(done))
+    done = team.at(folder, *remedy[1].split(), '--yes')
+    ok('which freezes both keys', '2 frozen' in done.stdout, said(done))
+
+
 def junk_pin(team):
     key = create(team, 'cy', 'spoiled', 3, named=False)
     *first, last = key['vaults']
@@ -261,6 +274,7 @@ def test():
     rivals(team, other)
     public_keys(team, other)
     false_entries(team)
+    disputed_freeze(team)
     forged_pins(team, other)
     alias(team, other)
 

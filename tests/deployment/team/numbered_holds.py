@@ -204,14 +204,35 @@ def open_backup(team):
         team.does(custodian, 'restore', '--open', 'restore.json', '--yes')
 
 
+def unfreeze(team, name, kind):
+    agree(team, 'ann', 'key', 'unfreeze', '--key', name)
+    ok(f'the quorum unfreezes {name}', until(lambda: serves(team, 'ann', name, kind)))
+
+
+def unfreeze_narrowed(team, name, kind):
+    done = approved(team, 'ann', 'key', 'unfreeze', '--key', name)
+    ok(f'an unfreeze does not bring the earlier policy of {name} back',
+       done.returncode and 'missed a change of its policy' in said(done), said(done))
+    works('the narrowing is repeated', restrict(team, 'ann', name, kind, 'narrow'))
+    unfreeze(team, name, kind)
+    ok('Ben stays excluded', not serves(team, 'ben', name, kind))
+
+
+def unfreeze_retired(team, name):
+    unfreeze(team, name, 'replicas')
+    done = team.at('ann', 'sign', '--key', name, '--key-version', '1', '--json', input='text')
+    ok('and the first version stays retired', done.returncode == 1, said(done))
+
+
 def forgetful_restore():
     """Only a later backup knows of the restrictions, since the signers' folders are as old as the restored one."""
     team = Reference()
     cells = list(itertools.product((*KEYS, *SECRETS), (*RESTRICTIONS, 'unfrozen', 'untouched')))
     for kind, how in cells:
         create(team, f'{kind}-{how}', kind)
-    create(team, 'retired', 'replicas')
-    team.does('ann', 'key', 'rotate', '--key', 'retired')
+    for kind in KEYS:
+        create(team, kind + '-retired', kind)
+        team.does('ann', 'key', 'rotate', '--key', kind + '-retired')
     team.does('ben', 'status')
     older = back_up(team)
     for who in 'ann', 'ben':
@@ -222,7 +243,8 @@ def forgetful_restore():
             team.does('ann', 'key', 'reshare', '--key', name)
         if how != 'untouched':
             works(f'{name} is restricted', restrict(team, 'cy', name, kind, how if how in RESTRICTIONS else 'freeze'))
-    team.does('cy', 'key', 'rotate', '--key', 'retired', '--min-version', '2')
+    for kind in KEYS:
+        team.does('cy', 'key', 'rotate', '--key', kind + '-retired', '--min-version', '2')
     back_up(team)
     for kind in *KEYS, *SECRETS:
         agree(team, 'cy', 'key', 'unfreeze', '--key', kind + '-unfrozen')
@@ -244,7 +266,11 @@ def forgetful_restore():
         name = f'{kind}-{how}'
         ok(f'{name} has the later state', serves(team, 'ben', name, kind) == (how not in RESTRICTIONS), text)
         ok('which the leader was told', (f'{name} stays frozen' in text) == (how in RESTRICTIONS), text)
-    ok('retired versions do not return', not serves(team, 'ben', 'retired', 'replicas'), text)
+    for kind in *KEYS, *SECRETS:
+        unfreeze_narrowed(team, kind + '-narrow', kind)
+    for kind in KEYS:
+        ok('retired versions do not return', not serves(team, 'ben', kind + '-retired', kind), text)
+        unfreeze_retired(team, kind + '-retired')
 
 
 def listed_restore():
@@ -267,16 +293,9 @@ def listed_restore():
         text = said(team.at('ann', *command))
         ok(f'{name} comes back with its restriction', serves(team, 'ben', name, 'replicas') == (name == 'untouched') and
            ('stays frozen' in text) == (name != 'untouched'), text)
-    done = approved(team, 'ann', 'key', 'unfreeze', '--key', 'narrow')
-    ok('an unfreeze does not bring the earlier policy back',
-       done.returncode and 'missed a change of its policy' in said(done), said(done))
-    works('the narrowing is repeated', restrict(team, 'ann', 'narrow', 'replicas', 'narrow'))
-    for name in names[:3]:
-        agree(team, 'ann', 'key', 'unfreeze', '--key', name)
-        ok(f'the quorum unfreezes {name}', until(lambda: serves(team, 'ann', name, 'replicas')))
-    ok('Ben stays excluded', not serves(team, 'ben', 'narrow', 'replicas'))
-    done = team.at('ann', 'sign', '--key', 'retire', '--key-version', '1', '--json', input='text')
-    ok('and the first version stays retired', done.returncode == 1, said(done))
+    unfreeze(team, 'freeze', 'replicas')
+    unfreeze_narrowed(team, 'narrow', 'replicas')
+    unfreeze_retired(team, 'retire')
 
 
 play({each.__name__: each for each in (stalled_reshares, old_descriptors, unlinkable_outage, old_approvals,

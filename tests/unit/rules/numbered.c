@@ -85,6 +85,28 @@ TEST(a_decision_about_a_whole_item_leaves_a_hold)
     NO(w.room = PL_FAIL(LOG_LOCKED), whole(PL_OP_UNFREEZE));
 }
 
+static void freezes_restored_copy(void)
+{
+    numbered_team();
+    of_one_copy();
+    copy->accepted = 0;
+    t.missed_min_version = 2;
+    SET(t.missed_policy, narrower_policy()->common);
+}
+
+TEST(a_review_tells_a_vault_what_its_restored_copy_has_missed)
+{
+    answers_of(freezes_restored_copy, leaves_hold);
+    YES(UNCHANGED);
+    CHECK(level(PL_NUMBERED_MIN_VERSION) == 2 && hold(PL_NUMBERED_POLICY));
+    YES(has_seen(PL_OP_ROTATE), whole(PL_OP_FREEZE));
+    CHECK(level(PL_NUMBERED_MIN_VERSION) == 3);
+    NO(t.missed_min_version = 0, SET(t.missed_policy, copy->policy->common));
+    NO(copy->accepted = 1);
+    NO(as(CREATOR));
+    NO(asks(PL_OP_DELETE));
+}
+
 static void fill_table(size_t n)
 {
     uint8_t bytes[PL_NUMBERED_BYTES];
