@@ -606,23 +606,6 @@ static pl_err own_grant(struct split *s)
     return PL_OK;
 }
 
-static pl_err require_resharer(const struct split *s, const struct pl_policy *p)
-{
-    const struct pl_roster_member *maker = pl_anchor_member(s->o.anchor, s->w.app);
-    struct pl_repair_terms terms = {.policy = p, .roster = pl_anchor_roster(s->o.anchor)};
-    if (!maker)
-        return PL_OK;
-    pl_repair_terms_set_maker(&terms, terms.roster, maker->name);
-    if (pl_find_resharer(&terms))
-        return PL_OK;
-    pl_app_say(s->w.app,
-               "nobody could repair this unlinkable secret, because its policy lets neither you "
-               "nor an administrator read it; add one of you as a reader, or leave out "
-               "--unlinkable",
-               "");
-    return PL_FAIL(CALL_ARGUMENT);
-}
-
 /* A team has no grants: its vaults decide who may create a key, and an approved policy takes the
  * place of the grant's file. */
 static pl_err team_policy(struct split *s)
@@ -645,7 +628,7 @@ static pl_err team_policy(struct split *s)
     PL_REQUIRE(s->o.auto_migrate || s->o.grant || !pl_policy_lifecycle(p)->release.by,
                POLICY_MIGRATES);
     if (s->resplit.unlinkable && s->resplit.generation == 0)
-        PL_TRY(require_resharer(s, p));
+        PL_TRY(pl_require_resharer(s->w.app, s->o.anchor, p));
     s->own_grant = pl_text_copy(pl_wr_span(&text));
     PL_REQUIRE(s->own_grant, NO_MEMORY);
     return PL_OK;

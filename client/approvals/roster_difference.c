@@ -484,28 +484,6 @@ static pl_err tell_policies(const struct page *p)
     return PL_OK;
 }
 
-static void tell_rules(const struct page *p)
-{
-    if (pl_roster_takes_holds(p->is) && !pl_roster_takes_holds(p->was))
-        pl_display_line(p->w, "Let any one administrator suspend members or all keys, and have the "
-                              "vaults pass restrictions on. This cannot be undone, and release "
-                              "0.3.0 can then no longer request or sign a roster.");
-    if (pl_annex_has_supplements(p->is) && !pl_annex_has_supplements(p->was))
-        pl_display_line(p->w,
-                        "Have more than 63 policies or 48 KiB of logins. Release 0.3.0 can then "
-                        "neither sign a roster nor use the further policies, and its agents "
-                        "serve no logins that are this large.");
-    if (p->is->strict && !p->was->strict)
-        pl_display_line(p->w,
-                        "Let only the quorum destroy a key before its seven days are over, or "
-                        "bring back a retired version. Let no single vault vouch for an "
-                        "application. This cannot be undone.");
-    if (p->is->numbered_holds && !p->was->numbered_holds)
-        pl_display_line(p->w, "Have the vaults apply each restriction to later copies, and refuse "
-                              "approvals from before it. This cannot be undone, and release 0.5.0 "
-                              "can then no longer request or sign a roster.");
-}
-
 /* Appends an annex that has only the roster's logins, wherever those are. */
 static void put_logins(struct pl_wr *out, const struct pl_roster *r)
 {
@@ -519,7 +497,7 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
 
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules(), pl_display_customers(), pl_display_applications(),
+    /* pl_display_holds(), pl_display_rules(), pl_display_customers(), pl_display_applications(),
      * tell_paths() and tell_policies() show these. A first manifest should be empty, so anything in
      * it is shown as it is. */
     static const char *const told[] = {"/holds",
@@ -550,7 +528,7 @@ static void tell_annex(const struct page *p)
     if (p->w->n == headed)
         p->w->n = before;
     if (!p->overseers)
-        tell_rules(p);
+        pl_display_rules(p->w, p->was, p->is);
     pl_display_customers(p->w, p->was, p->is);
     pl_display_applications(p->w, p->was, p->is);
     pl_display_logins(p->w, p->was, p->is);

@@ -51,6 +51,11 @@ void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
 
 void pl_display_customers(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
 
+/* ---- roster_rules.c -------------------------------------------------------------------------- */
+
+/* Writes which rules the next roster turns on. */
+void pl_display_rules(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
+
 /* ---- roster_builds.c ------------------------------------------------------------------------- */
 
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */

@@ -17,7 +17,8 @@ pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm, const struct pl_h
     PL_TRY(hsm->folder ? pl_numbered_set_read(&l->stored, hsm->folder) : PL_OK);
     for (size_t i = 0; i < inventory->summary.members; i++) {
         const struct pl_health_vault *v = inventory->vault[i];
-        if (v->answered && !v->error && memmem(ids, unread.n, v->place.vault_id, PL_ID_BYTES))
+        if (v->answered && v->error == PL_OK &&
+            memmem(ids, unread.n, v->place.vault_id, PL_ID_BYTES))
             return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                                   "the vault at %s has not said what was restricted after the "
                                   "backup; repeat the command, and if that fails, stop that vault",
@@ -84,8 +85,9 @@ struct pl_api_operation pl_later_freeze(const struct pl_later *l, struct pl_span
                                         const struct pl_copy *copy)
 {
     const struct pl_numbered *policy = find_missed(l, handles, copy, PL_NUMBERED_POLICY);
-    const uint32_t level =
+    const uint32_t missed =
         pl_numbered_level(find_missed(l, handles, copy, PL_NUMBERED_MIN_VERSION));
+    const uint32_t level = missed < copy->version ? missed : copy->version;
     struct pl_api_operation freeze = {.has_missed_policy = policy != NULL,
                                       .has_missed_min_version = level != 0,
                                       .missed_min_version = level};

@@ -423,6 +423,12 @@ static struct connection *least_busy(const struct pl_channel *ch)
     return best;
 }
 
+/* A request omits the headers whose text is NULL or empty. */
+static struct pl_span header_of(const char *text)
+{
+    return text && *text ? pl_span_str(text) : (struct pl_span){0};
+}
+
 static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t now_ms)
 {
     const struct pl_replica *replica = &x->replica[x->at];
@@ -458,13 +464,12 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         .method = pl_span_str(x->method),
         .path = pl_wr_span(&path),
         .content_type = x->body.n ? PL_LIT("application/json") : (struct pl_span){0},
-        .idempotency_key =
-            x->idempotency_key[0] ? pl_span_str(x->idempotency_key) : (struct pl_span){0},
-        .if_match = x->if_match ? pl_span_str(x->if_match) : (struct pl_span){0},
+        .idempotency_key = header_of(x->idempotency_key),
+        .if_match = header_of(x->if_match),
         .authorization = anchor_of(c->channel)
                              ? pl_token_for(c->channel->all->app, replica->place.vault_id)
                              : (struct pl_span){0},
-        .on_behalf_of = *x->on_behalf_of ? pl_span_str(x->on_behalf_of) : (struct pl_span){0},
+        .on_behalf_of = header_of(x->on_behalf_of),
         .item = x->whole_item ? PL_LIT(PL_ITEM_WHOLE) : (struct pl_span){0},
         .features = PL_FEATURES_ALL,
         .body = x->body,

@@ -317,6 +317,23 @@ static struct pl_span descriptor_of(const struct pl_admin *key)
     return pl_span(key->key.descriptor, key->key.descriptor_bytes);
 }
 
+/* One vault may lie, or may have missed the deletion, so half of those that answer decide. */
+static pl_err require_undeleted(struct pl_hsm *hsm, const struct name *n, const char *stored)
+{
+    struct pl_admin *key PL_CLEANUP(pl_admin_cleanup) = NULL;
+    size_t deleted = 0, live = 0;
+    PL_TRY(pl_admin_load(&key, hsm, n->holder.p, n->holder.n, stored));
+    (void)!pl_admin_status(key);
+    for (const struct pl_report_vault *v = key->report.vault;
+         v < key->report.vault + key->report.vaults; v++) {
+        deleted += !v->why && strcmp(v->state, "deleted") == 0;
+        live += !v->why && strcmp(v->state, "deleted") != 0;
+    }
+    if (deleted ? deleted < live : pl_key_is_gone(n->record, pl_wr_span(&n->holder)) != PL_TRUE)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "was deleted after the request was made");
+}
+
 pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w, const struct pl_admin *key,
                        bool has_begun)
 {
@@ -328,10 +345,7 @@ pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w, const struct
     if (*out_named || !holder.n)
         return PL_OK;
     if (pl_waiting_names_copy(w->item[w->items - 1], holder))
-        return has_begun || pl_key_is_gone(n.record, holder) != PL_TRUE
-                   ? PL_OK
-                   : pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
-                                    "was deleted after the request was made");
+        return has_begun ? PL_OK : require_undeleted(key->hsm, &n, stored_name(w));
     if (pl_key_is_gone(n.record, holder) != PL_FALSE)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),

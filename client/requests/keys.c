@@ -217,7 +217,9 @@ static pl_err find_item_progress(bool *out_done, struct findings *f, const struc
 {
     bool named = true;
     PL_TRY(find_progress(out_done, f, w, w->item[i], key));
-    PL_TRY(i == 0 && pl_waiting_is_gift(w) ? pl_gift_examine(&named, w, key, f->done != 0) : PL_OK);
+    PL_TRY(i == 0 && pl_waiting_is_gift(w)
+               ? pl_gift_examine(&named, w, key, is_shown(f->done, f->answered))
+               : PL_OK);
     *out_done = *out_done && named;
     return PL_OK;
 }

@@ -39,8 +39,8 @@ bool pl_op_is_portable(enum pl_op op);
 bool pl_waiting_is_gift(const struct pl_waiting *w);
 /* For the first item: *out_named says whether `key` has the secret's name. CHANGE_OVERTAKEN if
  * another key has it, which the request does not delete, or if the requester has not signed the
- * descriptor of `key`. Unless a vault has made that item's change, which `has_begun` says, the same
- * holds if the value that the request replaces has been deleted. */
+ * descriptor of `key`. Unless the vaults have made that item's change, which `has_begun` says, the
+ * same holds if the value that the request replaces has been deleted. */
 PL_CHECKED pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w,
                                   const struct pl_admin *key, bool has_begun);
 /* Makes the change of item i with `change`, and then gives the new value its name if that is free.

@@ -1,5 +1,6 @@
 #include "client/shares/resharer.h"
 #include "client/holds/holds.h"
+#include "client/vault_list/team.h"
 #include "policy/rights.h"
 #include "policy/team/builds.h"
 
@@ -175,4 +176,22 @@ const char *pl_why_unrepairable(const struct pl_repair_terms *t)
         return "its policy allows fewer replicas than it has; have the quorum raise "
                "`lifecycle.replicas` with `pleiad policy set --key NAME`";
     return NULL;
+}
+
+pl_err pl_require_resharer(struct pl_app *app, const struct pl_anchor *anchor,
+                           const struct pl_policy *p)
+{
+    const struct pl_roster_member *maker = pl_anchor_member(anchor, app);
+    struct pl_repair_terms terms = {.policy = p, .roster = pl_anchor_roster(anchor)};
+    if (!maker)
+        return PL_OK;
+    pl_repair_terms_set_maker(&terms, terms.roster, maker->name);
+    if (pl_find_resharer(&terms))
+        return PL_OK;
+    pl_app_say(app,
+               "nobody could repair this unlinkable secret, because its policy lets neither you "
+               "nor an administrator read it; add one of you as a reader, or leave out "
+               "--unlinkable",
+               "");
+    return PL_FAIL(CALL_ARGUMENT);
 }

@@ -6,6 +6,8 @@
 #include "client/shares/kinds.h"
 #include "policy/team/roster.h"
 
+struct pl_anchor;
+struct pl_app;
 struct pl_hold_set;
 
 #define PL_ALLOW_RESHARER "have the quorum run `pleiad key allow --key NAME --to ADMIN --op export`"
@@ -35,5 +37,9 @@ void pl_repair_terms_set_maker(struct pl_repair_terms *t, const struct pl_roster
 const char *pl_find_resharer(const struct pl_repair_terms *t);
 /* Why nobody could replace a lost copy, with a remedy. NULL if somebody could. */
 const char *pl_why_unrepairable(const struct pl_repair_terms *t);
+/* For a member's new unlinkable secret: CALL_ARGUMENT if nobody could repair it under this policy.
+ */
+PL_CHECKED pl_err pl_require_resharer(struct pl_app *app, const struct pl_anchor *anchor,
+                                      const struct pl_policy *p);
 
 #endif

@@ -323,6 +323,11 @@ static bool has_cell(enum pl_entry_kind kind)
     return kind == PL_ENTRY_RECORD || kind == PL_ENTRY_SECRET;
 }
 
+static bool has_use(enum pl_entry_kind kind)
+{
+    return kind == PL_ENTRY_USE || kind == PL_ENTRY_ROTATE || kind == PL_ENTRY_CEREMONY;
+}
+
 static void code_change(struct coder *k, struct change *ch)
 {
     code_version(k);
@@ -358,8 +363,7 @@ static void code_change(struct coder *k, struct change *ch)
         pl_code_vec(k, &ch->numbered, (size_t)NUMBERED_PER_ENTRY * PL_NUMBERED_BYTES);
     else if (ch->kind == PL_ENTRY_KEEP)
         pl_code_bytes(k, ch->child, sizeof(ch->child));
-    else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE ||
-             ch->kind == PL_ENTRY_CEREMONY)
+    else if (has_use(ch->kind))
         code_use(k, ch);
     else
         code_kind(k, ch);

@@ -5,8 +5,8 @@
     numbered_holds.py --write    wrote it; never write it again
 
 Everything exists twice: `early` is in the snapshot that a new administrator causes, and `late` in the entries after it.
-Each secret was frozen after the only backup that has it, and then destroyed. The archive also has the OpenPGP keys of the
-two custodians.
+Each secret was frozen after the only backup that has it, and then destroyed. The archive also has the OpenPGP keys of
+the two custodians.
 """
 import glob
 import json
@@ -80,7 +80,8 @@ def test():
         home.gpg("--import", data=f.read(home.name + ".asc"))
     f.must("dev", "up", *QUORUM)
     for when in TIMES:
-        void, valid = (f.run("key", "unfreeze", "--key", when, "--approval", f"{when}-{each}") for each in ("void", "valid"))
+        void, valid = (f.run("key", "unfreeze", "--key", when, "--approval", f"{when}-{each}")
+                       for each in ("void", "valid"))
         ok(f"{when}: the approval from before the second freeze is void",
            void.returncode and b"after the request" in void.stdout, void.stdout)
         ok("and the later one works", valid.returncode == 0, valid.stderr)

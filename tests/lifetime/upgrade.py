@@ -247,7 +247,8 @@ class From050(Upgrade):
             old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name)
         for name in *self.FROZEN, 'hidden-frozen':
             old.does('ann', 'key', 'freeze', '--key', name)
-        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'narrowed', '--replicas', '3', '--policy', shared)
+        old.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'narrowed', '--replicas', '3',
+                 '--policy', shared)
         holders = old.does('ann', 'key', 'status', '--key', 'narrowed')
         away = next(host for host in old.hosts if host.endpoint in holders)
         away.kill()
@@ -262,7 +263,8 @@ class From050(Upgrade):
 
     def check_restrictions(self):
         for name, team in ('released', self.old), ('new', self.team):
-            refused(f'the key is frozen for a {name} client', team.at('ann', 'sign', '--key', 'frozen', input='text'), 'frozen')
+            refused(f'the key is frozen for a {name} client',
+                    team.at('ann', 'sign', '--key', 'frozen', input='text'), 'frozen')
             refused('and so is the secret', team.at('ann', 'key', 'recover', '--key', 'hidden-frozen'), 'frozen')
             ok('the other secret opens', team.does('ann', 'key', 'recover', '--key', 'hidden') == 'a secret')
         served = {who: self.count_serving(who, 'narrowed') for who in ('ann', 'ben')}
@@ -272,8 +274,9 @@ class From050(Upgrade):
         key = json.loads(read(f'{self.team.folder("ann")}/keys/{name}.key'))
         listed = json.loads(self.team.does('ann', 'constellation', 'status', '--json'))['vaults']
         courier = Courier(self.team, who, {vault['vault_id']: vault['endpoint'] for vault in listed})
-        return sum(works([partial(courier.call, vault['vault_id'], f'keys/{vault["handle"]}/sign', {'data': 'dGV4dA'})])[0]
-                   for vault in key['vaults'])
+        uses = [partial(courier.call, vault['vault_id'], f'keys/{vault["handle"]}/sign', {'data': 'dGV4dA'})
+                for vault in key['vaults']]
+        return sum(works([use])[0] for use in uses)
 
     def upgrade_team(self):
         team = self.team
@@ -287,7 +290,8 @@ class From050(Upgrade):
         team.approve('ben', self.requests['thawed'])
         ok("the release's request outlasts the upgrade", self.old.does('ann', 'sign', '--key', 'thawed', input='text'))
         self.old.does('cy', 'key', 'freeze', '--key', 'refrozen')
-        refused('but not a later freeze', team.at('ben', 'approve', self.requests['refrozen'], '--yes'), 'CHANGE_OVERTAKEN')
+        refused('but not a later freeze',
+                team.at('ben', 'approve', self.requests['refrozen'], '--yes'), 'CHANGE_OVERTAKEN')
 
     def start_maintainer(self):
         self.maintainer = Service(self.team, *BACKUPS, *ARCHIVE)

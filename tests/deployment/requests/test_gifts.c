@@ -19,6 +19,7 @@ static struct gift {
     bool holder_is_gone, altered, unsigned_descriptor, unreadable, silent, deletion_fails;
     bool holder_is_unknown;        /* too few vaults say whether it is gone */
     bool typed, own, before_annex; /* of the holder */
+    size_t deleted_at;             /* so many of its four vaults say that it is deleted */
     /* What has happened. */
     bool changed, named, deletion_recorded, untracked;
 } given;
@@ -49,6 +50,16 @@ static pl_err read_origins(struct pl_origin *out, size_t n)
     return PL_OK;
 }
 
+static pl_err load_holder(struct pl_admin **out)
+{
+    static struct pl_admin holder = {.report.vaults = 4};
+    for (size_t i = 0; i < holder.report.vaults; i++)
+        strcpy(holder.report.vault[i].state, i < given.deleted_at ? "deleted" : "active");
+    *out = &holder;
+    return PL_OK;
+}
+
+static void leave_holder(struct pl_admin **unowned) { (void)unowned; }
 static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 
 #define pl_descriptor_read(d, c, text) describe(d)
@@ -79,6 +90,9 @@ static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 #define pl_inventory_of_keys(...) PL_OK
 #define pl_health_key(...) NULL
 #define pl_given_check(out, hsm, name, text) FAILS_IF(given.unreadable && pl_span_is(text, "new"), RECORD_OTHER_KEY)
+#define pl_admin_load(out, ...) load_holder(out)
+#define pl_admin_status(key) FAILS_IF(!(key), STATE)
+#define pl_admin_cleanup leave_holder
 #define pl_tracking_end(hsm, text) (given.untracked = pl_span_is(text, "new"), PL_OK)
 #include "client/requests/gift.c" // NOLINT(bugprone-suspicious-include)
 
@@ -107,6 +121,8 @@ TEST(a_gift_replaces_no_later_value)
     CHECK_OK(EXAMINE(.holder = "later", .holder_is_gone = true));
     CHECK_ERR(EXAMINE(.holder = "later"), CHANGE_OVERTAKEN);
     CHECK_ERR(EXAMINE(.holder = "old", .holder_is_gone = true), CHANGE_OVERTAKEN);
+    CHECK_OK(EXAMINE(.deleted_at = 1));
+    CHECK_ERR(EXAMINE(.deleted_at = 2), CHANGE_OVERTAKEN);
     CHECK_OK(EXAMINE_AT(true, .holder = "old", .holder_is_gone = true));
     CHECK_ERR(EXAMINE(.altered = true), CHANGE_OVERTAKEN);
     CHECK_ERR(EXAMINE(.unsigned_descriptor = true), CHANGE_OVERTAKEN);

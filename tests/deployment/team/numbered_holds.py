@@ -48,11 +48,11 @@ def agree(team, who, *command):
 
 def create(team, name, kind):
     """Ann and Ben can use the item."""
+    template = 'secret' if kind in SECRETS else 'signing'
+    policy = write('policy.json', team.does('ann', 'policy', 'new', template, '--client', 'ann', '--client', 'ben'))
     if kind in SECRETS:
-        policy = write('policy.json', team.does('ann', 'policy', 'new', 'secret', '--client', 'ann', '--client', 'ben'))
         team.does('ann', 'key', 'split', '--name', name, '--policy', policy, *SECRETS[kind], input=VALUE)
     else:
-        policy = write('policy.json', team.does('ann', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
         team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name, '--policy', policy, *KEYS[kind])
 
 
@@ -104,7 +104,8 @@ def stalled_reshares():
             agree(team, 'cy', 'key', 'restore', '--key', name)
         if how != 'narrow':
             agree(team, 'cy', 'key', 'unfreeze', '--key', name)
-        ok('the secret is not lost', serves(team, 'ann', name, kind), said(team.at('ann', 'key', 'status', '--key', name)))
+        ok('the secret is not lost', serves(team, 'ann', name, kind),
+           said(team.at('ann', 'key', 'status', '--key', name)))
 
 
 def old_descriptors():
@@ -115,7 +116,8 @@ def old_descriptors():
         kept = shutil.copy(f'{team.folder("ann")}/keys/{name}.key', f'./{name}.json')
         team.does('ann', 'key', 'reshare', '--key', name)
         done = restrict(team, 'ann', kept, kind, how)
-        ok(f'{name}: the command names the other shares', f'repeat the command with --key {name}' in said(done), said(done))
+        ok(f'{name}: the command names the other shares',
+           f'repeat the command with --key {name}' in said(done), said(done))
         ok('the secret still opens', serves(team, 'ben', name, kind))
 
 
@@ -131,7 +133,8 @@ def unlinkable_outage():
     team.restart(away)
     for how in RESTRICTIONS:
         try:
-            Courier(team, 'ben', team.endpoints).call(team.id_of(away), f'keys/{shares[how][team.id_of(away)]}/export', {})
+            vault = team.id_of(away)
+            Courier(team, 'ben', team.endpoints).call(vault, f'keys/{shares[how][vault]}/export', {})
             ok(f'that vault obeys `{how}`', False)
         except Failed as failure:
             ok(f'that vault obeys `{how}`', 'replica-lags' in failure.text, failure.text)

@@ -17,6 +17,7 @@ static pl_err gather(size_t *out_holds, struct behaviour vaults)
         struct pl_health_vault *v = inventory->vault[i] = world_alloc(sizeof(*v));
         memcpy(v->place.vault_id, id_of_vault(i), PL_ID_BYTES);
         v->answered = i != 3;
+        v->error = v->answered ? PL_OK : PL_FAIL(NET_CONNECT);
     }
     const pl_err e = pl_later_gather(&later, hsm_of('1'), inventory);
     *out_holds = later.vaults.n;
@@ -49,6 +50,15 @@ static bool stays_frozen(int in_vaults, int stored)
     const struct pl_later later = {.vaults = set_of(&room[0], in_vaults),
                                    .stored = set_of(&room[1], stored)};
     return pl_review_by_numbers(&later, PL_ARR(handle), &(struct pl_copy){0}) != NULL;
+}
+
+TEST(a_missed_minimum_version_is_at_most_the_newest_of_the_copy)
+{
+    static const uint8_t handle[PL_HANDLE_BYTES];
+    struct pl_numbered hold = {.subject = PL_NUMBERED_MIN_VERSION, .number = 1, .result = {0xff}};
+    const struct pl_later later = {.stored = {&hold, 1}};
+    const struct pl_copy copy = {.version = 3, .min_version = 1};
+    CHECK(pl_later_freeze(&later, PL_ARR(handle), &copy).missed_min_version == 3);
 }
 
 TEST(a_stored_hold_can_add_a_restriction_but_end_none)
