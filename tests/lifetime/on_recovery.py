@@ -103,6 +103,14 @@ def take_values_from(saved, thing, survivors):
     thing.retired = [value for value in thing.retired if is_removed or value not in saved.results]
 
 
+def note_later_restrictions(thing, saved):
+    """Returns those that the backup of the thing's key lacks."""
+    later = thing.restrictions[saved.restrictions:]
+    thing.may_be_frozen = thing.mark() != saved.changes or not thing.is_teams
+    thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]
+    return later
+
+
 def take_from_backup(life, thing, survivors):
     """The thing is as the last backup has it, with every later restriction that a folder or a survivor knows."""
     model = life.model
@@ -113,9 +121,7 @@ def take_from_backup(life, thing, survivors):
         return
     if thing.state == DELETED and saved.state != DELETED:
         thing.past.append('unsaved-deletion')
-    later = thing.restrictions[saved.restrictions:]
-    thing.may_be_frozen = thing.mark() != saved.changes or not thing.is_teams
-    thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]
+    later = note_later_restrictions(thing, saved)
     if hasattr(thing, 'recoverable'):
         take_values_from(saved, thing, survivors)
     if saved.header and 'reshare' in thing.past:  # The manual has the user give up the shares of a later reshare.
@@ -149,6 +155,9 @@ def lose_and_restore(count):
             must_work('lost', None, new_restore(life, admin).lead, BACKUPS)
         for thing in lost:
             take_from_backup(life, thing, set())
+        for thing in kv_things(model):  # One without values is not shown as lost, even if its key is.
+            if thing not in lost and shown.get(thing.key) == 'lost' and thing in model.backups[-1].things:
+                note_later_restrictions(thing, model.backups[-1].things[thing])
         if count > 1:
             forget_logs(model)
             for thing in model.having(DELETED):
@@ -227,7 +236,7 @@ def undelete(life, thing, admin):
         return
     with changing_only(life, admin, [thing]):
         if thing.was_restored and returns_after_restore(thing, admin):
-            thing.state = FROZEN
+            thing.state, thing.is_from_backup = FROZEN, True
         elif thing.was_restored or thing.is_destroyed or (is_saved and life.dice.random() < 0.2):
             restore_from_backups(life, thing, admin)
         else:

@@ -194,9 +194,10 @@ static struct pl_api_wanted merged(const struct side *base, const struct side *o
     return m;
 }
 
-/* After the confirmation, no review delivers a restriction, so it is marked as due everywhere. */
+/* After the confirmation, no review delivers a restriction, so it is marked as due everywhere
+ * unless the caller has delivered it. */
 static pl_err put_merged(struct pl_bundle *b, const struct pl_sync *r, const struct side *base,
-                         struct pl_api_wanted m)
+                         struct pl_api_wanted m, bool is_delivered)
 {
     const struct pl_api_wanted *was = &base->m;
     struct pl_span holder[PL_VAULTS_MAX];
@@ -210,7 +211,7 @@ static pl_err put_merged(struct pl_bundle *b, const struct pl_sync *r, const str
         holder[all.n] = PL_ARR(place[all.n].vault_id);
     }
     if (all.n && stop_of(&m) > stop_of(was))
-        m.state_due = all;
+        m.state_due = is_delivered ? (struct pl_spans){0} : all;
     return pl_bundle_put_wanted(b, r->reg.crypto, m);
 }
 
@@ -250,6 +251,16 @@ static bool has_seen_end(const struct pl_sync *r, const struct pl_bundle *next,
            has_archived(r, theirs->key);
 }
 
+/* Whether an administrator's own folder has a freeze or deletion that the confirmation has undone.
+ * A record alone is not enough, since its creator or the maintainer could have forged it. */
+static bool must_freeze(const struct pl_sync *r, const struct side *theirs, const struct side *own,
+                        const struct pl_api_wanted *m)
+{
+    return r->reg.by.admin && !r->reg.by.maintainer && !r->reg.by.awaiting &&
+           stop_of(&own->m) != RUNNING && stop_of(m) != RUNNING &&
+           (stop_of(&theirs->m) == RUNNING || theirs->m.state_due.n);
+}
+
 pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
                           const struct pl_bundle *local)
 {
@@ -268,7 +279,8 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         freeze(&m);
         pl_wanted_set_derived(&m, derived);
     }
-    return put_merged(next, r, &theirs, m);
+    const bool is_frozen = must_freeze(r, &theirs, &own, &m) && pl_sync_freeze(r, &theirs.d);
+    return put_merged(next, r, &theirs, m, is_frozen && stop_of(&m) == FROZEN);
 }
 
 pl_err pl_sync_take_later(struct pl_sync *r, const struct pl_bundle *other)
@@ -281,6 +293,6 @@ pl_err pl_sync_take_later(struct pl_sync *r, const struct pl_bundle *other)
     PL_TRY(pl_files_read(&local, r));
     if (!read_side(&own, &local) || !read_side(&theirs, other))
         return PL_OK;
-    PL_TRY(put_merged(&changed, r, &own, merged(&own, &theirs, false)));
+    PL_TRY(put_merged(&changed, r, &own, merged(&own, &theirs, false), false));
     return pl_files_replace(r, &none, &changed, false);
 }

@@ -223,19 +223,47 @@ bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor)
     return lost;
 }
 
+/* Returns how many of the descriptor's holders are among the team's vaults. */
+static size_t locate_holders(struct pl_replica out[static PL_VAULTS_MAX], const struct pl_sync *r,
+                             const struct pl_descriptor *d)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < d->m.vaults.n && n < PL_VAULTS_MAX; i++) {
+        pl_hsm_locate(&out[n], r->hsm, d, i);
+        n += pl_roster_vault(pl_anchor_roster(r->reg.anchor), out[n].place.vault_id) != NULL;
+    }
+    return n;
+}
+
+bool pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d)
+{
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = vault,
+                                                       .method = "POST",
+                                                       .path = "/freeze",
+                                                       .body = PL_LIT("{}"),
+                                                       .as = PL_AS_OWNER,
+                                                       .repeatable = true,
+                                                       .deadline_ms = r->reg.deadline_ms};
+    const size_t n = vault ? locate_holders(vault, r, d) : 0;
+    round.vaults = pl_first_vaults(n);
+    bool is_done = n && pl_round_run(&round, r->hsm) == PL_OK;
+    for (size_t i = 0; is_done && i < n; i++)
+        is_done = round.answer[i]->error == PL_OK &&
+                  pl_span_is(pl_json_member(pl_result_span(round.answer[i]), "pending"), "false");
+    return is_done;
+}
+
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     struct pl_round round PL_CLEANUP(pl_round_free) = {
         .replica = vault, .method = "GET", .path = "", .deadline_ms = r->reg.deadline_ms};
-    size_t n = 0, gone = 0;
+    size_t gone = 0;
     if (!vault || pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
         return PL_UNKNOWN;
-    for (size_t i = 0; i < d.m.vaults.n && n < PL_VAULTS_MAX; i++) {
-        pl_hsm_locate(&vault[n], r->hsm, &d, i);
-        n += pl_roster_vault(pl_anchor_roster(r->reg.anchor), vault[n].place.vault_id) != NULL;
-    }
+    const size_t n = locate_holders(vault, r, &d);
     round.vaults = pl_first_vaults(n);
     if (pl_round_run(&round, r->hsm) != PL_OK)
         return PL_UNKNOWN;

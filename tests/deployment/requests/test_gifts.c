@@ -59,6 +59,7 @@ static pl_err load_holder(struct pl_admin **out)
     return PL_OK;
 }
 
+static pl_err read_holder(struct pl_admin *key) { return key ? PL_OK : PL_FAIL(STATE); }
 static void leave_holder(struct pl_admin **unowned) { (void)unowned; }
 static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 
@@ -91,7 +92,7 @@ static void leave_record(struct pl_sync **unowned) { (void)unowned; }
 #define pl_health_key(...) NULL
 #define pl_given_check(out, hsm, name, text) FAILS_IF(given.unreadable && pl_span_is(text, "new"), RECORD_OTHER_KEY)
 #define pl_admin_load(out, ...) load_holder(out)
-#define pl_admin_status(key) FAILS_IF(!(key), STATE)
+#define pl_admin_status read_holder
 #define pl_admin_cleanup leave_holder
 #define pl_tracking_end(hsm, text) (given.untracked = pl_span_is(text, "new"), PL_OK)
 #include "client/requests/gift.c" // NOLINT(bugprone-suspicious-include)
