@@ -251,13 +251,13 @@ static bool has_seen_end(const struct pl_sync *r, const struct pl_bundle *next,
            has_archived(r, theirs->key);
 }
 
-/* Whether an administrator's own folder has a freeze or deletion that the confirmation has undone.
- * A record alone is not enough, since its creator or the maintainer could have forged it. */
-static bool must_freeze(const struct pl_sync *r, const struct side *theirs, const struct side *own,
+/* Whether the caller should make a freeze that its own folder knows and the confirmation has
+ * undone. A record alone is not enough, since its creator or the maintainer could have forged it.
+ */
+static bool must_freeze(const struct pl_sync *r, const struct side *theirs,
                         const struct pl_api_wanted *m)
 {
-    return r->reg.by.admin && !r->reg.by.maintainer && !r->reg.by.awaiting &&
-           stop_of(&own->m) != RUNNING && stop_of(m) != RUNNING &&
+    return !r->reg.by.maintainer && !r->reg.by.awaiting && stop_of(m) != RUNNING &&
            (stop_of(&theirs->m) == RUNNING || theirs->m.state_due.n);
 }
 
@@ -272,14 +272,16 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         return PL_OK;
     struct pl_api_wanted m =
         read_side(&own, local) ? merged(&theirs, &own, !r->reg.by.awaiting) : theirs.m;
-    if (has_seen_end(r, next, &theirs, &own)) {
+    const bool has_ended = has_seen_end(r, next, &theirs, &own);
+    if (has_ended) {
         const struct pl_derived derived = pl_wanted_derived(&m);
         /* Each folder that has seen it gets here, and the counter must not wrap. */
         m.serial += stop_of(&m) == RUNNING ? END_STEP : 0;
         freeze(&m);
         pl_wanted_set_derived(&m, derived);
     }
-    const bool is_frozen = must_freeze(r, &theirs, &own, &m) && pl_sync_freeze(r, &theirs.d);
+    const bool is_frozen = (has_ended || stop_of(&own.m) != RUNNING) &&
+                           must_freeze(r, &theirs, &m) && pl_sync_freeze(r, &theirs.d);
     return put_merged(next, r, &theirs, m, is_frozen && stop_of(&m) == FROZEN);
 }
 
