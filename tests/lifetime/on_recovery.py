@@ -114,7 +114,7 @@ def note_later_restrictions(thing, saved):
 def take_from_backup(life, thing, survivors):
     """The thing is as the last backup has it, with every later restriction that a folder or a survivor knows."""
     model = life.model
-    thing.was_restored = thing.reshared = True
+    thing.was_restored = thing.reshared = thing.is_from_backup = True
     if not (saved := model.backups[-1].things.get(thing)):
         if thing.state != DELETED:  # It is newer than the backup.
             model.things.remove(thing)
@@ -236,7 +236,7 @@ def undelete(life, thing, admin):
         return
     with changing_only(life, admin, [thing]):
         if thing.was_restored and returns_after_restore(thing, admin):
-            thing.state, thing.is_from_backup = FROZEN, True
+            thing.state = FROZEN
         elif thing.was_restored or thing.is_destroyed or (is_saved and life.dice.random() < 0.2):
             restore_from_backups(life, thing, admin)
         else:
