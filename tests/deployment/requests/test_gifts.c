@@ -54,7 +54,8 @@ static pl_err load_holder(struct pl_admin **out)
 {
     static struct pl_admin holder = {.report.vaults = 4};
     for (size_t i = 0; i < holder.report.vaults; i++)
-        strcpy(holder.report.vault[i].state, i < given.deleted_at ? "deleted" : "active");
+        (void)snprintf(holder.report.vault[i].state, sizeof(holder.report.vault[i].state), "%s",
+                       i < given.deleted_at ? "deleted" : "active");
     *out = &holder;
     return PL_OK;
 }
