@@ -1,5 +1,6 @@
 /* What a signer's program checks before it confirms a restore. */
 #include "client/approvals/approval.h"
+#include "client/backup/later.h"
 #include "client/backup/listed.h"
 #include "client/backup/unrecorded.h"
 #include "pleiad/restore.h"
@@ -42,6 +43,7 @@ static void keep_inventory(struct pl_health **unowned) { (void)unowned; }
 #define pl_listed_ask               ask_listed
 #define pl_backup_restored          ask_whole
 #define pl_review_freeze(...)       PL_OK
+#define pl_later_gather(...)        PL_OK
 #define pl_hsm_open(...)            PL_OK
 #define pl_inventory_take(out, ...) (*(out) = &inventory, PL_OK)
 #define pl_health_cleanup           keep_inventory

@@ -36,10 +36,12 @@ static void restricting(unsigned silent, unsigned refusing)
         (struct pl_custody){.run = &run, .location = location, .plan = {.copy = copy, .n = LISTED}};
     for (size_t i = 0; i < LISTED; i++) {
         copy[i] = (struct pl_copy){.handle = {(uint8_t)i},
+                                   .vault_id = {(uint8_t)i},
                                    .role = i < 3 ? PL_ROLE_HOLDER : PL_ROLE_FORMER};
         location[i].seen.error = PL_FAIL(DENIED);
     }
     sent = (struct pl_report){.vaults = 3};
+    AT(A | B | C, sent.vault[i].vault_id[0] = (uint8_t)i);
     AT(silent, sent.vault[i].why = PL_FAIL(NET_CONNECT));
     AT(refusing, sent.vault[i].why = PL_FAIL(DENIED));
     frozen_handles = other_handles = holds = 0;
@@ -71,6 +73,8 @@ TEST(a_restriction_may_miss_a_vault_only_if_a_hold_names_every_copy)
     ROW(restricting(C, 0), issued = PL_FAIL(RECORD_FEW), !succeeds());
     ROW(restricting(C, 0), missed.team = MISSED_UNHOLDABLE, !succeeds());
     ROW(restricting(C, 0), key.stored.d.text = PL_LIT("{\"typ\":\"pleiad-unlinkable-1\"}"),
+        succeeds() && frozen_handles + other_handles == 1);
+    ROW(restricting(B | C, 0), key.stored.d.text = PL_LIT("{\"typ\":\"pleiad-unlinkable-1\"}"),
         !succeeds() && !holds);
     ROW(restricting(A | B | C, 0), !succeeds() && !holds);
     ROW(restricting(B, C), !succeeds() && !holds);
