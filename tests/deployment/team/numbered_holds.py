@@ -74,6 +74,10 @@ def keep_descriptors(team, name):
             shutil.copy(file, f'{name}/{len(os.listdir(name))}.json')
 
 
+def find_working(team, name, kind):
+    return [key for key in (name, *glob.glob(f'./{name}/*')) if serves(team, 'ben', key, kind)]
+
+
 def stall_reshare(team, name, kind, how, stage):
     create(team, name, kind)
     team.does('cy', 'key', 'status', '--key', name)
@@ -87,6 +91,11 @@ def stall_reshare(team, name, kind, how, stage):
             time.sleep(70)
         began = time.time()
         done = restrict(team, 'cy', name, kind, how)
+        if (how, stage) == ('delete', 'activated'):
+            ok('a deletion reports the new shares, which its approval does not name',
+               done.returncode and 'have cy repeat the command' in said(done), said(done))
+            ok('which the vaults have stopped', not find_working(team, name, kind))
+            done = restrict(team, 'cy', name, kind, how)
         ok('the restriction succeeds without waiting', done.returncode == 0 and time.time() - began < 20, said(done))
     keep_descriptors(team, name)
 
@@ -98,7 +107,7 @@ def stalled_reshares():
     for kind, how, stage in itertools.product(SECRETS, RESTRICTIONS, STAGES):
         name = f'{kind}-{how}-{stage}'
         stall_reshare(team, name, kind, how, stage)
-        working = [key for key in (name, *glob.glob(f'./{name}/*')) if serves(team, 'ben', key, kind)]
+        working = find_working(team, name, kind)
         ok('no descriptor gives Ben the secret', not working, working)
         if how == 'delete':
             agree(team, 'cy', 'key', 'restore', '--key', name)
