@@ -1,4 +1,5 @@
 #include "crypto/crypto.h"
+#include "private/aftermath.h"
 #include "tools/cli/input.h"
 #include "tools/job.h"
 
@@ -24,6 +25,7 @@ int main(int argc, char **argv)
 {
     struct tool t = {0};
     pl_crypto_skip_exit_cleanup();
+    pl_follow_restores_with(pl_hsm_follow_disks);
     tool_keys_begin();
     int code = tool_parse(&t, argc, argv);
     if (code < 0)

@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/backup/unrecorded.h"
 #include "client/backup/restore_report.h"
+#include "private/aftermath.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -19,6 +20,17 @@ static const char *judge(const struct pl_api_wanted *m, enum pl_hsm_change state
     if (copy->min_version && m->min_version > copy->min_version)
         return "stays frozen, because your folder retires versions that it allows";
     return state && state != PL_HSM_UNFREEZE ? "stays frozen, as your folder says" : NULL;
+}
+
+static pl_err keep_frozen(struct pl_hsm *hsm, const struct pl_replica *at,
+                          const struct pl_api_wanted *m, const struct pl_copy *copy)
+{
+    struct pl_api_operation freeze = {
+        .has_missed_policy = pl_copy_has_other_policy(copy, m->policy),
+        .has_missed_min_version = copy->min_version && m->min_version > copy->min_version,
+        .missed_min_version = m->min_version};
+    memcpy(freeze.missed_policy, m->policy, sizeof(freeze.missed_policy));
+    return pl_review_freeze(hsm, at, pl_hsm_numbers_holds(hsm) ? &freeze : NULL);
 }
 
 static pl_err review_file(struct pl_run *run, const struct pl_review_order *order, const char *path,
@@ -48,9 +60,9 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
             continue;
         if (copy->state == PL_COPY_UNKNOWN && !copy->gone)
             return pl_hsm_explain(at->seen.error, "vault %s", pl_short_id(&at->replica.place).text);
-        if (!why || (copy->state != PL_COPY_FROZEN && copy->state != PL_COPY_HIDDEN))
+        if (!why || (!pl_copy_is_live(copy) && copy->state != PL_COPY_HIDDEN))
             continue;
-        PL_TRY(pl_review_freeze(run->hsm, &at->replica, NULL));
+        PL_TRY(keep_frozen(run->hsm, &at->replica, &wanted.m, copy));
         reason = why;
     }
     if (reason)
@@ -83,7 +95,7 @@ static void review_path(struct pl_run *run, const struct pl_health *h,
 {
     pl_hsm_enter();
     pl_err e = pl_store_has(path, PL_STORE_WANTED) ? review_file(run, order, path, name) : PL_OK;
-    if (e == PL_OK)
+    if (e == PL_OK && h)
         e = track_if_later(run->hsm, h, path);
     if (e != PL_OK)
         order->report(order->arg, name, pl_hsm_detail(), e);
@@ -110,4 +122,27 @@ pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
         review_path(run, h, order, path, digest ? name : path);
     }
     return PL_OK;
+}
+
+/* ---- After the confirmation ------------------------------------------------------------------ */
+
+/* A disk that fails for good does not keep the folder from following the restore. */
+static void keep_temporary_failure(void *arg, const char *key, const char *text, pl_err e)
+{
+    (void)key, (void)text;
+    if (e && pl_err_may_pass(e))
+        *(pl_err *)arg = e;
+}
+
+pl_err pl_hsm_follow_disks(struct pl_hsm *hsm)
+{
+    struct pl_run run PL_CLEANUP(pl_run_end);
+    struct pl_restored vault[PL_VAULTS_MAX];
+    pl_err failure = PL_OK;
+    struct pl_review_order order =
+        PL_REVIEW_ORDER(.vault = vault, .report = keep_temporary_failure, .arg = &failure);
+    pl_run_begin(&run, hsm);
+    PL_TRY(pl_backup_restored(hsm, true, vault, &order.vaults));
+    PL_TRY(pl_review_disks(&run, NULL, &order));
+    return failure;
 }

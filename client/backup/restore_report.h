@@ -45,8 +45,8 @@ PL_CHECKED pl_err pl_review_entries(struct pl_loss_list *list, struct pl_hsm *hs
 struct pl_run;
 
 /* Keeps the restored copies of disks frozen for which the folder has a restriction, and tracks the
- * later shares that it knows. order->report must be set, here and below, and hears of each such key
- * and of each failure that concerns one. */
+ * later shares that it knows unless `h` is NULL. order->report must be set, here and below, and
+ * hears of each such key and of each failure that concerns one. */
 PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
                                   const struct pl_review_order *order);
 

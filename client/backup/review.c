@@ -385,8 +385,10 @@ static pl_err take_name_back(struct review *r, const struct difference *d)
 {
     char label[PL_HSM_NAME_MAX + sizeof(PL_DISPLACED_SUFFIX)], news[sizeof(label) + 80];
     (void)snprintf(label, sizeof(label), "%s" PL_DISPLACED_SUFFIX, d->name);
-    (void)snprintf(news, sizeof(news),
-                   "names the backup's key again, and the other is tracked as %s", label);
+    (void)snprintf(
+        news, sizeof(news),
+        "names the backup's key again, and the other is tracked as %s" PL_DISPLACED_SUFFIX,
+        PL_KEY_SHOWN(d->name));
     PL_TRY(pl_review_track(r->run.hsm, d->known, label));
     return reinstate(r, d, news);
 }

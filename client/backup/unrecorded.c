@@ -76,29 +76,6 @@ const char *pl_review_by_record(enum pl_hsm_change state, const uint8_t policy[s
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
-pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
-                        const struct pl_api_operation *freeze)
-{
-    uint8_t text[192];
-    struct pl_wr body = pl_wr_fixed(text, sizeof(text));
-    struct pl_api_operation m = freeze ? *freeze : (struct pl_api_operation){0};
-    m.has_statements = true;
-    PL_TRY(pl_api_write_operation(&body, &m));
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = copy,
-                                                       .vaults = 1,
-                                                       .method = "POST",
-                                                       .path = "/freeze",
-                                                       .body = pl_wr_span(&body),
-                                                       .as = PL_AS_OWNER,
-                                                       .repeatable = true};
-    PL_TRY(pl_round_run(&round, hsm));
-    const struct pl_hsm_result *a = round.answer[0];
-    PL_TRY(pl_hsm_explain(a->error, "it must stay frozen, and vault %s refuses that",
-                          pl_short_id(&copy->place).text));
-    PL_REQUIRE(pl_span_is(pl_json_member(pl_result_span(a), "pending"), "false"), WITNESSES_AWAY);
-    return PL_OK;
-}
-
 static void add_copy(struct lists *l, const struct pl_replica *vault,
                      const struct pl_api_key_item *item)
 {

@@ -2,6 +2,7 @@
 #ifndef PL_CLIENT_BACKUP_UNRECORDED_H
 #define PL_CLIENT_BACKUP_UNRECORDED_H
 
+#include "client/holds/numbered.h"
 #include "client/hsm/round.h"
 #include "client/backup/backup.h"
 #include "pleiad/admin.h"
@@ -13,10 +14,6 @@ struct pl_copy;
 const char *pl_review_by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy);
 const char *pl_review_by_record(enum pl_hsm_change state, const uint8_t policy[static 32],
                                 uint64_t min_version, const struct pl_copy *copy);
-/* The copy is frozen already. A freeze of its own keeps the confirmation from ending that. `freeze`
- * is from pl_later_freeze(), or NULL. */
-PL_CHECKED pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
-                                   const struct pl_api_operation *freeze);
 /* Reviews the keys that the vaults list, apart from those with the handles in `recorded`, which it
  * sorts. order->report must be set, and hears of every failure that concerns one key or vault. */
 PL_CHECKED pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *order,

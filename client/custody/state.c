@@ -5,6 +5,7 @@
 #include "client/custody/missed.h"
 #include "client/holds/numbered.h"
 #include "client/hsm/verdict.h"
+#include "client/records/kinds/followers.h"
 #include "client/records/kinds/kv_entry.h"
 #include "client/vault_list/team.h"
 #include "policy/backup/backup.h"
@@ -151,12 +152,24 @@ static bool is_restored(const struct pl_custody *c, const struct pl_copy *copy)
            pl_roster_may_have_restored(pl_anchor_roster(c->run->anchor), copy->vault_id, true);
 }
 
-static bool lacks_later_policy(const struct pl_plan *p, const struct pl_copy *copy)
+/* The wanted state of a disk has only the last change that this folder has seen. Once the folder
+ * has followed the restore, the vaults have a numbered hold for whatever the backup lacked of that.
+ */
+static bool has_passed_on(const struct pl_custody *c)
 {
-    PL_EACH_COPY(other, p)
+    struct pl_hsm *hsm = c->run->hsm;
+    char disks[PL_HSM_PATH_SIZE];
+    return hsm->folder && pl_hsm_join(disks, hsm->folder, "/disks/") == PL_OK &&
+           strncmp(c->path, disks, strlen(disks)) == 0 &&
+           !pl_folder_must_follow(hsm->folder, c->run->anchor) && pl_hsm_numbers_holds(hsm);
+}
+
+static bool lacks_later_policy(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    PL_EACH_COPY(other, &c->plan)
         if (pl_copy_stays(other) && pl_copy_has_other_policy(copy, other->policy))
             return true;
-    return pl_copy_has_other_policy(copy, p->policy);
+    return pl_copy_has_other_policy(copy, c->plan.policy) && !has_passed_on(c);
 }
 
 /* The record has only a digest of the later policy, so a person must repeat the change. */
@@ -167,8 +180,7 @@ static pl_err require_later_policy(struct pl_custody *c)
         restored |= is_restored(c, copy);
     PL_TRY(restored ? pl_custody_survey(c) : PL_OK);
     PL_EACH_COPY(copy, &c->plan)
-        if (is_restored(c, copy) && copy->state == PL_COPY_FROZEN &&
-            lacks_later_policy(&c->plan, copy))
+        if (is_restored(c, copy) && copy->state == PL_COPY_FROZEN && lacks_later_policy(c, copy))
             return pl_hsm_explain(PL_FAIL(STATE),
                                   "a restore has undone changes of its policy; first repeat all of "
                                   "them, or choose its policy with `pleiad policy set`");

@@ -1,4 +1,5 @@
 #include "client/holds/numbered.h"
+#include "client/hsm/round.h"
 #include "client/vault_list/roster_round.h"
 #include "client/vault_list/team.h"
 
@@ -250,5 +251,28 @@ pl_err pl_numbered_set_fetch(struct pl_numbered_set *set, struct pl_wr *out_unre
         if (out_unread && (e != PL_OK || !f->side[i].is_complete))
             pl_wr_bytes(out_unread, PL_ARR(f->r->vault[i].place.vault_id));
     }
+    return PL_OK;
+}
+
+pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
+                        const struct pl_api_operation *freeze)
+{
+    uint8_t text[192];
+    struct pl_wr body = pl_wr_fixed(text, sizeof(text));
+    struct pl_api_operation m = freeze ? *freeze : (struct pl_api_operation){0};
+    m.has_statements = true;
+    PL_TRY(pl_api_write_operation(&body, &m));
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = copy,
+                                                       .vaults = 1,
+                                                       .method = "POST",
+                                                       .path = "/freeze",
+                                                       .body = pl_wr_span(&body),
+                                                       .as = PL_AS_OWNER,
+                                                       .repeatable = true};
+    PL_TRY(pl_round_run(&round, hsm));
+    const struct pl_hsm_result *a = round.answer[0];
+    PL_TRY(pl_hsm_explain(a->error, "it must stay frozen, and vault %s refuses that",
+                          pl_short_id(&copy->place).text));
+    PL_REQUIRE(pl_span_is(pl_json_member(pl_result_span(a), "pending"), "false"), WITNESSES_AWAY);
     return PL_OK;
 }

@@ -32,4 +32,10 @@ PL_CHECKED pl_err pl_numbered_set_write(struct pl_wr *out, const struct pl_numbe
 /* Stores them in a folder. */
 PL_CHECKED pl_err pl_numbered_set_keep(const struct pl_numbered_set *set, const char *folder);
 
+/* Freezes a restored copy, even if it is frozen, so that the confirmation does not unfreeze it.
+ * `freeze` names the later policy and minimum version that the copy lacks, or is NULL. The vault
+ * makes holds of those. */
+PL_CHECKED pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
+                                   const struct pl_api_operation *freeze);
+
 #endif

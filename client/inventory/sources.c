@@ -11,6 +11,7 @@
 #include "client/records/register/pins.h"
 #include "client/records/sync/bundle.h"
 #include "client/records/sync/sync.h"
+#include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 
 #include <search.h>
@@ -135,6 +136,9 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         if (d.m.has_origin)
             memcpy((*out)->history.origin, d.m.origin, sizeof(d.m.origin));
         (*out)->has_lost_name = pl_tracked_has_lost_name(t.label, &d);
+        if ((*out)->has_lost_name)
+            (*out)->key.name = pl_health_text(s->report, "%s%s", PL_KEY_SHOWN(d.m.name),
+                                              (*out)->label + strlen(d.m.name));
         (*out)->is_abandoned_key = pl_tracked_is_abandoned_key(&t);
         (*out)->key.descriptor = pl_bytes_of(pl_health_keep(s->report, t.descriptor));
     }

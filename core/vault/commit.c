@@ -256,6 +256,12 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
                                            .value = PL_TRUE,
                                            .basis = PL_BASIS_RULE,
                                            .rule = "first-replicas"};
+    if (t->decision.basis == PL_BASIS_NOTHING && pl_freeze_may_replace_deletion(v, t)) {
+        struct pl_facts deleting = t->facts;
+        deleting.op = PL_OP_DELETE;
+        const struct pl_decision d = pl_turn_decide(t, &deleting, PL_OP_DELETE, NULL);
+        t->decision = d.verdict == PL_ALLOW ? d : t->decision;
+    }
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;

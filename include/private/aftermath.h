@@ -14,6 +14,11 @@ pl_err pl_hsm_keep_holds_of(struct pl_hsm *hsm, const char *backups);
  * states, and records that. It does nothing under the roster *serial, which success updates.
  * Blocks. */
 pl_err pl_hsm_follow_restore(struct pl_hsm *hsm, uint64_t *serial);
+/* Freezes each restored disk that lacks a restriction from an administrator's disks/. */
+pl_err pl_hsm_follow_disks(struct pl_hsm *hsm);
+/* The command, which alone keeps files there, makes that a step of pl_hsm_follow_restore(). Call it
+ * before any thread starts. */
+void pl_follow_restores_with(pl_err (*step)(struct pl_hsm *hsm));
 /* Notes beside each changed wanted state in the folder's disks/ how long the vaults' logs are, so
  * that a restore can tell whether its backup is later. It calls `ask` at most once. */
 typedef void pl_changes_source(struct pl_changes *out, const char *folder);

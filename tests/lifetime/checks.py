@@ -181,9 +181,12 @@ def hosts_of(team, thing):
 
 
 def main_holder(life):
-    """A host with copies of the most things. It has all of them, if there are at most three with three copies each."""
+    """A host with copies of the most things. It has all of them, if there are at most three with three copies each.
+    The host of a sole replica is spared."""
     holders = [host for thing in life.model.things for host in hosts_of(life.team, thing)]
-    return max(life.dice.sample(life.team.hosts, len(life.team.hosts)), key=holders.count)
+    sole = hosts_of(life.team, thing) if (thing := life.model.find('sole-replica')) else []
+    hosts = life.dice.sample(life.team.hosts, len(life.team.hosts))
+    return max((host for host in hosts if host not in sole), key=holders.count)
 
 
 @contextlib.contextmanager

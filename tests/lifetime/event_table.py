@@ -73,6 +73,11 @@ def takes_no_hold(model, thing):
     return not thing.is_teams or thing.is_unlinkable
 
 
+def deletes_without_hold(model, thing):
+    """An agent signs no hold, and only the quorum deletes a frozen key."""
+    return takes_no_hold(model, thing) or (hasattr(thing, 'is_deleted_by_agent') and thing.state != FROZEN)
+
+
 def has_one_user(model, thing):
     """Then no thing needs a new user when Ben or Cy leaves, so it may be frozen."""
     return all(each.user == 'ann' or each.owner for each in model.things)
@@ -201,7 +206,7 @@ EVENTS = {
     'delete-late': change_of_rights(on_requests.delete_late, 'delete', is_toured=False),
     'substitute': change(on_names.substitute, 'has_named_shares', movable),
     'plant': change(on_names.plant, 'is_created_on_demand', movable),
-    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=takes_no_hold),
+    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=deletes_without_hold),
 
     'kill': of_all(on_hosts.outage(on_hosts.killed), is_ready),
     'silence': of_all(on_hosts.outage(on_hosts.silent), is_ready),

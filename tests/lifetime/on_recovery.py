@@ -1,6 +1,5 @@
 """The backups, losses and restores of the undo histories, and how whatever the model calls recoverable comes back."""
 import contextlib
-import glob
 import json
 import os
 import re
@@ -103,11 +102,17 @@ def take_values_from(saved, thing, survivors):
     thing.retired = [value for value in thing.retired if is_removed or value not in saved.results]
 
 
+def changes_to_repeat(thing, restrictions=0, widenings=0):
+    """The changes of its policy and minimum version that came after so many of each kind, in their order."""
+    narrowings = [each for each in thing.restrictions[restrictions:] if undo_table.column_of(each.event) in REPEATED]
+    return sorted(narrowings + thing.widenings[widenings:], key=lambda each: each.time)
+
+
 def note_later_restrictions(thing, saved):
     """Returns those that the backup of the thing's key lacks."""
     later = thing.restrictions[saved.restrictions:]
     thing.may_be_frozen = thing.mark() != saved.changes or not thing.is_teams
-    thing.to_repeat = [each for each in later if undo_table.column_of(each.event) in REPEATED]
+    thing.to_repeat = changes_to_repeat(thing, saved.restrictions, saved.widenings)
     return later
 
 
@@ -119,6 +124,8 @@ def take_from_backup(life, thing, survivors):
         if thing.state != DELETED:  # It is newer than the backup.
             model.things.remove(thing)
         return
+    if hasattr(thing, 'regain_name') and saved.state != DELETED:  # Any heir of its name is newer than the backup.
+        thing.regain_name()
     if thing.state == DELETED and saved.state != DELETED:
         thing.past.append('unsaved-deletion')
     later = note_later_restrictions(thing, saved)
@@ -210,7 +217,9 @@ def restore_from_backups(life, thing, admin):
     if not thing.has_name:
         names = [name for name in verdicts(team.status(admin)) if name not in before]
         thing.lose_name(names[0] if names else thing.label)
-    thing.to_repeat = [each for each in thing.restrictions if undo_table.column_of(each.event) in REPEATED]
+        if not thing.label.startswith(getattr(thing, 'first_label', '')):
+            raise Violation('lost', thing, f'it comes back as {thing.label}')
+    thing.to_repeat = changes_to_repeat(thing, widenings=life.model.saved(thing)[-1].widenings)
     thing.may_be_frozen = any(undo_table.column_of(each.event) in ('freeze', 'request', *REPEATED)
                               for each in thing.restrictions) or 'unfreeze' in thing.past
     if stays_frozen and not thing.may_be_frozen and thing.is_teams:
@@ -247,9 +256,20 @@ def undelete(life, thing, admin):
     life.team.rest()  # until the agents have looked the name up again
 
 
+def repeat_change(change, admin):
+    """A vault may ask for an approval that is signed five minutes after the key's last change."""
+    try:
+        change.repeat(admin)
+    except Failed as failure:
+        if '[STATEMENT_FROZEN]' not in failure.text:
+            raise
+        time.sleep(ACCEPTANCE_S)
+        change.repeat(admin)
+
+
 def repeat_restrictions(thing, admin):
     """Keeps those that have failed. If that matters, the checks find the use that they were to end."""
-    thing.to_repeat = [each for each in thing.to_repeat if not succeeds(each.repeat, admin)]
+    thing.to_repeat = [each for each in thing.to_repeat if not succeeds(repeat_change, each, admin)]
 
 
 def unfreeze(life, thing, admin):
@@ -288,11 +308,10 @@ def verify_all(thing):
 
 
 def restore_value(thing, value):
-    """If several secrets have had the path, the manual has the user name a single backup."""
-    is_ambiguous = [version for _, version in thing.written].count(value[1]) > 1
-    for backups in sorted(glob.glob(BACKUPS + '/2*')) if is_ambiguous else ():
+    """If several secrets have had the path, the manual has the user go back until the value is the right one."""
+    for earlier in range(1, [version for _, version in thing.written].count(value[1])):
         with contextlib.suppress(Failed):
-            return thing.restore_value(value, backups)
+            return thing.restore_value(value, BACKUPS, '--earlier', str(earlier))
     return thing.restore_value(value, BACKUPS)
 
 

@@ -1,4 +1,5 @@
 """Events that concern one thing. Each changes the model only after the product has acknowledged the change."""
+import time
 from contextlib import contextmanager
 
 from checks import ended_cases, must_refuse, outsider
@@ -29,12 +30,16 @@ def note_miss(life, things):
     return has_missed
 
 
+def acknowledged(life, repeat):
+    return Restriction(life.step.event, time.time(), repeat, life.troubles.running_hosts())
+
+
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
     """A repair must finish it at a vault that has missed it, unless it needs the quorum."""
     restriction(admin, *args)
     note_miss(life, [thing])
     thing.deletion = None
-    made = Restriction(life.step.event, lambda other: restriction(other, *args), life.troubles.running_hosts())
+    made = acknowledged(life, lambda other: restriction(other, *args))
     thing.restrictions.append(made)
     thing.repetition = made.repeat if needs_quorum else None
 
@@ -151,8 +156,9 @@ def allow(life, thing, admin):
     try:
         with unless_done(life, SAME_POLICY):
             thing.allow(admin, guest)
+        thing.widenings.append(acknowledged(life, lambda other: thing.allow(other, guest)))
         if note_miss(life, [thing]):  # A whole new policy gets a hold, since it may also restrict.
-            thing.repetition = lambda other: thing.allow(other, guest)
+            thing.repetition = thing.widenings[-1].repeat
         thing.attempt(guest)
     except Failed:
         thing.maybe_guest = guest if life.team.has_approved() else None

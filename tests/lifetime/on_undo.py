@@ -52,6 +52,7 @@ def take_name(life, old, admin):
         restrict(life, old, admin, old.free_name)
     new = old.successor(admin)
     on_things.create(life, new, admin)
+    life.team.rest()  # until the other agent has looked the name up again
     life.model.begun.append(new)
     life.touched.append(new)
     old.state = DELETED

@@ -10,7 +10,7 @@ from things import Cipher, TransitKey
 
 class AgentsKey(Cipher):
     """The agent creates and deletes it. Commands use it, since no agent serves a key that has lost its name."""
-    owner = AGENTS[0]
+    owner, is_deleted_by_agent = AGENTS[0], True
     allow, set_guests = TransitKey.allow, TransitKey.set_guests
     disallow, disallows_by_quorum = TransitKey.disallow, True
 

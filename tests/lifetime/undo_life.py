@@ -22,6 +22,7 @@ from user_model import ACTIVE, DELETED, FROZEN, SPOILED, Violation
 LEASE_S = 65
 POLL_S = 0.05
 DELETIONS = 'delete', 'destroy'
+OF_VALUES = 'remove-values', 'destroy-value'  # These restrict no key.
 
 
 def aim_of(event, thing):
@@ -108,10 +109,18 @@ class Attempt:
         if any(each.event in DELETIONS for each in thing.restrictions) and thing.state != SPOILED:
             thing.state = DELETED  # No later event undoes that.
 
+    def later_restrictions(self):
+        return [each.event for each in self.thing.restrictions[self.restrictions:] if each.event not in OF_VALUES]
+
+    def is_repeated(self):
+        """An approval does not cover the copies that were made while its request waited."""
+        return self.is_ending() or (self.life.step.event == 'allow' and self.thing.maybe_guest and
+                                    not self.later_restrictions())
+
     def finish(self):
         """A restriction voids a request that would widen something."""
         life, thing = self.life, self.thing
-        later, state = [each.event for each in thing.restrictions[self.restrictions:]], thing.state
+        later, state = self.later_restrictions(), thing.state
         self.approval.set()
         self.thread.join()
         if self.is_waiting and self.is_widening() and later and len(life.team.finished) > self.approvals:
@@ -256,7 +265,7 @@ class UndoLife(Life):
 
     def repeat(self, failed):
         step = failed.life.step._replace(faults=())
-        if failed.thing.state != SPOILED and failed.is_ending():
+        if failed.thing.state != SPOILED and failed.is_repeated():
             lane = copy.copy(self)
             lane.begin(step, failed.thing)
             lane.is_resuming = True

@@ -83,11 +83,12 @@ class Succeeded:
 
     def __init__(self, *args):
         super().__init__(*args)
-        self.first_label = self.label
+        self.first_key, self.first_label = self.key, self.label
 
     def successor(self, admin):
         new = type(self)(self.team, self.kind, admin, ' '.join(self.options))
-        new.name, new.key, new.label, new.first_label = self.name, self.key, self.label, self.first_label
+        new.name, new.key, new.label = self.name, self.key, self.label
+        new.first_key, new.first_label = self.first_key, self.first_label
         new.earlier = self
         return new
 
@@ -100,10 +101,13 @@ class Succeeded:
         self.key = self.label = label
         self.has_name = False
 
+    def regain_name(self):
+        self.key, self.label, self.has_name, self.shown_name = self.first_key, self.first_label, True, None
+
 
 class TransitName(Succeeded, TransitKey):
     """A result has ciphertexts of the agent and of a command, since no agent serves a key without its name."""
-    retire_versions = Cipher.retire_versions
+    retire_versions, is_deleted_by_agent = Cipher.retire_versions, True
 
     def use(self):
         return TransitKey.use(self), Cipher.use(self)
@@ -261,9 +265,10 @@ class KvValues(KvMount):
         self.call('PUT', 'secret/metadata/' + self.name, max_versions=1)
         return self.use()
 
-    def restore_value(self, value, backups):
+    def restore_value(self, value, backups, *options):
         """Returns the version under which the value has come back."""
-        self.team.does(self.reader, 'kv', 'restore', self.label, '--version', str(value[1]), '--from', backups)
+        self.team.does(self.reader, 'kv', 'restore', self.label, '--version', str(value[1]), '--from', backups,
+                       *options)
         found = self.team.request(self.reader, 'GET', self.route)
         if found['data'] != value[0]:
             raise Failed(1, f'`kv restore --version {value[1]}` gives {found["data"]} instead of {value[0]}')

@@ -23,8 +23,9 @@ class Violation(Exception):
 
 
 class Restriction(NamedTuple):
-    """One that was acknowledged."""
+    """One that was acknowledged. The same is noted of a widening."""
     event: str
+    time: float
     repeat: Callable  # gets the administrator
     hosts: set  # those that were running, and so may know of it
 
@@ -34,6 +35,7 @@ class Saved(NamedTuple):
     state: str
     results: tuple
     restrictions: int
+    widenings: int
     changes: object  # its mark
     header: str | None  # a copy of a disk
 
@@ -59,6 +61,7 @@ class Promises:
     retired: list = field(default_factory=list)  # results of versions that nobody may use any more
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
     restrictions: list = field(default_factory=list)
+    widenings: list = field(default_factory=list)
     to_repeat: list = field(default_factory=list)  # those of them that its restored copies may lack
     kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     repetition: Callable | None = None  # makes its last restriction again, if that needs the quorum
@@ -166,7 +169,8 @@ class Model:
     def note_backup(self):
         things = [thing for thing in self.having(ACTIVE, FROZEN, DELETED) if not thing.is_destroyed]
         self.backups.append(Backup({thing: Saved(thing.state, tuple(thing.results), len(thing.restrictions),
-                                                 thing.mark(), thing.copy_header()) for thing in things}))
+                                                 len(thing.widenings), thing.mark(), thing.copy_header())
+                                    for thing in things}))
 
     def outdate_backups(self):
         for backup in self.backups:

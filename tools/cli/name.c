@@ -106,8 +106,14 @@ pl_err tool_key_resolve(struct tool_found *out, struct tool_finder *f, const cha
     bool named;
     *out = (struct tool_found){.given = given};
     pl_err e = pl_hsm_folder_find(out->path, &named, tool_home_name(f->t), given);
-    if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
-        return e == PL_OK ? take_file(out, f, named) : e;
+    if (e == PL_OK) {
+        PL_TRY(take_file(out, f, named));
+        if (!named || tool_exists(out->path))
+            return PL_OK;
+        *out = (struct tool_found){.given = given}; /* another member has freed the name */
+    } else if (pl_err_code(e) != PL_E_NAME_UNKNOWN) {
+        return e;
+    }
     if (tool_key_is_pattern(given))
         tool_note(f->t, "this command takes one key, and no pattern");
     e = fetch_record(out, f);

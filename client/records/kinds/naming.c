@@ -123,9 +123,9 @@ static pl_err explain_taken(pl_err e, const struct pl_descriptor *d)
 {
     char label[PL_TRACKED_LABEL_MAX + 1] = "";
     struct pl_wr w = pl_wr_fixed(label, sizeof(label) - 1);
-    pl_tracked_deleted_label(&w, d->m.name, pl_wanted_id(d));
-    return pl_hsm_explain(e, "another key is now called %s, so this one stays %s", d->m.name,
-                          label);
+    pl_tracked_deleted_label(&w, PL_KEY_SHOWN(d->m.name), pl_wanted_id(d));
+    return pl_hsm_explain(e, "another key is now called %s, so this one stays %s",
+                          PL_KEY_SHOWN(d->m.name), label);
 }
 
 pl_err pl_name_give(struct pl_hsm *hsm, const struct pl_claimant *claimant)

@@ -72,6 +72,10 @@ static pl_err sync_record(struct pl_sync *r)
     return known && r->displaced ? pl_sync_overtaken(r) : PL_OK;
 }
 
+static pl_err (*admins_step)(struct pl_hsm *hsm);
+
+void pl_follow_restores_with(pl_err (*step)(struct pl_hsm *hsm)) { admins_step = step; }
+
 /* A name that fails for good has a problem of its own in the status, and does not hold this up. */
 static pl_err follow_restore(struct pl_hsm *hsm, const struct pl_anchor *anchor)
 {
@@ -83,6 +87,8 @@ static pl_err follow_restore(struct pl_hsm *hsm, const struct pl_anchor *anchor)
     if (!self || !pl_register_exists(hsm) || !pl_folder_must_follow(hsm->folder, anchor))
         return PL_OK;
     PL_TRY(pl_hsm_spread_holds(hsm));
+    if (admins_step && self->admin_bit)
+        PL_TRY(admins_step(hsm));
     struct pl_sync_order order = {0};
     const pl_err e = pl_sync_all(hsm, &order);
     PL_TRY(e != PL_OK && pl_err_may_pass(e) ? e : PL_OK);

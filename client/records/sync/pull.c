@@ -286,13 +286,14 @@ static pl_err follow_pin(struct pl_sync *r, struct sides *s)
     return install(r, s, true);
 }
 
-/* The quorum needs the descriptor of the key that it is to delete, and a freeze cannot wait for
- * that. Always fails, since the name is disputed. */
-static pl_err keep_rivals(const struct pl_sync *r)
+/* Stores the descriptors of both keys of a disputed name, and adds a remedy to that `error`. The
+ * quorum needs the one that it is to delete, and a freeze cannot wait for that. */
+static pl_err keep_rivals(const struct pl_sync *r, pl_err error)
 {
     const char *suffix = pl_store_row(PL_STORE_KEY)->suffix;
     char path[PL_HSM_PATH_SIZE], id[2][2 * PL_STORE_ID_BYTES + 1];
-    const struct pl_value *chosen;
+    struct pl_failure dispute;
+    pl_failure_keep(&dispute, error);
     PL_TRY(pl_sync_path(path, r, suffix));
     for (size_t i = 0; i < 2; i++) {
         const struct pl_span text = pl_payload_file(r->cell.pins.key[i].payload, PL_STORE_KEY);
@@ -301,11 +302,10 @@ static pl_err keep_rivals(const struct pl_sync *r)
         PL_TRY(pl_store_write(r->cache.folder, r->cell.name, suffix, digest, text));
         pl_hex(id[i], pl_span(digest, PL_STORE_ID_BYTES));
     }
-    const pl_err e = pl_pins_choose(&chosen, &r->reg, &r->cell);
     return pl_hsm_explain(
-        e,
+        error,
         "%s; to stop both keys at once, run `pleiad key freeze --key %s.kept-%s --key %s.kept-%s`",
-        pl_hsm_detail(), path, id[0], path, id[1]);
+        dispute.detail, path, id[0], path, id[1]);
 }
 
 /* News of the key that the folder knows needs no majority. */
@@ -314,11 +314,12 @@ static pl_err choose_value(const struct pl_value **out, const struct pl_sync *r,
 {
     const struct pl_pins *pins = &r->cell.pins;
     *out = pins->state == PL_PINS_CONTESTED ? pins->key : &r->cell.value;
-    if (pins->state == PL_PINS_DISPUTED)
-        PL_TRY(r->reg.by.admin && !pl_rivals_overlap(pins) ? keep_rivals(r) : PL_OK);
-    else if (pins->too_few && pl_is_same_key(known, pl_payload_file((*out)->payload, PL_STORE_KEY)))
+    const bool is_disputed = pins->state == PL_PINS_DISPUTED;
+    if (!is_disputed && pins->too_few &&
+        pl_is_same_key(known, pl_payload_file((*out)->payload, PL_STORE_KEY)))
         return PL_OK;
-    return pl_pins_choose(out, &r->reg, &r->cell);
+    const pl_err e = pl_pins_choose(out, &r->reg, &r->cell);
+    return is_disputed && r->reg.by.admin && !pl_rivals_overlap(pins) ? keep_rivals(r, e) : e;
 }
 
 static pl_err follow_newest(struct pl_sync *r, struct sides *s)

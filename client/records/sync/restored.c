@@ -2,6 +2,7 @@
  * folder, and another folder may know more. Their wanted states are merged: the higher serial
  * decides the restrictions, and the higher version stays, so that its number is never used again.
  */
+#include "client/holds/numbered.h"
 #include "client/records/kinds/followers.h"
 #include "client/records/sync/internal.h"
 #include "client/records/kinds/tracked.h"
@@ -233,6 +234,8 @@ static pl_err compare_archived(void *arg, const char *path)
 static bool has_archived(const struct pl_sync *r, struct pl_span key)
 {
     struct archive_search s = {.key = key};
+    if (!r->cached.exists && !pl_register_is_maker(&r->reg.by, r->cell.value.maker))
+        return false; /* a new folder would search its directory for every name */
     return pl_store_each_archived(r->cache.folder, r->cell.name, compare_archived, &s) == PL_OK &&
            s.found;
 }
@@ -251,14 +254,34 @@ static bool has_seen_end(const struct pl_sync *r, const struct pl_bundle *next,
            has_archived(r, theirs->key);
 }
 
-/* Whether the caller should make a freeze that its own folder knows and the confirmation has
- * undone. A record alone is not enough, since its creator or the maintainer could have forged it.
- */
-static bool must_freeze(const struct pl_sync *r, const struct side *theirs,
-                        const struct pl_api_wanted *m)
+/* The later policy and minimum version that the folder has, and the record lacks. */
+static struct pl_api_operation missed_by(const struct side *theirs, const struct side *own)
 {
-    return !r->reg.by.maintainer && !r->reg.by.awaiting && stop_of(m) != RUNNING &&
-           (stop_of(&theirs->m) == RUNNING || theirs->m.state_due.n);
+    struct pl_api_operation missed = {0};
+    if (!own->has_wanted || !pl_kin_continues(pl_kinship_of(theirs->key, own->key)))
+        return missed;
+    missed.has_missed_policy = own->m.has_policy && !pl_wanted_is_later(&theirs->m, &own->m) &&
+                               memcmp(own->m.policy, theirs->m.policy, sizeof(own->m.policy)) != 0;
+    memcpy(missed.missed_policy, own->m.policy, sizeof(missed.missed_policy));
+    missed.has_missed_min_version =
+        own->m.min_version > 1 && own->m.min_version > theirs->m.min_version;
+    missed.missed_min_version = own->m.min_version;
+    return missed;
+}
+
+/* Freezes the key if the confirmation has undone a restriction that the caller's own folder knows.
+ * A record alone is not enough, since its creator or the maintainer could have forged it. Returns
+ * whether every holder has confirmed the freeze. */
+static bool freeze_again(const struct pl_sync *r, const struct side *theirs, const struct side *own,
+                         bool has_ended)
+{
+    const struct pl_api_operation missed = missed_by(theirs, own);
+    const bool may_serve = stop_of(&theirs->m) == RUNNING || theirs->m.state_due.n;
+    const bool knows_stop = may_serve && (has_ended || stop_of(&own->m) != RUNNING);
+    if (r->reg.by.maintainer || r->reg.by.awaiting ||
+        !(knows_stop || missed.has_missed_policy || missed.has_missed_min_version))
+        return false;
+    return pl_sync_freeze(r, &theirs->d, pl_hsm_numbers_holds(r->hsm) ? &missed : NULL);
 }
 
 pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
@@ -280,8 +303,7 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         freeze(&m);
         pl_wanted_set_derived(&m, derived);
     }
-    const bool is_frozen = (has_ended || stop_of(&own.m) != RUNNING) &&
-                           must_freeze(r, &theirs, &m) && pl_sync_freeze(r, &theirs.d);
+    const bool is_frozen = stop_of(&m) != RUNNING && freeze_again(r, &theirs, &own, has_ended);
     return put_merged(next, r, &theirs, m, is_frozen && stop_of(&m) == FROZEN);
 }
 

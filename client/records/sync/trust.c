@@ -3,6 +3,7 @@
  * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
  * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
  * act on. What the folder knew before that record stays, if the record still has it. */
+#include "client/holds/numbered.h"
 #include "client/hsm/round.h"
 #include "client/records/sync/internal.h"
 #include "client/records/kinds/wanted.h"
@@ -235,22 +236,14 @@ static size_t locate_holders(struct pl_replica out[static PL_VAULTS_MAX], const 
     return n;
 }
 
-bool pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d)
+bool pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
+                    const struct pl_api_operation *freeze)
 {
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = vault,
-                                                       .method = "POST",
-                                                       .path = "/freeze",
-                                                       .body = PL_LIT("{}"),
-                                                       .as = PL_AS_OWNER,
-                                                       .repeatable = true,
-                                                       .deadline_ms = r->reg.deadline_ms};
     const size_t n = vault ? locate_holders(vault, r, d) : 0;
-    round.vaults = pl_first_vaults(n);
-    bool is_done = n && pl_round_run(&round, r->hsm) == PL_OK;
-    for (size_t i = 0; is_done && i < n; i++)
-        is_done = round.answer[i]->error == PL_OK &&
-                  pl_span_is(pl_json_member(pl_result_span(round.answer[i]), "pending"), "false");
+    bool is_done = n > 0;
+    for (size_t i = 0; i < n; i++)
+        is_done &= pl_review_freeze(r->hsm, &vault[i], freeze) == PL_OK;
     return is_done;
 }
 

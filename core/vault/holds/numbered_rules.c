@@ -21,12 +21,18 @@ static bool has_policy(const struct policy_ref *policy, const uint8_t common[sta
     return memcmp(policy->common, common, sizeof(policy->common)) == 0;
 }
 
-/* Any other copy has made the hold itself, unless a crash has cut its change from the log. */
+/* A copy that serves and has no heir has made its holds itself, even if a crash has cut the change
+ * from the log. */
+static bool may_have_missed(const struct record *r)
+{
+    return r->accepted == 0 || r->state != PL_STATE_ACTIVE;
+}
+
 static bool has_missed_policy(const struct pl_vault *v, const struct record *r)
 {
     const struct pl_numbered *hold = find_hold(v, r->handle, PL_NUMBERED_POLICY);
     return hold && !has_policy(r->policy, hold->result) &&
-           (r->accepted == 0 || find_hold(v, r->handle, PL_NUMBERED_NEWEST));
+           (may_have_missed(r) || find_hold(v, r->handle, PL_NUMBERED_NEWEST));
 }
 
 /* The minimum version that a restored copy has missed, as far as it has versions; otherwise 0. */
@@ -34,7 +40,7 @@ static uint32_t missed_min_version(const struct pl_vault *v, const struct record
 {
     const struct typed *typed = &r->birth.typed;
     const uint32_t level = pl_numbered_level(find_hold(v, r->handle, PL_NUMBERED_MIN_VERSION));
-    if (r->accepted != 0 || level <= typed->min_version)
+    if (!may_have_missed(r) || level <= typed->min_version)
         return 0;
     return level < typed->versions ? level : typed->versions;
 }
@@ -43,6 +49,16 @@ bool pl_restored_copy_is_behind(const struct pl_vault *v, const struct record *r
 {
     return pl_numbered_level(find_hold(v, r->handle, PL_NUMBERED_FROZEN)) ||
            has_missed_policy(v, r) || missed_min_version(v, r);
+}
+
+/* Freezing a frozen copy would void the approvals to unfreeze it. */
+bool pl_freeze_may_replace_deletion(const struct pl_vault *v, const struct pl_turn *t)
+{
+    const struct record *r = t->record;
+    if (t->call.op != PL_OP_FREEZE || !is_numbered(t->roster, r) || !t->roster->m.has_restored)
+        return false;
+    return (r->state == PL_STATE_ACTIVE || r->birth.awaits_confirmation) &&
+           !pl_copy_is_stopped(v, r);
 }
 
 /* ---- What holds forbid ----------------------------------------------------------------------- */
@@ -180,6 +196,9 @@ static void remove_outdated(struct draft *d, const struct pl_turn *t)
     const struct pl_numbered *policy = pl_numbered_find(d->vault, d->tag, PL_NUMBERED_POLICY);
     if (policy && !has_policy(t->policy, policy->result))
         (void)append(d, d->tag, PL_NUMBERED_POLICY);
+    if (pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_MIN_VERSION)) >
+        t->change.birth.typed.min_version)
+        (void)append(d, d->tag, PL_NUMBERED_MIN_VERSION);
     if (t->change.frozen)
         return;
     if (pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_FROZEN)))
@@ -275,15 +294,17 @@ static void add_decision(struct draft *d, const struct pl_turn *t, bool is_whole
         add_level(d, PL_NUMBERED_DELETED, op == PL_OP_DELETE);
 }
 
-/* The review of a restore passes on what other vaults or later backups know. That can only add to
- * what this vault asks of the copy. */
+/* The review of a restore passes on what other vaults or later backups know, and so does a member
+ * who follows the restore later. That can only add to what this vault asks of the copy. A false
+ * policy would block the quorum's unfreeze, so a key's creator gives only a minimum version. */
 static void add_missed(struct draft *d, const struct pl_turn *t)
 {
     const struct record *r = t->record;
     const struct pl_span policy = PL_ARR(t->missed_policy);
-    if (t->call.op != PL_OP_FREEZE || r->accepted != 0 || !is_by_team(t))
+    const bool was_restored = r->accepted == 0 || t->roster->m.has_restored;
+    if (t->call.op != PL_OP_FREEZE || !was_restored)
         return;
-    if (!pl_span_zero(policy) && !has_policy(r->policy, policy.p))
+    if (is_by_team(t) && !pl_span_zero(policy) && !has_policy(r->policy, policy.p))
         add(d, d->tag, PL_NUMBERED_POLICY, policy);
     if (t->missed_min_version >
         pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_MIN_VERSION)))

@@ -22,7 +22,8 @@ foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', '
     protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['participants', 'stale', 'late', 'report', 'pinned', 'lapsed', 'disk', 'disk_survivor', 'creator',
-    'creator_survivor', 'distrusted', 'lapsed_leaver', 'stale_disk', 'from_laptops', 'late_versions', 'late_lease']
+    'creator_survivor', 'distrusted', 'lapsed_leaver', 'stale_disk', 'from_laptops', 'late_versions', 'late_lease',
+    'late_disk']
   test('backup_restrictions_' + story, simulated, args: [files('restrictions.py'), story],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, suite: ['e2e', 'plain'],
     depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)

@@ -270,8 +270,25 @@ def late_versions(team):
             team.does('ann', 'key', 'rotate', '--key', key, '--min-version', version)
     team.status(cy)
     team.at('ann', 'repair', '--all')
-    ok('each retirement is reported', 'equal, fewer, more: its record has a restriction' in problems(team),
-       problems(team))
+    for key in later:
+        ok(f'the key with {key} decisions is frozen', not signs(team, key), problems(team))
+        works('the quorum unfreezes it', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', key))
+        shown = json.loads(team.does('ann', 'key', 'describe', '--key', key, '--json'))
+        ok('and its unfreeze retires the versions', shown['min_version'] == 6, shown)
+
+
+def late_disk(team):
+    """Only Cy's laptop knows that the disk is frozen."""
+    team.does(APP, 'luks', 'format', '--name', 'data', '--grant', policy('disk'), '--size', '17', 'data.img')
+    team.does('ann', 'key', 'track', 'data.img', '--name', 'data')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    team.does(cy, 'key', 'freeze', '--key', 'data.img')
+    lose_all(team)
+    finish(team)
+    works('the restore has undone the freeze', team.at(APP, 'luks', 'open', '--key', 'data', 'data.img'))
+    team.status(cy)
+    refused('Cy makes it again', team.at(APP, 'luks', 'open', '--key', 'data', 'data.img'), 'frozen')
 
 
 def late_lease(team):
@@ -451,10 +468,9 @@ def creator(team, survives=False):
         ok('the key stays frozen', 'its creator has retired versions' in shown, shown)
     else:
         team.follow_restore()
-        team.at('ann', 'repair', '--all')
-        ok('the creator reports it', 'cards: its record has a restriction' in problems(team), problems(team))
-        team.does('ann', 'key', 'rotate', '--key', 'cards', '--min-version', '2')
-        team.does('ann', 'key', 'unfreeze', '--key', 'cards')
+        done = team.at('agent2', 'wrap', '--key', 'cards', input='data')
+        ok('the creator freezes it', done.returncode == 1 and 'frozen' in done.stderr, said(done))
+        works('the quorum unfreezes it', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', 'cards'))
         ends_well(team)
     done = team.at('agent2', 'unwrap', '--key', 'cards', input=blob)
     ok('the retired version decrypts nothing', done.returncode == 1, said(done), problems(team))

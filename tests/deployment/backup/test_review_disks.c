@@ -8,8 +8,9 @@
 /* Vault 3 has survived, and the vaults 11 and 12 have restored frozen shares. */
 static struct disk {
     struct pl_api_wanted wanted;
-    bool in_backup, last_is_silent, last_is_hidden;
+    bool in_backup, last_is_silent, last_is_hidden, is_confirmed;
     unsigned frozen;
+    struct pl_api_operation told;
 } disk;
 
 static pl_err open_disk(struct pl_custody *c)
@@ -17,7 +18,9 @@ static pl_err open_disk(struct pl_custody *c)
     static struct pl_copy copy[3];
     static struct pl_location location[3];
     for (uint8_t i = 0; i < 3; i++)
-        copy[i] = (struct pl_copy){.vault_id = {i ? 10 + i : 3}, .state = PL_COPY_FROZEN};
+        copy[i] = (struct pl_copy){.vault_id = {i ? 10 + i : 3},
+                                   .state = disk.is_confirmed ? PL_COPY_ACTIVE : PL_COPY_FROZEN,
+                                   .policy = {1}};
     if (disk.last_is_silent || disk.last_is_hidden)
         copy[2].state = disk.last_is_silent ? PL_COPY_UNKNOWN : PL_COPY_HIDDEN;
     location[2].seen.error = PL_FAIL(NET_DEADLINE);
@@ -33,7 +36,8 @@ static void leave_open(void *unowned) { (void)unowned; }
 #define pl_custody_survey(c) PL_OK
 #define pl_wanted_read(out, ...) ((out)->m = disk.wanted, PL_OK)
 #define pl_position_is_saved(...) disk.in_backup
-#define pl_review_freeze(...) (disk.frozen++, PL_OK)
+#define pl_hsm_numbers_holds(hsm) true
+#define pl_review_freeze(hsm, at, freeze) (disk.frozen++, disk.told = *(freeze), PL_OK)
 #include "client/backup/restore_folder.c" // NOLINT(bugprone-suspicious-include)
 #undef pl_position_is_saved
 
@@ -118,7 +122,8 @@ static pl_err review_disk(struct disk facts)
 {
     const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
     disk = facts;
-    return review_file(NULL, &PL_REVIEW_ORDER(.vault = vault, .vaults = 2, .report = check_report),
+    return review_file(&(struct pl_run){0},
+                       &PL_REVIEW_ORDER(.vault = vault, .vaults = 2, .report = check_report),
                        "disk.key", "disk");
 }
 #define FREEZES(n, ...) CHECK(review_disk((struct disk){__VA_ARGS__}) == PL_OK && disk.frozen == (n))
@@ -129,6 +134,11 @@ TEST(a_disk_stays_frozen_unless_the_backup_has_the_finished_change)
     FREEZES(0, .wanted.state = "unfreeze");
     FREEZES(2, .wanted.state = "freeze");
     FREEZES(2, .wanted.state = "freeze", .last_is_hidden = true);
+    FREEZES(2, .wanted.state = "freeze", .is_confirmed = true);
+    CHECK(!disk.told.has_missed_policy);
+    FREEZES(0, .wanted = {.state = "unfreeze", .policy = {1}}, .is_confirmed = true);
+    FREEZES(2, .wanted = {.state = "unfreeze", .policy = {2}}, .is_confirmed = true);
+    CHECK(disk.told.has_missed_policy && disk.told.missed_policy[0] == 2);
     FREEZES(0, .wanted.state = "freeze", .in_backup = true);
     FREEZES(2, {.state = "freeze", .state_due = {&due, 1}}, .in_backup = true);
     FREEZES(2, {.state = "freeze", .versions_due = {&due, 1}}, .in_backup = true);

@@ -103,8 +103,34 @@ TEST(a_review_tells_a_vault_what_its_restored_copy_has_missed)
     CHECK(level(PL_NUMBERED_MIN_VERSION) == 3);
     NO(t.missed_min_version = 0, SET(t.missed_policy, copy->policy->common));
     NO(copy->accepted = 1);
-    NO(as(CREATOR));
+    YES(copy->accepted = 1, roster->m.has_restored = true);
+    copy->state = PL_STATE_FROZEN;
+    whole(PL_OP_UNFREEZE);
+    CHECK_ERR(check(), POLICY_MISSED);
+    YES(as(CREATOR));
+    CHECK(level(PL_NUMBERED_MIN_VERSION) == 2 && !hold(PL_NUMBERED_POLICY));
     NO(asks(PL_OP_DELETE));
+}
+
+static void freezes_after_restore(void)
+{
+    numbered_team();
+    roster->m.has_restored = true;
+}
+
+static bool may_replace_deletion(void) { return pl_freeze_may_replace_deletion(v, &t); }
+
+TEST(after_a_restore_a_freeze_may_replace_a_deletion)
+{
+    answers_of(freezes_after_restore, may_replace_deletion);
+    YES(UNCHANGED);
+    NO(roster->m.has_restored = false);
+    NO(roster->numbered_holds = false);
+    NO(privately_owned());
+    NO(whole(PL_OP_UPDATE_POLICY));
+    NO(v->holds.everything = true);
+    NO(copy->state = PL_STATE_FROZEN);
+    YES(copy->state = PL_STATE_FROZEN, copy->birth.awaits_confirmation = true);
 }
 
 static void fill_table(size_t n)
@@ -272,6 +298,7 @@ static void receives(void)
     has_seen(PL_OP_FREEZE);
     has_seen(PL_OP_DELETE);
     has_seen(PL_OP_UPDATE_POLICY);
+    has_seen(PL_OP_ROTATE);
     whole(PL_OP_CREATE);
     SET(t.handle, copy->handle);
     t.received = t.team_consents = true;
@@ -282,6 +309,7 @@ TEST(a_received_copy_removes_the_holds_of_an_earlier_one)
     answers_of(receives, leaves_hold);
     NO(UNCHANGED);
     YES(t.team_consents = false);
+    YES(t.change.birth.typed.min_version = 3);
     YES(t.change.frozen = true);
     CHECK(level(PL_NUMBERED_FROZEN) && !hold(PL_NUMBERED_POLICY));
     YES(t.policy = narrower_policy());
