@@ -271,6 +271,9 @@ PL_CHECKED pl_err pl_proof_verify(struct pl_crypto *c, struct pl_signer *out,
  * `restrictions`. */
 PL_CHECKED pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement *s,
                                              const struct pl_act *act);
+/* Whether one of its targets is this act with its `restrictions`. */
+bool pl_statement_names_restrictions(struct pl_crypto *c, const struct pl_statement *s,
+                                     const struct pl_act *act);
 /* 64 lower-case hex digits. */
 bool pl_statement_hex(struct pl_json *j, uint8_t out[static 32]);
 

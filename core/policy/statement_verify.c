@@ -314,6 +314,12 @@ pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement
                                                                         : e;
 }
 
+bool pl_statement_names_restrictions(struct pl_crypto *c, const struct pl_statement *s,
+                                     const struct pl_act *act)
+{
+    return act->restrictions && find_target(c, s, act) == PL_OK;
+}
+
 /* What the signer saw is what this vault would have shown him. */
 pl_err pl_statement_shows(const struct pl_statement *s, const struct pl_act *act,
                           const struct pl_policy *p, const struct pl_policy *next)

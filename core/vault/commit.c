@@ -559,12 +559,12 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
 
 /* Does what was prepared still hold? It does for a frozen key that was only frozen again: else
  * whoever may freeze could make everybody start over for ever. A member's next state is computed
- * from the record, so that must be the present one. An approved unfreeze must not undo the later
- * freeze. */
+ * from the record, so that must be the present one. An approved unfreeze or widening must not
+ * undo the later freeze. */
 static bool catch_up(struct pl_turn *t, struct record *is)
 {
     struct record *was = t->record;
-    if (t->ceremony || t->call.op == PL_OP_ROTATE ||
+    if (t->ceremony || t->call.op == PL_OP_ROTATE || t->naming_restrictions ||
         (t->call.op == PL_OP_UNFREEZE && t->statements && pl_roster_numbers_holds(t->roster)))
         return was == is;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&

@@ -703,6 +703,7 @@ struct pl_turn {
     bool only_prepared;   /* and of no key that was activated does it want anything */
     uint64_t consented;   /* owners who agreed to the birth of the key that its creator asks for */
     unsigned statements, requests, approvals, consents, counted, taps;
+    unsigned naming_restrictions; /* requests and approvals for a new policy */
     struct tap tap[PL_STATEMENTS_MAX];
     struct proofs {
         struct pl_statement statement[PL_STATEMENTS_MAX];

@@ -153,7 +153,10 @@ static pl_err check_frozen(const struct pl_turn *t)
     struct pl_facts thaw = t->facts;
     thaw.op = PL_OP_UNFREEZE;
     PL_REQUIRE(pl_policy_evaluate(p, &thaw, NULL).verdict == PL_ALLOW, STATE);
-    PL_REQUIRE(pl_signed_after(t, t->record->changed_s), STATEMENT_FROZEN);
+    /* A statement that names the copy's restrictions was made after the freeze. */
+    PL_REQUIRE(t->naming_restrictions == t->requests + t->approvals ||
+                   pl_signed_after(t, t->record->changed_s),
+               STATEMENT_FROZEN);
     return PL_OK;
 }
 

@@ -256,20 +256,9 @@ def undelete(life, thing, admin):
     life.team.rest()  # until the agents have looked the name up again
 
 
-def repeat_change(change, admin):
-    """A vault may ask for an approval that is signed five minutes after the key's last change."""
-    try:
-        change.repeat(admin)
-    except Failed as failure:
-        if '[STATEMENT_FROZEN]' not in failure.text:
-            raise
-        time.sleep(ACCEPTANCE_S)
-        change.repeat(admin)
-
-
 def repeat_restrictions(thing, admin):
     """Keeps those that have failed. If that matters, the checks find the use that they were to end."""
-    thing.to_repeat = [each for each in thing.to_repeat if not succeeds(repeat_change, each, admin)]
+    thing.to_repeat = [each for each in thing.to_repeat if not succeeds(each.repeat, admin)]
 
 
 def unfreeze(life, thing, admin):

@@ -273,8 +273,8 @@ def late_versions(team):
     for key in later:
         ok(f'the key with {key} decisions is frozen', not signs(team, key), problems(team))
         works('the quorum unfreezes it', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', key))
-        shown = json.loads(team.does('ann', 'key', 'describe', '--key', key, '--json'))
-        ok('and its unfreeze retires the versions', shown['min_version'] == 6, shown)
+        done = team.at('ann', 'sign', '--key', key, '--key-version', '5', input='text')
+        ok('which retires the versions', signs(team, key) and 'retired' in done.stderr, said(done))
 
 
 def late_disk(team):

@@ -98,6 +98,10 @@ TEST(a_frozen_policy_is_widened_only_by_those_who_could_unfreeze_it)
     rows_of(widen_frozen_key, check_update);
     ROW(OK, signed_by(OTHER_ADMIN, PL_TYP_APPROVAL, EARLIEST + 1));
     ROW(STATEMENT_FROZEN, signed_by(OTHER_ADMIN, PL_TYP_APPROVAL, EARLIEST));
+    ROW(OK, signed_by(OTHER_ADMIN, PL_TYP_APPROVAL, EARLIEST),
+        t.naming_restrictions = t.requests + t.approvals);
+    ROW(STATEMENT_FROZEN, signed_by(OTHER_ADMIN, PL_TYP_APPROVAL, EARLIEST),
+        signed_by(ADMIN, PL_TYP_APPROVAL, EARLIEST), t.naming_restrictions = 1);
     ROW(STATE, as(ADMIN));
     ROW(OK, as(ADMIN), t.facts.narrows = true);
     ROW(STATE, privately_owned(), t.facts.narrows = true);
