@@ -280,7 +280,7 @@ def allow_again(life, thing, admin):
         unfreeze(life, thing, admin)
         repeat_restrictions(thing, admin)
         advice.end_replaced_holds(life, [thing])
-        if thing.was_restored:
+        if thing.was_restored or thing.may_be_frozen:
             life.team.at(admin, 'repair', '--all')
     thing.may_be_frozen = False
     if thing.is_unreadable:
