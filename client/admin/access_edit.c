@@ -36,14 +36,6 @@ uint64_t pl_allowed_to(const struct pl_policy *p, uint64_t who)
     return ops & ~pl_policy_never(p);
 }
 
-bool pl_policy_allows_somebody(struct pl_bytes policy, const char *op)
-{
-    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    return pl_crypto_new(&c) == PL_OK && pl_policy_load(&p, c, pl_span_of(policy), NULL) == PL_OK &&
-           (pl_allowed_to(p, UINT64_MAX) & PL_OP_BIT(pl_op_of(pl_span_str(op)))) != 0;
-}
-
 bool pl_has_a_say(const struct pl_policy *p, uint64_t who)
 {
     uint64_t all = pl_policy_approvers(p) | pl_policy_staging(p);

@@ -142,7 +142,7 @@ pl_err pl_hsm_follow_disks(struct pl_hsm *hsm)
     struct pl_review_order order =
         PL_REVIEW_ORDER(.vault = vault, .report = keep_temporary_failure, .arg = &failure);
     pl_run_begin(&run, hsm);
-    PL_TRY(pl_backup_restored(hsm, true, vault, &order.vaults));
+    PL_TRY(pl_backup_restored(hsm, false, vault, &order.vaults));
     PL_TRY(pl_review_disks(&run, NULL, &order));
     return failure;
 }

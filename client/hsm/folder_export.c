@@ -32,6 +32,7 @@ static const char *const public_paths[] = {
     "/vault-list.json",
     PL_STORE_DIRECTORY,
     (PL_STORE_DESCRIPTORS),
+    (PL_STORE_PINNED_SINCE),
     "/vaults*.profile",
 };
 enum { TRUSTED_PATHS = 8, PUBLIC_PATHS = sizeof(public_paths) / sizeof(*public_paths) };

@@ -118,11 +118,24 @@ static pl_err make_dir(const char *path)
     return errno == EEXIST ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
 }
 
+pl_err pl_store_begin_pinning(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                              int64_t since_s)
+{
+    char text[32];
+    PL_TRY(pl_hsm_join(out, folder, PL_STORE_PINNED_SINCE));
+    (void)snprintf(text, sizeof(text), "%lld\n", (long long)since_s);
+    return pl_file_there(out) ? PL_OK
+                              : pl_file_write(out, pl_span_str(text), 0644, PL_FILE_REPLACE);
+}
+
 pl_err pl_store_create(const char *folder, bool cache)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, PL_STORE_DIRECTORY));
+    const bool is_new = !pl_file_there(path);
     PL_TRY(make_dir(path));
+    if (is_new)
+        PL_TRY(pl_store_begin_pinning(path, folder, 0));
     if (!cache)
         return PL_OK;
     PL_TRY(pl_store_cache_path(path, folder, PL_CACHE_DIRECTORY, ""));

@@ -60,6 +60,10 @@ PL_CHECKED pl_err pl_store_each_archived(const char *folder, const char *name,
                                          pl_err (*visit)(void *arg, const char *path), void *arg);
 /* Creates keys/ if it is missing, and with `cache` also keys/.records/. */
 PL_CHECKED pl_err pl_store_create(const char *folder, bool cache);
+/* Creates this file of client/keys/pinned.c unless it exists, and sets `out` to its path. */
+#define PL_STORE_PINNED_SINCE PL_STORE_DIRECTORY "/.pinned-since"
+PL_CHECKED pl_err pl_store_begin_pinning(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                                         int64_t since_s);
 /* Writes FOLDER/keys/NAME.SUFFIX durably. With a digest, the file is set aside for a person as
  * NAME.SUFFIX.kept-DIGEST. */
 PL_CHECKED pl_err pl_store_write(const char *folder, const char *name, const char *suffix,

@@ -4,10 +4,6 @@
 
 #include "pleiad/key.h"
 
-/* Whether a rule allows somebody this operation, such as "sign", and no unconditional denial
- * overrides that. It is false if the policy cannot be loaded. */
-bool pl_policy_allows_somebody(struct pl_bytes policy, const char *op);
-
 enum { PL_CAVEAT_BYTES = 512 };
 struct pl_admin;
 /* Whether the planned policy adds approvals to a use of a threshold key whose size lets a caller

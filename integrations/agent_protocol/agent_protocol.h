@@ -41,6 +41,7 @@ enum pl_agent_op {
      * detailed keys, one for each label, and may return more than those that match. extra:
      * empty, or the byte 1 for complete keys. Without it, a search leaves out the keys that have
      * restrictions, or labels that release 0.3.0 cannot read.
+     * A rotated key pair is followed by its versions, whose labels and ids end with @N.
      * -> a sequence of struct pl_agent_key, ordered by name. */
     PL_AGENT_LIST = 1,
     /* Creates the key `name`, which the agent chooses if it is empty. data: one byte, the type's
@@ -69,7 +70,8 @@ enum pl_agent_op {
     PL_AGENT_MAC,
     /* data: the message. extra: a tag of 16 to 32 bytes. -> nothing, or PL_AGENT_MISMATCH. */
     PL_AGENT_MAC_VERIFY,
-    /* -> a vec with the DER of each certificate stored beside the key, its own first. */
+    /* -> a vec with the DER of each certificate in the chain of `version`, its own first. Here 0
+     * is the version that the key's own label stands for. */
     PL_AGENT_CERTIFICATES,
     /* Replaces them by `data`, in the same form; empty removes them. The first certificate must
      * hold a public key of this key. -> nothing. */
@@ -187,7 +189,7 @@ enum pl_agent_restriction {
  * u8 restrictions, vec mechanisms, vec public_label, vec subject, vec sealed */
 struct pl_agent_key {
     uint8_t type, flags;
-    uint32_t version;          /* the newest; sign with it to match `public_key` */
+    uint32_t version;          /* sign with it to match `public_key` */
     struct pl_span name, id;   /* id: as a client has set it, and otherwise empty */
     struct pl_span public_key; /* as pl_public_to_raw() writes it; empty for a symmetric key */
     struct pl_span label, certificate_label; /* unless it is detailed, both are the name */

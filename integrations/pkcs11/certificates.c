@@ -34,8 +34,9 @@ bool p11_certificate_parse(struct p11_certificate *out, struct pl_span der)
 
 CK_RV p11_chain_read(struct p11_chain *out, const struct pl_agent_key *key)
 {
-    const CK_RV rv = p11_call(
-        &out->reply, &(struct pl_agent_request){.op = PL_AGENT_CERTIFICATES, .name = key->name});
+    const CK_RV rv = p11_call(&out->reply, &(struct pl_agent_request){.op = PL_AGENT_CERTIFICATES,
+                                                                      .version = key->version,
+                                                                      .name = key->name});
     out->n = 0;
     if (rv != CKR_OK) /* one unreadable file, which the agent logs, hides no other object */
         return rv == CKR_DEVICE_ERROR ? rv : CKR_OK;
@@ -58,6 +59,7 @@ static CK_RV chain_store(const struct p11_chain *chain, const struct pl_agent_ke
         pl_wr_vec(&list, chain->at[i].der);
     P11_REQUIRE(!list.bad, CKR_DEVICE_MEMORY);
     const CK_RV rv = p11_call(&reply, &(struct pl_agent_request){.op = PL_AGENT_STORE_CERTIFICATES,
+                                                                 .version = key->version,
                                                                  .name = key->name,
                                                                  .data = pl_wr_span(&list)});
     return rv == CKR_DATA_INVALID ? CKR_ATTRIBUTE_VALUE_INVALID : rv;

@@ -1,27 +1,12 @@
 /* pleiad key rotate. */
-#include "pleiad/policy.h"
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
-#include "private/rights.h"
+#include "private/pinned.h"
 #include "private/rotation.h"
 #include "tools/key/custody.h"
 
 #include <string.h>
-
-static bool allows_pkcs1(const struct tool_changing *k, const struct pl_hsm_key *key)
-{
-    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
-    const struct pl_admin_vault *v;
-    bool allows = false;
-    if (strncmp(pl_hsm_key_type(key), "rsa", strlen("rsa")) != 0 ||
-        pl_admin_open(&admin, k->each->hsm, k->path) != PL_OK)
-        return false;
-    (void)!pl_admin_read_policy(admin); /* one vault's answer is enough */
-    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
-        allows |= v->policy.n && pl_policy_allows_somebody(v->policy, "unwrap_pkcs1");
-    return allows;
-}
 
 /* The key and the result stay in the tool_use, for the printer. */
 static pl_err rotate(const struct tool_changing *k)
@@ -35,6 +20,7 @@ static pl_err rotate(const struct tool_changing *k)
     struct tool_use *u = k->arg;
     tool_use_end(u);
     PL_TRY(pl_hsm_key_open(&u->key, k->each->hsm, k->path));
+    pl_hsm_begin_pinning(k->each->hsm);
     if (k->text)
         return pl_hsm_approval_request(u->key, &call, 1, NULL, k->life_s, k->text);
     PL_TRY(tool_note_unsearched(t, pl_hsm_run(u->key, &call, &u->result)));
@@ -50,11 +36,12 @@ static pl_err rotate(const struct tool_changing *k)
                "sealed, run `pleiad constellation backup` before data depends on it");
     if (strcmp(pl_hsm_result_bytes(u->result, NULL), PL_HSM_CAUGHT_UP) == 0)
         k->key->warning = "an unfinished rotation was completed, and no version was added";
-    else if (!options.min_version && allows_pkcs1(k, u->key))
-        k->key->warning =
-            "WARNING: PKCS#11 now gives wrong plaintexts for earlier ciphertexts with "
-            "the padding of PKCS#1 v1.5; decrypt those with `pleiad unwrap --scheme "
-            "pkcs1 --key-version N`, and encrypt them again";
+    if (tool_use_row(u)->public_n && !options.min_version)
+        tool_advise_once(t, "PKCS#11, SSH and OpenPGP keep the earlier version until it is "
+                            "retired; PKCS#11 programs find the new one as LABEL@VERSION");
+    else if (tool_use_row(u)->public_n)
+        tool_advise_once(t, "PKCS#11 labels, SSH and OpenPGP now mean a version that is not "
+                            "retired; give their programs its certificate or public key");
     return PL_OK;
 }
 

@@ -153,10 +153,11 @@ int tool_key_public_half(struct tool *t)
         code = tool_use_begin(t, &u);
     if (code >= 0)
         return code;
-    const uint32_t version = (uint32_t)tool_number(t, "key-version", 0);
-    const pl_err e =
-        pl_hsm_public_key(u.key, age ? PL_HSM_RAW : format,
-                          &PL_HSM_OPTIONS(.version = version, .key_id = true), &u.result);
+    u.options =
+        PL_HSM_OPTIONS(.version = (uint32_t)tool_number(t, "key-version", 0), .key_id = true);
+    if (format == PL_HSM_SSH)
+        tool_use_pin_version(&u);
+    const pl_err e = pl_hsm_public_key(u.key, age ? PL_HSM_RAW : format, &u.options, &u.result);
     if (e == PL_OK && age)
         return tool_age_public(t, &u, strcmp(word, "age") != 0);
     return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);

@@ -344,6 +344,15 @@ static bool is_for_agents(const struct draft *d)
     return is_kv(d) || strcmp(d->purpose->word, "transit") == 0;
 }
 
+/* A rotation needs the approvals that a use needs. */
+static void put_rotation(struct draft *d)
+{
+    put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"%s]", admins(d));
+    if (d->approvals[0])
+        put(d, ",\n      \"when\": { %s }", d->approvals);
+    put(d, " },\n");
+}
+
 static void put_operations(struct draft *d)
 {
     const bool has_users = count(d, &apps) + count(d, &clients) > 0;
@@ -362,8 +371,7 @@ static void put_operations(struct draft *d)
         put(d, "] },\n");
     }
     if (d->purpose->rotates)
-        put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"%s] },\n",
-            admins(d));
+        put_rotation(d);
     if (has_users) { /* read_policy lets a user request approvals */
         put(d,
             "    { \"id\": \"find\", \"allow\": [\"describe\", %s\"read_policy\"], "

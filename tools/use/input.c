@@ -1,6 +1,8 @@
 /* From options and input to a call. */
 #include "key/key.h"
 #include "platform/platform.h"
+#include "private/cleanup.h"
+#include "private/pinned.h"
 #include "tools/use/use.h"
 #include "platform/input/input.h"
 
@@ -119,6 +121,16 @@ static void name_signer(struct tool *t, struct tool_use *u)
     pl_hsm_result_free(key);
 }
 
+/* A caller who may not describe the key gets its newest version. */
+void tool_use_pin_version(struct tool_use *u)
+{
+    struct pl_hsm_result *description PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_usable_versions usable;
+    if (!u->options.version && pl_hsm_describe(u->key, NULL, &description) == PL_OK &&
+        pl_hsm_usable_versions(&usable, u->key, description) == PL_OK)
+        u->options.version = usable.pinned;
+}
+
 static int prepare_message(struct tool *t, struct tool_use *u, const char *signature_path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNATURE_FILE_MAX);
@@ -136,6 +148,8 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
         pl_signature_bytes(tool_use_row(u), pl_scheme_of(pl_span_str(u->options.scheme))));
     if (format == PL_HSM_JOSE && !signature_path && !u->options.path)
         name_signer(t, u);
+    if (format == PL_HSM_SSH && !signature_path)
+        tool_use_pin_version(u);
     const struct pl_bytes signature = {text.p, text.n};
     e = pl_hsm_message_new(&u->message, u->key, format, name_space,
                            signature_path ? &signature : NULL, &u->options);
@@ -208,8 +222,10 @@ int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
     u->call = (struct pl_hsm_call){.op = op, .options = &u->options};
     if (op == PL_HSM_VERIFY && !tool_text(t, "signature")) /* `approval request` may lack it */
         return tool_usage(t, "--signature is missing");
-    if (op == PL_HSM_SIGN && tool_is_openpgp(t))
+    if (op == PL_HSM_SIGN && tool_is_openpgp(t)) {
+        tool_use_pin_version(u);
         return tool_openpgp_prepare(t, u);
+    }
     if (tool_use_option(t, "signed-at") || tool_use_option(t, "user-id"))
         return tool_usage(t, "--signed-at and --user-id go with the OpenPGP formats");
     if (op == PL_HSM_SIGN || op == PL_HSM_VERIFY)

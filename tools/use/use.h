@@ -35,6 +35,8 @@ int tool_use_open_key(struct tool *t, struct tool_use *u, const char *given);
 int tool_use_begin(struct tool *t, struct tool_use *u);
 /* Reads the input and sets u->call. */
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
+/* Unless u->options name a version, makes them name the pinned one; see private/pinned.h. */
+void tool_use_pin_version(struct tool_use *u);
 void tool_use_end(struct tool_use *u); /* leaves it zeroed */
 const struct pl_type_row *tool_use_row(const struct tool_use *u);
 enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise);

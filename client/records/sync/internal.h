@@ -97,10 +97,10 @@ PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descrip
 /* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.
  */
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor);
-/* pl_review_freeze() for each of the descriptor's holders. Returns whether all have confirmed it.
- */
-bool pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
-                    const struct pl_api_operation *freeze);
+/* pl_review_freeze() for each of the descriptor's holders. Of several errors, it returns one that
+ * may pass. */
+PL_CHECKED pl_err pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
+                                 const struct pl_api_operation *freeze);
 /* Whether the roster declares all its vaults lost. A backup may still bring such a key back. */
 bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor);
 

@@ -87,11 +87,15 @@ static pl_err follow_restore(struct pl_hsm *hsm, const struct pl_anchor *anchor)
     if (!self || !pl_register_exists(hsm) || !pl_folder_must_follow(hsm->folder, anchor))
         return PL_OK;
     PL_TRY(pl_hsm_spread_holds(hsm));
-    if (admins_step && self->admin_bit)
-        PL_TRY(admins_step(hsm));
+    PL_TRY(pl_hsm_join(path, hsm->folder, "/disks"));
+    const bool has_disks = self->admin_bit && pl_file_there(path);
+    if (has_disks && !admins_step) /* the folder goes on merging records until a command follows */
+        return PL_OK;
+    const pl_err of_disks = has_disks ? admins_step(hsm) : PL_OK;
     struct pl_sync_order order = {0};
     const pl_err e = pl_sync_all(hsm, &order);
     PL_TRY(e != PL_OK && pl_err_may_pass(e) ? e : PL_OK);
+    PL_TRY(of_disks);
     PL_REQUIRE(!order.unfinished, DESCRIPTOR_BUSY); /* a repair may have a key's lease */
     PL_TRY(pl_losses_read_signed(&report, hsm, group));
     if (pl_roster_in_group(roster, self, pl_span_str(group->name)))

@@ -270,18 +270,20 @@ static struct pl_api_operation missed_by(const struct side *theirs, const struct
 }
 
 /* Freezes the key if the confirmation has undone a restriction that the caller's own folder knows.
- * A record alone is not enough, since its creator or the maintainer could have forged it. Returns
- * whether every holder has confirmed the freeze. */
-static bool freeze_again(const struct pl_sync *r, const struct side *theirs, const struct side *own,
-                         bool has_ended)
+ * A record alone is not enough, since its creator or the maintainer could have forged it. No record
+ * keeps a missed policy, so the folder must not forget one until every holder has been told. */
+static pl_err freeze_again(bool *out_confirmed, const struct pl_sync *r, const struct side *theirs,
+                           const struct side *own, bool has_ended)
 {
     const struct pl_api_operation missed = missed_by(theirs, own);
     const bool may_serve = stop_of(&theirs->m) == RUNNING || theirs->m.state_due.n;
     const bool knows_stop = may_serve && (has_ended || stop_of(&own->m) != RUNNING);
     if (r->reg.by.maintainer || r->reg.by.awaiting ||
         !(knows_stop || missed.has_missed_policy || missed.has_missed_min_version))
-        return false;
-    return pl_sync_freeze(r, &theirs->d, pl_hsm_numbers_holds(r->hsm) ? &missed : NULL);
+        return PL_OK;
+    const pl_err e = pl_sync_freeze(r, &theirs->d, pl_hsm_numbers_holds(r->hsm) ? &missed : NULL);
+    *out_confirmed = e == PL_OK;
+    return r->reg.by.admin && missed.has_missed_policy && pl_err_may_pass(e) ? e : PL_OK;
 }
 
 pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
@@ -303,7 +305,9 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         freeze(&m);
         pl_wanted_set_derived(&m, derived);
     }
-    const bool is_frozen = stop_of(&m) != RUNNING && freeze_again(r, &theirs, &own, has_ended);
+    bool is_frozen = false;
+    if (stop_of(&m) != RUNNING)
+        PL_TRY(freeze_again(&is_frozen, r, &theirs, &own, has_ended));
     return put_merged(next, r, &theirs, m, is_frozen && stop_of(&m) == FROZEN);
 }
 

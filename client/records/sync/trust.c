@@ -236,15 +236,19 @@ static size_t locate_holders(struct pl_replica out[static PL_VAULTS_MAX], const 
     return n;
 }
 
-bool pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
-                    const struct pl_api_operation *freeze)
+pl_err pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
+                      const struct pl_api_operation *freeze)
 {
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
-    const size_t n = vault ? locate_holders(vault, r, d) : 0;
-    bool is_done = n > 0;
-    for (size_t i = 0; i < n; i++)
-        is_done &= pl_review_freeze(r->hsm, &vault[i], freeze) == PL_OK;
-    return is_done;
+    PL_REQUIRE(vault, NO_MEMORY);
+    const size_t n = locate_holders(vault, r, d);
+    pl_err failure = n ? PL_OK : PL_FAIL(RESTORE_LOST);
+    for (size_t i = 0; i < n; i++) {
+        const pl_err e = pl_review_freeze(r->hsm, &vault[i], freeze);
+        if (e != PL_OK && (failure == PL_OK || pl_err_may_pass(e)))
+            failure = e;
+    }
+    return failure;
 }
 
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)

@@ -91,7 +91,7 @@ pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
     const struct record *predecessor = find_predecessor(v, t);
     if (predecessor)
         return check_heir(t, predecessor);
-    if (t->asked == PL_OP_UNFREEZE && t->record)
+    if (t->asked == PL_OP_UNFREEZE && is_numbered(t->roster, t->record))
         PL_REQUIRE(!has_missed_policy(v, t->record), POLICY_MISSED);
     return PL_OK;
 }
@@ -304,11 +304,14 @@ static void add_missed(struct draft *d, const struct pl_turn *t)
     const bool was_restored = r->accepted == 0 || t->roster->m.has_restored;
     if (t->call.op != PL_OP_FREEZE || !was_restored)
         return;
-    if (is_by_team(t) && !pl_span_zero(policy) && !has_policy(r->policy, policy.p))
+    const struct pl_numbered *own = pl_numbered_find(d->vault, d->tag, PL_NUMBERED_POLICY);
+    const bool has_newer = r->accepted != 0 && own && has_policy(r->policy, own->result);
+    if (is_by_team(t) && !has_newer && !pl_span_zero(policy) && !has_policy(r->policy, policy.p))
         add(d, d->tag, PL_NUMBERED_POLICY, policy);
-    if (t->missed_min_version >
-        pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_MIN_VERSION)))
-        add_level(d, PL_NUMBERED_MIN_VERSION, t->missed_min_version);
+    const uint32_t versions = r->birth.typed.versions;
+    const uint32_t level = t->missed_min_version < versions ? t->missed_min_version : versions;
+    if (level > pl_numbered_level(pl_numbered_find(d->vault, d->tag, PL_NUMBERED_MIN_VERSION)))
+        add_level(d, PL_NUMBERED_MIN_VERSION, level);
 }
 
 /* Whoever has lost their right by a later policy must not speak for the item through an old share.

@@ -73,10 +73,17 @@ static bool links_present_share(const struct pl_vault *v, const struct pl_number
     return h->subject == PL_NUMBERED_NEWEST && pl_vault_find(v, h->result);
 }
 
-/* Such a hold keeps the clients of an old share's policy from speaking for the secret. */
-static bool guards_relatives(const struct pl_vault *v, const struct pl_numbered *h)
+/* Such a hold keeps the clients of an old share's policy from speaking for the secret, or keeps a
+ * frozen copy from being unfrozen with an old policy. */
+static bool guards_policy(const struct pl_vault *v, const struct pl_numbered *h)
 {
-    return h->subject == PL_NUMBERED_POLICY && pl_numbered_find(v, h->tag, PL_NUMBERED_NEWEST);
+    if (h->subject != PL_NUMBERED_POLICY)
+        return false;
+    const struct record *r = pl_vault_find(v, h->tag);
+    if (r && r->state == PL_STATE_FROZEN &&
+        memcmp(r->policy->common, h->result, sizeof(r->policy->common)) != 0)
+        return true;
+    return pl_numbered_find(v, h->tag, PL_NUMBERED_NEWEST) != NULL;
 }
 
 /* The time of a link begins when its share has gone. */
@@ -88,7 +95,7 @@ void pl_numbered_sweep(struct pl_vault *v, size_t part, struct pl_interval now)
         struct pl_numbered *h = value;
         if (links_present_share(v, h) && now.earliest_s > (int64_t)h->number)
             h->number = (uint64_t)now.earliest_s;
-        if (pl_numbered_has_expired(h, now.earliest_s) && !guards_relatives(v, h))
+        if (pl_numbered_has_expired(h, now.earliest_s) && !guards_policy(v, h))
             pl_map_remove_at(&v->numbered, part, &at);
     }
 }

@@ -267,7 +267,7 @@ static struct agent_match *new_match(const struct key_entry *entry)
 {
     struct pl_span blob = {0};
     for (const struct term *t = entry->terms; t; t = t->next)
-        blob = t->index == AGENT_SSH_KEY ? value_of(t) : blob;
+        blob = t->index == AGENT_SSH_IDENTITIES ? value_of(t) : blob;
     const size_t name_n = strlen(entry->name) + 1;
     struct agent_match *m = malloc(sizeof(*m) + name_n + blob.n);
     if (!m)
@@ -400,15 +400,17 @@ void agent_matches_free(struct agent_matches *matches)
 /* ---- What the ssh socket offers -------------------------------------------------------------- */
 
 void agent_catalog_set_ssh(const struct agent_match *match, struct agent_ssh_state state,
-                           struct pl_span blob)
+                           struct pl_span identities)
 {
     pthread_mutex_lock(&lock);
     struct key_entry *entry = entry_of(match->name);
     if (entry && entry->stamp == match->stamp) {
         remove_terms(entry, AGENT_SSH_KEY, AGENT_SSH_DUE);
         entry->ssh = state;
-        if (blob.n) {
-            add_term(entry, AGENT_SSH_KEY, blob);
+        for (struct pl_rd r = pl_rd(identities); pl_rd_left(&r); pl_rd_vec(&r, identities.n))
+            add_term(entry, AGENT_SSH_KEY, pl_rd_vec(&r, identities.n));
+        if (identities.n) {
+            add_term(entry, AGENT_SSH_IDENTITIES, identities);
             add_term(entry, AGENT_SSH_OFFERED, PL_LIT(""));
         }
         if (state.due_ms)
@@ -422,7 +424,8 @@ void agent_catalog_note(const struct agent_key *key)
     pthread_mutex_lock(&lock);
     struct key_entry *entry = entry_of(key->name);
     if (entry && entry->ssh.version &&
-        (entry->ssh.version != key->newest || entry->ssh.inactive != key->inactive))
+        (entry->ssh.version != key->newest || entry->ssh.oldest_usable != key->oldest_usable ||
+         entry->ssh.inactive != key->inactive))
         make_ssh_due(entry);
     pthread_mutex_unlock(&lock);
 }

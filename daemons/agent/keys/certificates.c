@@ -1,4 +1,4 @@
-/* What PKCS#11 stores beside a key's descriptor NAME.key: its certificate chain in NAME.crt, and
+/* What PKCS#11 stores beside a key's descriptor NAME.key: its certificate chains in NAME.crt, and
  * the id that its creator chose in NAME.id, in hex. Neither is secret, and no vault sees them. */
 #include "daemons/agent/keys/keys.h"
 #include "private/cleanup.h"
@@ -42,8 +42,13 @@ pl_err agent_certificates_parse(struct pl_wr *out, struct pl_wr *file)
     return PL_OK;
 }
 
-pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
-                               const struct agent_key *key)
+bool agent_key_is_certified(const struct agent *agent, const char *name)
+{
+    char path[PATH_MAX];
+    return agent_file_path(path, agent, name, "crt") == PL_OK && access(path, F_OK) == 0;
+}
+
+static pl_err read_all(struct pl_wr *out, const struct agent *agent, const struct agent_key *key)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     char path[PATH_MAX];
@@ -54,14 +59,11 @@ pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
                          PL_AGENT_CERTIFICATES_MAX);
 }
 
-bool agent_key_is_certified(const struct agent *agent, const char *name)
+/* Sets *out to the key's version that this certificate is for, or leaves it if there is none. */
+static pl_err find_version(uint32_t *out, struct pl_span der, struct agent_key *key)
 {
-    char path[PATH_MAX];
-    return agent_file_path(path, agent, name, "crt") == PL_OK && access(path, F_OK) == 0;
-}
-
-static pl_err check_subject(X509 *certificate, struct agent_key *key)
-{
+    X509 *certificate PL_CLEANUP(free_x509) = decode(der);
+    PL_REQUIRE(certificate, ENCODING);
     const ASN1_BIT_STRING *bits = X509_get0_pubkey_bitstr(certificate);
     const struct pl_span subject =
         pl_span(ASN1_STRING_get0_data(bits), (size_t)ASN1_STRING_length(bits));
@@ -72,27 +74,78 @@ static pl_err check_subject(X509 *certificate, struct agent_key *key)
             continue;
         PL_TRY(e);
         if (pl_span_eq(agent_result_span(point), subject))
-            return PL_OK;
+            *out = version;
     }
-    return agent_explain(PL_FAIL(CALL_ARGUMENT), "the first certificate is for another key");
+    return PL_OK;
 }
 
-pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key,
-                                struct pl_span chain)
+/* The file has one chain after the other. This appends either that of `version`, or those of the
+ * other versions that are not retired. */
+static pl_err select_chains(struct pl_wr *out, struct pl_span all, struct agent_key *key,
+                            uint32_t version, bool others)
 {
-    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    uint32_t of = 0;
+    for (struct pl_rd r = pl_rd(all); pl_rd_left(&r);) {
+        const struct pl_span der = pl_rd_vec(&r, CERTIFICATE_FILE_MAX);
+        PL_TRY(find_version(&of, der, key));
+        if (others ? of != version && of >= key->oldest_usable : of == version)
+            pl_wr_vec(out, der);
+    }
+    return PL_OK;
+}
+
+pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent, struct agent_key *key,
+                               uint32_t version)
+{
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    if (key->newest == 1)
+        return read_all(out, agent, key);
+    PL_TRY(read_all(&all, agent, key));
+    return select_chains(out, pl_wr_span(&all), key, version, false);
+}
+
+/* Sets *version unless the chain is empty. */
+static pl_err check_chain(uint32_t *version, struct agent_key *key, struct pl_span chain)
+{
     struct pl_rd r = pl_rd(chain);
     for (size_t i = 0; pl_rd_left(&r) > 0; i++) {
         const struct pl_span der = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
         X509 *certificate PL_CLEANUP(free_x509) = decode(der);
-        PL_REQUIRE(i < PL_AGENT_CERTIFICATES_MAX, INPUT_SIZE);
         if (!certificate)
             return agent_explain(PL_FAIL(CALL_ARGUMENT), "certificate %zu is malformed", i + 1);
-        if (i == 0)
-            PL_TRY(check_subject(certificate, key));
-        pl_wr_pem(&pem, der, "CERTIFICATE");
+        if (i > 0)
+            continue;
+        *version = 0;
+        PL_TRY(find_version(version, der, key));
+        if (!*version)
+            return agent_explain(PL_FAIL(CALL_ARGUMENT),
+                                 "the first certificate is for another key");
     }
-    PL_TRY(pl_wr_end(&pem));
+    return PL_OK;
+}
+
+/* The file is rewritten even if it is damaged. */
+pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key, uint32_t version,
+                                struct pl_span chain)
+{
+    struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    PL_TRY(check_chain(&version, key, chain));
+    pl_wr_bytes(&all, chain);
+    if (key->newest > 1 && read_all(&old, agent, key) == PL_OK)
+        PL_TRY(select_chains(&all, pl_wr_span(&old), key, version, true));
+    agent_detail_clear();
+    struct pl_rd r = pl_rd(pl_wr_span(&all));
+    for (size_t i = 0; pl_rd_left(&r) > 0; i++) {
+        if (i == PL_AGENT_CERTIFICATES_MAX)
+            return agent_explain(PL_FAIL(INPUT_SIZE),
+                                 "a key's versions have at most %d certificates in all; remove the "
+                                 "chain of another version",
+                                 PL_AGENT_CERTIFICATES_MAX);
+        pl_wr_pem(&pem, pl_rd_vec(&r, CERTIFICATE_FILE_MAX), "CERTIFICATE");
+    }
+    PL_TRY(pl_wr_end(all.bad ? &all : &pem));
     return agent_file_write(agent, key->name, "crt", pl_wr_span(&pem));
 }
 

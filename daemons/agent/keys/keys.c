@@ -2,6 +2,7 @@
 #include "daemons/agent/keys/keys.h"
 #include "private/cleanup.h"
 #include "private/new_key.h"
+#include "private/pinned.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -225,6 +226,8 @@ static pl_err load(struct agent_key **out, const char *name)
                                session,
                                .references = 1,
                                .newest = 1,
+                               .oldest_usable = 1,
+                               .pinned = 1,
                                .exportable = pl_hsm_key_is_exportable(handle)};
     (*out)->prior_versions =
         (uint32_t)json_integer_value(json_object_get(descriptor, "prior_versions"));
@@ -337,6 +340,12 @@ static json_t *learn(struct agent_key *key, const struct pl_hsm_result *descript
     const struct pl_span text = agent_result_span(description);
     json_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);
     const char *state = json_string_value(json_object_get(json, "state"));
+    struct pl_usable_versions usable;
+    if (key->type->public_n && pl_hsm_usable_versions(&usable, key->handle, description) == PL_OK &&
+        usable.pinned) {
+        key->oldest_usable = usable.oldest;
+        key->pinned = usable.pinned;
+    }
     if (state && pl_hsm_result_version(description)) {
         key->newest = pl_hsm_result_version(description);
         key->exportable = json_is_true(json_object_get(json, "exportable"));

@@ -95,6 +95,7 @@ struct agent_key {
     _Atomic unsigned references;
     /* From the last description that a vault gave. */
     _Atomic uint32_t newest;
+    _Atomic uint32_t oldest_usable, pinned; /* see struct pl_usable_versions */
     _Atomic bool inactive, frozen;
     _Atomic bool exportable; /* until then, from the descriptor */
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
@@ -218,14 +219,16 @@ enum agent_index {
     AGENT_ID,                /* value: the PKCS#11 id */
     AGENT_LABEL,             /* value: a PKCS#11 label */
     AGENT_CERTIFICATE_LABEL, /* or that of the public key */
-    AGENT_SSH_KEY,           /* value: the public key that the ssh socket offers */
+    AGENT_SSH_KEY,           /* value: a public key that the ssh socket offers */
+    AGENT_SSH_IDENTITIES,    /* value: as in struct agent_match */
     AGENT_SSH_OFFERED,       /* the keys that have one */
     AGENT_SSH_DUE,           /* the keys for which that must be determined, or determined again */
 };
 
 struct agent_match {
     uint64_t stamp;
-    struct pl_span ssh_key; /* empty unless it is offered */
+    struct pl_span
+        identities; /* vec public key, vec comment, for each version that ssh is offered */
     char name[];
 };
 
@@ -237,6 +240,7 @@ struct agent_matches {
 /* The description from which the ssh socket decided what to offer. */
 struct agent_ssh_state {
     uint32_t version; /* 0: it does not matter */
+    uint32_t oldest_usable;
     bool inactive;
     int64_t due_ms; /* 0: only when the key is known to have changed */
 };
@@ -250,9 +254,9 @@ PL_CHECKED pl_err agent_catalog_check_unused(const struct agent *agent, enum age
                                              struct pl_span value, const char *name);
 /* NAME_TAKEN if a key that the client does not manage has this label. */
 PL_CHECKED pl_err agent_catalog_check_label(const struct agent_client *c, struct pl_span label);
-/* Records the public key to offer, or none, unless the key has changed since it was found. */
+/* Records the identities to offer, or none, unless the key has changed since it was found. */
 void agent_catalog_set_ssh(const struct agent_match *match, struct agent_ssh_state state,
-                           struct pl_span blob);
+                           struct pl_span identities);
 /* Makes the key due if its new description differs from the recorded one. */
 void agent_catalog_note(const struct agent_key *key);
 void agent_catalog_forget(void);
@@ -365,10 +369,13 @@ PL_CHECKED pl_err agent_key_check_restriction(const struct agent *agent, struct 
 
 /* Appends a vec with the DER of each certificate in a PEM or DER file, which it rewrites. */
 PL_CHECKED pl_err agent_certificates_parse(struct pl_wr *out, struct pl_wr *file);
+/* Each version of a key has its own chain, which may be empty. */
 PL_CHECKED pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
-                                          const struct agent_key *key);
+                                          struct agent_key *key, uint32_t version);
+/* Replaces the chain of the version that the first certificate is for. An empty chain removes that
+ * of `version`. */
 PL_CHECKED pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key,
-                                           struct pl_span chain);
+                                           uint32_t version, struct pl_span chain);
 bool agent_key_is_certified(const struct agent *agent, const char *name);
 /* Appends nothing when the key has no id. */
 PL_CHECKED pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *name);

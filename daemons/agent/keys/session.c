@@ -7,6 +7,7 @@
 #include "pleiad/restore.h"
 #include "pleiad/team.h"
 #include "private/aftermath.h"
+#include "private/pinned.h"
 #include "private/agent_policies.h"
 #include "private/records.h"
 
@@ -240,6 +241,7 @@ static void *reload(void *arg)
 pl_err agent_session_start(struct agent *agent)
 {
     PL_TRY(open_session(agent->config));
+    pl_hsm_begin_pinning(current->hsm);
     sem_init(&wake, 0, 0);
     running = true;
     if (pthread_create(&reloader, NULL, reload, agent) != 0)

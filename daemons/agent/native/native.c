@@ -2,6 +2,9 @@
 #include "daemons/agent/native/native.h"
 #include "private/cleanup.h"
 
+#include <stdio.h>
+#include <string.h>
+
 struct exchange {
     struct agent_client *client;
     struct pl_agent_request request;
@@ -10,7 +13,10 @@ struct exchange {
     enum pl_hsm_op op;
     struct pl_wr data; /* of the response */
     uint32_t version;
+    uint32_t sought; /* the N of a search for NAME@N, or ALL_VERSIONS; 0: only pinned ones */
 };
+
+enum { ALL_VERSIONS = INT32_MAX };
 
 enum form { BRIEF, DETAILED, COMPLETE };
 
@@ -23,8 +29,47 @@ static bool was_generated(struct agent_key *key)
     return key->generated;
 }
 
+/* Returns the N of a label or id that ends with @N, and removes that ending. Otherwise 0. */
+static uint32_t cut_version(struct pl_span *name)
+{
+    const uint8_t *at = name->n ? memrchr(name->p, '@', name->n) : NULL;
+    uint32_t version = 0;
+    for (const uint8_t *p = at ? at + 1 : NULL; p && p < name->p + name->n; p++) {
+        if (*p < '0' || *p > '9' || version > UINT16_MAX)
+            return 0;
+        version = 10 * version + (uint32_t)(*p - '0');
+    }
+    if (version)
+        name->n = (size_t)(at - name->p);
+    return version;
+}
+
+/* A name that is too long loses its last bytes. */
+static struct pl_span with_version(uint8_t *room, size_t size, struct pl_span name,
+                                   uint32_t version)
+{
+    char ending[sizeof("@4294967295")];
+    const size_t n = (size_t)snprintf(ending, sizeof(ending), "@%u", (unsigned)version);
+    struct pl_wr w = pl_wr_fixed(room, size);
+    pl_wr_bytes(&w, pl_span(name.p, name.n + n <= size ? name.n : size - n));
+    pl_wr_str(&w, ending);
+    return pl_wr_span(&w);
+}
+
+static void write_numbered(struct pl_wr *out, struct pl_agent_key entry)
+{
+    uint8_t id[PL_AGENT_ID_MAX], label[3][PL_AGENT_LABEL_MAX];
+    struct pl_span *const labels[] = {&entry.label, &entry.certificate_label, &entry.public_label};
+    entry.id = with_version(id, sizeof(id), entry.id.n ? entry.id : entry.name, entry.version);
+    for (size_t i = 0; i < sizeof(labels) / sizeof(*labels); i++)
+        if (labels[i]->n)
+            *labels[i] = with_version(label[i], sizeof(label[i]), *labels[i], entry.version);
+    entry.restrictions |= PL_AGENT_NO_MODIFY | PL_AGENT_NO_COPY | PL_AGENT_NO_DESTROY;
+    pl_agent_key_write(out, &entry);
+}
+
 static pl_err write_detailed(struct exchange *x, struct agent_key *key, struct pl_agent_key entry,
-                             enum form form)
+                             enum form form, bool is_numbered)
 {
     struct agent_labels labels;
     json_auto_t *identity = agent_key_identity(key);
@@ -43,18 +88,30 @@ static pl_err write_detailed(struct exchange *x, struct agent_key *key, struct p
         entry.label = agent_label_span(&labels.label[i]);
         entry.certificate_label =
             labels.certificate.n ? agent_label_span(&labels.certificate) : entry.label;
-        pl_agent_key_write(&x->data, &entry);
+        if (is_numbered)
+            write_numbered(&x->data, entry);
+        else
+            pl_agent_key_write(&x->data, &entry);
     }
     return PL_OK;
 }
 
-static pl_err write_key(struct exchange *x, struct agent_key *key, enum form form)
+/* What the key's own label and id stand for. */
+static uint32_t plain_version(const struct agent_key *key)
+{
+    return key->type->public_n ? key->pinned : key->newest;
+}
+
+/* `numbered` is the version whose label and id end with its number, or 0 for the plain ones. */
+static pl_err write_version(struct exchange *x, struct agent_key *key, enum form form,
+                            uint32_t numbered)
 {
     const struct agent *agent = x->client->agent;
     struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_wr id PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_ID_MAX);
-    struct pl_agent_key entry = {
-        .type = key->type->agent, .version = key->newest, .name = pl_span_str(key->name)};
+    struct pl_agent_key entry = {.type = key->type->agent,
+                                 .version = numbered ? numbered : plain_version(key),
+                                 .name = pl_span_str(key->name)};
     if (key->type->public_n) {
         PL_TRY(agent_key_public(&point, key, entry.version, PL_HSM_RAW));
         entry.public_key = agent_result_span(point);
@@ -66,8 +123,29 @@ static pl_err write_key(struct exchange *x, struct agent_key *key, enum form for
     entry.flags |= agent_permits(x->client, key->name, true) ? PL_AGENT_KEY_MANAGED : 0;
     entry.flags |= agent_key_is_certified(agent, key->name) ? PL_AGENT_KEY_CERTIFIED : 0;
     if (form != BRIEF)
-        return write_detailed(x, key, entry, form);
+        return write_detailed(x, key, entry, form, numbered > 0);
     pl_agent_key_write(&x->data, &entry);
+    return PL_OK;
+}
+
+static pl_err write_key(struct exchange *x, struct agent_key *key, enum form form)
+{
+    return write_version(x, key, form, 0);
+}
+
+/* A key pair that was never rotated has only its plain label. */
+static pl_err write_versions(struct exchange *x, struct agent_key *key, enum form form)
+{
+    PL_TRY(write_key(x, key, form));
+    if (!key->type->public_n || key->newest == 1)
+        return PL_OK;
+    for (uint32_t version = key->oldest_usable; version <= key->newest; version++) {
+        if (x->sought != ALL_VERSIONS && x->sought != version)
+            continue;
+        const pl_err e = write_version(x, key, form, version);
+        if (pl_err_code(e) != PL_E_KEY_VERSION) /* or else a restore has lost it */
+            PL_TRY(e);
+    }
     return PL_OK;
 }
 
@@ -75,22 +153,34 @@ static pl_err write_listed(struct exchange *x, struct agent_key *key)
 {
     const uint32_t known = x->request.version ? x->request.version : PL_AGENT_HMAC_SHA256;
     const enum form form = !x->request.data.n ? BRIEF : x->request.extra.n ? COMPLETE : DETAILED;
-    return key->type->agent <= known ? write_key(x, key, form) : PL_OK;
+    return key->type->agent <= known ? write_versions(x, key, form) : PL_OK;
 }
 
-static pl_err search(struct agent_matches *out, const struct exchange *x)
+static pl_err search_by(struct agent_matches *out, const struct exchange *x, uint8_t kind,
+                        struct pl_span value)
+{
+    if (kind == PL_AGENT_BY_ID)
+        return agent_catalog_find(out, x->client, AGENT_ID, value);
+    PL_TRY(agent_catalog_find(out, x->client, AGENT_LABEL, value));
+    return agent_catalog_find(out, x->client, AGENT_CERTIFICATE_LABEL, value);
+}
+
+static pl_err search(struct agent_matches *out, struct exchange *x)
 {
     struct pl_rd r = pl_rd(x->request.data);
     const uint8_t kind = pl_rd_u8(&r);
     const struct pl_span value = pl_rd_bytes(&r, pl_rd_left(&r));
-    if (kind == PL_AGENT_BY_ID)
-        return agent_catalog_find(out, x->client, AGENT_ID, value);
-    if (kind != PL_AGENT_BY_LABEL)
+    if (kind != PL_AGENT_BY_ID && kind != PL_AGENT_BY_LABEL) {
+        x->sought = kind ? ALL_VERSIONS : 0;
         return agent_catalog_find(out, x->client,
                                   kind == PL_AGENT_WITH_CERTIFICATES ? AGENT_CERTIFIED : AGENT_ALL,
                                   PL_LIT(""));
-    PL_TRY(agent_catalog_find(out, x->client, AGENT_LABEL, value));
-    return agent_catalog_find(out, x->client, AGENT_CERTIFICATE_LABEL, value);
+    }
+    struct pl_span plain = value;
+    x->sought = cut_version(&plain);
+    if (x->sought)
+        PL_TRY(search_by(out, x, kind, plain));
+    return search_by(out, x, kind, value);
 }
 
 /* A name that stands for no key of this client's is no error. */
@@ -168,10 +258,23 @@ static pl_err read_object(struct pl_span *out_label, struct exchange *x)
     PL_TRY(agent_key_sync(x->name));
     agent_key_expire(x->name);
     PL_TRY(agent_key_get(&x->key, x->client, x->name));
+    PL_TRY(agent_keys_refresh(&(struct agent_keys){&x->key, 1}, false));
     json_auto_t *identity = agent_key_identity(x->key);
     if (!pl_span_eq(expected, pl_span_str(json_string_value(identity))))
         return agent_explain(PL_FAIL(NAME_UNKNOWN), "another key has this name now");
     return PL_OK;
+}
+
+/* Whether the label is that of one version, and not the key's own. */
+static bool is_numbered(const struct exchange *x, struct pl_span label)
+{
+    struct agent_labels labels;
+    if (agent_labels_read(&labels, x->client->agent, x->key->name) != PL_OK)
+        return false;
+    for (size_t i = 0; i < labels.n; i++)
+        if (pl_span_eq(label, agent_label_span(&labels.label[i])))
+            return false;
+    return cut_version(&label) > 0;
 }
 
 static pl_err set_attribute(struct exchange *x)
@@ -180,6 +283,8 @@ static pl_err set_attribute(struct exchange *x)
     const uint8_t attribute = pl_rd_u8(&r);
     struct pl_span label;
     PL_TRY(read_object(&label, x));
+    if (attribute == PL_AGENT_SET_CERTIFICATE_LABEL && is_numbered(x, label))
+        return write_version(x, x->key, DETAILED, cut_version(&label)); /* it keeps its number */
     PL_TRY(agent_labels_set(x->client, x->key, label, attribute, pl_rd_bytes(&r, pl_rd_left(&r))));
     return write_key(x, x->key, DETAILED);
 }
@@ -283,15 +388,27 @@ static pl_err decrypt(struct exchange *x)
     return first;
 }
 
+/* Earlier modules name no version. */
+static pl_err certified_version(uint32_t *out, struct exchange *x)
+{
+    PL_TRY(agent_keys_refresh(&(struct agent_keys){&x->key, 1}, false));
+    *out = x->request.version ? x->request.version : plain_version(x->key);
+    return PL_OK;
+}
+
 static pl_err certificates(struct exchange *x)
 {
-    return agent_certificates_read(&x->data, x->client->agent, x->key);
+    uint32_t version;
+    PL_TRY(certified_version(&version, x));
+    return agent_certificates_read(&x->data, x->client->agent, x->key, version);
 }
 
 static pl_err store_certificates(struct exchange *x)
 {
     PL_TRY(agent_key_check_manager(x->client, x->name));
-    return agent_certificates_store(x->client->agent, x->key, x->request.data);
+    uint32_t version;
+    PL_TRY(certified_version(&version, x));
+    return agent_certificates_store(x->client->agent, x->key, version, x->request.data);
 }
 
 static pl_err use_session_key(struct exchange *x)

@@ -61,25 +61,43 @@ void agent_ssh_plain_key(struct pl_wr *out, struct pl_span blob)
         pl_wr_vec(out, pl_rd_vec(&r, PL_AGENT_REQUEST_MAX));
 }
 
-/* The public key's blob; NULL for a key that SSH cannot use. */
-static struct pl_hsm_result *blob_of(struct agent_key *key)
+/* The blob of a version's public key; NULL for one that SSH cannot use. */
+static struct pl_hsm_result *blob_of(struct agent_key *key, uint32_t version)
 {
     struct pl_hsm_result *blob = NULL;
     if (key->inactive || !key->type->ssh ||
-        agent_key_public(&blob, key, key->newest, PL_HSM_SSH_WIRE) != PL_OK)
+        agent_key_public(&blob, key, version, PL_HSM_SSH_WIRE) != PL_OK)
         return NULL;
     return blob;
 }
 
 /* ---- Listing --------------------------------------------------------------------------------- */
 
+static void write_identity(struct pl_wr *out, struct agent_key *key, uint32_t version,
+                           bool is_pinned)
+{
+    struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(key, version);
+    char comment[PL_HSM_NAME_MAX + sizeof("@4294967295")];
+    if (!blob)
+        return;
+    snprintf(comment, sizeof(comment), is_pinned ? "%s" : "%s@%u", key->name, (unsigned)version);
+    pl_wr_vec(out, agent_result_span(blob));
+    pl_wr_vec(out, pl_span_str(comment));
+}
+
+/* The pinned version comes first, and then the others from the newest on. */
 static void record(const struct agent_match *match, struct agent_key *key)
 {
-    struct agent_ssh_state state = {key->newest, key->inactive, 0};
-    struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(key);
-    if (key->unanswered || key->frozen || (!blob && !key->inactive))
+    struct agent_ssh_state state = {key->newest, key->oldest_usable, key->inactive, 0};
+    struct pl_wr identities PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_RESPONSE_MAX);
+    const uint32_t pinned = key->pinned;
+    write_identity(&identities, key, pinned, true);
+    if (key->unanswered || key->frozen || (!identities.n && !key->inactive))
         state.due_ms = pl_clock_mono_ms() + (key->frozen ? FROZEN_MS : UNANSWERED_MS);
-    agent_catalog_set_ssh(match, state, blob ? agent_result_span(blob) : PL_LIT(""));
+    for (uint32_t v = state.version; identities.n && v >= state.oldest_usable; v--)
+        if (v != pinned)
+            write_identity(&identities, key, v, false);
+    agent_catalog_set_ssh(match, state, identities.bad ? PL_LIT("") : pl_wr_span(&identities));
 }
 
 /* Opens a key that is to be offered. Any other is recorded as such, and one that fails is tried
@@ -123,33 +141,58 @@ static pl_err update_catalog(const struct agent_client *c)
     return PL_OK;
 }
 
+struct identities {
+    struct pl_wr entries;
+    uint32_t n;
+    const char *first_omitted;
+};
+
+/* Adds either the key's first identity, or all its further ones. */
+static void add_identities(struct identities *list, const struct agent_match *key, bool further)
+{
+    struct pl_rd r = pl_rd(key->identities);
+    for (size_t i = 0; pl_rd_left(&r) && !list->first_omitted; i++) {
+        const struct pl_span blob = pl_rd_vec(&r, PL_AGENT_RESPONSE_MAX);
+        const struct pl_span comment = pl_rd_vec(&r, PL_AGENT_RESPONSE_MAX);
+        const size_t before = list->entries.n;
+        if (further != (i > 0))
+            continue;
+        pl_wr_vec(&list->entries, blob);
+        pl_wr_vec(&list->entries, comment);
+        if (list->n < IDENTITIES_MAX && list->entries.n <= IDENTITIES_BYTES_MAX) {
+            list->n++;
+        } else {
+            list->entries.n = before;
+            list->first_omitted = key->name;
+        }
+    }
+}
+
+static void identities_free(struct identities *list) { pl_wr_free(&list->entries); }
+
+/* A server allows only a few attempts, so one key's rotation must not delay another key's offer. */
 static pl_err list_identities(struct pl_wr *out, const struct agent_client *c)
 {
     struct agent_matches offered PL_CLEANUP(agent_matches_free) = {0};
-    struct pl_wr entries PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_RESPONSE_MAX);
-    uint32_t n = 0;
+    struct identities list PL_CLEANUP(identities_free) = {.entries =
+                                                              pl_wr_heap(PL_AGENT_RESPONSE_MAX)};
     PL_TRY(update_catalog(c));
     PL_TRY(agent_catalog_find(&offered, c, AGENT_SSH_OFFERED, PL_LIT("")));
-    for (; n < offered.n && n < IDENTITIES_MAX; n++) {
-        const size_t before = entries.n;
-        pl_wr_vec(&entries, offered.at[n]->ssh_key);
-        pl_wr_vec(&entries, pl_span_str(offered.at[n]->name));
-        if (entries.n > IDENTITIES_BYTES_MAX) {
-            entries.n = before;
-            break;
-        }
-    }
+    for (size_t i = 0; i < offered.n; i++)
+        add_identities(&list, offered.at[i], false);
+    for (size_t i = 0; i < offered.n; i++)
+        add_identities(&list, offered.at[i], true);
     if (!c->agent->config->ssh_keys)
         pl_event(PL_LOG_WARN, "ssh-keys-unset", "uid", pl_num(c->user), "text",
                  "the agent of a team's member offers only the keys that --ssh-keys names", NULL);
-    if (n < offered.n)
-        pl_event(PL_LOG_WARN, "ssh-list-truncated", "uid", pl_num(c->user), "listed", pl_num(n),
-                 "keys", pl_num(offered.n), "first_omitted", offered.at[n]->name, "text",
-                 "OpenSSH takes no longer list; choose the keys with --ssh-keys", NULL);
+    if (list.first_omitted)
+        pl_event(PL_LOG_WARN, "ssh-list-truncated", "uid", pl_num(c->user), "listed",
+                 pl_num(list.n), "keys", pl_num(offered.n), "first_omitted", list.first_omitted,
+                 "text", "OpenSSH takes no longer list; choose the keys with --ssh-keys", NULL);
     pl_wr_u8(out, IDENTITIES_ANSWER);
-    pl_wr_be32(out, n);
-    pl_wr_bytes(out, pl_wr_span(&entries));
-    return pl_wr_end(&entries);
+    pl_wr_be32(out, list.n);
+    pl_wr_bytes(out, pl_wr_span(&list.entries));
+    return pl_wr_end(&list.entries);
 }
 
 /* ---- Signing --------------------------------------------------------------------------------- */
@@ -192,6 +235,17 @@ static pl_err sign_with_rsa(struct pl_wr *out, struct agent_client *c, struct ag
     return PL_OK;
 }
 
+/* The usable version that has this blob, or 0. */
+static uint32_t find_version(struct agent_key *key, struct pl_span wanted)
+{
+    for (uint32_t version = key->oldest_usable; version <= key->newest; version++) {
+        struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(key, version);
+        if (blob && pl_span_eq(agent_result_span(blob), wanted))
+            return version;
+    }
+    return 0;
+}
+
 /* A signature also refreshes its own key's description, which is how the socket learns of a change
  * that was made on another machine. */
 static pl_err sign(struct pl_wr *out, char out_name[static PL_HSM_NAME_MAX + 1],
@@ -209,13 +263,13 @@ static pl_err sign(struct pl_wr *out, char out_name[static PL_HSM_NAME_MAX + 1],
     }
     PL_TRY(agent_keys_list(&keys, c, &found));
     for (size_t i = 0; i < keys.n; i++) {
-        struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(keys.key[i]);
-        if (blob && pl_span_eq(agent_result_span(blob), pl_wr_span(&wanted))) {
-            snprintf(out_name, PL_HSM_NAME_MAX + 1, "%s", keys.key[i]->name);
-            if (keys.key[i]->type->family == PL_FAMILY_RSA)
-                return sign_with_rsa(out, c, keys.key[i], pl_hsm_result_version(blob), request);
-            return sign_with(out, c, keys.key[i], pl_hsm_result_version(blob), request->data);
-        }
+        const uint32_t version = find_version(keys.key[i], pl_wr_span(&wanted));
+        if (!version)
+            continue;
+        snprintf(out_name, PL_HSM_NAME_MAX + 1, "%s", keys.key[i]->name);
+        if (keys.key[i]->type->family == PL_FAMILY_RSA)
+            return sign_with_rsa(out, c, keys.key[i], version, request);
+        return sign_with(out, c, keys.key[i], version, request->data);
     }
     return agent_explain(PL_FAIL(DENIED),
                          "no active key that this user may use has the public key");

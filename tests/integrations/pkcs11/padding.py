@@ -45,14 +45,8 @@ def command(team):
 
     done = unwrap('--key-version', '1')
     ok('the default policy does not allow the padding', done.returncode and 'unwrap_pkcs1' in done.stderr, said(done))
-    rotation = 'ann', 'key', 'rotate', '--key', 'old'
-    ok('so a rotation needs no warning', 'PKCS#1' not in team.does(*rotation))
-    limit = {'id': 'limit', 'ops': ['unwrap_pkcs1'], 'max': 1, 'per': '1d', 'by': 'key'}
-    change_policy(team, 'old', lambda document: document.update(quotas=[limit]))
-    ok('nor does a quota on the padding cause one', 'PKCS#1' not in team.does(*rotation))
-    change_policy(team, 'old', lambda document: document.update(quotas=[]))
     change_policy(team, 'old', allow_padding)
-    ok('but with the padding, it warns of earlier ciphertexts', 'wrong plaintexts' in team.does(*rotation))
+    team.does('ann', 'key', 'rotate', '--key', 'old')
     ok('the quorum adds it', unwrap('--key-version', '1').stdout == 'hello')
     done = unwrap()
     ok('no version is guessed', done.returncode and 'name the key version' in done.stderr, said(done))

@@ -107,6 +107,11 @@ TEST(a_review_tells_a_vault_what_its_restored_copy_has_missed)
     copy->state = PL_STATE_FROZEN;
     whole(PL_OP_UNFREEZE);
     CHECK_ERR(check(), POLICY_MISSED);
+    YES(t.missed_min_version = 1024);
+    CHECK(level(PL_NUMBERED_MIN_VERSION) == copy->birth.typed.versions);
+    YES(has_seen(PL_OP_UPDATE_POLICY), set_policy(t.next), whole(PL_OP_FREEZE),
+        t.missed_policy[0] ^= 1, copy->accepted = 1, roster->m.has_restored = true);
+    CHECK(memcmp(hold(PL_NUMBERED_POLICY)->result, copy->policy->common, 32) == 0);
     YES(as(CREATOR));
     CHECK(level(PL_NUMBERED_MIN_VERSION) == 2 && !hold(PL_NUMBERED_POLICY));
     NO(asks(PL_OP_DELETE));
@@ -286,6 +291,8 @@ TEST(a_restored_copy_obeys_later_holds)
     YES(has_seen(PL_OP_UPDATE_POLICY));
     whole(PL_OP_UNFREEZE);
     CHECK_ERR(check(), POLICY_MISSED);
+    privately_owned();
+    CHECK_OK(check());
     NO(has_seen(PL_OP_ROTATE), copy->birth.typed.min_version = 3);
     YES(has_seen(PL_OP_ROTATE));
     has_seen(PL_OP_UNFREEZE);
@@ -346,6 +353,18 @@ TEST(holds_expire_but_the_links_of_present_shares_stay)
     sweep_after(76);
     sweep_after(77);
     CHECK(v->numbered.n == 0);
+}
+
+TEST(a_missed_policy_does_not_expire_while_its_copy_is_frozen)
+{
+    rows_of(numbered_team, note);
+    ROW(OK, whole(PL_OP_UPDATE_POLICY));
+    restored();
+    sweep_after(38);
+    CHECK(hold(PL_NUMBERED_POLICY));
+    set_policy(t.next);
+    sweep_after(38);
+    CHECK(!hold(PL_NUMBERED_POLICY));
 }
 
 static struct pl_vault *empty_vault(void)
