@@ -9,10 +9,14 @@ with build/bin on PATH. A block ```console after such a line lists `$ command` l
 follows each must be what the command prints (`...` stands for any lines). A fenced sh or console
 block without a run line needs <!-- no run: WHY -->.
 
+After <!-- run: NAME, with PROGRAM... -->, a block runs only if those programs are on PATH. They may
+use fixed ports, so such a story then gets a network namespace that has only loopback.
+
 A line that starts with `pleiad approve` and lacks --yes runs at a terminal, where it must ask, and
 gets the answer yes. The command before it may exit with 1, as one does whose request waits. The
 promotion of a list's staged build asks too.
 """
+import glob
 import os
 import re
 import shutil
@@ -28,6 +32,7 @@ APPROVE = r'pleiad approve\b(?!.*--yes)'
 PROMOTE = r'pleiad profile promote --app (?!.*--(yes|name))'
 TYPED = 'typed() { echo yes >&%d; "$@" <&%d; if read -rt 0 <&%d; then echo "$*: nothing was asked"; exit 1; fi; }\n'
 SECONDS = 120
+ISOLATION = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
 # The second and following are those of a plain `meson setup build`.
 PROGRAMS = ('bin', 'tools', 'daemons/simd', 'daemons/vaultd', 'daemons/registryd', 'daemons/witnessd', 'examples')
 
@@ -58,12 +63,16 @@ def matches(want, got):
 
 
 def stories(name):
-    """(story name, [(kind, body)]) of a document, and its blocks that nothing accounts for."""
+    """(story name, [(kind, body, is_optional)]) of a document, and its blocks that nothing accounts for."""
     found, bad = {}, []
     source = text(name)
     for m in BLOCK.finditer(source):
         if m[1] == 'run':
-            found.setdefault(m[2], []).append((m[3], m[4]))
+            story, _, programs = m[2].partition(', with ')
+            if missing := [program for program in programs.split() if not shutil.which(program)]:
+                print(f'# {name}: a block is left out, because {missing[0]} is not installed')
+            else:
+                found.setdefault(story, []).append((m[3], m[4], bool(programs)))
         elif not m[1]:
             bad.append(f'{name}:{source.count(chr(10), 0, m.start()) + 1}: shows commands and does not say whether they run')
     return found, bad
@@ -81,11 +90,14 @@ def run_story(blocks):
     out, work = tempfile.mkdtemp(), tempfile.mkdtemp()
     os.symlink(os.path.join(ROOT, 'examples'), os.path.join(work, 'examples'))
     env = {**os.environ, 'PATH': ':'.join(os.path.join(ROOT, 'build', d) for d in PROGRAMS) + ':' + os.environ['PATH'], 'HOME': work}
+    for module in glob.glob(ROOT + '/build/gcc/integrations/pkcs11/pleiad-pkcs11.so'):
+        env['PKCS11_MODULE_PATH'] = module
+    isolation = ISOLATION if any(is_optional for _, _, is_optional in blocks) else []
     keyboard, terminal = os.openpty()
     try:
-        story = '\n'.join(script(kind, body, i, out) for i, (kind, body) in enumerate(blocks))
+        story = '\n'.join(script(kind, body, i, out) for i, (kind, body, _) in enumerate(blocks))
         shell = 'set -eu\n' + TYPED % (keyboard, terminal, terminal) + with_approvals(story)
-        done = subprocess.run(['bash', '-c', shell], cwd=work, env=env, stdin=subprocess.DEVNULL, text=True,
+        done = subprocess.run([*isolation, 'bash', '-c', shell], cwd=work, env=env, stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS,
                               pass_fds=(keyboard, terminal))
         bad = [f'exit {done.returncode}'] + done.stdout.splitlines()[-20:] if done.returncode else []

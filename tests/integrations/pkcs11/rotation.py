@@ -19,8 +19,8 @@ def tool(agent, *args):
     return run('pkcs11-tool', '--module', MODULE, *args, env=agent.env)
 
 
-def public(team, key, version, form='pem'):
-    return team.does('agent1', 'key', 'public', '--key', key, '--key-version', str(version), '--format', form)
+def public(team, key, version, form='pem', who='agent1'):
+    return team.does(who, 'key', 'public', '--key', key, '--key-version', str(version), '--format', form)
 
 
 def openssl(agent, command, uri, *args):
@@ -120,8 +120,7 @@ def signing_keys(team, first):
     ok('and the numbered label stays', signs_as(team, first, 'object=ec%402', 'ec', 2))
     ok('but the retired version is gone', not signs_as(team, first, 'object=ec%401', 'ec', 1) and
        not ssh_signs(team, first, 'ec', 1))
-    command = 'key', 'rotate', '--key', 'ec', '--min-version', '1'
-    team.does('ann', *command, *team.approval('ann', *command))
+    by_quorum(team, 'key', 'rotate', '--key', 'ec', '--min-version', '1')
     time.sleep(NOTICE_S)
     ok('the quorum undoes that', signs_as(team, first, 'object=ec', 'ec', 1) and certificate(first, 'ec') == old)
 
@@ -157,8 +156,9 @@ def earlier_folder(team):
 
 
 def approved_key(team):
-    for purpose in 'signing', 'encryption', 'mac', 'transit', 'owner':
-        document = json.loads(team.does('ann', 'policy', 'new', purpose, '--client', 'ann', '--approver', 'ben'))
+    for purpose in 'signing', 'encryption', 'mac', 'owner':
+        users = ['--client', 'ann'] * (purpose != 'owner')
+        document = json.loads(team.does('ann', 'policy', 'new', purpose, *users, '--approver', 'ben'))
         rules = [rule for rule in document['operations'] if 'rotate' in rule['allow']]
         ok(f'{purpose}: a rotation needs approvals', rules and all('when' in rule for rule in rules), rules)
     write('root.json', team.does('ann', 'policy', 'new', 'signing', '--client', 'ann', '--approver', 'ben'))
@@ -166,7 +166,49 @@ def approved_key(team):
     command = 'key', 'rotate', '--key', 'root'
     done = team.at('cy', *command)
     ok('one administrator cannot rotate such a key', done.returncode == 1, said(done), read('root.json'))
-    ok('but can with an approval', 'version 2' in team.does('ann', *command, *team.approval('ann', *command)))
+    by_quorum(team, *command)
+    ok('but can with an approval', public(team, 'root', 2, who='ann') != public(team, 'root', 1, who='ann'))
+
+
+def by_quorum(team, *command):
+    team.does('ann', *command, *team.approval('ann', *command))
+
+
+def delete(agent, key):
+    agent.http('POST', f'/v1/transit/keys/{key}/config', '{"deletion_allowed": true}')
+    agent.http('DELETE', '/v1/transit/keys/' + key)
+
+
+def theft(team, thief):
+    """The thief does all that an agent can, and the administrators follow the incident guide."""
+    tool(thief, '--keypairgen', '--key-type', 'EC:prime256v1', '--label', 'ca', '--id', '07')
+    old, first = certify(thief, 'ca'), public(team, 'ca', 1)
+    thief.http('POST', '/v1/transit/keys/ca/rotate', '{}')
+    thief.http('POST', '/v1/transit/keys/ca/config', '{"min_decryption_version": 2}')
+    tool(thief, '--delete-object', '--type', 'cert', '--label', 'ca@1')
+    tool(thief, '--set-id', '08', '--id', '07', '--type', 'privkey')
+    write(team.folder('agent1') + '/keys/ca.labels', '{"labels": ["stolen"]}')
+    delete(thief, 'ca')
+    tool(thief, '--keypairgen', '--key-type', 'EC:prime256v1', '--label', 'ca', '--id', '07')
+    name, = set(re.findall(r'ca\.deleted-[0-9a-f]{8}', json.dumps(team.status())))
+    ok('the thief has locked the authority out', public(team, 'ca', 1) != first)
+    team.does('ann', 'team', 'suspend', 'agent1')
+
+    agent, files = start(team, 'agent2'), team.folder('agent2') + '/keys/ca'
+    delete(agent, 'ca')
+    by_quorum(team, 'key', 'restore', '--key', name)
+    by_quorum(team, 'key', 'unfreeze', '--key', 'ca')
+    by_quorum(team, 'key', 'rotate', '--key', 'ca', '--min-version', '1')
+    team.at('agent2', 'status')
+    agent.stop()
+    if os.path.exists(files + '.labels'):
+        os.remove(files + '.labels')
+    write(files + '.id', '07')
+    run('openssl', 'x509', '-inform', 'der', '-in', write('old.der', old), '-out', files + '.crt')
+    agent = start(team, 'agent2')
+    done = openssl(agent, 'req', 'id=%07;object=ca', '-new', '-subj', '/CN=ca', '-pubkey')
+    ok('the authority is back with its old certificate', first in done.stdout and certificate(agent, 'ca') == old,
+       said(done), read(agent.log))
 
 
 def test():
@@ -177,6 +219,7 @@ def test():
     decrypting_keys(team)
     earlier_folder(team)
     approved_key(team)
+    theft(team, agent)
 
 
 play(test, end)
