@@ -77,21 +77,22 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
-/* A maintainer cannot rotate a key, and nobody can rotate a frozen one. The caller then proves that
- * another holder has the version already. */
-static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c,
-                           const struct pl_copy *lagging)
+static const struct pl_copy *find_newer_holder(const struct pl_custody *c, uint64_t version)
 {
-    struct pl_api_identity identity;
     const struct pl_copy *holder = NULL;
-    if (!m->has_version || !c->plan.of_team ||
-        (lagging->state != PL_COPY_FROZEN && !c->plan.maintains))
-        return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && !copy->unusable &&
-            pl_observed_version(&pl_location_of(c, copy)->seen) >= m->version)
+            pl_observed_version(&pl_location_of(c, copy)->seen) >= version)
             holder = copy;
-    if (!holder)
+    return holder;
+}
+
+/* Proves that another holder has the version already. */
+static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c)
+{
+    struct pl_api_identity identity;
+    const struct pl_copy *holder = find_newer_holder(c, m->version);
+    if (!m->has_version || !c->plan.of_team || !holder)
         return PL_OK;
     r->round = (struct pl_round){.vaults = 1, .path = "/v1/identity", .as = c->order.as};
     PL_TRY(pl_round_get(&r->round, c->run->hsm, &pl_location_of(c, holder)->replica.place, 1));
@@ -102,7 +103,8 @@ static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struc
     return PL_OK;
 }
 
-pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, struct pl_action a)
+static pl_err send_rotation(uint32_t *out_version, struct pl_custody *c, struct pl_action a,
+                            bool shows)
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
     struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "POST", .path = "/rotate"},
@@ -117,11 +119,24 @@ pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, str
                               .statements = {s.carrier, s.n},
                               .has_version = adds && a.at->version,
                               .version = a.at->version + 1};
-    PL_TRY(show_version(&m, &identity, c, a.at));
+    if (shows)
+        PL_TRY(show_version(&m, &identity, c));
     PL_TRY(pl_api_write_rotate(&r.body, &m));
     PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
     *out_version = (uint32_t)rotated.version;
     return PL_OK;
+}
+
+/* A maintainer cannot rotate a key, nobody can rotate a frozen one, and an administrator may need
+ * approvals. All of them can pass on a version that another holder has. */
+pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, struct pl_action a)
+{
+    const bool shows = a.at->state == PL_COPY_FROZEN || c->plan.maintains;
+    const pl_err e = send_rotation(out_version, c, a, shows);
+    if (shows || pl_err_code(e) != PL_E_DENIED || a.kind != PL_DO_ROTATE ||
+        !pl_run_is_administrator(c->run) || !find_newer_holder(c, a.at->version + 1))
+        return e;
+    return send_rotation(out_version, c, a, true);
 }
 
 static pl_err change_versions(struct pl_custody *c, struct pl_action a)

@@ -233,6 +233,26 @@ static pl_err only_explain(struct pl_turn *t, pl_err e)
     return PL_OK;
 }
 
+/* If no rule allows or denies the request, the right to a `stronger` operation is enough. */
+static struct pl_decision ask_policy(const struct pl_turn *t, const struct pl_facts *facts,
+                                     enum pl_op stronger, struct pl_trace *trace)
+{
+    const struct pl_decision own = pl_turn_decide(t, facts, t->asked, trace);
+    if (own.basis != PL_BASIS_NOTHING || stronger == PL_OP_NONE)
+        return own;
+    struct pl_facts instead = *facts;
+    instead.op = stronger;
+    const struct pl_decision d = pl_turn_decide(t, &instead, stronger, NULL);
+    return d.verdict == PL_ALLOW ? d : own;
+}
+
+/* Whoever may replicate a team's key may also give a copy the versions that another copy has. */
+static enum pl_op stronger_than_rotation(const struct pl_turn *t)
+{
+    const bool passes_on = t->call.op == PL_OP_ROTATE && t->facts.restores;
+    return passes_on && pl_copy_can_be_held(t->record) ? PL_OP_REPLICATE : PL_OP_NONE;
+}
+
 static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
 {
     bool birth = t->call.op == PL_OP_CREATE;
@@ -250,18 +270,14 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->facts.restores |= pl_maintainer_obeys_hold(v, t);
-    t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);
+    const enum pl_op stronger =
+        pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
+    t->decision = ask_policy(t, &t->facts, stronger, &t->trace);
     if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
         t->decision = (struct pl_decision){.verdict = PL_ALLOW,
                                            .value = PL_TRUE,
                                            .basis = PL_BASIS_RULE,
                                            .rule = "first-replicas"};
-    if (t->decision.basis == PL_BASIS_NOTHING && pl_freeze_may_replace_deletion(v, t)) {
-        struct pl_facts deleting = t->facts;
-        deleting.op = PL_OP_DELETE;
-        const struct pl_decision d = pl_turn_decide(t, &deleting, PL_OP_DELETE, NULL);
-        t->decision = d.verdict == PL_ALLOW ? d : t->decision;
-    }
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;
@@ -283,7 +299,7 @@ static bool could_be_allowed(struct pl_turn *t)
     struct pl_facts facts = t->facts;
     memset(facts.room_is, 0xff, sizeof(facts.room_is));
     pl_facts_doubt(&facts, t->policy->policy, never_counts_on, NULL);
-    t->decision = pl_turn_decide(t, &facts, t->asked, NULL);
+    t->decision = ask_policy(t, &facts, stronger_than_rotation(t), NULL);
     if (facts.copied)
         t->decision.verdict = PL_ALLOW;
     const bool allowed = check_key(t) == PL_OK && !pl_holds_foresee_refusal(t);

@@ -9,6 +9,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
 
+from harness.constellation import holders, stop
 from harness.reference import Agent, Reference, end, ok, play, policy, read, run, said, write
 
 MODULE = os.environ['PKCS11_MODULE_PATH'] = os.path.abspath(os.environ['MODULE'])
@@ -162,12 +163,17 @@ def approved_key(team):
         rules = [rule for rule in document['operations'] if 'rotate' in rule['allow']]
         ok(f'{purpose}: a rotation needs approvals', rules and all('when' in rule for rule in rules), rules)
     write('root.json', team.does('ann', 'policy', 'new', 'signing', '--client', 'ann', '--approver', 'ben'))
-    team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'root', '--policy', 'root.json')
+    team.does('ann', 'key', 'create', '--type', 'p384', '--name', 'root', '--policy', 'root.json')
     command = 'key', 'rotate', '--key', 'root'
     done = team.at('cy', *command)
     ok('one administrator cannot rotate such a key', done.returncode == 1, said(done), read('root.json'))
-    by_quorum(team, *command)
+    approval = team.approval('ann', *command)
+    stop(next(iter(holders('root'))))
+    team.at('ann', *command, *approval)
     ok('but can with an approval', public(team, 'root', 2, who='ann') != public(team, 'root', 1, who='ann'))
+    team.does('ann', 'dev', 'up')
+    done = team.at('cy', 'repair', '--key', 'root')
+    ok('a replica that was away needs none', not done.returncode and 'version' in done.stdout, said(done))
 
 
 def by_quorum(team, *command):
