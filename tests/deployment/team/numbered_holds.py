@@ -78,8 +78,15 @@ def find_working(team, name, kind):
     return [key for key in (name, *glob.glob(f'./{name}/*')) if serves(team, 'ben', key, kind)]
 
 
+def count_activations(team):
+    return team.does('cy', 'audit', 'read', '--all').count('a key was activated')
+
+
 def stall_reshare(team, name, kind, how, stage):
+    """A process that stalls while it sends activations may or may not have sent a whole one."""
     create(team, name, kind)
+    may_leave_shares = (how, stage) == ('delete', 'activated')
+    activations = may_leave_shares and count_activations(team)
     team.does('cy', 'key', 'status', '--key', name)
     fault = {'SIMULATION_FAULT': f'pause {STAGES[stage]} for={STALL_S * 1000}'}
     with ThreadPoolExecutor() as pool:
@@ -89,9 +96,10 @@ def stall_reshare(team, name, kind, how, stage):
         keep_descriptors(team, name)
         if how != 'freeze':  # Only a freeze does without the lease.
             time.sleep(70)
+        leaves_shares = may_leave_shares and count_activations(team) > activations
         began = time.time()
         done = restrict(team, 'cy', name, kind, how)
-        if (how, stage) == ('delete', 'activated'):
+        if leaves_shares:
             ok('a deletion reports the new shares, which its approval does not name',
                done.returncode and 'have cy repeat the command' in said(done), said(done))
             ok('which the vaults have stopped', not find_working(team, name, kind))

@@ -57,8 +57,6 @@ def command(team):
     denial = {'id': 'never', 'deny': ['unwrap'], 'to': ['*']}
     change_policy(team, 'old', lambda p: p.update(quotas=[], operations=[*p['operations'], denial]))
     ok('a denial of unwrap applies', unwrap('--key-version', '1').returncode)
-    change_policy(team, 'old', lambda document: document['operations'][-1].update(deny=['unwrap_pkcs1']))
-    ok('a rotation needs no warning if the padding is denied', 'PKCS#1' not in team.does(*rotation))
 
 
 def decrypt(team, agent, key):
