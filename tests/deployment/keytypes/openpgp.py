@@ -77,7 +77,7 @@ def imports():
     ok('and its key keeps its fingerprint', first in must(*GPG, '--show-keys', certificate('old')))
     pleiad('key', 'rotate', '--key', 'old')
     ok('a later version has the usual time',
-       ':1704067200:' in must(*GPG, '--with-colons', '--show-keys', certificate('old')))
+       ':1704067200:' in must(*GPG, '--with-colons', '--show-keys', certificate('old', '--key-version', '2')))
     write('pw', 'open sesame\n')
     second = generate('--quick-generate-key', 'Release', 'ed25519', 'cert')
     generate('--quick-add-key', second, 'nistp384/ecdsa', 'sign')
@@ -101,7 +101,7 @@ def edges():
     before = contents('ed25519.asc')
     pleiad('key', 'rotate', '--key', 'ed25519')
     ok('each version is a key of its own, and keeps its bytes',
-       contents(certificate('ed25519', '--key-version', '1')) == before != contents(certificate('ed25519')))
+       contents(certificate('ed25519')) == before != contents(certificate('ed25519', '--key-version', '2')))
     pleiad('key', 'create', '--type', 'secp256k1', '--name', 'coin')
     refused('secp256k1 is refused', 'FORMAT_TYPE', 'sign', '--key', 'coin', '--format', 'openpgp', 'text')
 

@@ -41,8 +41,9 @@ def users(agent):
        and ask(WEB, 'encrypt/eh', '-d', '{"plaintext":""}')[0] == 403)
     ok('--manage lets the user create', ask(WEB, 'keys/app-1', '-d', '')[0] == 200)
     listed = run('ssh-add', '-l', env=agent.env, user=WEB).stdout.split()
-    ok('ssh gets the keys that both options allow', listed[2:] == ['ed', '(ED25519)'], listed)
-    write('web.pub', run('ssh-add', '-L', env=agent.env).stdout.splitlines()[-1])
+    ok('ssh gets the keys that both options allow', listed[2::4] == ['ed', 'ed@2'], listed)
+    offered = run('ssh-add', '-L', env=agent.env).stdout.splitlines()
+    write('web.pub', next(line for line in offered if not line.endswith((' ed', ' ed@2'))))
     ok("and no signature by another user's key",
        'refused' in run('ssh-add', '-T', 'web.pub', env=agent.env, user=WEB).stderr)
     ok('a user without a rule is disconnected', ask(STRANGER, 'keys/orders')[0] == 0
