@@ -290,6 +290,12 @@ const char *tool_nth_if_taken(const struct tool *t, const char *name, unsigned i
     return tool_takes(t, name) ? tool_nth(t, name, i) : NULL;
 }
 
+void tool_note_unused(const struct tool *t, const char *option, const char *why)
+{
+    if (tool_nth_if_taken(t, option, 0))
+        tool_note(t, "warning: %s%s has no effect %s", option[1] ? "--" : "-", option, why);
+}
+
 uint64_t tool_number(const struct tool *t, const char *name, uint64_t absent)
 {
     const char *value = given(t, own(t, name), 0);

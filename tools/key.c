@@ -195,6 +195,7 @@ static int split(struct tool *t)
         return TOOL_USAGE;
     if (tool_text(t, "application"))
         return tool_key_give(t);
+    tool_note_unused_with_policy(t);
     int code = tool_job_begin(t, &j.j, tool_text(t, "grant") ? TOOL_APP : TOOL_OWNER);
     if (code < 0)
         code = default_descriptor(t);

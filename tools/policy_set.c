@@ -89,6 +89,17 @@ static pl_err set(struct pl_wr *out, struct pl_span policy, const char *name, co
     return pl_wr_end(out);
 }
 
+static void note_if_repeated(const struct tool *t, unsigned last, const char *name)
+{
+    char earlier[TOOL_PROFILE_NAME];
+    for (unsigned i = 0; i < last; i++)
+        if (split_set(tool_nth(t, "set", i), earlier) && strcmp(earlier, name) == 0) {
+            tool_note(t, "warning: --set names profiles.%s twice, and only the last one counts",
+                      name);
+            return;
+        }
+}
+
 int tool_policy_set(struct tool *t, const char *file, struct pl_wr *out,
                     char first[static TOOL_PROFILE_NAME])
 {
@@ -110,6 +121,7 @@ int tool_policy_set(struct tool *t, const char *file, struct pl_wr *out,
             return tool_usage(t, "--set takes profiles.NAME=@FILE");
         if (i == 0)
             memcpy(first, name, TOOL_PROFILE_NAME);
+        note_if_repeated(t, i, name);
         e = set(&next, pl_wr_span(out), name, path);
         pl_wr_free(out);
         *out = next;

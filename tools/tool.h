@@ -123,6 +123,8 @@ void tool_fail_as(const struct tool *t, const char *what, pl_err e, const char *
 int tool_usage(const struct tool *t, const char *what, ...) __attribute__((format(printf, 2, 3)));
 /* A remark that changes no exit code. */
 void tool_note(const struct tool *t, const char *text, ...) __attribute__((format(printf, 2, 3)));
+/* Warns if the command has this option and it was given. `why` follows "has no effect". */
+void tool_note_unused(const struct tool *t, const char *option, const char *why);
 int tool_exit_of(enum pl_code c); /* TOOL_DONE for OK */
 int tool_exit_for(pl_err e);      /* the same, also for a cause that may pass only this time */
 

@@ -3,6 +3,7 @@
 #include "platform/input/input.h"
 #include "policy/change.h"
 #include "policy/denial.h"
+#include "private/rights.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -28,21 +29,30 @@ static pl_err parse_operation(enum pl_op *out, struct pl_app *app, struct pl_spa
     return PL_OK;
 }
 
-static pl_err parse_operations(uint64_t *out, struct pl_admin *a, const char *list)
+static pl_err parse_operations(uint64_t *out, uint64_t *out_unfit, struct pl_admin *a,
+                               const char *list)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
-    *out = 0;
+    *out = *out_unfit = 0;
     for (struct pl_span word; pl_text_item(&word, &list, ",");) {
         enum pl_op op;
         PL_TRY(parse_operation(&op, a->app, pl_trimmed(word)));
         if (pl_op_row(op)->event == PL_EVENT_LOOK ||
             (pl_type_operations(d.type, true) & PL_OP_BIT(op)))
             *out |= PL_OP_BIT(op);
+        else
+            *out_unfit |= PL_OP_BIT(op);
     }
     return *out ? PL_OK
                 : pl_admin_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",
                                   pl_key_type_word(d.type));
+}
+
+uint64_t pl_admin_unfit_operations(struct pl_admin *admin, const char *list)
+{
+    uint64_t fit = 0, unfit = 0;
+    return parse_operations(&fit, &unfit, admin, list) == PL_OK ? unfit : 0;
 }
 
 static pl_err check_change(const struct pl_access_edit *e, const struct pl_policy *was,
@@ -149,7 +159,7 @@ static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, pl_acc
     struct pl_access_edit e = {
         .app = a->app, .roster = pl_anchor_roster(a->key.anchor), .spec = spec};
     PL_REQUIRE((spec->who || spec->key_sha256) && spec->operations, CALL_ARGUMENT);
-    PL_TRY(parse_operations(&e.ops, a, spec->operations));
+    PL_TRY(parse_operations(&e.ops, &(uint64_t){0}, a, spec->operations));
     return pl_admin_plan_edit(a, e, edit);
 }
 

@@ -1,6 +1,7 @@
 /* Keys as JSON Web Keys (RFC 7517, RFC 7518 section 6.2, RFC 8037, and AKP for ML-DSA). */
 #include "client/base/material.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { ZEROS_MAX = 2 };
@@ -77,7 +78,10 @@ pl_err pl_jwk_read(struct pl_import_key *key, struct pl_span jwk)
         return read_symmetric(key, jwk);
     if (pl_span_is(curve, "P-256K")) /* its name in the drafts of RFC 8812 */
         curve = PL_LIT("secp256k1");
-    PL_TRY(pl_material_expect_curve(key, curve, PL_LIT(""), "an unsupported type"));
+    char found[24] = "an unsupported type";
+    if (curve.n && curve.n < sizeof(found))
+        snprintf(found, sizeof(found), "%.*s", (int)curve.n, (const char *)curve.p);
+    PL_TRY(pl_material_expect_curve(key, curve, PL_LIT(""), found));
     uint8_t pub[PL_KEY_PUBLIC_MAX] = {0};
     if (!pl_json_member(jwk, secret).n) {
         PL_TRY(read_public(pub, key, jwk));

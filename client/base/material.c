@@ -14,8 +14,11 @@ pl_err pl_material_new(struct pl_import_key **out, const char *type)
     PL_REQUIRE(pl_op_fits(PL_OP_IMPORT, t), KEY_TYPE);
     PL_TRY(pl_locked_map(&locked, sizeof(**out)));
     *out = (struct pl_import_key *)(void *)locked.base;
-    **out =
-        (struct pl_import_key){.locked = locked, .type = t, .row = pl_type_row(t), .source = ""};
+    **out = (struct pl_import_key){.locked = locked,
+                                   .type = t,
+                                   .row = pl_type_row(t),
+                                   .source = "",
+                                   .certificates = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX)};
     return PL_OK;
 }
 
@@ -24,6 +27,7 @@ void pl_import_key_free(struct pl_import_key *key)
     if (!key)
         return;
     struct pl_locked locked = key->locked;
+    pl_wr_free(&key->certificates);
     pl_locked_unmap(&locked);
 }
 
@@ -83,6 +87,14 @@ pl_err pl_material_expect(struct pl_import_key *key, const char *found)
     return pl_hsm_explain(PL_FAIL(IMPORT_KEY_TYPE), "it is %s, not %s", found, wanted);
 }
 
+pl_err pl_material_unsupported(const struct pl_import_key *key, const char *found)
+{
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_TYPE),
+                          "it is %s, not %s, and Pleiad supports no such key; generate a new key "
+                          "with `pleiad key create`",
+                          found, pl_key_type_word(key->type));
+}
+
 static bool is_on_curve(const struct pl_type_row *row, struct pl_span name, struct pl_span oid)
 {
     return row->oid && row->type != PL_KEY_BIP32_SEED &&
@@ -98,7 +110,7 @@ pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name, 
     for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++)
         if (is_on_curve(pl_type_row(t), name, oid))
             return pl_material_expect(key, pl_key_type_word(t));
-    return pl_material_expect(key, otherwise);
+    return pl_material_unsupported(key, otherwise);
 }
 
 pl_err pl_material_store_scalar(struct pl_import_key *key, struct pl_span scalar,
@@ -249,7 +261,7 @@ static bool unwrap(struct pl_wr *out, struct pl_span text)
 static pl_err refuse_several(struct pl_span text)
 {
     const size_t secret = (count_of(text, "PRIVATE KEY-----") + 1) / 2 +
-                          count_of(text, AGE_PREFIX) +
+                          count_of(text, AGE_PREFIX) + count_of(text, PL_BIND_BEGIN) +
                           (count_of(text, PL_OPENPGP_BEGIN "PRIVATE") > 0);
     if (secret > 1)
         return pl_material_several();
@@ -267,11 +279,21 @@ static pl_err read_container(struct pl_import_key *key, struct pl_span file,
 {
     const struct pl_span openssh = pl_text_from(file, PL_OPENSSH_BEGIN);
     if (openssh.n)
-        return pl_openssh_read(key, openssh, passphrase);
-    if (pl_openpgp_is_binary(file) ||
-        (count_of(file, PL_OPENPGP_BEGIN) && !count_of(file, " KEY-----")))
-        return pl_openpgp_read(key, file, passphrase);
-    return pl_pkix_read(key, file, passphrase);
+        PL_TRY(pl_openssh_read(key, openssh, passphrase));
+    else if (pl_openpgp_is_binary(file) ||
+             (count_of(file, PL_OPENPGP_BEGIN) && !count_of(file, " KEY-----")))
+        PL_TRY(pl_openpgp_read(key, file, passphrase));
+    else
+        PL_TRY(pl_pkix_read(key, file, passphrase));
+    pl_material_read_pem_extras(key, file);
+    return PL_OK;
+}
+
+static pl_err read_jwk(struct pl_import_key *key, struct pl_span jwk)
+{
+    PL_TRY(pl_jwk_read(key, jwk));
+    pl_material_read_jwk_extras(key, jwk);
+    return PL_OK;
 }
 
 static pl_err read_key_set(struct pl_import_key *key, struct pl_span keys)
@@ -281,7 +303,7 @@ static pl_err read_key_set(struct pl_import_key *key, struct pl_span keys)
     pl_json_init(&j, keys);
     if (!pl_json_array(&j) || !pl_json_item(&j) || !pl_json_raw(&j, &only) || pl_json_item(&j))
         return unreadable("a set of JSON Web Keys must have exactly one member in \"keys\"");
-    return pl_jwk_read(key, only);
+    return read_jwk(key, only);
 }
 
 /* As solana-keygen writes a key. */
@@ -305,31 +327,13 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
     if (pl_json_member(text, "keys").n)
         return read_key_set(key, pl_json_member(text, "keys"));
     if (pl_json_member(text, "kty").n)
-        return pl_jwk_read(key, text);
+        return read_jwk(key, text);
     if (pl_span_starts(text, "["))
         return read_byte_array(key, text);
     if (!unwrap(&inner, text))
         return read_fixed_text(key, text);
     PL_TRY(refuse_several(pl_wr_span(&inner)));
     return read_container(key, pl_wr_span(&inner), passphrase);
-}
-
-/* Key files that are not read, and what to do about each. Any bytes would pass as an HMAC key. */
-static pl_err refuse_known_forms(struct pl_span file)
-{
-    static const struct {
-        const char *start, *why;
-    } forms[] = {
-        {"PuTTY-User-Key-File-",
-         "it is a PuTTY key; convert it with `puttygen FILE -O private-openssh`"},
-        {"---- BEGIN SSH2 ", "it is in the format of RFC 4716; convert it with `ssh-keygen -i`"},
-        {"\xfe\xed\xfe\xed",
-         "it is a Java keystore; convert it with `keytool -importkeystore -deststoretype pkcs12`"},
-    };
-    for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++)
-        if (pl_span_starts(file, forms[i].start))
-            return unreadable(forms[i].why);
-    return PL_OK;
 }
 
 /* An identity file of age-keygen, which has comments before the key. */
@@ -343,14 +347,18 @@ static pl_err read_age(struct pl_import_key *key, struct pl_span text)
     PL_TRY(pl_material_expect(key, "x25519"));
     if (!pl_decode_bech32_vartime(&raw, AGE_PREFIX, pl_span(from.p, n)))
         return unreadable("the age identity has a wrong character or checksum");
+    pl_material_read_pem_extras(key, text);
     return pl_material_store(key, pl_wr_span(&raw), "an age identity");
 }
 
 static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
                      struct pl_span passphrase)
 {
-    PL_TRY(refuse_known_forms(pl_trimmed(text)));
     PL_TRY(refuse_several(text));
+    if (count_of(text, PL_BIND_BEGIN))
+        return pl_bind_read(key, pl_text_from(text, PL_BIND_BEGIN));
+    PL_TRY(pl_material_refuse_foreign(file));
+    PL_TRY(pl_material_refuse_foreign(pl_trimmed(text)));
     if (count_of(text, AGE_PREFIX))
         return read_age(key, text);
     if (pl_text_from(text, "-----BEGIN ").n)

@@ -8,7 +8,7 @@
 #include "platform/input/input.h"
 #include "pleiad/import.h"
 
-enum { PL_XPRV_BYTES = 78 };
+enum { PL_XPRV_BYTES = 78, PL_LEFT_OUT_BYTES = 400 };
 
 /* Lies in the locked memory that it describes. */
 struct pl_import_key {
@@ -19,6 +19,8 @@ struct pl_import_key {
     bool typed; /* the file itself says which type of key it is */
     bool is_public, is_openpgp;
     struct pl_import_openpgp openpgp;
+    struct pl_wr certificates; /* those of the file in DER, one after another */
+    char left_out[PL_LEFT_OUT_BYTES];
     size_t n;
     uint8_t raw[PL_KEY_SECRET_MAX]; /* as pl_type_import() takes it */
 };
@@ -32,8 +34,11 @@ PL_CHECKED pl_err pl_material_store(struct pl_import_key *key, struct pl_span ra
                                     const char *source);
 /* IMPORT_KEY_TYPE, explained, unless `found` is the word for the key's type. */
 PL_CHECKED pl_err pl_material_expect(struct pl_import_key *key, const char *found);
-/* The same for a key that a file says has the curve or parameter set with this JOSE name or DER
- * identifier; one of the two is empty. `otherwise` describes a curve that no type has. */
+/* IMPORT_KEY_TYPE, explained, for a kind of key that no type takes. */
+PL_CHECKED pl_err pl_material_unsupported(const struct pl_import_key *key, const char *found);
+/* pl_material_expect() for a key that a file says has the curve or parameter set with this JOSE
+ * name or DER identifier; one of the two is empty. `otherwise` describes a curve that no type has.
+ */
 PL_CHECKED pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name,
                                            struct pl_span oid, const char *otherwise);
 /* Stores a big-endian scalar, which may lack leading zeros or have more of them. */
@@ -44,6 +49,27 @@ PL_CHECKED pl_err pl_material_store_public(struct pl_import_key *key, struct pl_
 
 /* IMPORT_KEY_FILE, explained, for a file with more than one key. */
 PL_CHECKED pl_err pl_material_several(void);
+
+/* ---- extras.c: what a file has beside its key ------------------------------------------------ */
+
+/* Adds "KIND NAME" to key->left_out, once. The name comes from the file, and may be empty. */
+void pl_material_leave_out(struct pl_import_key *key, const char *kind, struct pl_span name);
+/* Adds the first DER value to key->certificates, or notes that it is damaged. */
+void pl_material_add_certificate(struct pl_import_key *key, struct pl_span der);
+/* After the key has been read: takes the certificates among the file's other PEM blocks or DER
+ * values, and notes the rest as left out. */
+void pl_material_read_pem_extras(struct pl_import_key *key, struct pl_span text);
+void pl_material_read_der_extras(struct pl_import_key *key, struct pl_span der);
+/* The same for the other fields of a JSON Web Key. */
+void pl_material_read_jwk_extras(struct pl_import_key *key, struct pl_span jwk);
+
+/* ---- bind.c, foreign.c ----------------------------------------------------------------------- */
+
+#define PL_BIND_BEGIN "Private-key-format:"
+/* Reads the .private file of BIND's dnssec-keygen, which ldns and PowerDNS also write. */
+PL_CHECKED pl_err pl_bind_read(struct pl_import_key *key, struct pl_span text);
+/* IMPORT_KEY_FILE, with the format's name and the way out, for a known format that is not read. */
+PL_CHECKED pl_err pl_material_refuse_foreign(struct pl_span file);
 
 /* ---- openpgp.c ------------------------------------------------------------------------------- */
 

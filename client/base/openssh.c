@@ -1,6 +1,7 @@
 /* OpenSSH's private key file (PROTOCOL.key in its sources). */
 #include "client/base/material.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { FIELD_MAX = PL_IMPORT_KEY_FILE_MAX };
@@ -52,7 +53,9 @@ static pl_err expect_algorithm(struct pl_import_key *key, struct pl_span algorit
             return key->row->family == PL_FAMILY_RSA ? PL_OK : pl_material_expect(key, "RSA");
         return pl_material_expect_curve(key, pl_span_str(row->curve), PL_LIT(""), row->word);
     }
-    return pl_material_expect(key, "an unsupported type");
+    char found[40];
+    snprintf(found, sizeof(found), "%.*s", (int)algorithm.n, (const char *)algorithm.p);
+    return pl_material_unsupported(key, found);
 }
 
 static pl_err read_private_section(struct pl_import_key *key, struct pl_span section)

@@ -17,8 +17,9 @@
 struct passphrase {
     struct pl_span text;
     bool asked;
-    bool opened; /* a PKCS#12 file's MAC matches */
-    int keys;    /* in that file */
+    bool opened;                  /* a PKCS#12 file's MAC matches */
+    int keys;                     /* in that file */
+    struct pl_import_key *extras; /* receives what else that file has */
 };
 
 static void free_pkey(EVP_PKEY **p) { EVP_PKEY_free(*p); }
@@ -54,13 +55,30 @@ static bool has_passphrase(PKCS12 *bag, const char *text)
            (!*text && PKCS12_verify_mac(bag, NULL, 0) == 1);
 }
 
-/* Nested bags, which no common program writes, each count as a key. */
-static int count_in_bags(const STACK_OF(PKCS12_SAFEBAG) * bags)
+static void take_extra(struct pl_import_key *key, const PKCS12_SAFEBAG *bag)
+{
+    const int kind = PKCS12_SAFEBAG_get_nid(bag);
+    if (kind == NID_crlBag)
+        pl_material_leave_out(key, "a certificate revocation list", PL_LIT(""));
+    if (kind != NID_certBag)
+        return;
+    X509 *certificate = PKCS12_SAFEBAG_get1_cert(bag);
+    uint8_t *der = NULL;
+    const int n = certificate ? i2d_X509(certificate, &der) : 0;
+    pl_material_add_certificate(key, pl_span(der, n > 0 ? (size_t)n : 0));
+    OPENSSL_free(der);
+    X509_free(certificate);
+}
+
+/* Takes the extras, and counts the keys. Nested bags, which no common program writes, each count as
+ * a key. */
+static int read_bags(struct pl_import_key *extras, const STACK_OF(PKCS12_SAFEBAG) * bags)
 {
     int n = 0;
     for (int i = 0; i < sk_PKCS12_SAFEBAG_num(bags); i++) {
         const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
         const int kind = PKCS12_SAFEBAG_get_nid(bag);
+        take_extra(extras, bag);
         n += kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag || kind == NID_secretBag;
         if (kind == NID_safeContentsBag)
             n += sk_PKCS12_SAFEBAG_num(PKCS12_SAFEBAG_get0_safes(bag));
@@ -69,7 +87,7 @@ static int count_in_bags(const STACK_OF(PKCS12_SAFEBAG) * bags)
 }
 
 /* PKCS12_parse() returns the first key, and does not report others. */
-static int count_keys(const PKCS12 *store, const char *passphrase)
+static int read_safes(struct pl_import_key *extras, const PKCS12 *store, const char *passphrase)
 {
     STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(store);
     int n = 0;
@@ -80,7 +98,7 @@ static int count_keys(const PKCS12 *store, const char *passphrase)
                                              : PKCS12_unpack_p7encdata(safe, passphrase, -1);
         if (!bags && !*passphrase)
             bags = PKCS12_unpack_p7encdata(safe, NULL, 0);
-        n += count_in_bags(bags);
+        n += read_bags(extras, bags);
         sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
     }
     sk_PKCS7_pop_free(safes, PKCS7_free);
@@ -99,7 +117,7 @@ static EVP_PKEY *decode_pkcs12(struct pl_span der, struct passphrase *p)
         (has_mac || PKCS12_set_mac(bag, text, -1, NULL, 0, 1, NULL)))
         (void)PKCS12_parse(bag, text, &key, NULL, NULL);
     p->opened = has_mac && has_passphrase(bag, text);
-    p->keys = key ? count_keys(bag, text) : 0;
+    p->keys = key ? read_safes(p->extras, bag, text) : 0;
     PKCS12_free(bag);
     pl_wipe(text, sizeof(text));
     return key;
@@ -252,7 +270,10 @@ static bool has_private_key(const EVP_PKEY *pkey)
 
 static pl_err take(struct pl_import_key *key, EVP_PKEY *pkey, const char *source)
 {
-    if (EVP_PKEY_is_a(pkey, "RSA"))
+    const bool only_pss = EVP_PKEY_is_a(pkey, "RSA-PSS");
+    if (only_pss)
+        pl_material_leave_out(key, "the key's restriction to RSA-PSS", PL_LIT(""));
+    if (only_pss || EVP_PKEY_is_a(pkey, "RSA"))
         return take_rsa(key, pkey, source);
     PL_TRY(expect_type(key, pkey));
     key->source = source;
@@ -287,6 +308,10 @@ static pl_err explain_absence(const struct pl_import_key *key, struct pl_span fi
     if (p->opened)
         why = "the PKCS#12 file opens, but has no private key, or uses a cipher that this OpenSSL "
               "lacks";
+    else if (pl_text_from(file, "CERTIFICATE REQUEST-----").n && !pl_text_from(file, " KEY-----").n)
+        why = "it is a certificate request; give the private key";
+    else if (pl_span_starts(pl_trimmed(file), "-----BEGIN PKCS7"))
+        why = "it is a PKCS#7 file, which has only certificates; give the private key";
     else if (!pl_text_from(file, "PRIVATE KEY-----").n && is_certificate(file))
         why = "it is a certificate; give the private key, or the output of `openssl x509 -pubkey` "
               "for a key that only verifies";
@@ -375,7 +400,7 @@ static pl_err read_version_2(struct pl_import_key *key, struct pl_span file,
     if (!downgrade(&older, &bits, pl_wr_span(&der)))
         return NULL;
     EVP_PKEY *pkey PL_CLEANUP(free_pkey) =
-        decode_der(pl_wr_span(&older), true, &(struct passphrase){0});
+        decode_der(pl_wr_span(&older), true, &(struct passphrase){.extras = key});
     if (!pkey)
         return NULL;
     PL_TRY(take(key, pkey, "a private key in PKCS#8 version 2"));
@@ -488,8 +513,9 @@ static void rewrap(struct pl_wr *text)
 pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file, struct pl_span passphrase)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
-    struct passphrase p = {.text = passphrase};
-    if (pl_text_from(file, "-----BEGIN ").n) {
+    struct passphrase p = {.text = passphrase, .extras = key};
+    const bool pem = pl_text_from(file, "-----BEGIN ").n > 0;
+    if (pem) {
         unindent(&text, file);
         rewrap(&text);
         PL_TRY(pl_wr_end(&text));
@@ -501,6 +527,8 @@ pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file, struct pl_sp
                  : pl_err_code(e) == PL_E_IMPORT_PASSPHRASE && passphrase.n)
         e = read_legacy_key(key, file, &p, e);
     ERR_pop_to_mark();
+    if (e == PL_OK && !pem)
+        pl_material_read_der_extras(key, file);
     return e;
 }
 

@@ -14,9 +14,10 @@ static pl_err expect_size(struct pl_import_key *key, size_t bits)
 {
     char found[80];
     snprintf(found, sizeof(found), "rsa%zu", bits);
-    if (pl_key_type_of(pl_span_str(found)) == PL_KEY_NONE)
-        snprintf(found, sizeof(found), "RSA with %zu bits", bits);
-    return pl_material_expect(key, found);
+    if (pl_key_type_of(pl_span_str(found)) != PL_KEY_NONE)
+        return pl_material_expect(key, found);
+    snprintf(found, sizeof(found), "RSA with %zu bits", bits);
+    return pl_material_unsupported(key, found);
 }
 
 pl_err pl_material_store_rsa(struct pl_import_key *key, const struct pl_rsa_numbers *numbers,

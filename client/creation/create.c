@@ -541,11 +541,12 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return e;
 }
 
-pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
+pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                             struct pl_hsm *hsm, enum pl_key_source source)
 {
     pl_hsm_refresh(hsm);
     PL_REQUIRE(!pl_anchor_is_customers(hsm->anchor), CUSTOMER_KIND);
-    PL_TRY(pl_threshold_defaults(spec, hsm, imports));
+    PL_TRY(pl_threshold_defaults(spec, out_why_whole, hsm, source));
     spec->replicas =
         pl_acting_now() ? pl_application_replicas(hsm, spec) : pl_hsm_replicas_for(hsm, spec);
     if (spec->replicas > PL_HSM_REPLICAS_MAX)
@@ -645,19 +646,23 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
     PL_TRY(pl_hsm_check_name(s.name));
     struct pl_hsm_key_spec recorded = s;
+    const char *why_whole;
     PL_TRY(pl_application_begin_key(&as, &recorded, hsm));
     if (pl_acting_now()) {
-        PL_TRY(pl_hsm_choose_custody(&recorded, hsm, false));
+        PL_TRY(pl_hsm_choose_custody(&recorded, &why_whole, hsm, PL_SOURCE_GENERATED));
         const bool had_file = pl_file_there(recorded.descriptor);
         const pl_err e = generate_or_share(out, hsm, &recorded);
-        if (e == PL_OK)
+        if (e == PL_OK) {
+            (*out)->why_whole = why_whole;
             return check_custody(out, &s, &recorded, had_file);
+        }
         PL_TRY(as.outdated ? PL_OK : e);
     }
-    PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
+    PL_TRY(pl_hsm_choose_custody(&s, &why_whole, hsm, PL_SOURCE_GENERATED));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
            : s.replicas > 1                        ? generate_replicas(out, hsm, &s)
                                                    : generate(out, hsm, &s, NULL));
+    (*out)->why_whole = why_whole;
     pl_hsm_key_watch(*out, s.descriptor);
     return PL_OK;
 }
@@ -706,5 +711,7 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
     struct pl_api_create request = pl_placement_request(&p, &s);
     request.has_ticket = true;
     request.ticket = pl_span(ticket->bytes, ticket->n);
-    return pl_hsm_create_at(out, parent->hsm, &s, &p, &request, false);
+    PL_TRY(pl_hsm_create_at(out, parent->hsm, &s, &p, &request, false));
+    (*out)->why_whole = pl_why_never_shared(&s, PL_SOURCE_KEPT);
+    return PL_OK;
 }

@@ -14,6 +14,15 @@
 struct pl_first_replicas;
 struct pl_sync;
 
+/* Where a new key's material comes from. */
+enum pl_key_source {
+    PL_SOURCE_GENERATED,
+    PL_SOURCE_IMPORTED,
+    PL_SOURCE_PUBLIC, /* an import of only a public key */
+    PL_SOURCE_SEALED, /* an offline import */
+    PL_SOURCE_KEPT,   /* derived or unwrapped by another key */
+};
+
 /* What is fixed about a key before it exists. It holds no secret, and may be stored in between. */
 struct pl_placement {
     struct pl_place place;
@@ -46,9 +55,9 @@ PL_CHECKED pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *
 struct pl_api_create pl_placement_request(const struct pl_placement *p,
                                           const struct pl_hsm_key_spec *spec);
 /* Gives the spec the folder's default threshold or number of replicas, and checks that those can be
- * made. `imports`: the key is not generated. */
-PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
-                                        bool imports);
+ * made. *out_why_whole is as in pl_threshold_defaults(), and belongs in the new key's handle. */
+PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                                        struct pl_hsm *hsm, enum pl_key_source source);
 /* Sends the request, with the placement's grant, and finishes the creation. */
 PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                    const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
@@ -82,10 +91,12 @@ PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_syn
 
 /* ---- defaults.c ------------------------------------------------------------------------------ */
 
-/* Makes spec->threshold 0 for a whole key, or else completes it from the defaults.
- * `imports`: the key is not generated. */
-PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
-                                        bool imports);
+/* Why such a key cannot be a threshold key, whatever is asked for; NULL if it can. */
+const char *pl_why_never_shared(const struct pl_hsm_key_spec *spec, enum pl_key_source source);
+/* Makes spec->threshold 0 for a whole key, or else completes it from the defaults. *out_why_whole
+ * is the reason for a whole key, as a static clause, and NULL for a threshold key. */
+PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                                        struct pl_hsm *hsm, enum pl_key_source source);
 /* The number of members for such a spec: spec->members, or by default what suits the vaults. */
 size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 

@@ -5,7 +5,7 @@
 #include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
-#include "private/rights.h"
+#include "private/creation.h"
 #include "threshold/terms.h"
 
 #include <stdio.h>
@@ -107,32 +107,83 @@ static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_
            !(profiles.n && memchr(profiles.p, '"', profiles.n));
 }
 
-static bool default_applies(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+static const char requested[] = "a whole key was requested";
+static const char offline[] = "an offline import cannot split it into shares";
+
+const char *pl_why_never_shared(const struct pl_hsm_key_spec *spec, enum pl_key_source source)
 {
-    const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
-    return !spec->exportable && !spec->replicas && !spec->vault && !lacks_vaults(hsm) &&
-           !template_lacks_vaults(hsm, spec) && (!is_application || pl_hsm_prefers_threshold(hsm));
+    if (spec->exportable)
+        return "it is exportable";
+    if (!pl_type_has_threshold(type_of(spec)))
+        return "its type has no threshold form";
+    if (source == PL_SOURCE_KEPT)
+        return "it was made inside one vault, from another key";
+    if (source == PL_SOURCE_PUBLIC)
+        return "it is only a public key";
+    if (source != PL_SOURCE_GENERATED && type_of(spec) == PL_KEY_AES256_GCM)
+        return "an imported AES key cannot be split into shares";
+    return source == PL_SOURCE_SEALED ? offline : NULL;
+}
+
+/* Why a default of threshold keys does not cover this request; NULL if it does. */
+static const char *why_exempt(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const enum pl_key_type type = type_of(spec);
+    const bool prefers = pl_hsm_prefers_threshold(hsm);
+    if (spec->replicas)
+        return "a whole key was requested with --replicas";
+    if (spec->vault)
+        return "a whole key was requested with --vault";
+    if (spec->fault_check && type == PL_KEY_P256)
+        return "only a whole P-256 key can check its signatures for faults";
+    if (!is_shared_by_default(type) && !(type == PL_KEY_P256 && prefers))
+        return "its type makes threshold keys only with --threshold";
+    if (lacks_vaults(hsm))
+        return "threshold keys need three vaults";
+    if (!prefers && spec->grant.n)
+        return "it was created with a grant";
+    if (!prefers && !pl_hsm_manages(hsm))
+        return "the default does not cover the keys of applications here";
+    return template_lacks_vaults(hsm, spec) ? "its template has no vault_profiles" : NULL;
 }
 
 /* A team can extend its default to P-256. While that setting is unknown, no key is created. */
-static pl_err follow_p256_setting(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+static pl_err follow_p256_setting(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                                  struct pl_hsm *hsm)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
-    if (!pl_hsm_prefers_threshold(hsm) || !default_applies(hsm, spec) || spec->fault_check)
-        return PL_OK;
     PL_TRY(pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm}));
     if (pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_P256), "true"))
         spec->threshold = PL_ECDSA_THRESHOLD;
+    else
+        *out_why_whole = "its type makes threshold keys only with --threshold, or after `pleiad "
+                         "team set --p256 threshold`";
     return PL_OK;
 }
 
 static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
-    if (!is_shared_by_default(type_of(spec)) || !default_applies(hsm, spec))
-        return 0;
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
     return raised > k && !spec->members && members_for_approvals(hsm, spec, raised) ? raised : k;
+}
+
+/* Decides a request for no threshold above 1: sets either spec->threshold or *out_why_whole. */
+static pl_err decide(struct pl_hsm_key_spec *spec, const char **out_why_whole, struct pl_hsm *hsm,
+                     enum pl_key_source source)
+{
+    const char *why = pl_why_never_shared(spec, source);
+    if (!why)
+        why = spec->threshold ? requested : why_exempt(hsm, spec);
+    *out_why_whole = why;
+    if (why)
+        return PL_OK;
+    if (type_of(spec) == PL_KEY_P256)
+        return follow_p256_setting(spec, out_why_whole, hsm);
+    spec->threshold = default_threshold(hsm, spec);
+    if (spec->threshold <= 1)
+        *out_why_whole = "whole keys are the default here";
+    return PL_OK;
 }
 
 static pl_err check_options(const struct pl_hsm_key_spec *spec)
@@ -153,15 +204,16 @@ static pl_err check_options(const struct pl_hsm_key_spec *spec)
     return PL_OK;
 }
 
-pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
+pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                             struct pl_hsm *hsm, enum pl_key_source source)
 {
     const enum pl_key_type type = type_of(spec);
-    const bool possible = pl_type_has_threshold(type) && !(imports && type == PL_KEY_AES256_GCM);
-    if (possible && !spec->threshold)
-        spec->threshold = default_threshold(hsm, spec);
-    if (type == PL_KEY_P256 && !spec->threshold)
-        PL_TRY(follow_p256_setting(spec, hsm));
-    if (spec->threshold <= 1) {
+    const bool possible =
+        pl_type_has_threshold(type) && (source == PL_SOURCE_GENERATED || type != PL_KEY_AES256_GCM);
+    *out_why_whole = NULL;
+    if (spec->threshold <= 1)
+        PL_TRY(decide(spec, out_why_whole, hsm, source));
+    if (*out_why_whole) {
         spec->threshold = 0;
         return spec->members || spec->vendors
                    ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
@@ -182,38 +234,33 @@ pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, b
 
 /* ---- What the creator is told ---------------------------------------------------------------- */
 
-static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec)
+void pl_hsm_key_explain_whole(struct pl_hsm_key *key, const char *why)
 {
-    if (key->exportable)
-        return "it is exportable";
-    if (!pl_type_has_threshold(key->type))
-        return "its type has no threshold form";
-    if (spec->threshold || spec->replicas || spec->vault)
-        return "a whole key was requested";
-    if (key->fault_check && key->type == PL_KEY_P256)
-        return "only a whole P-256 key can check its signatures for faults";
-    if (!is_shared_by_default(key->type))
-        return "its type makes threshold keys only with --threshold";
-    if (lacks_vaults(key->hsm))
-        return "threshold keys need three vaults";
-    if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))
-        return "it was created with a grant";
-    if (template_lacks_vaults(key->hsm, spec))
-        return "its template has no vault_profiles";
-    if (pl_app_name_split(NULL, key->name))
-        return "it already existed as a whole key";
-    return "it was made from existing material";
+    if (key && key->why_whole == requested)
+        key->why_whole = why;
 }
 
-static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
-                      const struct pl_hsm_key_spec *spec)
+bool pl_hsm_offer_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec)
 {
+    const char *why = pl_why_never_shared(spec, PL_SOURCE_SEALED);
+    snprintf(out, PL_CAVEAT_BYTES, "this key will be whole in each of its vaults, because %s%s",
+             why,
+             why == offline ? "; for a threshold key, run `pleiad key import --threshold 2` on a "
+                              "machine that reaches the vaults"
+                            : "");
+    return hsm->default_threshold > 1;
+}
+
+/* A handle that has only opened the key has no reason to give. */
+static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key)
+{
+    const char *why = key->why_whole ? key->why_whole : "it already existed as a whole key";
     if (key->replicas == 1)
-        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in its vault, because %s",
-                 why_whole(key, spec));
+        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in its vault, because %s", why);
     else
         snprintf(out, PL_CAVEAT_BYTES, "this key is whole in each of its %zu vaults, because %s",
-                 key->replicas, why_whole(key, spec));
+                 key->replicas, why);
 }
 
 static void say_reusable(char out[static PL_CAVEAT_BYTES], enum pl_key_type type, unsigned k,
@@ -260,7 +307,7 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     if (key->threshold)
         say_shared(text, key, &s);
     else if (key->hsm->default_threshold > 1)
-        say_whole(text, key, &s);
+        say_whole(text, key);
     if (key->threshold && key->type == PL_KEY_P256)
         pl_warning_add(
             &all, PL_CAVEAT_NONE,
@@ -278,6 +325,8 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
         pl_warning_add(&all, PL_CAVEAT_NONE,
                        "the team has no record of this key, so nobody repairs it; give its "
                        "descriptor to `pleiad key track`");
+    if (key->import_warning)
+        pl_warning_add(&all, PL_CAVEAT_NONE, "%s", key->import_warning);
     return *all.text ? pl_result_deliver(out, pl_result_new(pl_span_str(all.text), 0)) : PL_OK;
 }
 

@@ -94,6 +94,8 @@ struct pl_hsm_key {
     struct pl_replica *replica;
     size_t replicas;
     unsigned threshold;             /* 0: it is whole; otherwise the replicas are its members */
+    const char *why_whole;          /* static; NULL unless this handle comes from the creation */
+    char *import_warning;           /* what that creation could not store; may be NULL */
     unsigned vacancies;             /* further members, which have no share yet */
     uint8_t handle[16];             /* the same at every replica */
     const struct pl_anchor *anchor; /* with which the replicas were located */

@@ -17,6 +17,7 @@ static void key_free(struct pl_hsm_key *key)
     pl_wr_free(&key->descriptor);
     pl_policy_free(key->grant);
     free(key->path);
+    free(key->import_warning);
     free(key->replica);
     free(key->known);
     free(key->spread);

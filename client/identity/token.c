@@ -177,7 +177,8 @@ static pl_err check_type(struct pl_import_key *key, const struct pl_token *t,
         return PL_OK;
     if (type == CKK_AES || type == CKK_SHA256_HMAC)
         return pl_material_expect(key, type == CKK_AES ? "aes256_gcm" : "hmac_sha256");
-    return pl_material_expect(key, type == CKK_RSA ? "RSA" : "an unsupported type");
+    return type == CKK_RSA ? pl_material_expect(key, "RSA")
+                           : pl_material_unsupported(key, "an unsupported type");
 }
 
 static pl_err take_wrapped(struct pl_import_key *key, const struct pl_token *t,

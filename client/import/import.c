@@ -4,6 +4,7 @@
  * somebody else's choosing would be theirs to export. HPKE's associated data then holds the vault
  * to the same terms. */
 #include "client/import/offline.h"
+#include "client/import/certificates.h"
 #include "client/hsm/compat/older.h"
 #include "client/hsm/attempts.h"
 #include "client/creation/create.h"
@@ -178,11 +179,16 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(require_type(key, s.type));
-    PL_TRY(pl_hsm_choose_custody(&s, hsm, true));
+    const char *why_whole;
+    PL_TRY(pl_hsm_choose_custody(&s, &why_whole, hsm,
+                                 key->is_public ? PL_SOURCE_PUBLIC : PL_SOURCE_IMPORTED));
     do /* STATE: the import seems to have lapsed, but a second one could leave copies behind */
         e = import_once(out, hsm, &s, key);
     while (pl_err_code(e) != PL_E_STATE && pl_try_again(&attempts, hsm, &e));
-    return e;
+    PL_TRY(e);
+    (*out)->why_whole = why_whole;
+    pl_import_store_certificates(*out, s.descriptor, pl_wr_span(&key->certificates));
+    return PL_OK;
 }
 
 /* ---- The file -------------------------------------------------------------------------------- */
@@ -247,12 +253,13 @@ static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app,
 }
 
 /* A sealed import opens in one vault, so a team's key is whole, and is replicated from there. */
-static pl_err choose_offline_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+static pl_err choose_offline_custody(struct pl_hsm_key_spec *spec, const char **out_why_whole,
+                                     struct pl_hsm *hsm)
 {
-    if (!hsm->anchor->team)
-        return PL_OK;
-    spec->threshold = 1;
-    return pl_hsm_choose_custody(spec, hsm, true);
+    if (hsm->anchor->team)
+        return pl_hsm_choose_custody(spec, out_why_whole, hsm, PL_SOURCE_SEALED);
+    *out_why_whole = pl_why_never_shared(spec, PL_SOURCE_SEALED);
+    return PL_OK;
 }
 
 /* NULL unless the caller may sign an offer. */
@@ -278,7 +285,7 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
     if (t.spec.grant.n || !signer)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only %s prepares an offline import",
                               hsm->anchor->team ? "an administrator or a creator" : "the owner");
-    PL_TRY(choose_offline_custody(&t.spec, hsm));
+    PL_TRY(choose_offline_custody(&t.spec, &(const char *){NULL}, hsm));
     PL_TRY(find_target(&t, hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
     const pl_err e = check_importer(app, hsm->anchor, pl_wr_span(&t.placement.policy));
@@ -396,6 +403,8 @@ pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
     pl_jw_put_text(&j, "name", m.terms.name);
     pl_jw_put_text(&j, "type", m.terms.type);
     pl_jw_put_bool(&j, "exportable", m.terms.exportable);
+    const struct pl_hsm_key_spec spec = {.type = m.terms.type, .exportable = m.terms.exportable};
+    pl_jw_put_text(&j, "whole_because", pl_why_never_shared(&spec, PL_SOURCE_SEALED));
     pl_jw_put_hex(&j, "owner_sha256", PL_ARR(anchor->owner_sha256));
     if (m.preparer)
         pl_jw_put_text(&j, "prepared_by", m.preparer->name);
@@ -432,6 +441,8 @@ pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
     PL_TRY(seal(&sealed, app->crypto, &m.to.key, &request, key));
     m.file.has_sealed = true;
     m.file.sealed = pl_wr_span(&sealed);
+    m.file.certificates = pl_wr_span(&key->certificates);
+    m.file.has_certificates = m.file.certificates.n > 0;
     return deliver_file(out, &m.file);
 }
 
@@ -468,12 +479,16 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
         PL_HSM_KEY_SPEC(.name = m.terms.name, .type = m.terms.type, .descriptor = descriptor,
                         .policy = {m.terms.policy.p, m.terms.policy.n},
                         .exportable = m.terms.exportable, .fault_check = m.terms.fault_check);
-    PL_TRY(choose_offline_custody(&spec, hsm));
+    const char *why_whole;
+    PL_TRY(choose_offline_custody(&spec, &why_whole, hsm));
     spec.vault = vault.text;
     PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));
     PL_TRY(pl_hsm_place_exactly(&placement, hsm, spec.name, place, m.terms.policy));
     struct pl_api_create request = pl_placement_request(&placement, &spec);
     request.has_import = true;
     request.import = m.file.sealed;
-    return pl_hsm_create_at(out, hsm, &spec, &placement, &request, false);
+    PL_TRY(pl_hsm_create_at(out, hsm, &spec, &placement, &request, false));
+    (*out)->why_whole = why_whole;
+    pl_import_store_certificates(*out, descriptor, m.file.certificates);
+    return PL_OK;
 }

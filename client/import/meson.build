@@ -1,2 +1,2 @@
 # Importing keys and attesting them: include/pleiad/import.h.
-client_sources += files('attestation.c', 'import.c', 'offline.c')
+client_sources += files('attestation.c', 'certificates.c', 'import.c', 'offline.c')

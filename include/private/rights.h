@@ -14,6 +14,10 @@ struct pl_admin;
  * spend one more than once. If so, `out` has the line of pl_hsm_key_caveat(). Contacts no vault. */
 bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin);
 
+/* Those of a list of operations, as in struct pl_access_spec, that the key's type cannot do and a
+ * plan therefore leaves out. The result has their PL_OP_BIT(). Contacts no vault. */
+uint64_t pl_admin_unfit_operations(struct pl_admin *admin, const char *list);
+
 struct pl_approval;
 /* Whether pl_approval_missing() cannot tell, because the key is a team's, and pl_team_check() has
  * not supplied that team's members and quorum. */

@@ -124,6 +124,8 @@ FUZZ_DOUBLE(pl_err, agent_key_generate,
             (struct agent_key * *out, const struct agent_client *c,
              const struct agent_key_order *order))
 {
+    if (order->out_caveat && !order->type->public_n)
+        snprintf(order->out_caveat, AGENT_CAVEAT_SIZE, "a caveat");
     return __wrap_agent_key_get(out, c, order->type->word);
 }
 
@@ -140,12 +142,6 @@ FUZZ_DOUBLE(pl_err, agent_catalog_check_label, (const struct agent_client *c, st
 }
 
 FUZZ_DOUBLE(uint64_t, pl_hsm_key_stamp, (const struct pl_hsm *h, const char *name)) { return 1; }
-
-FUZZ_DOUBLE(void, agent_key_caveat,
-            (char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key))
-{
-    snprintf(out, AGENT_CAVEAT_SIZE, "%s", key->type->public_n ? "" : "a caveat");
-}
 
 FUZZ_DOUBLE(pl_err, agent_key_import,
             (const struct agent_client *c, const char *name, const struct pl_type_row *type,

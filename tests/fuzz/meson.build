@@ -1,6 +1,6 @@
 agent_doubles = [
   'agent_call', 'agent_catalog_check_unused', 'agent_catalog_find', 'agent_file_write', 'agent_is_healthy',
-  'agent_catalog_check_label', 'agent_key_caveat', 'agent_key_free_name', 'agent_key_generate', 'agent_key_import_as',
+  'agent_catalog_check_label', 'agent_key_free_name', 'agent_key_generate', 'agent_key_import_as',
   'agent_key_create', 'agent_key_delete', 'agent_key_get', 'agent_key_get_unchecked', 'agent_key_identity', 'pl_hsm_key_stamp',
   'agent_key_import', 'agent_session_get', 'agent_session_note', 'pl_event', 'pl_file_read', 'pl_hsm_describe',
   'pl_hsm_key_catch_up', 'pl_hsm_key_delete_all',

@@ -87,6 +87,8 @@ int tool_grant_amend(struct tool *t)
         return tool_usage(t, "give --policy with a new template, or --state");
     if (!policy && tool_text(t, "only"))
         return tool_usage(t, "--only needs --policy");
+    if (!policy)
+        tool_note_unused(t, "set", "without --policy");
     int code = read_document(t, &previous, t->args[0]);
     if (code < 0 && policy)
         code = tool_policy_set(t, policy, &template, first);
@@ -165,6 +167,7 @@ static int check_creation(const struct tool *t, const struct pl_hsm_key_spec *sp
                           "the team has no record of a data owner's key; give --descriptor FILE");
     if (tool_exists(spec->descriptor))
         return tool_fail(t, spec->descriptor, PL_FAIL(FILE_EXISTS));
+    tool_note_unused(t, "diversity", "on a data owner's key");
     return refuse_options(t, unused);
 }
 

@@ -2,6 +2,7 @@
 #include "tools/import/import.h"
 #include "base/message.h"
 #include "private/cleanup.h"
+#include "private/creation.h"
 #include "tools/openpgp/origin.h"
 #include "tools/policy_set.h"
 
@@ -55,6 +56,9 @@ static int prepare(struct tool *t)
     const pl_err e = pl_hsm_import_prepare(&u.result, u.hsm, &spec);
     if (e != PL_OK)
         return tool_use_fail(t, subject_of(t), e);
+    char caveat[PL_CAVEAT_BYTES];
+    if (pl_hsm_offer_caveat(caveat, u.hsm, &spec))
+        tool_note(t, "warning: %s", caveat);
     return tool_deliver(t, pl_hsm_result_bytes(u.result, NULL));
 }
 

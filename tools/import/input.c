@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "tools/import/import.h"
 #include "platform/input/input.h"
+#include "private/creation.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -93,6 +94,8 @@ static int read_file(const struct tool *t, struct pl_import_key **out, const cha
             return code;
         o.passphrase = tool_bytes(&passphrase);
         e = pl_import_key_read(out, type, tool_bytes(&file), &o);
+    } else if (e == PL_OK) {
+        tool_note_unused(t, "passphrase-file", "on a key that is not encrypted");
     }
     if (pl_err_code(e) == PL_E_IMPORT_AMBIGUOUS)
         return tool_fail_with(t, tool_input_name(t), e,
@@ -114,7 +117,11 @@ int tool_key_source_read(const struct tool *t, struct pl_import_key **out, const
 {
     const bool token = tool_text(t, "from-pkcs11") != NULL;
     const int code = token ? read_token(t, out, type) : read_file(t, out, type);
-    if (code < 0)
-        tool_note(t, "read %s", pl_import_key_source(*out));
+    if (code >= 0)
+        return code;
+    tool_note(t, "read %s%s", pl_import_key_source(*out),
+              pl_import_key_has_certificates(*out) ? ", and its certificates" : "");
+    if (*pl_import_key_left_out(*out))
+        tool_note(t, "warning: the import leaves out %s", pl_import_key_left_out(*out));
     return code;
 }

@@ -273,6 +273,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
         {"Version", "version"},
         {"Origin", "origin"},
         {"Exportable", "exportable"},
+        {"Stays whole because", "whole_because"},
         {"Custody", "custody"},
         {"Children kept", "children_kept"},
         {"Created by", "created_latest"},

@@ -1,6 +1,8 @@
 /* pleiad key allow and disallow. */
 #include "tools/key/access.h"
+#include "key/type.h"
 #include "private/cleanup.h"
+#include "private/rights.h"
 #include "tools/console/send.h"
 #include "tools/cli/each_change.h"
 #include "tools/team/team.h"
@@ -8,12 +10,23 @@
 struct change {
     struct tool_grantee who;
     pl_err (*plan)(struct pl_admin *admin, const struct pl_access_spec *spec);
+    _Atomic uint64_t unfit; /* the operations that none of the planned keys can do */
 };
 
 static pl_err plan(const struct tool_changing *k)
 {
     struct change *c = k->arg;
-    return c->plan(k->admin, &c->who.spec);
+    PL_TRY(c->plan(k->admin, &c->who.spec));
+    c->unfit &= pl_admin_unfit_operations(k->admin, c->who.spec.operations);
+    return PL_OK;
+}
+
+static void note_unfit(const struct tool *t, uint64_t unfit)
+{
+    for (unsigned op = 1; unfit != UINT64_MAX && op < PL_OP_COUNT; op++)
+        if (unfit & PL_OP_BIT(op))
+            tool_note(t, "warning: --op %s has no effect, because no selected key can do that",
+                      pl_op_row((enum pl_op)op)->word);
 }
 
 /* Applying a plan without changes confirms that every vault has the policy. */
@@ -68,7 +81,9 @@ static int run(struct tool *t, struct change *c, const char *done)
                                        .arg = c,
                                        .list = {sort, "Change these keys?", done},
                                        .counts_approvals = true};
+    c->unfit = UINT64_MAX;
     tool_change_plan(&e, &change);
+    note_unfit(t, c->unfit);
     if (tool_each_to_request(&e) > 1 && tool_text(t, "console"))
         return tool_usage(t, "a console takes one key at a time; without --console, the requests "
                              "go into one folder that each approver signs at once");

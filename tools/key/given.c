@@ -116,6 +116,8 @@ int tool_key_give(struct tool *t)
     int code = refuse_options(t, others);
     if (code >= 0)
         return code;
+    tool_note_unused(t, "anew", "with --application");
+    tool_note_unused(t, "report", "with --application");
     if (tool_exists(tool_home_name(t)) && !pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "only a team gives secrets to applications; a sole owner names the "

@@ -1,5 +1,6 @@
 /* pleiad key create, public and export. */
 #include "pleiad/replicas.h"
+#include "pleiad/team.h"
 #include "base/message.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
@@ -19,6 +20,9 @@ static int check_create(const struct tool *t, bool is_blob)
         return tool_usage(t, "--replicas does not go with --type wrapped_blob");
     if (!is_blob && (t->n_args || tool_text(t, "context")))
         return tool_usage(t, "only --type wrapped_blob takes a FILE and --context");
+    static const char *const placing[] = {"n", "diversity", "vault"};
+    for (size_t i = 0; is_blob && i < sizeof(placing) / sizeof(*placing); i++)
+        tool_note_unused(t, placing[i], "on a wrapped_blob, which stays in a vault of its --kek");
     return -1;
 }
 
@@ -33,6 +37,16 @@ static bool read_custody(struct tool *t, struct pl_hsm_key_spec *spec)
     spec->members = tool_number(t, "n", 0);
     spec->vendors = vendors;
     return good;
+}
+
+void tool_note_unused_with_policy(const struct tool *t)
+{
+    if (!tool_text(t, "policy")) {
+        tool_note_unused(t, "owner", "without --policy");
+        tool_note_unused(t, "auto-migrate", "without --policy");
+    } else if (pl_team_is_folder(tool_home_name(t))) {
+        tool_note_unused(t, "owner", "in a team, which owns its keys itself");
+    }
 }
 
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
@@ -52,6 +66,9 @@ int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *te
         return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
     if (tool_text(t, "set") && !policy)
         return tool_usage(t, "--set goes with --policy");
+    tool_note_unused_with_policy(t);
+    if (!pl_op_fits(PL_OP_SIGN, pl_key_type_of(pl_span_str(spec->type))))
+        tool_note_unused(t, "fault-check", "on a type of key that does not sign");
     if (!policy && !grant)
         return -1;
     const pl_err e = grant ? tool_read(text, grant, TOOL_FILE_MAX) : PL_OK;

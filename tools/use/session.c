@@ -184,6 +184,9 @@ static void print_custody(const struct tool *t, struct pl_hsm_key *key,
     if (pl_hsm_key_caveat(key, spec, &line) == PL_OK && line)
         tool_note(t, "warning: %s", (const char *)pl_hsm_result_bytes(line, NULL));
     pl_hsm_result_free(line);
+    if (pl_hsm_key_threshold(key) &&
+        pl_op_fits(PL_OP_SIGN, pl_key_type_of(pl_span_str(pl_hsm_key_type(key)))))
+        tool_note_unused(t, "fault-check", "on a threshold key, whose results the client verifies");
     if (pl_key_own_vendors(key, &line) == PL_OK && line)
         tool_note(t, "vendors: %s", (const char *)pl_hsm_result_bytes(line, NULL));
     pl_hsm_result_free(line);

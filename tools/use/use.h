@@ -72,6 +72,9 @@ int tool_age_public(struct tool *t, struct tool_use *u, bool identity);
 /* Describes a new key from --type and TOOL_KEY_SPEC_OPTS. `text` holds its policy or grant. */
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text);
 
+/* Warns of --owner and --auto-migrate where no --policy gives them a meaning. */
+void tool_note_unused_with_policy(const struct tool *t);
+
 /* The choices of --type for each command. */
 extern const char tool_types_created[], tool_types_imported[], tool_types_granted[];
 #define TOOL_TYPES(which) (tool_types_##which + 1)

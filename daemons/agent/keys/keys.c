@@ -1,6 +1,7 @@
 /* The folder's keys, opened on first use and reopened when their descriptors change. */
 #include "daemons/agent/keys/keys.h"
 #include "private/cleanup.h"
+#include "private/creation.h"
 #include "private/new_key.h"
 
 #include <errno.h>
@@ -536,21 +537,24 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
                                               : "no --manage option gives this key to this user");
 }
 
-void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec)
+const char *agent_key_why_whole(const struct agent_key_order *order, const struct pl_hsm *hsm)
 {
-    struct pl_hsm_result *line PL_CLEANUP(pl_result_cleanup) = NULL;
-    if (handle && pl_hsm_key_caveat(handle, spec, &line) == PL_OK && line)
-        pl_event(PL_LOG_WARN, "key-custody", "key", spec->name, "text",
-                 (const char *)pl_hsm_result_bytes(line, NULL), NULL);
+    if (!order->why_whole && order->custody == AGENT_RESTORED && !pl_hsm_prefers_threshold(hsm))
+        return "the default does not cover the keys that an agent imports here";
+    return order->why_whole;
 }
 
-void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key)
+void agent_key_tell_caveat(struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec,
+                           const struct agent_key_order *order, const char *why_whole)
 {
-    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_result *line PL_CLEANUP(pl_result_cleanup) = NULL;
-    *out = '\0';
-    if (pl_hsm_key_caveat(key->handle, &session->new_key, &line) == PL_OK && line)
-        snprintf(out, AGENT_CAVEAT_SIZE, "%s", (const char *)pl_hsm_result_bytes(line, NULL));
+    pl_hsm_key_explain_whole(handle, why_whole);
+    if (!handle || pl_hsm_key_caveat(handle, spec, &line) != PL_OK || !line)
+        return;
+    const char *text = pl_hsm_result_bytes(line, NULL);
+    pl_event(PL_LOG_WARN, "key-custody", "key", spec->name, "text", text, NULL);
+    if (order->out_caveat)
+        snprintf(order->out_caveat, AGENT_CAVEAT_SIZE, "%s", text);
 }
 
 pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
@@ -558,7 +562,6 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
 {
     const char *name = order->name;
     const struct pl_type_row *type = order->type;
-    const enum agent_custody custody = order->custody;
     struct agent_name_lock creating = {.name = name, .purpose = AGENT_CREATING};
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key_spec spec = session->new_key;
@@ -569,18 +572,16 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     pl_hsm_begin_new_key(&made, agent_hsm_for(session, name));
     spec.name = name;
     spec.type = type->word;
-    spec.exportable = custody == AGENT_EXPORTABLE;
-    spec.threshold = custody == AGENT_WHOLE ||
-                             (custody == AGENT_RESTORED && !pl_hsm_prefers_threshold(session->hsm))
-                         ? 1
-                         : 0;
+    spec.exportable = order->custody == AGENT_EXPORTABLE;
+    const char *why_whole = agent_key_why_whole(order, session->hsm);
+    spec.threshold = why_whole ? 1 : 0;
     spec.prior_versions = order->prior_versions;
     spec.unwrap_pkcs1 = order->unwrap_pkcs1;
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     agent_name_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, agent_hsm_for(session, name), &spec));
     agent_name_unlock(&creating);
-    agent_key_log_caveat(handle, &spec);
+    agent_key_tell_caveat(handle, &spec, order, why_whole);
     pl_hsm_key_close(handle);
     PL_TRY(e);
     pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->word, "uid", pl_num(c->user),

@@ -168,9 +168,9 @@ PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const ch
 enum agent_custody {
     AGENT_DEFAULT_CUSTODY, /* a threshold key, if that is the folder's default for the type */
     AGENT_RESTORED,        /* likewise, but only if pl_hsm_prefers_threshold() */
-    AGENT_WHOLE,
-    AGENT_EXPORTABLE, /* and therefore whole */
+    AGENT_EXPORTABLE,      /* and therefore whole */
 };
+enum { AGENT_CAVEAT_SIZE = 256 };
 struct agent_key_order {
     const char *name;
     const struct pl_type_row *type;
@@ -178,14 +178,17 @@ struct agent_key_order {
     uint32_t prior_versions;
     bool unwrap_pkcs1;      /* as in struct pl_hsm_key_spec */
     int64_t *out_created_s; /* receives pl_hsm_new_key_time(); may be NULL */
+    const char *why_whole;  /* a static reason for which the key must be whole; NULL: none */
+    char *out_caveat;       /* AGENT_CAVEAT_SIZE bytes for pl_hsm_key_caveat(); may be NULL */
 };
 PL_CHECKED pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
                                      const struct agent_key_order *order);
-/* pl_hsm_key_caveat() for a key that the agent has created, or "". */
-enum { AGENT_CAVEAT_SIZE = 256 };
-void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key);
-/* Logs it instead. `handle` is NULL if the creation has failed. */
-void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec);
+/* Why the agent asks for a whole key for this order; NULL if it leaves that to the default. */
+const char *agent_key_why_whole(const struct agent_key_order *order, const struct pl_hsm *hsm);
+/* Logs a new key's caveat, and gives it to the order. `why_whole` is the reason for which the agent
+ * has asked for a whole key, or NULL. `handle` is NULL if the creation has failed. */
+void agent_key_tell_caveat(struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec,
+                           const struct agent_key_order *order, const char *why_whole);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
 /* A string that tells this key from others that have had its name; NULL without memory. */

@@ -22,10 +22,11 @@ static struct agent_key_order order_of(const struct pl_agent_key *wanted, const 
     enum { RSA_PKCS = 1 }; /* CKM_RSA_PKCS */
     return (struct agent_key_order){
         name, type,
-        /* PKCS#11 encrypts only with plain AES-GCM, which a threshold key cannot do. */
-        .custody = wanted->flags & PL_AGENT_KEY_EXPORTABLE ? AGENT_EXPORTABLE
-                   : pl_type_has(type, PL_OP_WRAP)         ? AGENT_WHOLE
-                                                           : AGENT_DEFAULT_CUSTODY,
+        .custody =
+            wanted->flags & PL_AGENT_KEY_EXPORTABLE ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY,
+        .why_whole = pl_type_has(type, PL_OP_WRAP)
+                         ? "PKCS#11 encrypts in ways that a threshold key cannot"
+                         : NULL,
         .unwrap_pkcs1 =
             decrypts && type->family == PL_FAMILY_RSA && pl_agent_key_lists(wanted, RSA_PKCS)};
 }

@@ -303,11 +303,9 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     PL_TRY(prepare_settings(x, type));
     const struct agent_key_order order = {
         x->request.name, type, .custody = exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY,
-        .out_created_s = &change.created_s};
+        .out_created_s = &change.created_s, .out_caveat = x->caveat};
     const pl_err e = agent_key_generate(out, x->client, &order);
     transit_end_exclusion(x);
-    if (e == PL_OK)
-        agent_key_caveat(x->caveat, *out);
     PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
     /* As in Vault, creating a key that exists succeeds and changes nothing. */
     if (e != PL_OK && x->request.op == TRANSIT_CREATE)

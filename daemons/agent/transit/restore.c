@@ -205,7 +205,8 @@ static pl_err import(const struct restore *r, const char *name, uint32_t version
     PL_TRY(read_material(&material, r, version));
     const struct agent_key_order order = {
         name, r->backup.type, AGENT_RESTORED,
-        .prior_versions = version == r->backup.versions ? older_versions(r) : 0};
+        .prior_versions = version == r->backup.versions ? older_versions(r) : 0,
+        .out_caveat = version == r->backup.versions ? r->x->caveat : NULL};
     return agent_key_import(r->x->client, &order, material);
 }
 
@@ -282,20 +283,21 @@ static pl_err take_existing(struct restore *r)
 }
 
 /* A threshold key's blobs are larger, and those of all older versions must fit in one record. */
-enum { SHARED_VERSIONS_MAX = 100 };
-
-static enum agent_custody custody_of(const struct restore *r)
+static const char *why_whole(const struct restore *r)
 {
-    return r->backup.cipher && older_versions(r) > SHARED_VERSIONS_MAX ? AGENT_WHOLE
-                                                                       : AGENT_RESTORED;
+    return r->backup.cipher && older_versions(r) > 100 ? "it had more than 100 versions" : NULL;
 }
 
 static pl_err create_key(struct restore *r)
 {
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
-    const struct agent_key_order order = {name, r->backup.type, custody_of(r),
-                                          .prior_versions = older_versions(r)};
+    const struct agent_key_order order = {name,
+                                          r->backup.type,
+                                          AGENT_RESTORED,
+                                          .prior_versions = older_versions(r),
+                                          .why_whole = why_whole(r),
+                                          .out_caveat = r->x->caveat};
     const pl_err e = r->backup.cipher ? agent_key_generate(&r->key, x->client, &order)
                                       : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
@@ -343,11 +345,6 @@ pl_err transit_restore(struct transit_exchange *x)
     PL_TRY(plan_hmac_keys(&r));
     transit_exclusively(x);
     PL_TRY(perform(&r));
-    agent_key_caveat(x->caveat, r.key);
-    if (*x->caveat && custody_of(&r) == AGENT_WHOLE)
-        snprintf(x->caveat, sizeof(x->caveat),
-                 "this key is whole in each of its vaults, because it had more than %d versions",
-                 SHARED_VERSIONS_MAX);
     pl_event(PL_LOG_INFO, "key-restored", "key", x->request.name, "versions",
              pl_num(r.backup.versions), "uid", pl_num(x->client->user), NULL);
     return transit_describe_changed(x, r.key);

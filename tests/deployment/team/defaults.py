@@ -96,7 +96,8 @@ def restored(agent, folder):
         export = {'type': 'aes256-gcm96', 'keys': {v + 1: b64(key) for v in range(versions)}}
         got = agent.http('PUT', '/v1/transit/restore/' + name, json.dumps({'export': export, 'ciphertext': old}))
         ok(f'a key from Vault with {versions} versions is {wanted}, and decrypts', got[0] == 200 and
-           size(name, folder) == wanted and ('is whole' in str(got[1]['warnings'])) == (wanted[0] == 1) and
+           size(name, folder) == wanted and
+           (WHOLE + 'it had more than 100' in str(got[1]['warnings'])) == (wanted[0] == 1) and
            agent.put('decrypt/' + name, ciphertext=old)[1].get('plaintext') == TEXT, got)
     private = Ed25519PrivateKey.from_private_bytes(key)
     pair = b64(key + private.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
@@ -140,7 +141,8 @@ def agents():
         agent.native(CREATE, name, data=bytes([kind]))
     ok('PKCS#11 makes a threshold signing key, and a whole AES key that the log names',
        (size('token-signer', folder), size('token-cipher', folder)) == ((2, 4), (1, 3)) and
-       [event['key'] for event in agent.events('key-custody')] == ['index', 'loose', 'token-cipher'], read(agent.log))
+       [event['key'] for event in agent.events('key-custody')] == ['index', 'loose', 'token-cipher'] and
+       'because PKCS#11 encrypts' in agent.events('key-custody')[-1]['text'], read(agent.log))
     restored(agent, folder)
 
     constellation.stop(next(iter(constellation.vaults())))

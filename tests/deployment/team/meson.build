@@ -41,6 +41,10 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
   test('defaults_' + name, simulated, args: [files('defaults.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+foreach name : ['certificates', 'formats', 'options', 'reasons']
+  test('creation_' + name, simulated, args: [files('creation.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endforeach
 foreach name : ['suspension', 'missed', 'guards', 'old_approval', 'other_owner',
     'lagging_leaver', 'two_steps', 'costly_lists', 'unrecorded',
     'restore', 'dry_run', 'readmission', 'full_disk', 'lost_hold']
