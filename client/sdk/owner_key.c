@@ -157,6 +157,8 @@ pl_err pl_hsm_owner_key(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_b
     PL_REQUIRE(hsm && grant.p && grant.n && (descriptor.p || !descriptor.n), CALL_ARGUMENT);
     if (!descriptor.n)
         PL_TRY(create(&created, hsm, pl_span_of(grant)));
-    return pl_hsm_key_new(out, hsm, descriptor.n ? pl_span_of(descriptor) : pl_wr_span(&created),
-                          NULL, pl_span_of(grant));
+    PL_TRY(pl_hsm_key_new(out, hsm, descriptor.n ? pl_span_of(descriptor) : pl_wr_span(&created),
+                          NULL, pl_span_of(grant)));
+    (*out)->why_whole = "a data owner's key has no threshold form";
+    return PL_OK;
 }

@@ -29,7 +29,7 @@ struct pl_import_key;
 
 enum pl_import_format {
     /* PEM or DER (PKCS#8, encrypted PKCS#8, SEC 1, PKCS#12, SubjectPublicKeyInfo), a JWK, an
-     * OpenSSH or OpenPGP private key, an xprv, hex, base64 of 32 bytes, or raw bytes. An
+     * OpenSSH, OpenPGP or BIND private key, an xprv, hex, base64 of 32 bytes, or raw bytes. An
      * hmac_sha256 key may be text, of which a byte order mark and the final line ending are not a
      * part. */
     PL_IMPORT_DETECT = 0,
@@ -98,8 +98,9 @@ PL_API void pl_passphrase_source(pl_passphrase_fn fn, void *arg);
 
 /* ---- Importing ------------------------------------------------------------------------------- */
 
-/* Creates a key as pl_hsm_key_create() does, but from `key`, whose type must be spec->type. Errors:
- * those of pl_hsm_key_create(), IMPORT_KEY_TYPE, KEY_VALUE. */
+/* Creates a key as pl_hsm_key_create() does, but from `key`, whose type must be spec->type. The
+ * certificates of the key's file go to keys/NAME.crt; pl_hsm_key_caveat() tells if some did not.
+ * Errors: those of pl_hsm_key_create(), IMPORT_KEY_TYPE, KEY_VALUE. */
 PL_API_CHECKED pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                         const struct pl_hsm_key_spec *spec,
                                         const struct pl_import_key *key);

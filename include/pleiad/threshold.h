@@ -27,8 +27,10 @@ PL_API bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r);
  * if the vaults allow it. */
 PL_API bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm);
 /* One line for the creator of a key, or NULL in *out if there is nothing to say: that the key is
- * whole although threshold keys are the default, that it needs all its members, or that one
- * approval can be spent more than once. `spec` is what created it, or NULL. Contacts no vault. */
+ * whole although threshold keys are the default, that it needs all its members, that one
+ * approval can be spent more than once, or that an import has not stored some certificates. `key`
+ * is the handle that the creation returned, and `spec` what created it, or NULL. Contacts no vault.
+ */
 PL_API_CHECKED pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key,
                                         const struct pl_hsm_key_spec *spec,
                                         struct pl_hsm_result **out);

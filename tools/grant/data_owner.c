@@ -191,6 +191,7 @@ int tool_owned_key_create(struct tool *t, struct tool_use *u, const struct pl_hs
         tool_put(stdout, spec->descriptor);
         putchar('\n');
     }
+    tool_use_print_custody(t, u->key, spec);
     return TOOL_DONE;
 }
 

@@ -99,6 +99,7 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
         return tool_usage(t, "--auto-migrate goes with --policy");
     if (!path)
         return add_member(t, team, argument);
+    tool_note_unused(t, "drop-passkeys", "with --policy");
     const int code = read_document(t, &policy, path);
     if (code >= 0)
         return code;

@@ -176,8 +176,8 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
 }
 
 /* The key exists by now, so a failure here is not the command's. */
-static void print_custody(const struct tool *t, struct pl_hsm_key *key,
-                          const struct pl_hsm_key_spec *spec)
+void tool_use_print_custody(const struct tool *t, struct pl_hsm_key *key,
+                            const struct pl_hsm_key_spec *spec)
 {
     struct pl_hsm_result *line;
     fflush(stdout);
@@ -197,7 +197,7 @@ int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
 {
     const char *descriptor = spec ? spec->descriptor : NULL;
     const pl_err e = print_created(t, key, descriptor);
-    print_custody(t, key, spec);
+    tool_use_print_custody(t, key, spec);
     tool_advise_tracking(t, descriptor);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, TOOL_KEY_SHOWN(pl_hsm_key_name(key)), e);
 }

@@ -51,7 +51,11 @@ int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const c
 /* Prints "vault ID" or "vaults ID, ID"; and the same as a JSON array of whole ids. */
 void tool_put_replicas(const struct pl_hsm_key *key);
 void tool_replicas_json(struct pl_jw *j, const struct pl_hsm_key *key);
-/* Reports a new key. `descriptor` is its file, or NULL when it is in the folder. */
+/* Prints the warnings about a new key's custody. */
+void tool_use_print_custody(const struct tool *t, struct pl_hsm_key *key,
+                            const struct pl_hsm_key_spec *spec);
+/* Reports a new key, with those warnings. `descriptor` is its file, or NULL when it is in the
+ * folder. */
 int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
                            const struct pl_hsm_key_spec *spec);
 

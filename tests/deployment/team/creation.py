@@ -61,7 +61,9 @@ def jwk(key, **fields):
 
 
 def warnings(done):
-    return [line for line in re.findall('warning: (.*)', done.stderr) if not line.startswith('this key')]
+    """Those that are not about the key's custody."""
+    return re.findall('warning: (.+)', re.sub('this key (is|will be) whole[^;\\n]*(; for a threshold.*|; )?', '',
+                                              done.stderr))
 
 
 def online(team, name, kind, file, *options):
@@ -224,7 +226,7 @@ COMMANDS = ('key create', 'key import', 'key split', 'key allow', 'import prepar
             'grant issue', 'grant amend', 'grant apply')
 # These options always have their effect, or the command refuses them.
 EFFECTIVE = """type name policy exportable replicas threshold grant descriptor kek context anchor insecure-anchor identity
-    token-file deadline dir format from-pkcs11 module pin-file application k min-vaults unlinkable generate registry
+    token deadline dir format from-pkcs11 module pin-file application k min-vaults unlinkable generate registry
     key all to yes out minutes reason file-name approval console console-token console-ca as offer rosters collateral
     dev-root profile count days details only state json verbose help""".split()
 
@@ -250,9 +252,10 @@ def options():
         ('key split --generate 32 --application absent', '--report'),
         (f'key create --type ed25519 --policy own.json --set profiles.a=@{profile}', f'--set profiles.a=@{profile}'),
         ('grant amend absent --state frozen', f'--set profiles.a=@{profile}'),
+        ('team add --policy own.json own --out change', '--drop-passkeys'),
         ('key allow --key signer --to ben --yes --out request', '--op sign,wrap')]
     for command, option in cases:
-        name = () if re.match('key allow|grant', command) else ('--name', team.new_name('key'))
+        name = () if re.match('key allow|grant|team', command) else ('--name', team.new_name('key'))
         done = team.at('ann', *command.split(), *option.split(), *name)
         ok(f'{command} warns of {option}', [line.split()[0] for line in warnings(done)] == [option.split()[0]],
            said(done))
