@@ -1,6 +1,5 @@
 /* pleiad key allow and disallow. */
 #include "tools/key/access.h"
-#include "key/type.h"
 #include "private/cleanup.h"
 #include "private/rights.h"
 #include "tools/console/send.h"

@@ -49,6 +49,13 @@ void tool_note_unused_with_policy(const struct tool *t)
     }
 }
 
+static void note_unused(const struct tool *t, const struct pl_hsm_key_spec *spec)
+{
+    tool_note_unused_with_policy(t);
+    if (!pl_op_fits(PL_OP_SIGN, pl_key_type_of(pl_span_str(spec->type))))
+        tool_note_unused(t, "fault-check", "on a type of key that does not sign");
+}
+
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
 {
     const char *policy = tool_text(t, "policy"), *grant = tool_use_option(t, "grant");
@@ -66,9 +73,7 @@ int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *te
         return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
     if (tool_text(t, "set") && !policy)
         return tool_usage(t, "--set goes with --policy");
-    tool_note_unused_with_policy(t);
-    if (!pl_op_fits(PL_OP_SIGN, pl_key_type_of(pl_span_str(spec->type))))
-        tool_note_unused(t, "fault-check", "on a type of key that does not sign");
+    note_unused(t, spec);
     if (!policy && !grant)
         return -1;
     const pl_err e = grant ? tool_read(text, grant, TOOL_FILE_MAX) : PL_OK;

@@ -32,6 +32,10 @@ static const struct limit {
     {SYMMETRIC ",rsa-*", false,
      "context and associated_data count even where Vault ignores them, so pass the same ones to "
      "encrypt, rewrap and decrypt; they may have 4 KiB together, also for Vault's ciphertexts"},
+    {"rsa-*,ecdsa-*,hmac", false,
+     "RSA, ECDSA and HMAC keys will be whole in each of their vaults, because the default of "
+     "threshold keys does not cover them; to extend it to P-256, first run `pleiad team set --p256 "
+     "threshold`"},
     {"*", false,
      "the agent computes HMACs only with sha2-256, of at most 128 KiB; keep Vault if a client "
      "needs "

@@ -84,6 +84,7 @@ def sealed():
     team = Provider('--sealed')
     roster = team.does('ann', 'team', 'show', '--json')
     alice, bob = User(team, 'alice').enrol(), PasskeyUser(team, 'bob').enrol()
+    ok('the creation says why the key is whole', "because a data owner's key has no" in alice.told, alice.told)
     ok('two owners enrol under one roster', roster == team.does('ann', 'team', 'show', '--json'))
     ok('each key has three replicas', len(alice.holders) == len(bob.holders) == 3)
     ok('nobody else could read their data', shown(team, alice.grant)['readers'] == [])

@@ -75,6 +75,7 @@ class User:
     def enrol(self, env=None):
         done = self.create(env=env)
         assert done.returncode == 0, done.stderr
+        self.told = done.stderr
         self.blob = self.team.does(V1, 'wrap', '--key', self.descriptor, '--anchor', self.grant, input=self.name)
         self.about = json.loads(read(self.descriptor))
         self.handle, self.holders = self.about['handle'], self.about['vaults']

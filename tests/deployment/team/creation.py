@@ -225,10 +225,10 @@ def types(team, *command):
 COMMANDS = ('key create', 'key import', 'key split', 'key allow', 'import prepare', 'import seal', 'import load',
             'grant issue', 'grant amend', 'grant apply')
 # These options always have their effect, or the command refuses them.
-EFFECTIVE = """type name policy exportable replicas threshold grant descriptor kek context anchor insecure-anchor identity
-    token deadline dir format from-pkcs11 module pin-file application k min-vaults unlinkable generate registry
-    key all to yes out minutes reason file-name approval console console-token console-ca as offer rosters collateral
-    dev-root profile count days details only state json verbose help""".split()
+EFFECTIVE = """type name policy exportable replicas threshold grant descriptor kek context anchor insecure-anchor
+    identity token deadline dir format from-pkcs11 module pin-file application k min-vaults unlinkable generate
+    registry key all to yes out minutes reason file-name approval console console-token console-ca as offer rosters
+    collateral dev-root profile count days details only state json verbose help""".split()
 
 
 def options():
