@@ -53,7 +53,11 @@ int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const c
 /* Prints "vault ID" or "vaults ID, ID"; and the same as a JSON array of whole ids. */
 void tool_put_replicas(const struct pl_hsm_key *key);
 void tool_replicas_json(struct pl_jw *j, const struct pl_hsm_key *key);
-/* Reports a new key. `descriptor` is its file, or NULL when it is in the folder. */
+/* Prints the warnings about a new key's custody. */
+void tool_use_print_custody(const struct tool *t, struct pl_hsm_key *key,
+                            const struct pl_hsm_key_spec *spec);
+/* Reports a new key, with those warnings. `descriptor` is its file, or NULL when it is in the
+ * folder. */
 int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
                            const struct pl_hsm_key_spec *spec);
 
@@ -73,6 +77,9 @@ int tool_age_public(struct tool *t, struct tool_use *u, bool identity);
 
 /* Describes a new key from --type and TOOL_KEY_SPEC_OPTS. `text` holds its policy or grant. */
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text);
+
+/* Warns of --owner and --auto-migrate where no --policy gives them a meaning. */
+void tool_note_unused_with_policy(const struct tool *t);
 
 /* The choices of --type for each command. */
 extern const char tool_types_created[], tool_types_imported[], tool_types_granted[];
