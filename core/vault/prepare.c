@@ -4,6 +4,7 @@
 #include "vault/customer.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
+#include "vault/holds/numbered.h"
 #include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -387,19 +388,13 @@ static pl_err check_reader(struct pl_turn *t, const struct pl_statement *s)
     return PL_OK;
 }
 
-static void count_naming(struct pl_turn *t, const struct pl_env *env, const struct pl_statement *s)
-{
-    if (t->asked == PL_OP_UPDATE_POLICY)
-        t->naming_restrictions += pl_statement_names_restrictions(env->crypto, s, &t->act);
-}
-
 static pl_err apply_request(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_statement *s, const struct pl_caller *who)
 {
     PL_TRY(pl_request_covers(env->crypto, s, &t->act, who->client_spki_sha256, env->now));
     PL_TRY(check_reader(t, s));
     t->proofs->request[t->requests++] = s->signer;
-    count_naming(t, env, s);
+    pl_numbered_count_statement(t, env->crypto, s);
     spend(&t->change, s);
     return PL_OK;
 }
@@ -410,7 +405,7 @@ static pl_err apply_approval(struct pl_turn *t, const struct pl_env *env,
     PL_TRY(pl_approval_covers(env->crypto, s, &t->act, who));
     PL_TRY(check_reader(t, s));
     t->proofs->approval[t->approvals++] = s->signer;
-    count_naming(t, env, s);
+    pl_numbered_count_statement(t, env->crypto, s);
     spend(&t->change, s);
     return PL_OK;
 }

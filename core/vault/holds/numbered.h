@@ -34,6 +34,10 @@ PL_CHECKED pl_err pl_numbered_note(struct pl_vault *v, const struct pl_turn *t,
 /* Whether a restored copy lacks a later restriction, other than the deletion that its restore is to
  * undo. */
 bool pl_restored_copy_is_behind(const struct pl_vault *v, const struct record *r);
+/* Counts a request or approval that covers the act in t->naming_restrictions, if it belongs there.
+ */
+void pl_numbered_count_statement(struct pl_turn *t, struct pl_crypto *c,
+                                 const struct pl_statement *s);
 /* Whether this freeze is also allowed to whoever may delete the copy. An agent can then stop a key
  * whose deletion a restore has undone, without destroying anything. */
 bool pl_freeze_may_replace_deletion(const struct pl_vault *v, const struct pl_turn *t);

@@ -61,6 +61,13 @@ bool pl_freeze_may_replace_deletion(const struct pl_vault *v, const struct pl_tu
            !pl_copy_is_stopped(v, r);
 }
 
+void pl_numbered_count_statement(struct pl_turn *t, struct pl_crypto *c,
+                                 const struct pl_statement *s)
+{
+    if (t->asked == PL_OP_UPDATE_POLICY)
+        t->naming_restrictions += pl_statement_names_restrictions(c, s, &t->act);
+}
+
 /* ---- What holds forbid ----------------------------------------------------------------------- */
 
 /* The share of this vault that a new share says that it replaces, or NULL. */
