@@ -128,6 +128,22 @@ static pl_err encode_iv(struct pl_api_use *m, const struct pl_hsm_call *call,
     return PL_OK;
 }
 
+/* The default length is not sent, so that a vault without PL_FEATURE_SALT_LENGTH still signs. */
+static pl_err encode_salt(struct pl_api_use *m, const struct pl_type_row *row, enum pl_hsm_op op,
+                          const struct pl_hsm_options *o)
+{
+    const enum pl_scheme scheme = (enum pl_scheme)m->scheme;
+    if (!o->has_salt_length)
+        return PL_OK;
+    if (op != PL_HSM_SIGN || !pl_salt_fits(row, scheme, o->salt_length))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "salt_length is only for signing with PSS, and must leave room for "
+                              "the digest and 2 bytes; shorten it or leave it out");
+    m->has_salt_length = o->salt_length != pl_digest_bytes(row, scheme);
+    m->salt_length = o->salt_length;
+    return PL_OK;
+}
+
 static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
                           const struct pl_hsm_call *call, const struct pl_hsm_options *o)
 {
@@ -153,6 +169,7 @@ static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
     };
     *(o->digest ? &m->digest : &m->data) = data;
     m->has_raw = m->raw = o->plain_gcm && call->op != PL_HSM_UNWRAP;
+    PL_TRY(encode_salt(m, pl_hsm_row(key), call->op, o));
     return encode_iv(m, call, o);
 }
 

@@ -9,7 +9,9 @@ static pl_err encode(uint8_t out[static PL_RSA_BYTES_MAX], const struct joint *j
     const struct pl_sign_input in = {.data = use->has_digest ? use->digest : use->data,
                                      .is_digest = use->has_digest,
                                      .scheme = use->has_scheme ? (enum pl_scheme)use->scheme
-                                                               : PL_SCHEME_DEFAULT};
+                                                               : PL_SCHEME_DEFAULT,
+                                     .has_salt_length = use->has_salt_length,
+                                     .salt_length = use->salt_length};
     return pl_rsa_encode_input(j->crypto, out, pl_hsm_row(j->key), &in, use->operation);
 }
 

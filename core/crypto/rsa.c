@@ -92,36 +92,37 @@ pl_err pl_rsa_encode_pkcs1(uint8_t *out, size_t size, struct pl_span digest)
 
 /* OpenSSL's own encoder takes no salt from its caller. */
 pl_err pl_rsa_encode_pss(struct pl_crypto *c, uint8_t *out, size_t size, struct pl_span digest,
-                         const uint8_t *salt)
+                         struct pl_span salt)
 {
-    uint8_t mem[8 + 2 * PL_SHA512_BYTES];
+    uint8_t mem[8 + PL_RSA_BYTES_MAX];
     struct pl_wr salted = pl_wr_fixed(mem, sizeof(mem));
-    PL_ASSERT(digest.n <= PL_SHA512_BYTES && size >= 2 * digest.n + 2);
-    const size_t hash_at = size - 1 - digest.n, salt_at = hash_at - digest.n;
+    PL_ASSERT(digest.n <= PL_SHA512_BYTES && size <= PL_RSA_BYTES_MAX &&
+              size >= digest.n + salt.n + 2);
+    const size_t hash_at = size - 1 - digest.n, salt_at = hash_at - salt.n;
     pl_wr_zeros(&salted, 8);
     pl_wr_bytes(&salted, digest);
-    pl_wr_bytes(&salted, pl_span(salt, digest.n));
+    pl_wr_bytes(&salted, salt);
     PL_TRY(pl_sha2(c, out + hash_at, digest.n, pl_wr_span(&salted)));
     PL_REQUIRE(
         PKCS1_MGF1(out, (long)hash_at, out + hash_at, (long)digest.n, hash_of(c, digest.n)) == 0,
         CRYPTO_FAILED);
     out[salt_at - 1] ^= 1;
-    for (size_t i = 0; i < digest.n; i++)
-        out[salt_at + i] ^= salt[i];
+    for (size_t i = 0; i < salt.n; i++)
+        out[salt_at + i] ^= salt.p[i];
     out[0] &= 0x7f;
     out[size - 1] = 0xbc;
     return PL_OK;
 }
 
 pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *out, struct pl_span digest,
-                   bool pss)
+                   bool pss, size_t salt_n)
 {
     RSA *rsa = (RSA *)key;
     const EVP_MD *hash = hash_of(c, digest.n);
     uint8_t block[PL_RSA_BYTES_MAX] PL_CLEANUP(wipe_block) = {0};
-    const bool padded = pss ? RSA_padding_add_PKCS1_PSS_mgf1(rsa, block, digest.p, hash, hash,
-                                                             RSA_PSS_SALTLEN_DIGEST) == 1
-                            : pl_rsa_encode_pkcs1(block, (size_t)RSA_size(rsa), digest) == PL_OK;
+    const bool padded =
+        pss ? RSA_padding_add_PKCS1_PSS_mgf1(rsa, block, digest.p, hash, hash, (int)salt_n) == 1
+            : pl_rsa_encode_pkcs1(block, (size_t)RSA_size(rsa), digest) == PL_OK;
     PL_REQUIRE(padded && sign_block(c, rsa, out, block), CRYPTO_FAILED);
     return PL_OK;
 }

@@ -41,18 +41,18 @@ PL_CHECKED pl_err pl_rsa_new(struct pl_rsa **out, struct pl_span n, struct pl_sp
 void pl_rsa_free(struct pl_rsa *key); /* NULL allowed */
 
 /* The digest's size selects SHA-256, SHA-384 or SHA-512, and a signature is as long as the modulus.
- * PSS uses MGF1 with the same hash. It signs with a salt as long as the digest, and verifies a salt
- * of any length. Verification returns SIGNATURE. */
+ * PSS uses MGF1 with the same hash. It signs with a salt of salt_n bytes, which must fit, and
+ * verifies a salt of any length. Verification returns SIGNATURE. */
 PL_CHECKED pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *out,
-                              struct pl_span digest, bool pss);
+                              struct pl_span digest, bool pss, size_t salt_n);
 PL_CHECKED pl_err pl_rsa_verify(struct pl_crypto *c, struct pl_rsa *key, const uint8_t *sig,
                                 struct pl_span digest, bool pss);
 
 /* The encodings of a digest for a modulus of exactly 8 * size bits (RFC 8017, 9.2 and 9.1.1). The
- * salt is as long as the digest. */
+ * salt has at most size - digest.n - 2 bytes. */
 PL_CHECKED pl_err pl_rsa_encode_pkcs1(uint8_t *out, size_t size, struct pl_span digest);
 PL_CHECKED pl_err pl_rsa_encode_pss(struct pl_crypto *c, uint8_t *out, size_t size,
-                                    struct pl_span digest, const uint8_t *salt);
+                                    struct pl_span digest, struct pl_span salt);
 
 struct pl_oaep {
     size_t digest_n; /* selects SHA-1 or SHA-2, also for MGF1 */

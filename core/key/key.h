@@ -237,6 +237,8 @@ enum pl_scheme pl_scheme_for(const struct pl_type_row *row, enum pl_op op, enum 
 /* The size of the hash that is signed; 0 when the whole message is. */
 size_t pl_digest_bytes(const struct pl_type_row *row, enum pl_scheme scheme);
 size_t pl_signature_bytes(const struct pl_type_row *row, enum pl_scheme scheme);
+/* Whether the scheme is PSS, and the type's modulus has room for a salt of this many bytes. */
+bool pl_salt_fits(const struct pl_type_row *row, enum pl_scheme scheme, uint64_t salt_length);
 
 /* ---- Public keys (public.c) ----------------------------------------------------------------- */
 

@@ -61,7 +61,8 @@ static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_inp
     PL_TRY(pl_signed_digest(k->crypto, digest, s->digest_n, in));
     PL_TRY(load(k, &k->rsa, k->secret));
     return pl_rsa_sign(k->crypto, k->rsa, out, pl_span(digest, s->digest_n),
-                       s->padding == PL_PADDING_PSS);
+                       s->padding == PL_PADDING_PSS,
+                       in->has_salt_length ? in->salt_length : s->digest_n);
 }
 
 static pl_err verify(struct pl_open_key *k, const struct pl_sign_input *in, const uint8_t *sig)

@@ -72,3 +72,11 @@ size_t pl_signature_bytes(const struct pl_type_row *row, enum pl_scheme scheme)
 {
     return row->signature_n + (scheme == PL_SCHEME_ECDSA_RECOVERABLE);
 }
+
+/* RFC 8017 section 9.1.1, step 3. */
+bool pl_salt_fits(const struct pl_type_row *row, enum pl_scheme scheme, uint64_t salt_length)
+{
+    const struct pl_scheme_row *s = pl_scheme_row(scheme);
+    return row->family == PL_FAMILY_RSA && s->padding == PL_PADDING_PSS &&
+           salt_length <= row->signature_n - s->digest_n - 2;
+}

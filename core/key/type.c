@@ -129,6 +129,8 @@ static pl_err check_input(const struct pl_open_key *k, const struct pl_sign_inpu
     PL_REQUIRE(!in->is_digest || k->row->digest_n, SIGN_SCHEME);
     PL_REQUIRE(pl_scheme_for(k->row, PL_OP_SIGN, in->scheme) != PL_SCHEME_COUNT, SIGN_SCHEME);
     PL_REQUIRE(!in->is_digest || in->data.n == pl_digest_bytes(k->row, in->scheme), DIGEST_SIZE);
+    PL_REQUIRE(!in->has_salt_length || pl_salt_fits(k->row, in->scheme, in->salt_length),
+               SIGN_SCHEME);
     return PL_OK;
 }
 

@@ -73,6 +73,9 @@ struct pl_sign_input {
      * for a deterministic one. One value may serve a whole batch. OpenSSL hedges P-256 itself. */
     const uint8_t *entropy;
     bool fault_check; /* signing only: verify the signature before returning it */
+    /* Signing with PSS only. Without a length, the salt is as long as the digest. */
+    bool has_salt_length;
+    size_t salt_length;
 };
 
 /* What a blob is bound to, besides the key. */

@@ -235,25 +235,40 @@ pl_err pl_rsa_accept(struct pl_crypto *c, const struct pl_rsa_shape *s, struct p
 
 /* ---- Signing -------------------------------------------------------------------------------- */
 
+/* Fills `out` with whole hashes until they cover salt_n bytes. */
+static pl_err derive_salt(struct pl_crypto *c, uint8_t *out, size_t salt_n, struct pl_span digest,
+                          const uint8_t operation[static PL_RSA_OPERATION_BYTES])
+{
+    uint8_t text[2 * PL_SHA512_BYTES];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
+    pl_wr_str(&w, "pleiad pss salt 1");
+    pl_wr_bytes(&w, pl_span(operation, PL_RSA_OPERATION_BYTES));
+    pl_wr_bytes(&w, digest);
+    struct pl_span previous = pl_wr_span(&w);
+    for (size_t at = 0; at < salt_n; at += digest.n) {
+        PL_TRY(pl_sha2(c, out + at, digest.n, previous));
+        previous = pl_span(out + at, digest.n);
+    }
+    return PL_OK;
+}
+
 pl_err pl_rsa_encode_input(struct pl_crypto *c, uint8_t *out, const struct pl_type_row *row,
                            const struct pl_sign_input *in,
                            const uint8_t operation[static PL_RSA_OPERATION_BYTES])
 {
-    uint8_t hash[PL_SHA512_BYTES], salt[PL_SHA512_BYTES], text[2 * PL_SHA512_BYTES];
+    uint8_t hash[PL_SHA512_BYTES], salt[PL_RSA_BYTES_MAX];
     const enum pl_scheme scheme = pl_scheme_for(row, PL_OP_SIGN, in->scheme);
     PL_REQUIRE(scheme != PL_SCHEME_COUNT, SIGN_SCHEME);
+    PL_REQUIRE(!in->has_salt_length || pl_salt_fits(row, scheme, in->salt_length), SIGN_SCHEME);
     const size_t n = pl_scheme_row(scheme)->digest_n;
     const struct pl_span digest = in->is_digest ? in->data : pl_span(hash, n);
     PL_REQUIRE(digest.n == n, DIGEST_SIZE);
     PL_TRY(in->is_digest ? PL_OK : pl_sha2(c, hash, n, in->data));
     if (pl_scheme_row(scheme)->padding == PL_PADDING_PKCS1)
         return pl_rsa_encode_pkcs1(out, row->signature_n, digest);
-    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
-    pl_wr_str(&w, "pleiad pss salt 1");
-    pl_wr_bytes(&w, pl_span(operation, PL_RSA_OPERATION_BYTES));
-    pl_wr_bytes(&w, digest);
-    PL_TRY(pl_sha2(c, salt, n, pl_wr_span(&w)));
-    return pl_rsa_encode_pss(c, out, row->signature_n, digest, salt);
+    const size_t salt_n = in->has_salt_length ? in->salt_length : n;
+    PL_TRY(derive_salt(c, salt, salt_n, digest, operation));
+    return pl_rsa_encode_pss(c, out, row->signature_n, digest, pl_span(salt, salt_n));
 }
 
 /* Takes the powers that `r` lacks from an answer. False if it contradicts one that `r` has. */

@@ -66,7 +66,8 @@ PL_CHECKED pl_err pl_rsa_accept(struct pl_crypto *c, const struct pl_rsa_shape *
 /* ---- Signing -------------------------------------------------------------------------------- */
 
 /* Encodes a message or digest into row->signature_n bytes (RFC 8017, 9.1.1 and 9.2). All members
- * need the same PSS salt, so it is the scheme's hash of "pleiad pss salt 1" || operation || digest.
+ * need the same PSS salt, so it is the start of h1 || h2 || ..., where h1 is the scheme's hash of
+ * "pleiad pss salt 1" || operation || digest, and each further block is the hash of the one before.
  * SIGN_SCHEME, DIGEST_SIZE. */
 PL_CHECKED pl_err pl_rsa_encode_input(struct pl_crypto *c, uint8_t *out,
                                       const struct pl_type_row *row, const struct pl_sign_input *in,

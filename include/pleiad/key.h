@@ -330,6 +330,10 @@ struct pl_hsm_options {
     /* rotate: generate material that is independent of the earlier versions. For a threshold key
      * this needs every member, and no earlier backup has the result. Replicas cannot do it. */
     bool fresh;
+    /* sign with PSS: the salt's length in bytes, if has_salt_length is set; default: the digest's
+     * length. A vault of release 0.5.0 or earlier refuses any other length with JSON_UNKNOWN. */
+    size_t salt_length;
+    bool has_salt_length;
 };
 #define PL_HSM_OPTIONS(...)                                                                        \
     ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})

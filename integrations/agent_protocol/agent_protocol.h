@@ -95,6 +95,9 @@ enum pl_agent_op {
      * PL_AGENT_AGREE. extra: the session key that performs it. PL_AGENT_NO_KEY if the agent has
      * restarted since it sealed that key. -> as for that request. */
     PL_AGENT_USE_SESSION_KEY,
+    /* As PL_AGENT_SIGN with a PSS scheme, but data starts with the salt's length as a be32. A
+     * session key takes it too. PL_AGENT_UNSUPPORTED if the agent or a vault predates it. */
+    PL_AGENT_SIGN_SALTED,
 };
 
 enum pl_agent_search {
@@ -240,6 +243,15 @@ PL_CHECKED static inline pl_err pl_agent_request_read(struct pl_agent_request *o
     out->name = pl_rd_vec(&r, PL_AGENT_NAME_MAX);
     out->data = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
     out->extra = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
+    return pl_rd_end(&r);
+}
+
+/* Removes the salt's length from the start of the data of PL_AGENT_SIGN_SALTED. */
+PL_CHECKED static inline pl_err pl_agent_take_salt_length(size_t *out, struct pl_span *data)
+{
+    struct pl_rd r = pl_rd(*data);
+    *out = pl_rd_be32(&r);
+    *data = pl_rd_bytes(&r, pl_rd_left(&r));
     return pl_rd_end(&r);
 }
 

@@ -84,6 +84,17 @@ static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
     return pl_wr_span(w);
 }
 
+static CK_MECHANISM_TYPE generating_mechanism(const struct pl_agent_key *key)
+{
+    if (!(key->flags & PL_AGENT_KEY_GENERATED))
+        return CK_UNAVAILABLE_INFORMATION;
+    for (const struct p11_mechanism *m = p11_mechanisms; m->flags; m++)
+        if ((m->flags & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR)) &&
+            m->key_type == p11_key_type_of(key->type))
+            return m->type;
+    return CK_UNAVAILABLE_INFORMATION;
+}
+
 enum source {
     NO,
     YES,
@@ -109,6 +120,7 @@ enum source {
     ID,
     KEY_TYPE,
     MECHANISMS,
+    GENERATOR,
     KEY_LENGTH,
     CURVE,
     POINT,
@@ -149,6 +161,7 @@ static const struct attribute {
     {CKA_KEY_TYPE, KEY, KEY_TYPE},
     {CKA_ALLOWED_MECHANISMS, KEY, MECHANISMS},
     {CKA_LOCAL, KEY, IF_GENERATED},
+    {CKA_KEY_GEN_MECHANISM, KEY, GENERATOR},
     {CKA_DERIVE, KEY, IF_AGREES},
     {CKA_SIGN, HIDDEN, IF_SIGNS},
     {CKA_VERIFY, PUBLIC | SECRET, IF_VERIFIES},
@@ -158,6 +171,8 @@ static const struct attribute {
     {CKA_VERIFY_RECOVER, PUBLIC, IF_RECOVERS},
     {CKA_WRAP, PUBLIC | SECRET, NO},
     {CKA_UNWRAP, HIDDEN, NO},
+    {CKA_WRAP_TEMPLATE, PUBLIC | SECRET, EMPTY},
+    {CKA_UNWRAP_TEMPLATE, HIDDEN, EMPTY},
     {CKA_WRAP_WITH_TRUSTED, HIDDEN, NO},
     {CKA_SENSITIVE, HIDDEN, IF_SENSITIVE},
     {CKA_ALWAYS_SENSITIVE, HIDDEN, IF_GENERATED},
@@ -183,8 +198,12 @@ static const struct attribute {
     {CKA_VALUE, PUBLIC, PUBLIC_VALUE},
     {CKA_PUBLIC_KEY_INFO, PAIR, KEY_INFO},
     {CKA_SUBJECT, PAIR | CERTIFICATE, SUBJECT},
-    {CKA_CERTIFICATE_TYPE, CERTIFICATE, ZERO},     /* CKC_X_509 */
-    {CKA_CERTIFICATE_CATEGORY, CERTIFICATE, ZERO}, /* unspecified */
+    {CKA_CERTIFICATE_TYPE, CERTIFICATE, ZERO},          /* CKC_X_509 */
+    {CKA_CERTIFICATE_CATEGORY, CERTIFICATE, ZERO},      /* unspecified */
+    {CKA_JAVA_MIDP_SECURITY_DOMAIN, CERTIFICATE, ZERO}, /* unspecified */
+    {CKA_URL, CERTIFICATE, EMPTY},
+    {CKA_HASH_OF_SUBJECT_PUBLIC_KEY, CERTIFICATE, EMPTY},
+    {CKA_HASH_OF_ISSUER_PUBLIC_KEY, CERTIFICATE, EMPTY},
     {CKA_VALUE, CERTIFICATE, CONTENTS},
     {CKA_SERIAL_NUMBER, CERTIFICATE, SERIAL},
     {CKA_ISSUER, CERTIFICATE, ISSUER},
@@ -272,6 +291,8 @@ static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum 
         return id(w, o);
     case MECHANISMS:
         return mechanisms(w, o);
+    case GENERATOR:
+        return number(w, generating_mechanism(&o->key));
     case KEY_INFO:
         pl_public_raw_to_spki(w, row, o->key.public_key);
         return pl_wr_span(w);

@@ -8,8 +8,7 @@
 static CK_RV read_peer(struct pl_span *out, const CK_MECHANISM *m, size_t point_n)
 {
     CK_ECDH1_DERIVE_PARAMS p;
-    P11_REQUIRE(m->pParameter && m->ulParameterLen == sizeof(p), CKR_MECHANISM_PARAM_INVALID);
-    memcpy(&p, m->pParameter, sizeof(p));
+    P11_TRY(p11_mechanism_parameter(&p, sizeof(p), m));
     if (p.kdf != CKD_NULL || p.ulSharedDataLen || !p.pPublicData)
         return p11_refuse(CKR_MECHANISM_PARAM_INVALID, "ECDH takes a public key and CKD_NULL");
     struct pl_rd r = pl_rd(pl_span(p.pPublicData, p.ulPublicDataLen));

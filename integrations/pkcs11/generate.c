@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-enum { SECRET_BYTES = 32, NAMING_ID_MAX = 24 };
+enum { SECRET_BYTES = 32, NAMING_ID_MAX = 24, PROVIDER_ID_BYTES = 16 };
 
 static struct pl_span either(const struct p11_new_key *k, CK_ATTRIBUTE_TYPE type)
 {
@@ -142,7 +142,6 @@ static CK_RV check(const struct p11_mechanism **out, const struct p11_session *s
                    const CK_MECHANISM *mechanism, CK_FLAGS use, const struct p11_new_key *k)
 {
     P11_TRY(p11_mechanism_find(out, s->slot, mechanism, use));
-    P11_REQUIRE(mechanism->ulParameterLen == 0, CKR_MECHANISM_PARAM_INVALID);
     P11_TRY(p11_template_check(k->main));
     P11_TRY(p11_template_check(k->public_key));
     return p11_session_may_create(s, k->main);
@@ -179,6 +178,24 @@ static CK_RV choose_rsa(struct p11_new_key *k)
     return p11_choose_modulus(k, bits);
 }
 
+/* pkcs11-provider 1.0 asks for the ephemeral key of a TLS handshake as a token key, and never
+ * destroys it, so any peer could fill the vaults. The template has no label, a random id, and every
+ * use. A session key cannot stand in, because `openssl genpkey` sends the same template when it is
+ * given no URI, and would then lose its key. */
+static CK_RV refuse_handshake_key(const struct p11_new_key *k, CK_KEY_TYPE key_type)
+{
+    const bool may_agree = key_type == CKK_EC || key_type == P11_MONTGOMERY;
+    const bool unnamed = either(k, CKA_LABEL).n == 0 && either(k, CKA_ID).n == PROVIDER_ID_BYTES;
+    if (may_agree && unnamed && p11_template_is_true(k->main, CKA_TOKEN) &&
+        p11_template_is_true(k->main, CKA_DERIVE) && p11_template_is_true(k->main, CKA_UNWRAP))
+        return p11_refuse(
+            CKR_TEMPLATE_INCONSISTENT,
+            "a token key that derives and unwraps, and has no label, is what "
+            "pkcs11-provider leaves behind at each TLS handshake; stop preferring that "
+            "provider for TLS, or give a permanent key a label");
+    return CKR_OK;
+}
+
 CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
                         CK_ATTRIBUTE *public_attributes, CK_ULONG public_n,
                         CK_ATTRIBUTE *private_attributes, CK_ULONG private_n,
@@ -192,6 +209,7 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
     P11_SESSION(s, handle);
     P11_REQUIRE(out_public && out_private, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE_KEY_PAIR, &k));
+    P11_TRY(refuse_handshake_key(&k, m->key_type));
     P11_TRY(m->key_type == CKK_RSA          ? choose_rsa(&k)
             : m->key_type == P11_ML_DSA_KEY ? p11_choose_parameter_set(&k)
                                             : p11_choose_curve(&k, m->key_type));

@@ -123,12 +123,15 @@ uint32_t p11_newest_type(void);
 /* Finds a mechanism that the slot offers for `use`, a flag such as CKF_SIGN. */
 CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
                          const CK_MECHANISM *wanted, CK_FLAGS use);
+/* Copies a parameter of exactly n bytes. Nothing may look at the parameter of a mechanism that has
+ * none, because programs such as PowerDNS leave both its pointer and its length uninitialised. */
+CK_RV p11_mechanism_parameter(void *out, size_t n, const CK_MECHANISM *given);
 CK_RV p11_random(uint8_t *out, size_t n);
 
 /* ---- rsa.c ----------------------------------------------------------------------------------- */
 
-/* Reads the parameter of an RSA mechanism. The scheme stays DEFAULT for CKM_RSA_PKCS. *out_label is
- * that of OAEP, and borrows from the parameter. */
+/* Reads the parameter of an RSA mechanism, but for the length of a salt. The scheme stays DEFAULT
+ * for CKM_RSA_PKCS. *out_label is that of OAEP, and borrows from the parameter. */
 CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struct p11_mechanism *m,
                      const CK_MECHANISM *given);
 /* Replaces the input of CKM_RSA_PKCS, a DigestInfo, by its digest, and finds its scheme. */
@@ -145,6 +148,9 @@ CK_RV p11_rsa_encrypt(uint8_t *out, size_t n, const struct pl_agent_key *key,
 /* Finds what was signed, which borrows from `block`. The signature is as long as the modulus. */
 CK_RV p11_rsa_recover(struct pl_span *out, uint8_t block[static P11_RSA_BYTES_MAX],
                       const struct pl_agent_key *key, struct pl_span signature);
+/* CKR_SIGNATURE_INVALID unless a valid PSS signature has a salt of this length, which must fit. */
+CK_RV p11_rsa_check_salt(const struct pl_agent_key *key, struct pl_span signature,
+                         enum pl_scheme scheme, size_t salt_length);
 
 /* ---- certificates.c -------------------------------------------------------------------------- */
 

@@ -31,6 +31,9 @@ struct p11_operation {
     CK_RSA_PKCS_PSS_PARAMS pss; /* zeros for another scheme */
     size_t proof_bytes;         /* of a signature or MAC */
     union p11_hash_state hash;
+    /* An RSA ciphertext and its plaintext, for which the application's buffer was too short. */
+    uint8_t ciphertext[P11_RSA_BYTES_MAX];
+    struct p11_reply plaintext;
 };
 
 static const CK_FLAGS use_flags[P11_USES] = {CKF_SIGN,    CKF_VERIFY,         CKF_ENCRYPT,
@@ -42,6 +45,7 @@ void p11_operation_free(struct p11_operation **operation)
         return;
     pl_wr_free(&(*operation)->input);
     pl_wr_free(&(*operation)->associated);
+    p11_reply_free(&(*operation)->plaintext);
     p11_object_put(&(*operation)->object);
     pl_wipe(*operation, sizeof(**operation));
     free(*operation);
@@ -120,18 +124,54 @@ static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
     return op->associated.bad || op->input.bad ? CKR_HOST_MEMORY : CKR_OK;
 }
 
+static bool is_pss(const struct p11_operation *op)
+{
+    return pl_scheme_row(op->scheme)->padding == PL_PADDING_PSS;
+}
+
+static CK_RV start_pss(struct p11_operation *op, const CK_MECHANISM *m)
+{
+    P11_TRY(p11_mechanism_parameter(&op->pss, sizeof(op->pss), m));
+    if (!pl_salt_fits(pl_type_row_of_agent(op->key->type), op->scheme, op->pss.sLen))
+        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
+                          "the salt, the digest and 2 bytes are longer than the modulus; use a "
+                          "shorter salt");
+    return CKR_OK;
+}
+
 static CK_RV start_rsa(struct p11_operation *op, const CK_MECHANISM *m)
 {
     struct pl_span label = {0};
     P11_TRY(p11_rsa_scheme(&op->scheme, &label, op->mechanism, m));
     if (m->mechanism == CKM_RSA_PKCS && (op->use == P11_ENCRYPT || op->use == P11_DECRYPT))
         op->scheme = PL_SCHEME_PKCS1;
-    if (pl_scheme_row(op->scheme)->padding == PL_PADDING_PSS)
-        memcpy(&op->pss, m->pParameter, sizeof(op->pss));
+    if (is_pss(op))
+        P11_TRY(start_pss(op, m));
     P11_REQUIRE(label.n <= ASSOCIATED_MAX, CKR_MECHANISM_PARAM_INVALID);
     op->associated = pl_wr_heap(ASSOCIATED_MAX);
     pl_wr_bytes(&op->associated, label);
     return op->associated.bad ? CKR_HOST_MEMORY : CKR_OK;
+}
+
+static bool has_parameter(const CK_MECHANISM *m) { return m->pParameter && m->ulParameterLen; }
+
+/* The parameter is optional, and is a CK_EDDSA_PARAMS of PKCS#11 3.0. */
+static CK_RV start_eddsa(const CK_MECHANISM *m)
+{
+    struct {
+        CK_BBOOL prehashed;
+        CK_ULONG context_bytes;
+        CK_BYTE *context;
+    } p;
+    if (!has_parameter(m))
+        return CKR_OK;
+    P11_TRY(p11_mechanism_parameter(&p, sizeof(p), m));
+    if (p.prehashed || p.context_bytes)
+        return p11_refuse(
+            CKR_MECHANISM_PARAM_INVALID,
+            "the vaults lack Ed25519ph and Ed25519ctx; sign the whole message without "
+            "a context");
+    return CKR_OK;
 }
 
 /* The parameter is optional, and is a CK_SIGN_ADDITIONAL_CONTEXT of PKCS#11 3.2. */
@@ -143,10 +183,9 @@ static CK_RV start_ml_dsa(const CK_MECHANISM *m)
         CK_BYTE *context;
         CK_ULONG context_bytes;
     } p;
-    if (m->ulParameterLen == 0)
+    if (!has_parameter(m))
         return CKR_OK;
-    P11_REQUIRE(m->pParameter && m->ulParameterLen == sizeof(p), CKR_MECHANISM_PARAM_INVALID);
-    memcpy(&p, m->pParameter, sizeof(p));
+    P11_TRY(p11_mechanism_parameter(&p, sizeof(p), m));
     if (p.hedge > HEDGE_REQUIRED || p.context_bytes)
         return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
                           "ML-DSA signatures are hedged, and have an empty context");
@@ -158,16 +197,14 @@ static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
     const struct pl_type_row *row = pl_type_row_of_agent(op->key->type);
     CK_ULONG bytes = row->signature_n ? row->signature_n : MAC_BYTES;
     if (m->mechanism == CKM_SHA256_HMAC_GENERAL) {
-        P11_REQUIRE(m->pParameter && m->ulParameterLen == sizeof(bytes),
-                    CKR_MECHANISM_PARAM_INVALID);
-        memcpy(&bytes, m->pParameter, sizeof(bytes));
+        P11_TRY(p11_mechanism_parameter(&bytes, sizeof(bytes), m));
         P11_REQUIRE(bytes >= MAC_MIN && bytes <= MAC_BYTES, CKR_MECHANISM_PARAM_INVALID);
     } else if (op->mechanism->key_type == CKK_RSA) {
         P11_TRY(start_rsa(op, m));
     } else if (m->mechanism == P11_ML_DSA) {
         P11_TRY(start_ml_dsa(m));
-    } else {
-        P11_REQUIRE(m->ulParameterLen == 0, CKR_MECHANISM_PARAM_INVALID);
+    } else if (m->mechanism == CKM_EDDSA) {
+        P11_TRY(start_eddsa(m));
     }
     op->proof_bytes = bytes;
     op->input = pl_wr_heap(m->mechanism == CKM_ECDSA ? SHA512_DIGEST_LENGTH : MESSAGE_MAX);
@@ -201,7 +238,7 @@ static CK_RV create(struct p11_operation **out, struct p11_session *s, enum p11_
     **out = (struct p11_operation){use, m, .key_handle = key_handle};
     p11_hash_start(&(*out)->hash, m->hash);
     if (use == P11_DIGEST)
-        return mechanism->ulParameterLen == 0 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+        return CKR_OK;
     return start_with_key(*out, s, mechanism, key_handle);
 }
 
@@ -228,10 +265,17 @@ static CK_RV bad_length(const struct p11_operation *op)
     return op->use == P11_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
 }
 
+/* ECDSA takes a digest of any length, and uses only its first bytes. */
+static struct pl_span used_input(const struct p11_operation *op, struct pl_span part)
+{
+    const size_t room = op->input.max - op->input.n;
+    return op->mechanism->type == CKM_ECDSA && part.n > room ? pl_span(part.p, room) : part;
+}
+
 static CK_RV check_input(const struct p11_operation *op, struct pl_span part)
 {
     P11_REQUIRE(part.p || part.n == 0, CKR_ARGUMENTS_BAD);
-    if (op->mechanism->hash == P11_UNHASHED && part.n > op->input.max - op->input.n)
+    if (op->mechanism->hash == P11_UNHASHED && used_input(op, part).n > op->input.max - op->input.n)
         return p11_refuse(bad_length(op), "this mechanism takes at most %zu bytes",
                           op->input.max - op->iv_prefix);
     return CKR_OK;
@@ -241,7 +285,7 @@ static CK_RV absorb(struct p11_operation *op, struct pl_span part)
 {
     P11_TRY(check_input(op, part));
     if (op->mechanism->hash == P11_UNHASHED)
-        pl_wr_bytes(&op->input, part);
+        pl_wr_bytes(&op->input, used_input(op, part));
     else
         p11_hash_update(&op->hash, op->mechanism->hash, part);
     return op->input.bad ? CKR_HOST_MEMORY : CKR_OK;
@@ -250,9 +294,15 @@ static CK_RV absorb(struct p11_operation *op, struct pl_span part)
 static struct pl_span digest_or_input(struct p11_operation *op,
                                       uint8_t digest[static SHA512_DIGEST_LENGTH])
 {
-    if (op->mechanism->hash == P11_UNHASHED)
+    if (op->mechanism->hash != P11_UNHASHED)
+        return p11_hash_finish(digest, &op->hash, op->mechanism->hash);
+    if (op->mechanism->type != CKM_ECDSA || op->input.n >= DIGEST_MIN)
         return pl_wr_span(&op->input);
-    return p11_hash_finish(digest, &op->hash, op->mechanism->hash);
+    /* The agent takes no shorter digest, and leading zeros do not change the number. */
+    struct pl_wr padded = pl_wr_fixed(digest, DIGEST_MIN);
+    pl_wr_zeros(&padded, DIGEST_MIN - op->input.n);
+    pl_wr_bytes(&padded, pl_wr_span(&op->input));
+    return pl_wr_span(&padded);
 }
 
 /* An error ends the operation. */
@@ -326,6 +376,24 @@ static CK_RV describe_rsa_input(struct pl_agent_request *request, struct p11_ope
     return CKR_OK;
 }
 
+/* Only a salt of another length than the digest's needs this, so earlier agents keep signing. */
+static CK_RV sign_salted(struct p11_reply *reply, const struct p11_operation *op,
+                         struct pl_agent_request request)
+{
+    uint8_t data[sizeof(uint32_t) + SHA512_DIGEST_LENGTH];
+    struct pl_wr w = pl_wr_fixed(data, sizeof(data));
+    pl_wr_be32(&w, (uint32_t)op->pss.sLen);
+    pl_wr_bytes(&w, request.data);
+    request.op = PL_AGENT_SIGN_SALTED;
+    request.data = pl_wr_span(&w);
+    const CK_RV rv = p11_call_with(reply, op->key, request);
+    if (rv == CKR_KEY_FUNCTION_NOT_PERMITTED)
+        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
+                          "the agent or a vault signs only with a salt as long as the digest; "
+                          "upgrade it from release 0.5.0 or earlier, or use such a salt");
+    return rv;
+}
+
 /* A key pair is used in the version that its object shows, and a secret key in its newest. */
 static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct pl_span proof)
 {
@@ -348,8 +416,8 @@ static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct p
                                        .extra = pl_wr_span(&extra)};
     if (op->mechanism->key_type == CKK_RSA)
         P11_TRY(describe_rsa_input(&request, op));
-    if (ecdsa && request.data.n < DIGEST_MIN)
-        return p11_refuse(CKR_DATA_LEN_RANGE, "CKM_ECDSA takes a digest of 20 to 64 bytes");
+    if (op->use == P11_SIGN && is_pss(op) && op->pss.sLen != request.data.n)
+        return sign_salted(reply, op, request);
     const CK_RV rv = p11_call_with(reply, op->key, request);
     return rv == CKR_SIGNATURE_INVALID && op->use == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
@@ -386,6 +454,26 @@ static CK_RV output_length(size_t *out, const struct p11_operation *op, struct p
     return CKR_OK;
 }
 
+/* A buffer suffices if the actual plaintext fits. Otherwise the plaintext is kept for the repeated
+ * call, so that the key is used only once. */
+static CK_RV decrypt_rsa(struct p11_operation *op, struct pl_span last, CK_BYTE *out, CK_ULONG *n)
+{
+    const size_t collected = op->input.n;
+    const CK_ULONG room = *n;
+    P11_TRY(absorb(op, last));
+    if (!op->plaintext.frame.n || memcmp(op->ciphertext, op->input.p, op->proof_bytes) != 0) {
+        p11_reply_free(&op->plaintext);
+        P11_TRY(perform_rsa_cipher(&op->plaintext, op));
+        memcpy(op->ciphertext, op->input.p, op->proof_bytes);
+    }
+    op->input.n = collected;
+    *n = op->plaintext.response.data.n;
+    P11_REQUIRE(*n <= room, CKR_BUFFER_TOO_SMALL);
+    if (*n)
+        memcpy(out, op->plaintext.response.data.p, *n);
+    return CKR_OK;
+}
+
 static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out, CK_ULONG *n)
 {
     const bool rsa = is_rsa_cipher(op);
@@ -398,8 +486,6 @@ static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out
     if (op->use == P11_ENCRYPT && op->scheme == PL_SCHEME_PKCS1)
         return encrypt_pkcs1(out, *n, op);
     P11_TRY(rsa ? perform_rsa_cipher(&reply, op) : perform(&reply, op, pl_span(NULL, 0)));
-    if (rsa && reply.response.data.n < *n)
-        *n = reply.response.data.n;
     struct pl_rd r = pl_rd(reply.response.data);
     if (op->iv_out)
         pl_rd_copy(&r, op->iv_out, IV_BYTES);
@@ -407,44 +493,7 @@ static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out
     return r.bad ? CKR_DEVICE_ERROR : CKR_OK;
 }
 
-/* Section 5.2: the operation stays active after a query for the length, or a short buffer. */
-static CK_RV finish(CK_SESSION_HANDLE handle, enum p11_use use, struct pl_span last, CK_BYTE *out,
-                    CK_ULONG *out_bytes)
-{
-    size_t n = 0;
-    P11_SESSION(s, handle);
-    P11_REQUIRE(s->operations[use], CKR_OPERATION_NOT_INITIALIZED);
-    CK_RV rv = out_bytes ? output_length(&n, s->operations[use], last) : CKR_ARGUMENTS_BAD;
-    if (rv == CKR_OK) {
-        const bool fits = out && *out_bytes >= n;
-        *out_bytes = n;
-        P11_REQUIRE(fits, out ? CKR_BUFFER_TOO_SMALL : CKR_OK);
-        rv = produce(s->operations[use], last, out, out_bytes);
-    }
-    p11_operation_free(&s->operations[use]);
-    return rv;
-}
-
-static CK_RV finish_verify(CK_SESSION_HANDLE handle, struct pl_span last, struct pl_span proof)
-{
-    struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
-    P11_SESSION(s, handle);
-    struct p11_operation *op PL_CLEANUP(p11_operation_free) = s->operations[P11_VERIFY];
-    s->operations[P11_VERIFY] = NULL;
-    P11_REQUIRE(op, CKR_OPERATION_NOT_INITIALIZED);
-    P11_REQUIRE(proof.p, CKR_ARGUMENTS_BAD);
-    P11_REQUIRE(proof.n == op->proof_bytes, CKR_SIGNATURE_LEN_RANGE);
-    P11_TRY(absorb(op, last));
-    if (op->mechanism->type != CKM_RSA_PKCS || p11_rsa_is_digest_info(pl_wr_span(&op->input)))
-        return perform(&reply, op, proof);
-    /* No vault knows this hash, which the application could not name when it began. */
-    uint8_t block[P11_RSA_BYTES_MAX];
-    struct pl_span recovered;
-    P11_TRY(p11_rsa_recover(&recovered, block, op->key, proof));
-    return pl_span_eq(recovered, pl_wr_span(&op->input)) ? CKR_OK : CKR_SIGNATURE_INVALID;
-}
-
-static CK_RV recover(const struct p11_operation *op, struct pl_span proof, CK_BYTE *out,
+static CK_RV recover(struct p11_operation *op, struct pl_span proof, CK_BYTE *out,
                      CK_ULONG *out_bytes)
 {
     uint8_t block[P11_RSA_BYTES_MAX];
@@ -459,6 +508,58 @@ static CK_RV recover(const struct p11_operation *op, struct pl_span proof, CK_BY
     return CKR_OK;
 }
 
+/* Without a buffer, this only returns the length. */
+static CK_RV return_output(struct p11_operation *op, struct pl_span last, CK_BYTE *out,
+                           CK_ULONG *out_bytes)
+{
+    size_t n = 0;
+    P11_REQUIRE(out_bytes, CKR_ARGUMENTS_BAD);
+    P11_TRY(output_length(&n, op, last));
+    if (out && op->use == P11_DECRYPT && is_rsa_cipher(op))
+        return decrypt_rsa(op, last, out, out_bytes);
+    const bool fits = out && *out_bytes >= n;
+    *out_bytes = n;
+    P11_REQUIRE(fits, out ? CKR_BUFFER_TOO_SMALL : CKR_OK);
+    return produce(op, last, out, out_bytes);
+}
+
+/* Section 5.2: the operation stays active after a query for the length, or a short buffer. */
+static CK_RV finish(CK_SESSION_HANDLE handle, enum p11_use use, struct pl_span last, CK_BYTE *out,
+                    CK_ULONG *out_bytes)
+{
+    P11_SESSION(s, handle);
+    P11_REQUIRE(s->operations[use], CKR_OPERATION_NOT_INITIALIZED);
+    const CK_RV rv =
+        (use == P11_RECOVER ? recover : return_output)(s->operations[use], last, out, out_bytes);
+    const bool asked_for_length = rv == CKR_BUFFER_TOO_SMALL || (rv == CKR_OK && !out);
+    if (!asked_for_length)
+        p11_operation_free(&s->operations[use]);
+    return rv;
+}
+
+static CK_RV finish_verify(CK_SESSION_HANDLE handle, struct pl_span last, struct pl_span proof)
+{
+    struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
+    P11_SESSION(s, handle);
+    struct p11_operation *op PL_CLEANUP(p11_operation_free) = s->operations[P11_VERIFY];
+    s->operations[P11_VERIFY] = NULL;
+    P11_REQUIRE(op, CKR_OPERATION_NOT_INITIALIZED);
+    P11_REQUIRE(proof.p, CKR_ARGUMENTS_BAD);
+    P11_REQUIRE(proof.n == op->proof_bytes, CKR_SIGNATURE_LEN_RANGE);
+    P11_TRY(absorb(op, last));
+    if (is_pss(op)) { /* a vault accepts a salt of any length */
+        P11_TRY(perform(&reply, op, proof));
+        return p11_rsa_check_salt(op->key, proof, op->scheme, op->pss.sLen);
+    }
+    if (op->mechanism->type != CKM_RSA_PKCS || p11_rsa_is_digest_info(pl_wr_span(&op->input)))
+        return perform(&reply, op, proof);
+    /* No vault knows this hash, which the application could not name when it began. */
+    uint8_t block[P11_RSA_BYTES_MAX];
+    struct pl_span recovered;
+    P11_TRY(p11_rsa_recover(&recovered, block, op->key, proof));
+    return pl_span_eq(recovered, pl_wr_span(&op->input)) ? CKR_OK : CKR_SIGNATURE_INVALID;
+}
+
 /* ---- Saved states ---------------------------------------------------------------------------- */
 
 /* OpenSSL and Java copy a hash in progress this way, as TLS needs for its transcript. */
@@ -467,7 +568,6 @@ struct saved_state {
     CK_MECHANISM_TYPE mechanism;
     CK_OBJECT_HANDLE key_handle;
     CK_RSA_PKCS_PSS_PARAMS parameter;
-    CK_ULONG parameter_bytes;
     union p11_hash_state hash;
     uint8_t checksum[SHA256_DIGEST_LENGTH];
 };
@@ -510,7 +610,6 @@ CK_RV C_GetOperationState(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG *out_
     saved.mechanism = op->mechanism->type;
     saved.key_handle = op->key_handle;
     saved.parameter = op->pss;
-    saved.parameter_bytes = op->pss.sLen ? sizeof(op->pss) : 0;
     saved.hash = op->hash;
     checksum_of(saved.checksum, &saved);
     memcpy(out, &saved, sizeof(saved));
@@ -531,7 +630,7 @@ CK_RV C_SetOperationState(CK_SESSION_HANDLE handle, CK_BYTE *in, CK_ULONG n,
     memcpy(&saved, in, sizeof(saved));
     P11_REQUIRE(pl_ct_eq(checksum_of(checksum, &saved).p, saved.checksum, sizeof(checksum)),
                 CKR_SAVED_STATE_INVALID);
-    const CK_MECHANISM mechanism = {saved.mechanism, &saved.parameter, saved.parameter_bytes};
+    const CK_MECHANISM mechanism = {saved.mechanism, &saved.parameter, sizeof(saved.parameter)};
     P11_REQUIRE(create(&op, s, saved.use, &mechanism, saved.key_handle) == CKR_OK,
                 CKR_SAVED_STATE_INVALID);
     op->hash = saved.hash;
@@ -637,14 +736,7 @@ CK_RV C_VerifyRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_
 CK_RV C_VerifyRecover(CK_SESSION_HANDLE handle, CK_BYTE *proof, CK_ULONG proof_bytes, CK_BYTE *out,
                       CK_ULONG *out_bytes)
 {
-    P11_SESSION(s, handle);
-    P11_REQUIRE(s->operations[P11_RECOVER], CKR_OPERATION_NOT_INITIALIZED);
-    const CK_RV rv =
-        recover(s->operations[P11_RECOVER], pl_span(proof, proof_bytes), out, out_bytes);
-    const bool asked_for_length = rv == CKR_BUFFER_TOO_SMALL || (rv == CKR_OK && !out);
-    if (!asked_for_length)
-        p11_operation_free(&s->operations[P11_RECOVER]);
-    return rv;
+    return finish(handle, P11_RECOVER, pl_span(proof, proof_bytes), out, out_bytes);
 }
 
 CK_RV C_DigestInit(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism)

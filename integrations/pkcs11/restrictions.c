@@ -37,6 +37,7 @@ static const struct {
     {CKA_END_DATE, CKR_ATTRIBUTE_VALUE_INVALID,
      "CKA_END_DATE cannot be enforced; set lifecycle.expires in the key's policy instead"},
     {CKA_LOCAL, CKR_ATTRIBUTE_READ_ONLY, "only the token sets CKA_LOCAL"},
+    {CKA_KEY_GEN_MECHANISM, CKR_ATTRIBUTE_READ_ONLY, "only the token sets CKA_KEY_GEN_MECHANISM"},
     {CKA_ALWAYS_SENSITIVE, CKR_ATTRIBUTE_READ_ONLY, "only the token sets CKA_ALWAYS_SENSITIVE"},
     {CKA_NEVER_EXTRACTABLE, CKR_ATTRIBUTE_READ_ONLY, "only the token sets CKA_NEVER_EXTRACTABLE"},
 };
@@ -45,18 +46,8 @@ static const struct {
 static bool is_harmless(CK_ATTRIBUTE_TYPE type)
 {
     static const CK_ATTRIBUTE_TYPE nss_database = 0xd5a0db00, nss_email = 0xce534352;
-    const CK_ATTRIBUTE_TYPE types[] = {CKA_CHECK_VALUE,
-                                       CKA_WRAP_TEMPLATE,
-                                       CKA_UNWRAP_TEMPLATE,
-                                       P11_ENCAPSULATE,
-                                       P11_DECAPSULATE,
-                                       CKA_URL,
-                                       CKA_HASH_OF_SUBJECT_PUBLIC_KEY,
-                                       CKA_HASH_OF_ISSUER_PUBLIC_KEY,
-                                       CKA_NAME_HASH_ALGORITHM,
-                                       CKA_JAVA_MIDP_SECURITY_DOMAIN,
-                                       nss_database,
-                                       nss_email};
+    const CK_ATTRIBUTE_TYPE types[] = {CKA_CHECK_VALUE,         P11_ENCAPSULATE, P11_DECAPSULATE,
+                                       CKA_NAME_HASH_ALGORITHM, nss_database,    nss_email};
     for (size_t i = 0; i < P11_COUNT(types); i++)
         if (types[i] == type)
             return true;

@@ -29,30 +29,22 @@ static size_t digest_bytes(CK_MECHANISM_TYPE type, CK_RSA_PKCS_MGF_TYPE mgf)
     return 0;
 }
 
-static CK_RV read_parameter(void *out, size_t n, const CK_MECHANISM *given)
-{
-    P11_REQUIRE(given->pParameter && given->ulParameterLen == n, CKR_MECHANISM_PARAM_INVALID);
-    memcpy(out, given->pParameter, n);
-    return CKR_OK;
-}
-
 static CK_RV read_pss(enum pl_scheme *out, const struct p11_mechanism *m, const CK_MECHANISM *given)
 {
     CK_RSA_PKCS_PSS_PARAMS p;
-    P11_TRY(read_parameter(&p, sizeof(p), given));
+    P11_TRY(p11_mechanism_parameter(&p, sizeof(p), given));
     const size_t n = digest_bytes(p.hashAlg, p.mgf);
     *out = pl_scheme_of_rsa(PL_PADDING_PSS, n);
-    if (*out && p.sLen == n && (m->hash == P11_UNHASHED || hashes[m->hash].bytes == n))
+    if (*out && (m->hash == P11_UNHASHED || hashes[m->hash].bytes == n))
         return CKR_OK;
     return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
-                      "PSS takes SHA-256, SHA-384 or SHA-512, the same hash for MGF1, and a salt "
-                      "as long as the digest");
+                      "PSS takes SHA-256, SHA-384 or SHA-512, and the same hash for MGF1");
 }
 
 static CK_RV read_oaep(enum pl_scheme *out, struct pl_span *out_label, const CK_MECHANISM *given)
 {
     CK_RSA_PKCS_OAEP_PARAMS p;
-    P11_TRY(read_parameter(&p, sizeof(p), given));
+    P11_TRY(p11_mechanism_parameter(&p, sizeof(p), given));
     P11_REQUIRE(p.ulSourceDataLen == 0 || (p.pSourceData && p.source == CKZ_DATA_SPECIFIED),
                 CKR_MECHANISM_PARAM_INVALID);
     *out_label = pl_span(p.pSourceData, p.ulSourceDataLen);
@@ -76,7 +68,7 @@ CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struc
         return read_pss(out, m, given);
     default:
         *out = pl_scheme_of_rsa(PL_PADDING_PKCS1, hashes[m->hash].bytes);
-        return given->ulParameterLen == 0 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+        return CKR_OK;
     }
 }
 

@@ -2,6 +2,7 @@
 #include "integrations/pkcs11/internal.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -107,6 +108,13 @@ CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
         "the token %s lacks mechanism 0x%lx for this; pleiad-pkcs11(7) lists those of each token",
         slots[slot].label, wanted->mechanism);
     return CKR_MECHANISM_INVALID;
+}
+
+CK_RV p11_mechanism_parameter(void *out, size_t n, const CK_MECHANISM *given)
+{
+    P11_REQUIRE(given->pParameter && given->ulParameterLen == n, CKR_MECHANISM_PARAM_INVALID);
+    memcpy(out, given->pParameter, n);
+    return CKR_OK;
 }
 
 static CK_RV check_slot(CK_SLOT_ID slot, const void *out)

@@ -215,7 +215,9 @@ static pl_err sign_parts(struct use_run *u, const struct pl_api_use *item, struc
     const struct pl_type_row *row = u->key->row;
     const struct pl_sign_input in = {.data = item->has_digest ? item->digest : item->data,
                                      .is_digest = item->has_digest,
-                                     .scheme = pl_use_scheme(item)};
+                                     .scheme = pl_use_scheme(item),
+                                     .has_salt_length = item->has_salt_length,
+                                     .salt_length = item->salt_length};
     uint8_t encoded[PL_RSA_BYTES_MAX];
     uint8_t *p = pl_use_output(u, &out->data, u->held.n / SUBKEY_SEED_BYTES * row->signature_n);
     PL_REQUIRE(p, NO_MEMORY);
@@ -230,7 +232,8 @@ static pl_err sign_parts(struct use_run *u, const struct pl_api_use *item, struc
 }
 
 const struct use_kind pl_use_sign_parts = {
-    .takes = USE_AGREED_VERSION | USE_DATA | USE_DIGEST | USE_OPERATION | USE_SCHEME | USE_VERSION,
+    .takes = USE_AGREED_VERSION | USE_DATA | USE_DIGEST | USE_OPERATION | USE_SALT_LENGTH |
+             USE_SCHEME | USE_VERSION,
     .needs = USE_OPERATION,
     .logs_input = true,
     .check = check_sign,

@@ -53,6 +53,7 @@ enum use_member {
     USE_RAW = PL_API_BIT(use, raw),
     USE_RELAYED = PL_API_BIT(use, relayed),
     USE_ROUND = PL_API_BIT(use, round),
+    USE_SALT_LENGTH = PL_API_BIT(use, salt_length),
     USE_SALTS = PL_API_BIT(use, salts),
     USE_SCHEME = PL_API_BIT(use, scheme),
     USE_SIGNATURE = PL_API_BIT(use, signature),

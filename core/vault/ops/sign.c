@@ -15,6 +15,8 @@ static struct pl_sign_input input_of(const struct pl_api_use *item)
         .is_digest = item->has_digest,
         .scheme = pl_use_scheme(item),
         .path = pl_span_str(item->path),
+        .has_salt_length = item->has_salt_length,
+        .salt_length = item->salt_length,
     };
 }
 
@@ -52,7 +54,7 @@ static pl_err verify(struct use_run *u, const struct pl_api_use *item, struct pl
 }
 
 const struct use_kind pl_use_sign = {
-    .takes = USE_DATA | USE_DIGEST | USE_PATH | USE_SCHEME | USE_VERSION,
+    .takes = USE_DATA | USE_DIGEST | USE_PATH | USE_SALT_LENGTH | USE_SCHEME | USE_VERSION,
     .logs_input = true,
     .check = check_input,
     .run = sign,

@@ -10,6 +10,7 @@ struct exchange {
     enum pl_hsm_op op;
     struct pl_wr data; /* of the response */
     uint32_t version;
+    size_t salt_length; /* of PL_AGENT_SIGN_SALTED */
 };
 
 enum form { BRIEF, DETAILED, COMPLETE };
@@ -209,6 +210,8 @@ static pl_err use_version(struct exchange *x, uint32_t version)
     struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_hsm_options options =
         PL_HSM_OPTIONS(.version = version, .plain_gcm = cipher && !rsa,
+                       .has_salt_length = r->op == PL_AGENT_SIGN_SALTED,
+                       .salt_length = x->salt_length,
                        .scheme = scheme ? pl_scheme_row(scheme)->word : NULL);
     struct pl_hsm_call call = {.op = x->op, .data = agent_bytes(r->data), .options = &options};
     uint8_t digest[AGENT_DIGEST_MAX];
@@ -246,6 +249,17 @@ static pl_err use_pair(struct exchange *x)
     if (!pl_span_eq(agent_result_span(point), expected))
         return agent_explain(PL_FAIL(NAME_UNKNOWN), "another key has this name now");
     return use(x);
+}
+
+static pl_err sign_salted(struct exchange *x)
+{
+    PL_TRY(pl_agent_take_salt_length(&x->salt_length, &x->request.data));
+    const pl_err e = use_pair(x);
+    if (pl_err_code(e) == PL_E_JSON_UNKNOWN)
+        return agent_explain(PL_FAIL(KEY_TYPE_OP),
+                             "a vault of release 0.5.0 or earlier signs only with a salt as long "
+                             "as the digest; upgrade the key's vaults");
+    return e;
 }
 
 static pl_err try_downwards(struct exchange *x, pl_err e)
@@ -333,6 +347,8 @@ static const struct operation {
     [PL_AGENT_DELETE] = {"delete", delete_key, 0, 0, true},
     [PL_AGENT_CREATE_OBJECT] = {"create", create_object, 0, PL_AGENT_SCHEME, false},
     [PL_AGENT_USE_SESSION_KEY] = {"use-session-key", use_session_key, 0, 0, false},
+    [PL_AGENT_SIGN_SALTED] = {"sign", sign_salted, PL_HSM_SIGN, PL_AGENT_DIGEST | PL_AGENT_SCHEME,
+                              true},
 };
 
 static pl_err perform(struct exchange *x, const struct operation *operation)

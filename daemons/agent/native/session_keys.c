@@ -148,7 +148,10 @@ static pl_err sign_or_verify(struct pl_wr *out, struct work *w, const struct pl_
 {
     uint8_t digest[AGENT_DIGEST_MAX];
     struct pl_sign_input in = {r->data, r->flags & PL_AGENT_DIGEST, scheme_of(r),
-                               .entropy = w->s->entropy};
+                               .entropy = w->s->entropy,
+                               .has_salt_length = r->op == PL_AGENT_SIGN_SALTED};
+    if (in.has_salt_length)
+        PL_TRY(pl_agent_take_salt_length(&in.salt_length, &in.data));
     const size_t n = pl_signature_bytes(w->type, in.scheme);
     if (in.is_digest && pl_type_is_ecdsa(w->type)) {
         PL_TRY(agent_ecdsa_digest(digest, w->type->digest_n, r->data));
@@ -214,6 +217,7 @@ pl_err agent_session_key_use(struct pl_wr *out, const struct agent_client *c, st
     PL_TRY(unseal(&w, c, sealed));
     switch (r->op) {
     case PL_AGENT_SIGN:
+    case PL_AGENT_SIGN_SALTED:
     case PL_AGENT_VERIFY:
         return sign_or_verify(out, &w, r);
     case PL_AGENT_ENCRYPT:

@@ -162,6 +162,21 @@ TEST(secp256k1_hedges_and_keeps_s_low)
     CHECK_ERR(pl_type_verify(&key.open, &in, PL_ARR(sig)), SIGNATURE);
 }
 
+TEST(a_salt_must_fit_the_modulus_and_the_scheme)
+{
+    TEST_KEY(key);
+    uint8_t sig[SIGNATURE_BYTES];
+    struct pl_sign_input in = {PL_LIT("message"), .scheme = PL_SCHEME_PSS_SHA512,
+                               .has_salt_length = true, .salt_length = 190};
+    NEED(CHECK_OK(generate_key(&key, PL_KEY_RSA2048, 7)));
+    CHECK_OK(pl_type_sign(&key.open, sig, &in));
+    in.salt_length++;
+    CHECK_ERR(pl_type_sign(&key.open, sig, &in), SIGN_SCHEME);
+    in.scheme = PL_SCHEME_DEFAULT;
+    in.salt_length = 0;
+    CHECK_ERR(pl_type_sign(&key.open, sig, &in), SIGN_SCHEME);
+}
+
 TEST(schemes_and_paths_must_fit_the_type)
 {
     static const struct {

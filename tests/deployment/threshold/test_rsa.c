@@ -33,6 +33,20 @@ TEST(openssl_verifies_every_scheme)
     CHECK_ERR(rsa_key_ask(&key, 0x5, PL_SCHEME_OAEP_SHA256), SIGN_SCHEME);
 }
 
+TEST(a_salt_must_fit_the_modulus_and_the_scheme)
+{
+    const uint8_t operation[PL_RSA_OPERATION_BYTES] = {0};
+    struct pl_sign_input in = {PL_LIT("message"), .scheme = PL_SCHEME_PSS_SHA256,
+                               .has_salt_length = true, .salt_length = 222};
+    NEED(CHECK_OK(rsa_key_deal(&key, 2, 3)));
+    CHECK_OK(pl_rsa_encode_input(key.c, key.encoded, key.shape.row, &in, operation));
+    in.salt_length++;
+    CHECK_ERR(pl_rsa_encode_input(key.c, key.encoded, key.shape.row, &in, operation), SIGN_SCHEME);
+    in.scheme = PL_SCHEME_PKCS1_SHA256;
+    in.salt_length = 0;
+    CHECK_ERR(pl_rsa_encode_input(key.c, key.encoded, key.shape.row, &in, operation), SIGN_SCHEME);
+}
+
 /* Stored keys depend on the parts, and members of different builds on the salt. Python's integers
  * and hashlib gave these digests, from the definitions in threshold/rsa.h. */
 TEST(known_answers)
