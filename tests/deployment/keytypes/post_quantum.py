@@ -12,7 +12,7 @@ import sys
 UNITS = [os.path.abspath(name) for name in sys.argv[1:]]
 
 from harness import openssl35  # noqa: E402
-from harness.cryptoki import Module  # noqa: E402
+from harness.cryptoki import mechanism, result, second_token, words  # noqa: E402
 from harness.key_commands import MESSAGE, contents, public, refused, to_file  # noqa: E402
 from harness.agents import PLEIAD, Agent, b64, end, must, ok, play, pleiad, read, run, skip, work, write  # noqa: E402
 
@@ -153,22 +153,30 @@ def transit(openssl, agent):
 
 
 def pkcs11(openssl):
-    with Module() as m:
+    with second_token() as s:
         def generate(parameter_set):
-            return m.call('GenerateKeyPair', m.session, m.words(0x1c, 0, 0), m.words(0x61d, m.words(parameter_set), 8),
-                          1, m.words(1, *m.buffer(b'\1'), 3, *m.buffer(b'token')), 2, m.words(0), m.words(0))
+            s.pair(mechanism('ML_DSA_KEY_PAIR_GEN'), {'PARAMETER_SET': parameter_set},
+                   {'TOKEN': True, 'LABEL': b'token'})
 
-        ok('C_GenerateKeyPair takes only CKP_ML_DSA_65', [generate(1), generate(2)] == [0x13, 0])
-        public_key, private_key, plain = m.find(2, b'token'), m.find(3, b'token'), m.words(0x1d, 0, 0)
+        def sign(parameter=None):
+            s.SignInit(mechanism('ML_DSA', parameter), private_key)
+            return s.output('Sign', MESSAGE)
+
+        def verify(text):
+            s.VerifyInit(mechanism('ML_DSA'), public_key)
+            s.Verify(text, len(text), signature, len(signature))
+
+        ok('C_GenerateKeyPair takes only CKP_ML_DSA_65',
+           [result(generate, 1), result(generate, 2)] == ['ATTRIBUTE_VALUE_INVALID', 'OK'])
+        public_key, private_key = (s.find(CLASS=kind, LABEL=b'token') for kind in ('CKO_PUBLIC_KEY', 'CKO_PRIVATE_KEY'))
         raw = contents(to_file('raw', 'key', 'public', '--key', 'token', '--format', 'raw'))
-        ok('CKA_VALUE shows the public key only',
-           [m.attribute(key, 0x11) for key in (public_key, private_key)] == [raw, None])
-        result, signature = m.sign(plain, private_key, MESSAGE)
-        ok('OpenSSL verifies C_Sign', result == 0 and verifies(openssl, 'token', write('token.sig', signature)), result)
-        ok('so does C_Verify', [m.verify(plain, public_key, text, signature) for text in (MESSAGE, b'x')] == [0, 0xc0])
-        ok('an empty context is accepted, and no other',
-           [m.sign(m.words(0x1d, m.words(0, *m.buffer(context)), 24), private_key, MESSAGE)[0]
-            for context in (b'', b'x')] == [0, 0x71])
+        ok('CKA_VALUE shows the public key only', s.attribute(public_key, 'VALUE') == raw
+           and result(s.attribute, private_key, 'VALUE') == 'ATTRIBUTE_SENSITIVE')
+        signature = sign()
+        ok('OpenSSL verifies C_Sign', verifies(openssl, 'token', write('token.sig', signature)))
+        ok('so does C_Verify', [result(verify, text) for text in (MESSAGE, b'x')] == ['OK', 'SIGNATURE_INVALID'])
+        ok('an empty context is accepted, and no other', [result(sign, words(0, context, len(context)))
+           for context in (b'', b'x')] == ['OK', 'MECHANISM_PARAM_INVALID'])
 
 
 def seal(name, env=None):

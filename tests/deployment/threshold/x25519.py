@@ -60,7 +60,7 @@ def uses():
             'AGREE_PEER')
     agent = Agent('run')
     os.environ['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
-    ok('C_DeriveKey gives the same secret', derive_x25519(b'files', peer) == (0, secret))
+    ok('C_DeriveKey gives the same secret', derive_x25519(b'files', peer) == ('OK', secret))
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
     done = attest('files', '--require-generated')
     ok('an attestation shows that the key was generated jointly', done.returncode == 0, said(done))

@@ -295,7 +295,7 @@ TEST(ecdsa)
     OK(C_VerifyInit(s, MECHANISM(ECDSA), pair[0]));
     GIVES(C_Verify(s, message, 32, signature, 64), SIGNATURE_INVALID);
     OK(C_SignInit(s, MECHANISM(ECDSA), pair[1]));
-    GIVES(C_Sign(s, message, 65, signature, &(CK_ULONG){64}), DATA_LEN_RANGE);
+    GIVES(C_Sign(s, NULL, 65, signature, &(CK_ULONG){64}), ARGUMENTS_BAD);
     GIVES(C_Sign(s, message, 32, signature, &(CK_ULONG){64}), OPERATION_NOT_INITIALIZED);
     GIVES(C_SignInit(s, MECHANISM(ECDSA), pair[0]), KEY_FUNCTION_NOT_PERMITTED);
     GIVES(C_SignInit(s, MECHANISM(SHA256_HMAC), pair[1]), KEY_TYPE_INCONSISTENT);
@@ -339,7 +339,6 @@ TEST(digests_and_their_saved_states)
     state[state_n / 2] ^= 1;
     OK(C_SetOperationState(other, state, state_n, 0, 0));
     GIVES(C_DigestInit(s, MECHANISM(MD5)), MECHANISM_INVALID);
-    GIVES(C_DigestInit(s, WITH(SHA256, yes)), MECHANISM_PARAM_INVALID);
     const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "known-hmac");
     OK(C_DigestInit(s, MECHANISM(SHA512)));
     OK(C_DigestInit(s, MECHANISM(SHA256)));

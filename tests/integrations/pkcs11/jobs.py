@@ -17,18 +17,19 @@ from harness.reference import Agent, Reference, end, ok, path, play, read, run, 
 CLONE_NEWNS = 0x20000
 GROUPS = {
     'java': 'keytool_list keytool_ec keytool_rsa keytool_in_vault keytool_import jarsigner apksigner',
-    'tls': 'p11tool_generate p11tool_import certtool gnutls_serv openssl_ca cms_sign cms_decrypt s_server nginx',
+    'tls': 'p11tool_generate p11tool_import certtool gnutls_serv openssl_ca cms_sign cms_decrypt s_server nginx '
+           'pss_longest_salt',
     'nss': 'nss_list nss_rsa nss_ec nss_request nss_import',
     'system': 'label_with_space label_twice write_pair knot knot_label opendnssec osslsigncode sbsign cryptenroll '
-              'beside_a_key ssh_ca ssh_add p11kit_server',
-    'provider': 'provider_request provider_generate provider_tls provider_preferred provider_decrypt',
+              'beside_a_key ssh_ca ssh_add p11kit_server powerdns mkimage',
+    'provider': 'provider_request provider_generate provider_tls provider_preferred provider_decrypt '
+                'provider_leaves_no_key',
 }
 # An administrator's agent cannot delete keys, which takes the quorum.
 WITH_SERVICE = {'java': 'keytool_delete keytool_ec keytool_import', 'system': 'delete knot_delete opendnssec_speed'}
 # Each job that lacks a mechanism, with the reason that the module or the program gives.
 LACKING = {
     'java': {'apksigner_sha1': 'SHA1withRSA|DigestInfo'},
-    'tls': {'pss_longest_salt': 'a salt as long as the digest'},
     'system': {'aes_cbc': 'lacks mechanism', 'wrap': 'lacks C_WrapKey', 'own_iv': "the vault chooses this key's IVs",
                'sign_and_derive': 'either signs or derives'},
 }

@@ -197,6 +197,7 @@ job_cms_decrypt() {
 }
 job_pss_longest_salt() {
     openssl dgst "${ENGINE[@]}" -sign "$(uri rsa)" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max -out signature message
+    openssl dgst -verify "$BASE/rsa.pub" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:222 -signature signature message
 }
 job_s_server() {
     background openssl s_server "${ENGINE[@]}" -key "$(uri rsa)" -cert "$BASE/rsa.crt" -accept 127.0.0.1:$PORT -www
@@ -242,6 +243,22 @@ job_provider_preferred() {
     background "${PROVIDED[@]}" s_server -propquery '?provider=pkcs11' -key "$(uri rsa)" -cert "$BASE/rsa.crt" \
         -groups ffdhe2048 -accept 127.0.0.1:$PORT -www
     for _ in 1 2 3; do handshake -tls1_3 -groups ffdhe2048; done
+}
+# On a curve, the provider asks for a token key, whether it is the server or the client.
+job_provider_leaves_no_key() {
+    provider_config
+    before=$(private_keys 'Private Key Object')
+    background "${PROVIDED[@]}" s_server -propquery '?provider=pkcs11' -key "$(uri rsa)" -cert "$BASE/rsa.crt" \
+        -accept 127.0.0.1:$PORT -www 2> server.log
+    for version in -tls1_2 -tls1_3; do
+        for group in P-256 P-384 X25519; do
+            handshake $version -groups $group || true
+            "${PROVIDED[@]}" s_client -propquery '?provider=pkcs11' -connect 127.0.0.1:$PORT $version -groups $group \
+                < /dev/null || true
+        done
+    done
+    grep 'at each TLS handshake' server.log
+    test "$(private_keys 'Private Key Object')" = "$before"
 }
 job_provider_decrypt() {
     provider_config
@@ -310,6 +327,22 @@ job_knot_delete() {
     keymgr -c knot.conf example delete "$id"
     test "$(private_keys "$id")" = 0
 }
+job_powerdns() {
+    sqlite3 zones.db '.read /usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql'
+    printf '%s\n' launch=gsqlite3 "gsqlite3-database=$PWD/zones.db" gsqlite3-dnssec=yes local-address=127.0.0.1 \
+        local-port=$PORT socket-dir=/run security-poll-suffix= disable-syslog=yes > pdns.conf
+    for pair in ec=ecdsa256 rsa=rsasha256; do
+        name=${pair%=*}
+        pdnsutil --config-dir=. create-zone "$name.test" "ns.$name.test"
+        pdnsutil --config-dir=. hsm assign "$name.test" "${pair#*=}" ksk pleiad pleiad any "$name" "$name"
+    done
+    background pdns_server --config-dir=.
+    await listening
+    for name in ec rsa; do
+        dig +onesoa -p $PORT @127.0.0.1 "$name.test" AXFR > "$name.zone"
+        dnssec-verify -z -o "$name.test" "$name.zone"
+    done
+}
 opendnssec_config() {
     echo "<Configuration><RepositoryList><Repository name=\"token\"><Module>$MODULE</Module>
           <TokenLabel>pleiad</TokenLabel><PIN>any</PIN></Repository></RepositoryList></Configuration>" > conf.xml
@@ -332,6 +365,20 @@ job_osslsigncode() {
 job_sbsign() {
     sbsign --engine pkcs11 --key "$(uri rsa)" --cert "$BASE/rsa.crt" --output signed.efi "${EFI[0]}"
     sbverify --cert "$BASE/rsa.crt" signed.efi
+}
+job_mkimage() {
+    cat > image.its <<END
+/dts-v1/;
+/ { description = "test";
+    images { kernel { data = /incbin/("message"); type = "kernel"; arch = "arm"; os = "linux"; compression = "none";
+                      load = <0>; entry = <0>;
+                      signature { algo = "sha256,rsa2048"; padding = "pss"; key-name-hint = "rsa"; }; }; };
+    configurations { only { kernel = "kernel"; }; }; };
+END
+    mkimage -N pkcs11 -k 'token=pleiad;object=rsa;pin-value=any' -f image.its image.fit
+    # shellcheck disable=SC2046  # one word for each byte
+    printf %b $(fdtget -t bx image.fit /images/kernel/signature value | sed 's/\b\w/\\x&/g') > signature
+    openssl dgst -verify "$BASE/rsa.pub" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:222 -signature signature message
 }
 job_cryptenroll() {
     truncate -s 20M disk

@@ -19,7 +19,7 @@ test('pkcs11_threshold', simulated, args: files('threshold.py'),
   env: reference_env + {'MODULE': pkcs11_module.full_path()}, depends: reference_programs + [pkcs11_module],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 pkcs11_env = reference_env + {'MODULE': pkcs11_module.full_path()}
-foreach name : ['objects', 'padding']
+foreach name : ['conformance', 'objects', 'padding']
   test('pkcs11_' + name, simulated, args: files(name + '.py'), env: pkcs11_env,
     depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
