@@ -84,6 +84,11 @@ static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
     return pl_wr_span(w);
 }
 
+static CK_KEY_TYPE key_type(const struct p11_object *o)
+{
+    return o->secret.n ? o->secret_type : p11_key_type_of(o->key.type);
+}
+
 static CK_MECHANISM_TYPE generating_mechanism(const struct pl_agent_key *key)
 {
     if (!(key->flags & PL_AGENT_KEY_GENERATED))
@@ -280,7 +285,7 @@ static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum 
     case CLASS:
         return number(w, o->kind);
     case KEY_TYPE:
-        return number(w, o->secret.n ? o->secret_type : p11_key_type_of(o->key.type));
+        return number(w, key_type(o));
     case KEY_LENGTH:
         return number(w, o->secret.n ? o->secret.n : SECRET_BYTES);
     case PARAMETER_SET:

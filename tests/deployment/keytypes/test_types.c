@@ -165,7 +165,7 @@ TEST(secp256k1_hedges_and_keeps_s_low)
 TEST(a_salt_must_fit_the_modulus_and_the_scheme)
 {
     TEST_KEY(key);
-    uint8_t sig[SIGNATURE_BYTES];
+    uint8_t sig[PL_SIGNATURE_MAX];
     struct pl_sign_input in = {PL_LIT("message"), .scheme = PL_SCHEME_PSS_SHA512,
                                .has_salt_length = true, .salt_length = 190};
     NEED(CHECK_OK(generate_key(&key, PL_KEY_RSA2048, 7)));

@@ -421,6 +421,8 @@ def compare(ours, theirs):
         explained = r.reason in manual if r.reason else got == 'OK' or other != 'OK'
         ok(f'{r.name}: {r.expected}' + (f' (SoftHSM2: {other})' if other != got else ''),
            got == r.expected and explained, got, r.reason)
+    if theirs:
+        result(theirs.module.call, 'Finalize', None)  # or it would call LOCK after Python has ended
     ok('every function has a row', ours.module.called == set(FUNCTIONS), set(FUNCTIONS) - ours.module.called)
     ok('every mechanism has rows', ours.mechanisms == {NUMBERS['CKM_' + m[2]] for m in MECHANISMS})
 

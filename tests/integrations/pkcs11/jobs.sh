@@ -196,7 +196,7 @@ job_cms_decrypt() {
     openssl cms -decrypt "${ENGINE[@]}" -inkey "$(uri rsa)" -recip "$BASE/rsa.crt" -in sealed | cmp - message
 }
 job_pss_longest_salt() {
-    openssl dgst "${ENGINE[@]}" -sign "$(uri rsa)" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max -out signature message
+    openssl dgst "${ENGINE[@]}" -sign "$(uri rsa)" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:auto -out signature message
     openssl dgst -verify "$BASE/rsa.pub" -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:222 -signature signature message
 }
 job_s_server() {
