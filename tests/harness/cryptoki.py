@@ -10,7 +10,8 @@ from harness.key_commands import MODULE
 
 HEADER = read(must('pkg-config', '--variable=includedir', 'p11-kit-1').strip() + '/p11-kit-1/p11-kit/pkcs11.h')
 FUNCTIONS = re.findall(r'CK_C_\w+ (C_\w+);', HEADER.partition('struct ck_function_list\n{')[2].partition('};')[0])
-NUMBERS = {name: int(value, 0) for name, value in re.findall(r'#define (CK\w+)\s+\(?(0x[0-9a-fA-F]+|\d+)U?L?\)?\n', HEADER)}
+NUMBERS = {name: int(value, 0)
+           for name, value in re.findall(r'#define (CK\w+)\s+\(?(0x[0-9a-fA-F]+|\d+)U?L?\)?\n', HEADER)}
 NUMBERS.update(CKM_ML_DSA_KEY_PAIR_GEN=0x1c, CKM_ML_DSA=0x1d, CKM_EC_MONTGOMERY_KEY_PAIR_GEN=0x1056,
                CKA_PARAMETER_SET=0x61d, CKA_WRAP_TEMPLATE=0x40000211, CKA_UNWRAP_TEMPLATE=0x40000212,
                CKA_ALLOWED_MECHANISMS=0x40000600)

@@ -276,7 +276,7 @@ def names_generator(t):
 
 def copies_state(t):
     """With PSS, the state includes the salt's length, which may be 0."""
-    first, second, (public, private) = t.session(), t.session(), t.key('rsa')
+    first, second, private = t.session(), t.session(), t.key('rsa')[1]
     how = mechanism('SHA256_RSA_PKCS_PSS', pss(salt=0))
     first.SignInit(how, private)
     first.SignUpdate(b'text', 4)
@@ -460,7 +460,8 @@ def agent_checks_salts(agent):
     statuses = [agent.native(native.SIGN_SALTED, 'joint', data, flags=flags)[0] for data, flags in (
         (b'\0\0\0\xde' + DIGEST, pss_sha256), (b'\0\0\0\xdf' + DIGEST, pss_sha256),
         (b'\0\0\0\0' + DIGEST, pkcs1_sha256), (b'\0', pss_sha256))]
-    ok('the agent refuses a salt that does not fit its scheme', statuses == [native.OK] + [native.INVALID] * 3, statuses)
+    ok('the agent refuses a salt that does not fit its scheme', statuses == [native.OK] + [native.INVALID] * 3,
+       statuses)
 
 
 def test():
