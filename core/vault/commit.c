@@ -253,6 +253,11 @@ static enum pl_op stronger_than_rotation(const struct pl_turn *t)
     return passes_on && pl_copy_can_be_held(t->record) ? PL_OP_REPLICATE : PL_OP_NONE;
 }
 
+static enum pl_op stronger_operation(const struct pl_vault *v, const struct pl_turn *t)
+{
+    return pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
+}
+
 static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
 {
     bool birth = t->call.op == PL_OP_CREATE;
@@ -270,9 +275,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->facts.restores |= pl_maintainer_obeys_hold(v, t);
-    const enum pl_op stronger =
-        pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
-    t->decision = ask_policy(t, &t->facts, stronger, &t->trace);
+    t->decision = ask_policy(t, &t->facts, stronger_operation(v, t), &t->trace);
     if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
         t->decision = (struct pl_decision){.verdict = PL_ALLOW,
                                            .value = PL_TRUE,
@@ -573,15 +576,20 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
     ch->policy = pl_policy_text(same->policy);
 }
 
+/* A member's next state is computed from the record. An approved unfreeze or widening must not undo
+ * a later freeze. */
+static bool needs_same_record(const struct pl_turn *t)
+{
+    return t->ceremony || t->call.op == PL_OP_ROTATE || t->naming_restrictions ||
+           (t->call.op == PL_OP_UNFREEZE && t->statements && pl_roster_numbers_holds(t->roster));
+}
+
 /* Does what was prepared still hold? It does for a frozen key that was only frozen again: else
- * whoever may freeze could make everybody start over for ever. A member's next state is computed
- * from the record, so that must be the present one. An approved unfreeze or widening must not
- * undo the later freeze. */
+ * whoever may freeze could make everybody start over for ever. */
 static bool catch_up(struct pl_turn *t, struct record *is)
 {
     struct record *was = t->record;
-    if (t->ceremony || t->call.op == PL_OP_ROTATE || t->naming_restrictions ||
-        (t->call.op == PL_OP_UNFREEZE && t->statements && pl_roster_numbers_holds(t->roster)))
+    if (needs_same_record(t))
         return was == is;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
         was->policy_version == is->policy_version && was->accepted == is->accepted &&
