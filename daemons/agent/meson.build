@@ -11,6 +11,7 @@ lib_agent = static_library('pl_agent',
   'server/dispatch.c', 'server/frames.c', 'server/health.c', 'server/http.c', 'server/metrics.c',
   'server/mounts.c', 'server/routes.c', 'server/run.c',
   'server/sockets.c', 'ssh/ssh.c', 'transit/backup.c', 'transit/cipher.c', 'transit/current.c', 'transit/hmac.c',
-  'transit/keys.c', 'transit/request.c', 'transit/restore.c', 'transit/settings.c', 'transit/tools.c', 'transit/use.c',
+  'transit/keys.c', 'transit/public.c', 'transit/request.c', 'transit/restore.c', 'transit/settings.c',
+  'transit/tools.c', 'transit/use.c',
   c_pch: pch / 'agent.h', include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon, lib_key_types, lib_secp256k1], dependencies: agent_deps + [client_sim_dep])

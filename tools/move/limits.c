@@ -40,8 +40,8 @@ static const struct limit {
      "the agent refuses nonce, iv, signature_context, cmac, mac_length, a padding other than oaep, "
      "and a request of more than 1 MiB or 4,096 items"},
     {"*", false,
-     "moved keys lack the routes export, byok-export, backup, trim, import_version, csr, "
-     "set-certificate and derive-key"},
+     "moved keys lack the export of secret keys, and the routes byok-export, backup, trim, "
+     "import_version and derive-key"},
 };
 
 void move_report_limits(struct move *m, struct move_address key, const char *type,

@@ -42,6 +42,10 @@ enum transit_op {
     TRANSIT_CONFIGURE,
     TRANSIT_DELETE,
     TRANSIT_RESTORE,
+    TRANSIT_EXPORT_PUBLIC,
+    TRANSIT_EXPORT_CHAIN,
+    TRANSIT_CSR,
+    TRANSIT_SET_CERTIFICATE,
     TRANSIT_ENCRYPT,
     TRANSIT_DECRYPT,
     TRANSIT_REWRAP,
@@ -71,7 +75,7 @@ struct transit_request {
     enum transit_op op;
     const char *operation;          /* for the log */
     char name[PL_HSM_NAME_MAX + 1]; /* of the key; "" for a route without one */
-    char argument[32];              /* a further segment of the path: a hash, or a datakey's kind */
+    char argument[32];              /* in the path: a hash, a datakey's kind, or a version */
     json_t *body;                   /* an object; NULL when the request has none */
 };
 

@@ -107,6 +107,10 @@ static pl_err call_handler(struct transit_exchange *x)
         [TRANSIT_CONFIGURE] = transit_configure,
         [TRANSIT_DELETE] = transit_delete,
         [TRANSIT_RESTORE] = transit_restore,
+        [TRANSIT_EXPORT_PUBLIC] = transit_export,
+        [TRANSIT_EXPORT_CHAIN] = transit_export,
+        [TRANSIT_CSR] = transit_csr,
+        [TRANSIT_SET_CERTIFICATE] = transit_set_certificate,
     };
     const enum transit_op op = x->request.op;
     if (op == TRANSIT_TOKEN_LOOKUP)

@@ -24,6 +24,12 @@ static const struct route {
     {"PUT", "transit/keys/@", "create", TRANSIT_CREATE},
     {"PUT", "transit/keys/@/rotate", "rotate", TRANSIT_ROTATE},
     {"PUT", "transit/keys/@/config", "configure", TRANSIT_CONFIGURE},
+    {"PUT", "transit/keys/@/csr", "sign", TRANSIT_CSR},
+    {"PUT", "transit/keys/@/set-certificate", "configure", TRANSIT_SET_CERTIFICATE},
+    {"GET", "transit/export/public-key/@", "read", TRANSIT_EXPORT_PUBLIC},
+    {"GET", "transit/export/public-key/@/*", "read", TRANSIT_EXPORT_PUBLIC},
+    {"GET", "transit/export/certificate-chain/@", "read", TRANSIT_EXPORT_CHAIN},
+    {"GET", "transit/export/certificate-chain/@/*", "read", TRANSIT_EXPORT_CHAIN},
     {"DELETE", "transit/keys/@", "delete", TRANSIT_DELETE},
     {"PUT", "transit/restore", "restore", TRANSIT_RESTORE},
     {"PUT", "transit/restore/@", "restore", TRANSIT_RESTORE},
@@ -114,6 +120,8 @@ static const struct transit_fields of_op[TRANSIT_HMAC + 1] = {
     [TRANSIT_DELETE] = {.refused = "version versions key_version"},
     [TRANSIT_RESTORE] = {.body = "backup export derived hmac_keys force ciphertext context "
                                  "associated_data"},
+    [TRANSIT_CSR] = {.body = "csr version"},
+    [TRANSIT_SET_CERTIFICATE] = {.body = "certificate_chain version"},
     [TRANSIT_ENCRYPT] = {.body = "batch_input partial_failure_response_code type key_size "
                                  "key_version padding_scheme",
                          .inner = "batch_input",

@@ -24,7 +24,7 @@ void transit_after_response(void)
     change.created_s = 0;
 }
 
-/* What describe() needs to know of a key that has just been generated. */
+/* What transit_describe() needs to know of a key that has just been generated. */
 static pl_err describe_new_key(json_t **out)
 {
     char created[PL_TIME_LEN + 1];
@@ -145,7 +145,7 @@ static uint32_t oldest_version(const struct transit_settings *s, uint32_t at_vau
     return s->min_decryption_version ? s->min_decryption_version : 1;
 }
 
-static pl_err describe(struct transit_exchange *x, struct agent_key *key)
+pl_err transit_describe(struct transit_exchange *x, struct agent_key *key)
 {
     json_auto_t *description = NULL;
     json_auto_t *versions = json_object();
@@ -163,6 +163,11 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
         const uint32_t version = (uint32_t)json_integer_value(json_object_get(entry, "version"));
         if (version + s->older >= oldest)
             PL_TRY(add_version(versions, key, version, s->older, entry));
+    }
+    if (key->type->public_n && transit_show_chain(versions, x, key) != PL_OK) {
+        x->warning[2] =
+            x->warning[2] ?: "the certificate chain cannot be read; check keys/NAME.crt";
+        agent_detail_clear();
     }
     json_decref(x->data);
     x->data =
@@ -190,7 +195,7 @@ pl_err transit_read(struct transit_exchange *x)
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
     const pl_err e = transit_key_open(&key, x);
     if (agent_status(e) != PL_AGENT_NO_KEY)
-        return e == PL_OK ? describe(x, key) : e;
+        return e == PL_OK ? transit_describe(x, key) : e;
     x->status = NOT_FOUND;
     return PL_OK;
 }
@@ -322,7 +327,7 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
 /* A change has succeeded even if the key cannot be described afterwards. */
 pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *key)
 {
-    if (describe(x, key) != PL_OK && !x->data)
+    if (transit_describe(x, key) != PL_OK && !x->data)
         x->data =
             json_pack("{ss ss}", "name", key->name + strlen(x->prefix), "type", key->type->transit);
     return PL_OK;

@@ -180,6 +180,15 @@ PL_CHECKED pl_err transit_rotate(struct transit_exchange *x);
 PL_CHECKED pl_err transit_configure(struct transit_exchange *x);
 PL_CHECKED pl_err transit_delete(struct transit_exchange *x);
 PL_CHECKED pl_err transit_restore(struct transit_exchange *x);
+PL_CHECKED pl_err transit_export(struct transit_exchange *x);
+PL_CHECKED pl_err transit_csr(struct transit_exchange *x);
+PL_CHECKED pl_err transit_set_certificate(struct transit_exchange *x);
+/* Puts the key's certificate chain into the entry of `versions` for the version that it certifies.
+ */
+PL_CHECKED pl_err transit_show_chain(json_t *versions, const struct transit_exchange *x,
+                                     struct agent_key *key);
+/* Sets x->data to the description of an open key, whose settings have been read. */
+PL_CHECKED pl_err transit_describe(struct transit_exchange *x, struct agent_key *key);
 PL_CHECKED pl_err transit_random(struct transit_exchange *x);
 PL_CHECKED pl_err transit_hash(struct transit_exchange *x);
 PL_CHECKED pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *key);

@@ -17,7 +17,7 @@ import shutil
 import sys
 from types import SimpleNamespace
 
-from harness.agents import UnixHTTP, isolate, start
+from harness.agents import UnixHTTP, isolate, must, start
 from harness.reference import PLEIAD, Reference, end, ok, play, read, run, said, skip, until, write
 from transit_differences import DIFFERENCES
 from transit_requests import HELLO, KEYS, NONSENSE, ONE, ROUTES, requests
@@ -186,6 +186,41 @@ def untried_parameters():
         yield from (f'{route}: {name}' for name in schema['properties'].keys() - tried)
 
 
+def request_text(answer):
+    """What OpenSSL reads in a certificate request, without its signature, and whether that is valid."""
+    done = run('openssl', 'req', '-noout', '-text', '-verify', input=answer.data['csr'])
+    return {**answer.data, 'csr': done.stdout.split('Signature Value')[0]}, 'verify OK' in done.stderr
+
+
+def public_outcomes(server, key, template, chain):
+    """A moved key has the same material at both servers, and so the same public keys."""
+    gets = [('GET', f'export/public-key/{key}{version}', None)
+            for version in ('', '/latest', '/0', '/1', '/2', '/v2', '/3', '/9', '/' + NONSENSE)]
+    csrs = [('PUT', f'keys/{key}/csr', {**version, **csr}) for csr in ({}, {'csr': template}, {'csr': NONSENSE})
+            for version in ({}, *({'version': number} for number in (0, 1, 2, '3', 9)))]
+    sets = [('PUT', f'keys/{key}/set-certificate', body) for body in (
+        {}, {'certificate_chain': NONSENSE}, {'certificate_chain': chain, 'version': 2}, {'certificate_chain': chain})]
+    shown = [('GET', f'export/certificate-chain/{key}/{version}', None) for version in ('2', '3', 'latest')]
+    for method, path, body in gets + csrs + sets + shown:
+        answer = server.call(method, 'transit/' + path, body)
+        said = REFUSED if answer.status != 200 else request_text(answer) if 'csr' in answer.data else answer.data
+        yield path, str(body)[:80], said
+
+
+def compare_public_routes(agent):
+    must('openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'root.key', '-subj', '/CN=root', '-out',
+         'root.pem')
+    template = must('openssl', 'req', '-new', '-key', 'root.key', '-subj', '/O=Example/CN=example.org', '-addext',
+                    'subjectAltName=DNS:example.org', '-addext', 'keyUsage=critical,digitalSignature')
+    for key in KEYS:
+        request = vault.call('PUT', f'transit/keys/{key}/csr', {'csr': template}).data.get('csr', template)
+        chain = must('openssl', 'x509', '-req', '-CA', 'root.pem', '-CAkey', 'root.key', '-copy_extensions', 'copy',
+                     input=request) + read('root.pem')
+        both = zip(*(list(public_outcomes(server, key, template, chain)) for server in (vault, agent)))
+        different = [side for old, new in both if old != new for side in (old, new)]
+        ok(f'{key} has the same public keys, certificate requests and chains', not different, *different[:4])
+
+
 def test():
     if not isolate() or not shutil.which('vault'):
         return skip('the comparison', 'there is no vault on PATH' if not shutil.which('vault') else
@@ -213,6 +248,7 @@ def test():
                       and note['path'] in ('transit/', 'transit/keys/' + case.key) for note in notes)]
         ok(f'"{known.manual}" is true, and the manual and the move say so',
            found[known] and known.manual in manual and not unsaid, len(found[known]), *map(shown, unsaid[:3]))
+    compare_public_routes(Server(lambda: UnixHTTP(agent.dir + '/transit.sock')))
     ok('the agent ends cleanly', agent.stop())
 
 
