@@ -508,6 +508,19 @@ static bool excuses_lagging(const struct pl_custody *c)
     return all;
 }
 
+/* The oldest version that a holder lists. A threshold key may have dropped those before it. */
+static uint32_t oldest_kept(const struct pl_custody *c)
+{
+    uint64_t oldest = 1;
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+        const size_t n = pl_copy_stays(copy) && seen->error == PL_OK ? seen->key.versions.n : 0;
+        if (n && seen->key.versions.v[n - 1].version > oldest)
+            oldest = seen->key.versions.v[n - 1].version;
+    }
+    return (uint32_t)oldest;
+}
+
 static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t min_version)
 {
     const uint32_t newest = pl_plan_newest(&c->plan);
@@ -516,6 +529,11 @@ static pl_err retire_seen(struct retirement *out, struct pl_custody *c, uint32_t
     PL_TRY(require_same_material(c));
     if (min_version > newest)
         return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
+    if (min_version < oldest_kept(c)) /* the record must not ask for what no vault can do */
+        return pl_hsm_explain(PL_FAIL(KEY_VERSION),
+                              "the oldest versions were dropped to make room; choose a minimum "
+                              "version of at least %u",
+                              (unsigned)oldest_kept(c));
     PL_TRY(begin(c, newest, min_version));
     out->is_sent = true;
     PL_TRY(settle(&lag, c, newest, unfinished));

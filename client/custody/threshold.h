@@ -12,8 +12,11 @@
 PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run,
                                        const char *key, const struct pl_threshold_order *order);
 
-/* The number to which the next rotation skips, because versions were lost; otherwise 0. */
-PL_CHECKED pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key);
+/* What the approvals of the next rotation must cover: the number to which it skips because versions
+ * were lost, and the versions that it drops. *out starts as zeros. */
+struct pl_params;
+PL_CHECKED pl_err pl_members_rotation_params(struct pl_params *out, struct pl_hsm_key *key,
+                                             bool fresh);
 
 /* ---- The custody loop. Pointers to copies become invalid, except in the first. --------------- */
 
@@ -66,6 +69,7 @@ struct pl_members_view {
     bool outdated; /* some vault is too old for derived versions and for membership format 2 */
     /* The copy that has each member's share, or NULL. Valid until the plan changes. */
     struct pl_copy *copy[PL_MEMBERS_MAX];
+    uint32_t aged[PL_MEMBERS_MAX]; /* as in that copy's ceremony_state, or 0 */
 };
 void pl_members_view_free(struct pl_members_view *v);
 /* After a survey: reads the newest membership that k vaults confirm. */
@@ -80,6 +84,11 @@ PL_CHECKED pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c,
 /* Begins the terms of a ceremony that replaces this membership. STATE if no member can deal. */
 PL_CHECKED pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
                                    const struct pl_members_view *v, enum pl_api_ceremony_kind kind);
+/* Completes those terms once they have their parties: they drop the oldest epochs if the key has no
+ * room otherwise, and tell new members which epochs are long retired. The vaults decide whether an
+ * epoch may be dropped. THRESHOLD_VERSIONS if a party's release cannot do that. */
+PL_CHECKED pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custody *c,
+                                       const struct pl_members_view *v);
 /* The newest version that this copy's vault has described; 0 for NULL. */
 uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy);
 /* The first member among those that can deal, and with which the most others agree; or NULL. It

@@ -128,6 +128,14 @@ static void find_copies(struct pl_members_view *v, const struct pl_custody *c)
     }
 }
 
+static void find_aged(struct pl_members_view *v, const struct states *s)
+{
+    for (unsigned member = 0; member < v->m.n; member++)
+        for (size_t i = 0; i < s->n; i++)
+            if (s->copy[i] == v->copy[member])
+                v->aged[member] = (uint32_t)s->m[i].aged;
+}
+
 static pl_err explain_disagreement(struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan) {
@@ -158,6 +166,7 @@ pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
         PL_REQUIRE(out->m.body.n > 0, VAULT_ANSWER);
         out->outdated = s->outdated;
         find_copies(out, c);
+        find_aged(out, s);
         return PL_OK;
     }
     return explain_disagreement(c);
@@ -335,4 +344,46 @@ pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
     memcpy(out->m.handle, first->handle, sizeof(first->handle));
     memcpy(out->m.previous, v->digest, sizeof(v->digest));
     return pl_name_commitment(c->crypto, out->m.commitment, c->stored.d.m.key_id);
+}
+
+/* A party whose vault cannot drop epochs; NULL if there is none. */
+static const struct pl_copy *find_older_party(const struct pl_ceremony *ceremony,
+                                              const struct pl_custody *c)
+{
+    for (size_t i = 0; i < ceremony->parties; i++)
+        PL_EACH_COPY(copy, &c->plan)
+            if (memcmp(copy->vault_id, ceremony->party[i].place.vault_id, PL_ID_BYTES) == 0 &&
+                !pl_features_have(pl_location_of(c, copy)->seen.features,
+                                  PL_FEATURE_DROPPED_EPOCHS))
+                return copy;
+    return NULL;
+}
+
+pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custody *c,
+                            const struct pl_members_view *v)
+{
+    struct pl_api_terms *m = &ceremony->m;
+    const bool rotates = m->kind == PL_API_CEREMONY_ROTATE;
+    unsigned n = 0;
+    uint32_t aged = UINT32_MAX;
+    for (const struct pl_party *p = ceremony->party; p < ceremony->party + ceremony->parties; p++) {
+        n += p->member != 0;
+        if (p->dealer && v->aged[p->dealer - 1] < aged)
+            aged = v->aged[p->dealer - 1];
+    }
+    const uint32_t oldest =
+        pl_threshold_oldest_with_room(&v->m, (unsigned)m->threshold, n, rotates);
+    const struct pl_copy *older = find_older_party(ceremony, c);
+    PL_REQUIRE(oldest != UINT32_MAX, THRESHOLD_VERSIONS);
+    if (older && (oldest || pl_membership_oldest(&v->m) > 1))
+        return pl_hsm_explain(PL_FAIL(THRESHOLD_VERSIONS),
+                              "the key must drop old versions or has done so, which the release of "
+                              "vault %s does not support; update the vaults",
+                              pl_short_id_of(older->vault_id).text);
+    m->oldest = oldest;
+    m->has_oldest = oldest != 0;
+    m->has_latest |= m->has_oldest;
+    m->has_aged = !rotates && !older && aged > pl_membership_oldest(&v->m);
+    m->aged = m->has_aged ? aged : 0;
+    return PL_OK;
 }

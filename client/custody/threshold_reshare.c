@@ -573,6 +573,7 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
+    PL_TRY(pl_members_make_room(&r->ceremony, r->c, &r->view));
     return check_features(r);
 }
 

@@ -4,6 +4,7 @@
  * Nothing is recorded beforehand. A version that fewer than k members have cannot be used, and the
  * custody loop gives one that k members have to the others. */
 #include "client/custody/threshold.h"
+#include "policy/params.h"
 #include "threshold/dkg.h"
 
 #include <stdlib.h>
@@ -129,6 +130,7 @@ static pl_err begin_epoch(struct pl_rotated *out, struct rotation *r)
             (struct pl_party){.place = pl_location_of(c, r->view.copy[i - 1])->replica.place,
                               .member = i,
                               .dealer = i};
+    PL_TRY(pl_members_make_room(&r->ceremony, c, &r->view));
     out->begun = out->version = (uint32_t)m->first;
     return pl_ceremony_run(&r->ceremony);
 }
@@ -236,7 +238,7 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
     return why ? begin_epoch(out, r) : derive(out, r);
 }
 
-pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)
+pl_err pl_members_rotation_params(struct pl_params *out, struct pl_hsm_key *key, bool fresh)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -248,19 +250,20 @@ pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)
                                            .goals = PL_GOAL_VERSIONS};
     PL_REQUIRE(r, NO_MEMORY);
     r->c = &c;
-    *out_version = 0;
     pl_run_begin(&run, key->hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));
     const uint32_t usable = pl_plan_usable_version(&c.plan);
-    if (!usable || c.plan.version <= usable)
+    if (!usable)
         return PL_OK;
     PL_TRY(pl_members_read(&r->view, &c));
     /* Members that lag spend an approval on catching up, which has no parameters. */
-    if (!r->view.outdated && count_with(r, due_version(r, true)) == count_with(r, 1) &&
-        c.plan.version > due_version(r, true))
-        *out_version = c.plan.version + 1;
-    return PL_OK;
+    const uint32_t due = due_version(r, true);
+    if (r->view.outdated || !why_fresh(r, fresh) || count_with(r, due) < count_with(r, 1))
+        return PL_OK;
+    const uint32_t oldest = pl_threshold_oldest_with_room(&r->view.m, r->view.m.k, r->view.m.n, 1);
+    PL_REQUIRE(oldest != UINT32_MAX, THRESHOLD_VERSIONS);
+    return pl_params_of_epoch(c.crypto, out, c.plan.version > due ? c.plan.version + 1 : 0, oldest);
 }
 
 pl_err pl_members_level(bool *out_changed, struct pl_custody *c)

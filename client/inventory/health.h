@@ -43,6 +43,7 @@ struct pl_held {
     bool live, recoverable, backed_up;
     struct pl_cards_health cards;
     uint16_t epoch, epochs; /* as in struct pl_copy and struct pl_copy_health */
+    int64_t droppable_s;    /* as in struct pl_copy_health */
     bool stale;             /* the team owns it, and a vault has left since it was made */
     bool explained;         /* by a descriptor */
     bool is_holder;         /* which names it as a holder */
@@ -104,13 +105,14 @@ struct pl_copy_health {
     bool at_restored; /* it may be from a backup */
     int64_t expires_s;
     const char *kek_state;
-    uint32_t epochs;  /* the number of a threshold key's versions that are not derived */
-    bool outdated;    /* it lacks the newest version or sharing, so it counts as absent */
-    bool following;   /* it has yet to take a change that is in progress */
-    bool undescribed; /* a member has a share, but does not say of which sharing */
-    bool version_due; /* others have confirmed a change of versions, and it has not */
-    bool rebuildable; /* it is lost, and the vaults can rebuild it once all of them serve */
-    bool pin_unknown; /* its name has a pin, but this vault has not shown its records */
+    uint32_t epochs;     /* the number of a threshold key's versions that are not derived */
+    int64_t droppable_s; /* from when it may drop the oldest of those; 0: that is not retired */
+    bool outdated;       /* it lacks the newest version or sharing, so it counts as absent */
+    bool following;      /* it has yet to take a change that is in progress */
+    bool undescribed;    /* a member has a share, but does not say of which sharing */
+    bool version_due;    /* others have confirmed a change of versions, and it has not */
+    bool rebuildable;    /* it is lost, and the vaults can rebuild it once all of them serve */
+    bool pin_unknown;    /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
     struct pl_cards_health cards;
 };

@@ -1,6 +1,7 @@
 /* What the vaults hold: their holdings or lists, page by page, as one sorted table for each vault.
  */
 #include "vault/team/holdings.h"
+#include "threshold/terms.h"
 #include "client/hsm/compat/older.h"
 #include "client/inventory/owners.h"
 
@@ -118,6 +119,7 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
                                .cards = {.state = c->cards, .rebuildable = c->rebuildable},
                                .epoch = (uint16_t)c->epoch,
                                .epochs = (uint16_t)c->epochs,
+                               .droppable_s = c->has_retired ? c->retired + PL_EPOCH_AGED_S : 0,
                                .frozen_by = keep_word(h, c->has_frozen_by, c->frozen_by)};
         if (c->machines.n)
             held.cards.machines = pl_health_keep(h, c->machines);
@@ -277,6 +279,7 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
     c->backed_up = held->backed_up;
     c->cards = held->cards;
     c->epochs = held->epochs;
+    c->droppable_s = held->droppable_s;
     if (held->item) {
         c->holder.policy_version = held->item->policy_version;
         c->expires_s = held->item->expires;

@@ -102,21 +102,52 @@ void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
 
 static bool is_nearly_spent(uint32_t used, uint32_t limit) { return 4 * used >= 3 * limit; }
 
+/* From when all members let the oldest epoch go; 0 if one of them has not retired it. */
+static int64_t droppable_from(const struct pl_health_entry *e)
+{
+    int64_t from_s = 0;
+    PL_EACH_HOLDER(c, e) {
+        if (c->epochs && !c->droppable_s)
+            return 0;
+        from_s = c->droppable_s > from_s ? c->droppable_s : from_s;
+    }
+    return from_s;
+}
+
+/* A key whose old versions are retired in time makes room by itself, and gets no note. */
+static const char *say_room(struct pl_health *h, const struct pl_health_entry *e, uint32_t epochs,
+                            uint32_t most)
+{
+    const int64_t from_s = droppable_from(e);
+    char from[PL_TIME_LEN + 1];
+    if (!from_s && is_nearly_spent(epochs, most))
+        return pl_health_text(
+            h,
+            "%u of its versions are fresh ones, and it can have no more than %u of "
+            "those; retire the old ones with `pleiad key rotate --min-version N`, "
+            "which frees their room after seven days",
+            (unsigned)epochs, (unsigned)most);
+    if (epochs < most || from_s <= pl_clock_about(0).latest_s)
+        return NULL;
+    pl_time_format(from, from_s);
+    return pl_health_text(h,
+                          "it has no room for a fresh version until %s; wait, or have the quorum "
+                          "approve `pleiad key rotate --fresh --out FILE`",
+                          from);
+}
+
 static const char *say_remaining(struct pl_health *h, const struct pl_health_entry *e,
                                  const struct pl_copy_health *c)
 {
     const enum pl_key_type type = pl_key_type_of(pl_span_str(e->key.type));
     const unsigned k = e->key.threshold;
     const uint32_t last = k ? pl_threshold_last_version(type) : pl_versions_max(type);
-    const uint32_t epochs = k ? pl_threshold_versions_max(type, k, e->total) : last;
     if (is_nearly_spent(c->is->version, last))
-        return pl_health_text(h, "it is at version %u, and can have no more than %u",
+        return pl_health_text(h,
+                              "it is at version %u, and can have no more than %u; rotate it less "
+                              "often, or move to a new key",
                               (unsigned)c->is->version, (unsigned)last);
-    if (is_nearly_spent(c->epochs, epochs))
-        return pl_health_text(
-            h, "%u of its versions are fresh ones, and it can have no more than %u of those",
-            (unsigned)c->epochs, (unsigned)epochs);
-    return NULL;
+    return k ? say_room(h, e, c->epochs, pl_threshold_versions_max(type, k, e->total)) : NULL;
 }
 
 void pl_health_last_versions(struct pl_health *h)
@@ -129,6 +160,6 @@ void pl_health_last_versions(struct pl_health *h)
                                ? say_remaining(h, e, &e->copy[c - e->plan.copy])
                                : NULL;
         if (text)
-            pl_health_note(h, e->key.name, "%s; rotate it less often, or move to a new key", text);
+            pl_health_note(h, e->key.name, "%s", text);
     }
 }

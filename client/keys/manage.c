@@ -28,15 +28,14 @@ pl_err pl_first_failure(pl_err e, const struct pl_report *report)
     return e;
 }
 
-static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struct pl_encoded *e)
+/* `params` has those of a rotation that adds a version, and is otherwise zero. */
+static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struct pl_encoded *e,
+                             struct pl_params params)
 {
-    struct pl_params params = {0};
     const enum pl_op op = pl_encoded_op(e);
     if (pl_op_is_use(op))
         PL_TRY(pl_params_of_use(c, &params, e->item, e->items));
-    else if (e->op == PL_HSM_ROTATE && !e->options.min_version && e->options.version)
-        PL_TRY(pl_params_of_skip(c, &params, e->options.version));
-    else if (e->op != PL_HSM_DESCRIBE)
+    else if (e->op != PL_HSM_DESCRIBE && !params.summary[0])
         PL_TRY(pl_params_of_version(
             c, &params, op, e->op == PL_HSM_ROTATE ? e->options.min_version : e->options.version));
     if (!params.summary[0])
@@ -67,7 +66,8 @@ static pl_err describe_one(struct pl_wr *out, const struct pl_hsm_key *key,
 }
 
 static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_key *key,
-                      struct pl_encoded *e, struct pl_approval_order order)
+                      struct pl_encoded *e, const struct pl_params *rotation,
+                      struct pl_approval_order order)
 {
     uint8_t digests[PL_HSM_BATCH_MAX * PL_SHA256_BYTES];
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_USE_DOCUMENT_BYTES);
@@ -87,19 +87,12 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
         order.requester = requester;
     }
     PL_TRY(key->threshold ? pl_joint_approved_items(e, digests, app->crypto, key) : PL_OK);
-    PL_TRY(write_document(&document, app->crypto, e));
+    PL_TRY(write_document(&document, app->crypto, e, *rotation));
     order.key = &key_order;
     order.op = pl_op_row(pl_encoded_op(e))->word;
     order.document = document.p;
     order.document_bytes = document.n;
     return pl_first_failure(pl_approval_request(out_json, app, &order, report), report);
-}
-
-/* Sets the version of a rotation only if it skips some, which its approval must say. */
-static pl_err choose_version(struct pl_hsm_options *o, struct pl_hsm_key *key)
-{
-    o->version = 0;
-    return key->threshold && !o->min_version ? pl_members_skip_to(&o->version, key) : PL_OK;
 }
 
 pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
@@ -116,9 +109,11 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     /* Each vault records on its own that an approval is spent, so a use is approved at one. */
     if (!key->threshold && (e.op != PL_HSM_ROTATE || key->replicas == 1))
         PL_TRY(pl_hsm_choose_replica(&e.vault, key, NULL));
-    PL_TRY(e.op == PL_HSM_ROTATE ? choose_version(&e.options, key) : PL_OK);
+    struct pl_params rotation = {0};
+    if (e.op == PL_HSM_ROTATE && key->threshold && !e.options.min_version)
+        PL_TRY(pl_members_rotation_params(&rotation, key, e.options.fresh));
     struct pl_app *app = pl_hsm_lock(key->hsm);
-    PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, order)));
+    PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, &rotation, order)));
     if (!e.options.reason && !e.options.file_name)
         return pl_result_deliver(out, pl_result_new(pl_span_str(json), 0));
     struct pl_approval *claimed PL_CLEANUP(pl_approval_cleanup) = NULL;

@@ -277,11 +277,21 @@ pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *out, enum pl_
     return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
 }
 
-pl_err pl_params_of_skip(struct pl_crypto *c, struct pl_params *out, uint64_t first)
+pl_err pl_params_of_epoch(struct pl_crypto *c, struct pl_params *out, uint64_t first,
+                          uint64_t oldest)
 {
     struct pl_wr w = summary_of(out);
-    pl_wr_str(&w, "skip to version ");
-    pl_wr_decimal(&w, first);
+    if (!first && !oldest)
+        return PL_OK;
+    if (first) {
+        pl_wr_str(&w, "skip to version ");
+        pl_wr_decimal(&w, first);
+    }
+    if (oldest) {
+        pl_wr_str(&w, first ? ", and " : "");
+        pl_wr_str(&w, "drop for good the retired versions below ");
+        pl_wr_decimal(&w, oldest);
+    }
     return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
 }
 

@@ -18,8 +18,10 @@ PL_CHECKED pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out,
  * have no parameters: pass 0, or do not call it. */
 PL_CHECKED pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *out, enum pl_op op,
                                        uint64_t version);
-/* For the rotation of a threshold key whose terms have `first`. */
-PL_CHECKED pl_err pl_params_of_skip(struct pl_crypto *c, struct pl_params *out, uint64_t first);
+/* For the rotation of a threshold key whose terms have `first` or `oldest`; 0 stands for a field
+ * that they lack. Without both, the rotation has no parameters. */
+PL_CHECKED pl_err pl_params_of_epoch(struct pl_crypto *c, struct pl_params *out, uint64_t first,
+                                     uint64_t oldest);
 /* For a request or approval of the creation of a typed key: covers its flags and where its material
  * comes from. The caller sets type, commitment and policy_sha256. Grants do not need it. */
 PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,

@@ -61,7 +61,8 @@ size_t pl_membership_public_bytes(const struct pl_membership *m)
 static enum pl_key_type read_type(struct pl_rd *r, unsigned format)
 {
     if (format != 1)
-        return format == 2 ? pl_key_type_of(pl_rd_vec(r, TYPE_NAME_MAX)) : PL_KEY_NONE;
+        return format == 2 || format == 3 ? pl_key_type_of(pl_rd_vec(r, TYPE_NAME_MAX))
+                                          : PL_KEY_NONE;
     const uint8_t flag = pl_rd_u8(r);
     return flag == 0 ? PL_KEY_ED25519 : flag == 1 ? PL_KEY_AES256_GCM : PL_KEY_NONE;
 }
@@ -69,7 +70,7 @@ static enum pl_key_type read_type(struct pl_rd *r, unsigned format)
 static pl_err check_ranges(const struct pl_membership *m)
 {
     uint32_t before = 0;
-    PL_REQUIRE(m->epochs > 0 && pl_membership_range(m, 1).first == 1, CEREMONY_STATE);
+    PL_REQUIRE(m->epochs > 0 && (pl_membership_oldest(m) > 1) == (m->format == 3), CEREMONY_STATE);
     for (uint32_t epoch = 1; epoch <= m->epochs; epoch++) {
         const struct pl_version_range range = pl_membership_range(m, epoch);
         PL_REQUIRE(before < range.first && range.first <= range.last, CEREMONY_STATE);
@@ -111,7 +112,7 @@ static pl_err read_head(struct pl_membership *m, struct pl_rd *r)
     PL_REQUIRE(!r->bad && m->type != PL_KEY_NONE && imported <= 1, CEREMONY_STATE);
     PL_REQUIRE(m->lines.n % PL_LINE_BYTES == 0 && m->generation < PL_U53_MAX, CEREMONY_STATE);
     PL_REQUIRE(pl_threshold_check(m->type, m->k, m->n) == PL_OK, CEREMONY_STATE);
-    return m->format == 2 ? read_format_2(m, r) : PL_OK;
+    return m->format >= 2 ? read_format_2(m, r) : PL_OK;
 }
 
 pl_err pl_membership_read(struct pl_membership *out, struct pl_span in)
@@ -143,7 +144,7 @@ struct pl_public_version pl_membership_version(const struct pl_membership *m, ui
 struct pl_version_range pl_membership_range(const struct pl_membership *m, uint32_t epoch)
 {
     if (m->format == 1)
-        return (struct pl_version_range){epoch, epoch};
+        return (struct pl_version_range){m->skipped + epoch, m->skipped + epoch};
     struct pl_rd r =
         pl_rd(pl_span_sub(m->ranges, (size_t)(epoch - 1) * PL_RANGE_BYTES, PL_RANGE_BYTES));
     const uint32_t first = pl_rd_be16(&r);
@@ -160,5 +161,21 @@ uint32_t pl_membership_epoch_of(const struct pl_membership *m, uint32_t version)
 
 bool pl_membership_derives(const struct pl_membership *m, uint32_t epoch)
 {
-    return pl_type_derives(m->type) && !(m->imported && epoch == 1);
+    return pl_type_derives(m->type) && !(m->imported && pl_membership_range(m, epoch).first == 1);
+}
+
+static struct pl_span without_first(struct pl_span list, size_t bytes)
+{
+    return list.n ? pl_span_sub(list, bytes, list.n - bytes) : list;
+}
+
+void pl_membership_drop(struct pl_membership *m, uint32_t oldest)
+{
+    if (m->epochs == 0)
+        return;
+    const uint32_t n = pl_membership_epoch_of(m, oldest) - 1;
+    m->ranges = without_first(m->ranges, (size_t)n * PL_RANGE_BYTES);
+    m->body = without_first(m->body, n * (sizeof(uint64_t) + pl_membership_public_bytes(m)));
+    m->epochs -= n;
+    m->skipped += n;
 }

@@ -3,12 +3,13 @@
  *
  *     head  u8 format, the kind, flag imported, u8 k, u8 n, be64 generation, 32 origin,
  *           32 transcript, n vault ids, vec lines
- *           in format 2 also: u8 vacancies, u8 vendors, flag reshared, vec ranges
+ *           from format 2 on also: u8 vacancies, u8 vendors, flag reshared, vec ranges
  *     body  for each epoch, oldest first: be64 time of creation, and its public bytes
  *
  * An epoch is the material of one ceremony. Its range is its first and its last version, as two
  * be16. The first version is that material, and later ones are derived from it (derive.h). Members
- * add versions to the newest epoch without a ceremony, so its range may be outdated.
+ * add versions to the newest epoch without a ceremony, so its range may be outdated. In format
+ * 3 the oldest epochs have been dropped, and only there does the first range begin above 1.
  *
  * The kind is a vec of the type's name. In format 1 it is a flag that is set for an AES key, and
  * epoch i has only version i. The public bytes are the k commitments of a signing key, or the hash
@@ -44,7 +45,8 @@ struct pl_membership {
     uint8_t transcript[32]; /* covers the last one's terms, offers and dealings */
     struct pl_span ids, lines, ranges;
     struct pl_span head, body;
-    uint32_t epochs; /* 0 for format 1 without its body */
+    uint32_t epochs;  /* 0 for format 1 without its body */
+    uint32_t skipped; /* by pl_membership_drop() */
 };
 
 void pl_membership_write_head(struct pl_wr *w, const struct pl_membership *m);
@@ -70,7 +72,13 @@ uint32_t pl_membership_epoch_of(const struct pl_membership *m, uint32_t version)
 /* Whether versions may be derived from this epoch. Those of an imported one would be known to
  * whoever has the imported file. */
 bool pl_membership_derives(const struct pl_membership *m, uint32_t epoch);
+/* Leaves the epochs below this version out of *m, and counts the others from 1. m->head stays. */
+void pl_membership_drop(struct pl_membership *m, uint32_t oldest);
 
+static inline uint32_t pl_membership_oldest(const struct pl_membership *m)
+{
+    return pl_membership_range(m, 1).first;
+}
 static inline unsigned pl_membership_present(const struct pl_membership *m)
 {
     return m->n - m->vacancies;

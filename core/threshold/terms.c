@@ -28,6 +28,16 @@ uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n
     return weight > 16 ? most * 16 / weight : most;
 }
 
+uint32_t pl_threshold_oldest_with_room(const struct pl_membership *old, unsigned k, unsigned n,
+                                       uint32_t added)
+{
+    const uint32_t most = pl_threshold_versions_max(old->type, k, n);
+    if (old->epochs + added <= most)
+        return 0;
+    return most > added ? pl_membership_range(old, old->epochs + added - most + 1).first
+                        : UINT32_MAX;
+}
+
 unsigned pl_threshold_vacancies_max(unsigned k, unsigned n)
 {
     const unsigned needed = (k > n - k ? k : n - k) + 1;
@@ -110,6 +120,8 @@ static pl_err check_versions(const struct pl_terms *terms)
     PL_REQUIRE(!m->has_first || (rotates && m->has_latest && m->first > m->latest), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_dates || (!rotates && m->dates.n == m->latest * sizeof(uint32_t)),
                CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_oldest || m->has_latest, CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_aged || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
     PL_REQUIRE(!m->has_vendors || (!rotates && m->vendors <= terms->present), CEREMONY_TERMS);
     return PL_OK;
 }

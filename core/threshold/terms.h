@@ -28,6 +28,14 @@ static inline bool pl_type_derives(enum pl_key_type type)
 PL_CHECKED pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n);
 /* The limit on epochs, so that one request holds the dealings for all. The sizes must be valid. */
 uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n);
+/* The version below which the epochs of `old` must be dropped, so that a key of these sizes has
+ * room for `added` more. It is 0 if none must, and UINT32_MAX if even the newest would have to go.
+ */
+struct pl_membership;
+uint32_t pl_threshold_oldest_with_room(const struct pl_membership *old, unsigned k, unsigned n,
+                                       uint32_t added);
+/* How long an epoch must have been retired before a full key drops it without its owners. */
+enum { PL_EPOCH_AGED_S = 7 * 24 * 3600 };
 /* The highest number that a version may have. Released clients refuse a blob above 256. */
 static inline uint32_t pl_threshold_last_version(enum pl_key_type type)
 {
@@ -57,7 +65,7 @@ static inline bool pl_terms_are_new(const struct pl_terms *terms)
 {
     return terms->m.kind == PL_API_CEREMONY_GENERATE || terms->m.kind == PL_API_CEREMONY_IMPORT;
 }
-/* The format of the membership that results. Released programs read only format 1. */
+/* The format of the membership that results, unless it lacks version 1 and so has format 3. */
 static inline unsigned pl_terms_format(const struct pl_terms *terms)
 {
     const struct pl_api_terms *m = &terms->m;

@@ -571,6 +571,7 @@ struct round {
     uint64_t index;         /* the entry that began it */
     bool used, gave_points; /* the latter after round 2 of a P-256 signature */
     bool forced;            /* a forced reshare, which the owners have opened here */
+    bool drops_early;       /* the owners have opened a rotation that drops a retired epoch */
     uint8_t renewals;
 };
 

@@ -65,13 +65,30 @@ struct record *pl_record_copy(const struct record *r, struct pl_span staged, str
     return copy;
 }
 
+static struct record *replace_sealed(struct record *copy, const struct change *ch)
+{
+    const size_t rest = (size_t)copy->staged_n + copy->holders_n;
+    if (ch->sealed.n == 0)
+        return copy;
+    struct record *r = malloc(sizeof(*r) + ch->sealed.n + rest);
+    if (r) {
+        *r = *copy;
+        r->policy->refs++;
+        r->sealed_n = (uint32_t)ch->sealed.n;
+        memcpy(r->sealed, ch->sealed.p, ch->sealed.n);
+        memcpy(r->sealed + ch->sealed.n, copy->sealed + copy->sealed_n, rest);
+    }
+    pl_record_put(copy);
+    return r;
+}
+
 struct record *pl_record_rotate(struct record *copy, const struct change *ch)
 {
     const size_t added = ch->use.version ? ch->sealed.n : 0;
     const size_t kept = (size_t)copy->sealed_n + copy->staged_n + copy->holders_n;
     copy->birth.typed.min_version = ch->min_version;
-    if (added == 0)
-        return copy;
+    if (added == 0) /* a member of a threshold key may have noted the retirement in its state */
+        return replace_sealed(copy, ch);
     struct record *r = realloc(copy, sizeof(*r) + kept + added);
     if (!r) {
         pl_record_put(copy);
@@ -87,21 +104,9 @@ struct record *pl_record_rotate(struct record *copy, const struct change *ch)
 
 struct record *pl_record_reshape(struct record *copy, const struct change *ch)
 {
-    const size_t rest = (size_t)copy->staged_n + copy->holders_n;
     copy->birth.typed.versions = ch->use.version;
     copy->birth.typed.min_version = ch->min_version;
-    if (ch->sealed.n == 0)
-        return copy;
-    struct record *r = malloc(sizeof(*r) + ch->sealed.n + rest);
-    if (r) {
-        *r = *copy;
-        r->policy->refs++;
-        r->sealed_n = (uint32_t)ch->sealed.n;
-        memcpy(r->sealed, ch->sealed.p, ch->sealed.n);
-        memcpy(r->sealed + ch->sealed.n, copy->sealed + copy->sealed_n, rest);
-    }
-    pl_record_put(copy);
-    return r;
+    return replace_sealed(copy, ch);
 }
 
 pl_err pl_record_fits(const struct record *r, enum pl_op op)

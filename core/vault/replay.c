@@ -103,9 +103,12 @@ static pl_err check_rotate(const struct pl_vault *v, struct pl_crypto *c, struct
     PL_REQUIRE(r && pl_op_fits(PL_OP_ROTATE, r->birth.type), ENTRY_BODY);
     const uint32_t versions = r->birth.typed.versions;
     PL_REQUIRE(ch->min_version >= 1 && ch->min_version <= versions, ENTRY_BODY);
-    if (ch->use.version == 0)
+    if (ch->use.version == 0 && pl_span_zero(PL_ARR(ch->sealed_sha256)))
         return PL_OK;
-    PL_REQUIRE(ch->use.version == versions + 1 && versions < VERSIONS_MAX, ENTRY_BODY);
+    if (ch->use.version == 0)
+        PL_REQUIRE(r->birth.typed.threshold, ENTRY_BODY);
+    else
+        PL_REQUIRE(ch->use.version == versions + 1 && versions < VERSIONS_MAX, ENTRY_BODY);
     return match_material(v, c, ch);
 }
 

@@ -52,6 +52,7 @@ compat_tests = {
   # Threshold keys
   'compat_threshold': {'script': 'threshold_keys.py'},
   'compat_threshold_epochs': {'script': 'threshold_epochs.py'},
+  'compat_dropped_epochs': {'script': 'dropped_epochs.py'},
   'compat_threshold_team': {'script': 'threshold_team.py'},
   'compat_threshold_backup': {'script': 'threshold_backup.py', 'direct': true, 'also': [pleiad_secret]},
   'compat_threshold_attestations': {'script': 'threshold_attestations.py', 'direct': true,

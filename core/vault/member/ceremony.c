@@ -165,10 +165,9 @@ pl_err pl_read_ceremony(struct pl_turn *t, struct pl_spans *out_statements,
         return PL_OK;
     *out_statements = c->m.statements;
     t->asked = c->terms.m.kind == PL_API_CEREMONY_ROTATE ? PL_OP_ROTATE : PL_OP_HAND_OVER;
-    if (c->terms.m.has_first)
-        return pl_params_of_skip(env->crypto, &t->act.params, c->terms.m.first);
     return t->asked == PL_OP_ROTATE
-               ? PL_OK
+               ? pl_params_of_epoch(env->crypto, &t->act.params, c->terms.m.first,
+                                    c->terms.m.oldest)
                : pl_params_of_reshare(env->crypto, &t->act.params, &c->terms.m);
 }
 
@@ -302,11 +301,26 @@ static bool allows(const struct pl_turn *t, enum pl_op op)
     return pl_policy_evaluate(t->policy->policy, &f, NULL).verdict == PL_ALLOW;
 }
 
-pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t)
+/* A key whose versions are all fresh takes at most its limit on epochs in seven days. A skip must
+ * not use up the remaining numbers at once, which would leave the owners no rotation. */
+static bool skips_near_the_end(const struct pl_turn *t)
+{
+    const struct pl_terms *terms = &t->ceremony->terms;
+    return t->asked == PL_OP_ROTATE && !pl_type_derives(terms->type) &&
+           terms->m.first > pl_threshold_last_version(terms->type) / 4 * 3;
+}
+
+pl_err pl_check_ceremony(struct pl_vault *v, struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
     if (c->forced)
         PL_REQUIRE(allows(t, PL_OP_ACTIVATE), RESHARE_OWNERS);
+    if (c->drops_early && c->m.step == PL_API_STEP_OPEN && !allows(t, PL_OP_ACTIVATE))
+        return pl_ceremony_refuse_early_drop(t);
+    if (skips_near_the_end(t) && !allows(t, PL_OP_ACTIVATE))
+        return pl_turn_refuse(t, PL_FAIL(RESHARE_OWNERS),
+                              "the rotation skips to one of the key's last version numbers; have "
+                              "its owners approve that");
     /* A quota counts one rotation, whereas a skip uses up any number of versions. */
     if (t->asked == PL_OP_ROTATE && c->terms.m.has_first && t->counted)
         PL_REQUIRE(allows(t, PL_OP_ACTIVATE), RESHARE_OWNERS);
@@ -319,9 +333,11 @@ void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
     struct round round = c->closes ? (struct round){0} : c->round;
-    if (c->m.step == PL_API_STEP_OPEN)
+    if (c->m.step == PL_API_STEP_OPEN) {
         round.forced =
             c->terms.m.has_absent && t->asked == PL_OP_HAND_OVER && allows(t, PL_OP_ACTIVATE);
+        round.drops_early = c->drops_early;
+    }
     /* Whoever repeats an old vote or commit does not end a later ceremony. */
     if (c->m.step <= PL_API_STEP_CERTIFY || t->sealed.n)
         pl_open_rounds_set_ceremony(v, handle_of(&c->terms), &round);
@@ -342,6 +358,7 @@ static pl_err write_offer(struct pl_wr *out, const struct ceremony *c, const str
 static pl_err write_dealing(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
 {
     PL_TRY(pl_member_read(&t->ceremony->member, t->record));
+    pl_membership_drop(&t->ceremony->member.of, (uint32_t)t->ceremony->terms.m.oldest);
     return pl_ceremony_scheme(&t->ceremony->terms)->deal(out, t, env);
 }
 

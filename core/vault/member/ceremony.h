@@ -25,6 +25,7 @@ struct ceremony {
     struct member member;     /* as the record has it */
     struct round round;       /* the key's open ceremony; `used` once this vault has dealt */
     bool forced;              /* the terms leave out members that the owners have not given up */
+    bool drops_early;         /* they drop an epoch that was retired less than seven days ago */
     bool closes;              /* this step ends that */
     uint8_t session[32];      /* from deal on */
     uint8_t id[32];           /* likewise: SHA-256 of the terms' digest and the session */
@@ -75,6 +76,11 @@ PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env);
 /* Whether the terms fit the membership that they replace. */
 PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old);
+/* A dealer has retired the epochs that the terms drop. Sets c->drops_early if that was too recently
+ * for anybody but the owners, who can approve only a rotation. THRESHOLD_VERSIONS. */
+PL_CHECKED pl_err pl_ceremony_check_room(struct pl_turn *t, struct pl_interval now);
+/* The refusal of such a ceremony. */
+pl_err pl_ceremony_refuse_early_drop(struct pl_turn *t);
 /* A dealer's newest version is the one that the terms assume, or a later one if they are forced.
  * CEREMONY_STATE. */
 PL_CHECKED pl_err pl_ceremony_check_latest(const struct pl_turn *t);

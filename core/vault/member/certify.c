@@ -7,8 +7,9 @@
 static pl_err check_descends(const struct ceremony *c, const struct pl_membership *known,
                              uint64_t generation, uint32_t epochs)
 {
+    const bool has_dropped = pl_membership_oldest(&c->old) > pl_membership_oldest(known);
     PL_REQUIRE(memcmp(c->old.origin, known->origin, sizeof(known->origin)) == 0 &&
-                   c->old.generation >= generation && c->old.epochs >= epochs,
+                   c->old.generation >= generation && (c->old.epochs >= epochs || has_dropped),
                CEREMONY_STATE);
     PL_REQUIRE(pl_members_count(c->terms.dealers) >= known->k || c->old.generation == generation,
                RESHARE_QUORUM);
@@ -47,7 +48,18 @@ static pl_err read_old(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_membership_read(&c->old, c->m.membership));
     PL_REQUIRE(c->old.body.n > 0, CEREMONY_STATE);
     PL_TRY(pl_ceremony_fits(&c->terms, &c->old));
-    return check_against_own(t);
+    PL_TRY(check_against_own(t));
+    pl_membership_drop(&c->old, (uint32_t)c->terms.m.oldest);
+    return PL_OK;
+}
+
+/* The minimum version may have been lowered since the ceremony was opened. From this step on, it
+ * cannot be lowered below what the ceremony keeps. */
+static pl_err check_still_retired(struct pl_turn *t, struct pl_interval now)
+{
+    const struct ceremony *c = t->ceremony;
+    PL_TRY(pl_ceremony_check_room(t, now));
+    return c->drops_early && !c->round.drops_early ? pl_ceremony_refuse_early_drop(t) : PL_OK;
 }
 
 static pl_err verify_dealings(uint8_t transcript[static 32], struct pl_turn *t,
@@ -118,7 +130,8 @@ static pl_err write_head(struct pl_wr *out, const struct ceremony *c,
     const struct pl_api_terms *m = &c->terms.m;
     uint8_t ids[PL_MEMBERS_MAX][HOLDER_BYTES];
     struct pl_membership next = {
-        .format = pl_terms_format(&c->terms),
+        .format =
+            c->old.epochs && pl_membership_oldest(&c->old) > 1 ? 3 : pl_terms_format(&c->terms),
         .type = c->terms.type,
         .encrypts = !pl_type_has_shares(c->terms.type),
         .reshared = m->kind == PL_API_CEREMONY_RESHARE && !only_fills_vacancies(c),
@@ -153,6 +166,8 @@ pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *env)
     uint8_t transcript[32];
     PL_REQUIRE(c->self->member, DKG_MEMBERS);
     PL_TRY(pl_terms_are_new(&c->terms) ? PL_OK : read_old(t, env));
+    if (c->terms.m.has_oldest && c->self->dealer)
+        PL_TRY(check_still_retired(t, env->now));
     PL_TRY(verify_dealings(transcript, t, env));
     const size_t room =
         ((size_t)c->old.epochs + 1) *

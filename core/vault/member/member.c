@@ -20,7 +20,7 @@ static void code_member(struct coder *k, struct member *m)
     pl_code_vec(k, &m->of.head, UINT16_MAX);
     pl_code_vec(k, &m->promised, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
     pl_code_vec(k, &m->proof, UINT16_MAX);
-    bool has_signers = false;
+    bool has_signers = m->retirements.n > 0;
     for (size_t i = 0; i < SIGNERS_KINDS; i++)
         has_signers |= m->signers[i].n > 0;
     if (k->w ? m->joined || has_signers : pl_rd_left(&k->r) > 0)
@@ -28,6 +28,8 @@ static void code_member(struct coder *k, struct member *m)
     has_signers = k->w ? has_signers : pl_rd_left(&k->r) > 0;
     for (size_t i = 0; has_signers && i < SIGNERS_KINDS; i++)
         pl_code_vec(k, &m->signers[i], UINT16_MAX);
+    if (k->w ? m->retirements.n > 0 : pl_rd_left(&k->r) > 0)
+        pl_code_vec(k, &m->retirements, UINT16_MAX);
 }
 
 /* In format 1, an epoch's first version has the epoch's number. */
@@ -124,6 +126,17 @@ pl_err pl_member_allows(const struct pl_turn *t)
     return PL_OK;
 }
 
+pl_err pl_member_refuse_at(struct pl_turn *t, pl_err e, const char *before, uint32_t version,
+                           const char *after)
+{
+    char text[sizeof(t->why.text)] = "";
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
+    pl_wr_str(&w, before);
+    pl_wr_decimal(&w, version);
+    pl_wr_str(&w, after);
+    return pl_turn_refuse(t, e, text);
+}
+
 /* ---- What is shown -------------------------------------------------------------------------- */
 
 static struct pl_spans list_ids(struct pl_span ids[static PL_MEMBERS_MAX], const struct member *m)
@@ -196,7 +209,8 @@ pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r)
     return PL_OK;
 }
 
-pl_err pl_member_show(struct pl_wr *body, const struct record *r)
+pl_err pl_member_show(struct pl_wr *body, const struct pl_turn *t, const struct record *r,
+                      struct pl_interval now)
 {
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
     struct member m;
@@ -209,7 +223,11 @@ pl_err pl_member_show(struct pl_wr *body, const struct record *r)
         pl_wr_bytes(&whole, v.pub);
     }
     PL_TRY(pl_wr_end(&whole));
-    const struct pl_api_ceremony_state state = {.has_membership = m.number != 0,
+    const uint32_t aged = m.number ? pl_member_aged(&m, now) : 0;
+    const bool reads_aged = pl_features_have(t->call.features, PL_FEATURE_DROPPED_EPOCHS);
+    const struct pl_api_ceremony_state state = {.has_aged = aged > 1 && reads_aged,
+                                                .aged = aged,
+                                                .has_membership = m.number != 0,
                                                 .membership = pl_wr_span(&whole),
                                                 .has_proof = m.proof.n > 0,
                                                 .proof = m.proof};

@@ -37,6 +37,7 @@ struct member {
     struct pl_span promised; /* lines of ceremonies that it has opened since */
     struct pl_span proof;    /* see ceremony_state in api.def */
     struct pl_span signers[SIGNERS_KINDS]; /* see signers.c; stored after `joined`, if any is set */
+    struct pl_span retirements; /* see retirement.c; stored after the signers, unless it is empty */
 };
 PL_CHECKED pl_err pl_member_read(struct member *out, const struct record *r);
 /* Whether this is a threshold key of which the vault has no share, not even a pending one. */
@@ -57,6 +58,10 @@ PL_CHECKED pl_err pl_member_open(struct pl_span *out, const struct pl_env *env,
  * NOT_A_MEMBER for the activation of a key whose generation is unfinished. */
 PL_CHECKED pl_err pl_member_allows(const struct pl_turn *t);
 
+/* pl_turn_refuse() with a text that has a version's number between its two parts. */
+pl_err pl_member_refuse_at(struct pl_turn *t, pl_err e, const char *before, uint32_t version,
+                           const char *after);
+
 /* What statements and descriptions say of the key. They borrow from `ids` and the record. */
 PL_CHECKED pl_err pl_member_state(struct pl_api_key_statement *m,
                                   struct pl_span ids[static PL_MEMBERS_MAX],
@@ -66,7 +71,8 @@ PL_CHECKED pl_err pl_member_describe(struct pl_api_key *m,
                                      const struct record *r);
 PL_CHECKED pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r);
 /* Appends a ceremony_state. */
-PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct record *r);
+PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct pl_turn *t,
+                                 const struct record *r, struct pl_interval now);
 
 /* ---- epochs.c: derived versions ------------------------------------------------------------- */
 
@@ -92,6 +98,20 @@ enum { MEMBER_SECRET_ROOM = PL_SUBKEYS_MAX * SUBKEY_SEED_BYTES };
 PL_CHECKED pl_err pl_member_load(struct use_run *u, const struct member *m, uint32_t epoch,
                                  uint32_t version);
 
+/* ---- retirement.c: since when epochs have been retired -------------------------------------- */
+
+/* Checks a change to t->change.min_version, and seals the state that results. KEY_VERSION if that
+ * version has been dropped. */
+PL_CHECKED pl_err pl_member_retire(struct pl_turn *t, const struct pl_env *env);
+/* Sets m->retirements for this minimum version, in the arena. An epoch keeps the time that it has.
+ * Those below the version `aged` count as long retired, and the others are retired from now on. */
+PL_CHECKED pl_err pl_member_note_retirements(struct member *m, const struct pl_env *env,
+                                             uint32_t min_version, uint32_t aged);
+/* INT64_MAX unless the epoch is known to be retired. */
+int64_t pl_member_retired_since(const struct member *m, uint32_t epoch);
+/* The version below which all epochs have been retired for PL_EPOCH_AGED_S, or dropped. */
+uint32_t pl_member_aged(const struct member *m, struct pl_interval now);
+
 /* ---- ceremony.c ----------------------------------------------------------------------------- */
 
 /* Reads a request into t->ceremony, and sets what is asked and what statements must cover. */
@@ -103,7 +123,7 @@ PL_CHECKED pl_err pl_prepare_member(struct pl_turn *t, const struct pl_env *env,
 /* For a principal: checks the step, and seals its effect. An error is for t->unfit. */
 PL_CHECKED pl_err pl_prepare_ceremony(struct pl_turn *t, const struct pl_env *env);
 /* Under the mutex, before the entry is written and after it is applied. */
-PL_CHECKED pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t);
+PL_CHECKED pl_err pl_check_ceremony(struct pl_vault *v, struct pl_turn *t);
 void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t);
 /* `statement` is the key's, for a commit. */
 PL_CHECKED pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env,

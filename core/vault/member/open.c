@@ -168,16 +168,53 @@ static pl_err check_numbers(const struct pl_terms *terms, const struct pl_member
     return PL_OK;
 }
 
+/* The version below which the epochs have no room after this ceremony; 0 if all have. */
+static uint32_t oldest_with_room(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    return pl_threshold_oldest_with_room(old, terms->k, terms->n,
+                                         terms->m.kind == PL_API_CEREMONY_ROTATE);
+}
+
+pl_err pl_ceremony_refuse_early_drop(struct pl_turn *t)
+{
+    const bool rotates = t->ceremony->terms.m.kind == PL_API_CEREMONY_ROTATE;
+    return pl_member_refuse_at(
+        t, PL_FAIL(THRESHOLD_VERSIONS), "the key is full, and must drop the versions below ",
+        (uint32_t)t->ceremony->terms.m.oldest,
+        rotates ? "; wait until they have been retired for seven days, or have the quorum approve "
+                  "`pleiad key rotate --fresh --out FILE`"
+                : "; wait until they have been retired for seven days");
+}
+
+pl_err pl_ceremony_check_room(struct pl_turn *t, struct pl_interval now)
+{
+    struct ceremony *c = t->ceremony;
+    const uint32_t oldest = oldest_with_room(&c->terms, &c->member.of);
+    PL_REQUIRE(oldest != UINT32_MAX, THRESHOLD_VERSIONS);
+    if (oldest > t->record->birth.typed.min_version)
+        return pl_member_refuse_at(t, PL_FAIL(THRESHOLD_VERSIONS),
+                                   "the key is full; retire its oldest versions with `pleiad key "
+                                   "rotate --min-version ",
+                                   oldest, "`, and then wait seven days or ask the quorum");
+    c->drops_early = c->terms.m.has_oldest && oldest > pl_member_aged(&c->member, now);
+    if (c->drops_early && c->terms.m.kind != PL_API_CEREMONY_ROTATE)
+        return pl_ceremony_refuse_early_drop(t);
+    return PL_OK;
+}
+
 static pl_err check_epochs(const struct pl_terms *terms, const struct pl_membership *old)
 {
     const bool rotates = terms->m.kind == PL_API_CEREMONY_ROTATE;
     const uint32_t latest = pl_terms_latest(terms, old);
     const struct pl_version_range newest = pl_membership_range(old, old->epochs);
-    PL_REQUIRE(pl_terms_format(terms) >= old->format, CEREMONY_TERMS);
+    const uint32_t oldest = oldest_with_room(terms, old);
+    PL_REQUIRE(pl_terms_format(terms) > 1 || old->format == 1, CEREMONY_TERMS);
     PL_REQUIRE(latest >= newest.last && latest >= terms->m.min_version, CEREMONY_TERMS);
     PL_REQUIRE(latest == newest.first || pl_membership_derives(old, old->epochs), CEREMONY_TERMS);
-    PL_REQUIRE(old->epochs + rotates <= pl_threshold_versions_max(terms->type, terms->k, terms->n),
-               THRESHOLD_VERSIONS);
+    PL_REQUIRE(!oldest || terms->m.has_oldest, THRESHOLD_VERSIONS);
+    PL_REQUIRE(terms->m.oldest == oldest, CEREMONY_TERMS);
+    PL_REQUIRE(terms->m.min_version >= (oldest ? oldest : pl_membership_oldest(old)),
+               CEREMONY_TERMS);
     PL_REQUIRE((rotates ? pl_terms_next(terms, old) : latest) <=
                    pl_threshold_last_version(terms->type),
                THRESHOLD_VERSIONS);
@@ -347,13 +384,15 @@ static pl_err promise_lines(struct pl_turn *t, const struct pl_env *env)
     return PL_OK;
 }
 
-static pl_err check_as_dealer(struct pl_turn *t)
+static pl_err check_as_dealer(struct pl_turn *t, struct pl_interval now)
 {
     struct ceremony *c = t->ceremony;
     const struct typed *typed = &t->record->birth.typed;
     PL_TRY(pl_ceremony_may_deal(c));
     PL_TRY(pl_ceremony_check_latest(t));
+    PL_TRY(pl_ceremony_check_room(t, now));
     PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of));
+    PL_REQUIRE(c->terms.m.aged <= pl_member_aged(&c->member, now), CEREMONY_STATE);
     /* Only the owners take a member back to an earlier version. */
     const bool goes_back = typed->versions > pl_terms_latest(&c->terms, &c->member.of);
     PL_REQUIRE(goes_back || c->terms.m.min_version == typed->min_version, CEREMONY_STATE);
@@ -386,7 +425,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     const struct member before = c->member;
     t->facts.restores = t->asked == PL_OP_HAND_OVER && !only_refreshes(t);
     PL_TRY(check_date(t, m->date, env->now));
-    PL_TRY(deals_old ? check_as_dealer(t) : PL_OK);
+    PL_TRY(deals_old ? check_as_dealer(t, env->now) : PL_OK);
     PL_TRY(pl_ceremony_check_policy(t, env));
     PL_TRY(m->has_policy && m->has_owner_name ? check_owner(t) : PL_OK);
     PL_TRY(check_participants(t, env));

@@ -217,7 +217,7 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     t->change.min_version = t->version ? t->version : typed->min_version;
     PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
     if (t->version)
-        return PL_OK;
+        return typed->threshold ? pl_member_retire(t, env) : PL_OK;
     PL_TRY(pl_check_shown_version(t, env));
     if (typed->threshold)
         return pl_member_advance(t, env);

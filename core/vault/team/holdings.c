@@ -123,7 +123,8 @@ static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
     return pl_holding_digest(env->crypto, out->digest, env->self->vault_id, r->handle);
 }
 
-static void describe_epochs(struct pl_api_holding *out, const struct record *r)
+static void describe_epochs(struct pl_api_holding *out, const struct pl_turn *t,
+                            const struct record *r)
 {
     struct member m;
     if (!out->key.n || !out->key.v->has_member || pl_member_read(&m, r) != PL_OK)
@@ -131,6 +132,9 @@ static void describe_epochs(struct pl_api_holding *out, const struct record *r)
     out->has_epoch = out->has_epochs = true;
     out->epoch = pl_membership_range(&m.of, m.of.epochs).first;
     out->epochs = m.of.epochs;
+    out->retired = pl_member_retired_since(&m, 1);
+    out->has_retired =
+        out->retired != INT64_MAX && pl_features_have(t->call.features, PL_FEATURE_DROPPED_EPOCHS);
 }
 
 pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
@@ -156,7 +160,7 @@ pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struc
                 t->holdings.held[i] && pl_features_have(t->call.features, PL_FEATURE_HOLDS);
             copy->key.v = &items[listed];
             copy->key.n = has_item;
-            describe_epochs(copy, t->look[i]);
+            describe_epochs(copy, t, t->look[i]);
         } else if (has_item) {
             ended[m.ended.n++] = items[listed];
         }

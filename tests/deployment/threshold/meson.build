@@ -35,6 +35,8 @@ foreach name, args : {'threshold_epochs': [], 'threshold_epochs_long': ['--long'
     suite: ['e2e', 'plain'],
     protocol: 'tap', timeout: 900)
 endforeach
+test('threshold_dropping', simulated, args: files('dropping.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
 test('threshold_lying', simulated, args: files('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],

@@ -65,7 +65,7 @@ static void omits(enum vault_name member)
     absent[asked->m.absent.n++] = PL_ARR(ID_OF(member));
 }
 
-static pl_err deal(void) { return check_as_dealer(&t); }
+static pl_err deal(void) { return check_as_dealer(&t, PL_TIME_UNKNOWN); }
 
 TEST(a_dealer_compares_the_terms_with_its_own_state)
 {

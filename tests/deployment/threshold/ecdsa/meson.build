@@ -7,3 +7,6 @@ endforeach
 test('ecdsa_layouts', find_program('layouts.py'), suite: 'threshold', protocol: 'tap',
   args: executable('ecdsa_print_ceremonies', 'print_ceremonies.c', c_args: test_args, include_directories: test_inc,
     link_with: [lib_relay, lib_test] + core_libs, link_args: '-Wl,--wrap=pl_has_post_quantum', dependencies: crypto_deps))
+test('threshold_dropping_guards', executable('threshold_dropping', '../guards/dropping.c', c_args: test_args,
+  include_directories: test_inc, link_with: [lib_relay, lib_test] + core_libs, dependencies: crypto_deps),
+  suite: ['threshold', 'plain'], protocol: 'tap', timeout: 600)

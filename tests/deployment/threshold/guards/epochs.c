@@ -161,7 +161,7 @@ static void plan_skip(struct relay *r, uint32_t first)
 static const char *request_rotation(uint32_t first)
 {
     struct pl_act act = world_act(&vault[1], key_path(""), PL_OP_ROTATE, 1);
-    CHECK_OK(first ? pl_params_of_skip(vault->c, &act.params, first) : PL_OK);
+    CHECK_OK(pl_params_of_epoch(vault->c, &act.params, first, 0));
     return (const char *)kept(pl_span_str(world_request(&vault[1], &act, vault->app_spki))).p;
 }
 
