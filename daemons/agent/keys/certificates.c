@@ -73,8 +73,10 @@ static pl_err find_version(uint32_t *out, struct pl_span der, struct agent_key *
         if (pl_err_code(e) == PL_E_KEY_VERSION) /* a restore has lost it */
             continue;
         PL_TRY(e);
-        if (pl_span_eq(agent_result_span(point), subject))
+        if (pl_span_eq(agent_result_span(point), subject)) {
             *out = version;
+            break;
+        }
     }
     return PL_OK;
 }
