@@ -21,13 +21,13 @@ KEY = "--key", "ca"
 
 def write(c):
     c.must("dev", "up", "--vaults", "8")
-    c.must("key", "create", "--type", "p256", "--name", "ca", "--threshold", "2", "-n", "8")
+    c.must("key", "create", "--type", "ed25519", "--name", "ca", "--threshold", "2", "-n", "8")
     for _ in range(15):
-        c.must("key", "rotate", *KEY)
+        c.must("key", "rotate", *KEY, "--fresh")
     c.write("message", b"a message")
     c.write("signature", c.must("sign", *KEY, "--key-version", "2", "message").stdout)
     c.must("key", "rotate", *KEY, "--min-version", "2")
-    c.must("key", "rotate", *KEY)
+    c.must("key", "rotate", *KEY, "--fresh")
     c.must("key", "rotate", *KEY, "--min-version", "4")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
@@ -42,7 +42,7 @@ def test():
     f.must("key", "rotate", *KEY, "--min-version", "2")
     ok("version 2 comes back", f.run("verify", *KEY, "--signature", "signature", "message").returncode == 0)
     f.must("key", "rotate", *KEY, "--min-version", "3")
-    ok("the key rotates", f.json("key", "rotate", *KEY)["version"] == 18)
+    ok("the key rotates", f.json("key", "rotate", *KEY, "--fresh")["version"] == 18)
 
 
 if sys.argv[1:] == ["--write"]:

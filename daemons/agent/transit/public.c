@@ -192,7 +192,8 @@ pl_err transit_set_certificate(struct transit_exchange *x)
                                version);
     warn_of_replaced(x, key, version);
     PL_TRY(agent_certificates_store(x->client->agent, key, pl_wr_span(&chain)));
-    return respond(x, key->type->transit, "certificate-chain", chain_text(pl_wr_span(&chain)));
+    return respond(x, key->type->transit, "certificate-chain",
+                   json_incref(json_object_get(x->request.body, "certificate_chain")));
 }
 
 /* ---- Exports --------------------------------------------------------------------------------- */

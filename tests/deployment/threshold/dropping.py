@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A threshold P-256 key outlives 64 rotations, on the reference deployment. TAP."""
 import json
+import time
 
 from harness import reference, simulator_control
 from harness.agents import b64
@@ -80,11 +81,12 @@ def unattended(team, agent):
     ok('and the new one need not wait', agent.put('keys/ca/rotate')[0] == 200 and versions(team) == (4, 67))
     days = []
     for newest in range(68, 88):
-        assert agent.put('keys/ca/config', min_decryption_version=max(20, newest - 55))[0] == 200
+        days.append(agent.put('keys/ca/config', min_decryption_version=max(20, newest - 55)))
         days.append(agent.put('keys/ca/rotate'))
         simulator_control.skip(DAY_S + 3600)
-    failed = [answer for code, answer in days if code != 200]
-    ok('daily rotation with daily retirement goes on', not failed and versions(team) == (24, 87), *failed[:1])
+        time.sleep(15)  # the vaults renew the TLS certificates that the jump has expired
+    failed = [(step, answer) for step, (code, answer) in enumerate(days) if code != 200]
+    ok('daily rotation with daily retirement goes on', not failed and versions(team) == (24, 87), *failed[:3])
     ok('and the key signs', agent.put('sign/ca', input=b64(b'text'))[1].get('key_version') == 87)
 
 

@@ -42,8 +42,10 @@ test('agent_wordless', simulated, args: files('wordless.py'), suite: ['e2e', 'pl
 test('agent_transit_comparison', find_program('transit_comparison.py'), args: ['1', full_size ? '1000' : '40'],
   env: reference_env, suite: ['e2e', 'plain', 'manual'], depends: reference_programs, protocol: 'tap',
   timeout: full_size ? 3600 : 900)
-test('agent_transit_public', find_program('transit_public.py'), env: reference_env, suite: ['e2e', 'plain'],
-  depends: reference_programs, protocol: 'tap', timeout: 600)
+foreach name, args : {'agent_transit_public': [], 'agent_transit_public_ml_dsa': ['--post-quantum']}
+  test(name, find_program('transit_public.py'), args: args, env: reference_env, suite: ['e2e', 'plain'],
+    depends: reference_programs, protocol: 'tap', timeout: 600)
+endforeach
 test('agent_own_trouble', find_program('own_trouble.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_errors', executable('test_agent_errors', 'test_errors.c', c_args: test_args, include_directories: test_inc,

@@ -189,7 +189,7 @@ def untried_parameters():
 def request_text(answer):
     """What OpenSSL reads in a certificate request, without its signature, and whether that is valid."""
     done = run('openssl', 'req', '-noout', '-text', '-verify', input=answer.data['csr'])
-    return {**answer.data, 'csr': done.stdout.split('Signature Value')[0]}, 'verify OK' in done.stderr
+    return {**answer.data, 'csr': done.stdout.split('Signature Value')[0]}, 'verify OK' in said(done)
 
 
 def public_outcomes(server, key, template, chain):
@@ -210,8 +210,9 @@ def public_outcomes(server, key, template, chain):
 def compare_public_routes(agent):
     must('openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'root.key', '-subj', '/CN=root', '-out',
          'root.pem')
+    # Vault garbles the extensions of a template if one of them is critical, so this has none.
     template = must('openssl', 'req', '-new', '-key', 'root.key', '-subj', '/O=Example/CN=example.org', '-addext',
-                    'subjectAltName=DNS:example.org', '-addext', 'keyUsage=critical,digitalSignature')
+                    'subjectAltName=DNS:example.org', '-addext', 'keyUsage=digitalSignature')
     for key in KEYS:
         request = vault.call('PUT', f'transit/keys/{key}/csr', {'csr': template}).data.get('csr', template)
         chain = must('openssl', 'x509', '-req', '-CA', 'root.pem', '-CAkey', 'root.key', '-copy_extensions', 'copy',

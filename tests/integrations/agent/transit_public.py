@@ -1,11 +1,16 @@
 #!/usr/bin/python3
-"""Transit's public keys, certificate requests and certificate chains, for each type, whole and threshold. TAP."""
+"""Transit's public keys, certificate requests and certificate chains, for each type, whole and threshold. TAP.
+
+ML-DSA is tested only with --post-quantum, which runs all programs with OpenSSL 3.5.
+"""
 import base64
 import os
 import re
+import sys
 
-from harness.agents import must
-from harness.reference import Reference, end, ok, play, policy, read, run, skip
+from harness import openssl35
+from harness.agents import must, work
+from harness.reference import Reference, end, ok, play, policy, read, run, said, skip
 
 TYPES = read(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../../core/key/type.def'))
 SYMMETRIC = 'aes256-gcm96', 'hmac'
@@ -33,7 +38,7 @@ def elements(sequence):
 
 
 def is_request_of(agent, name, version, pem, template):
-    """OpenSSL 3.0 lacks ML-DSA, so the vaults verify those signatures."""
+    """The system's `openssl` may lack ML-DSA, so the vaults verify those signatures."""
     info, _, signature = elements(der(pem))
     _, subject, key, attributes = elements(info)
     data = agent.get(f'export/public-key/{name}/{version}')[1]
@@ -41,7 +46,7 @@ def is_request_of(agent, name, version, pem, template):
         proof = f'vault:v{version}:' + base64.b64encode(signature[5:]).decode()
         valid = agent.put('verify/' + name, input=base64.b64encode(info).decode(), signature=proof)[1]['valid']
     else:
-        valid = 'verify OK' in run('openssl', 'req', '-noout', '-verify', input=pem).stderr
+        valid = 'verify OK' in said(run('openssl', 'req', '-noout', '-verify', input=pem))
     wanted = list(elements(next(elements(der(template)))))[1::2] if template else [b'\x30\0', b'\xa0\0']
     return valid and key.endswith(der(data['keys'][str(version)])) and [subject, attributes] == wanted
 
@@ -51,7 +56,8 @@ def requests(agent, name, template):
     described = {number: entry['public_key'].strip() for number, entry in agent.get('keys/' + name)[1]['keys'].items()}
     for path, numbers in ('', '12'), ('/latest', '2'), ('/1', '1'), ('/v2', '2'):
         keys = agent.get(f'export/public-key/{name}{path}')[1].get('keys', {})
-        ok(f'{name}{path} is exported', {n: key.strip() for n, key in keys.items()} == {n: described[n] for n in numbers})
+        ok(f'{name}{path} is exported',
+           {n: key.strip() for n, key in keys.items()} == {n: described[n] for n in numbers})
     for version, body in (2, {}), (2, {'csr': template}), (1, {'csr': template, 'version': 1}):
         code, data = agent.put(f'keys/{name}/csr', **body)
         ok(f'{name} signs a request with {list(body)}',
@@ -70,7 +76,8 @@ def chains(team, agent, name, template):
     exported = agent.get('export/certificate-chain/' + name)[1].get('keys')
     described = {n: entry['certificate_chain'] for n, entry in agent.get('keys/' + name)[1]['keys'].items()}
     ok(f'{name} has a chain for its version', code == 200 and exported == {'1': first.strip()}
-       and described == {'1': first.strip(), '2': ''} and read(f'{team.folder("agent1")}/keys/{name}.crt') == first, data)
+       and described == {'1': first.strip(), '2': ''}
+       and read(f'{team.folder("agent1")}/keys/{name}.crt') == first, data)
     return second
 
 
@@ -94,23 +101,29 @@ def refusals(agent, name, chain):
     answer = agent.http('PUT', '/v1/transit/' + route, '{"certificate_chain":"%s"}' % chain.replace('\n', r'\n'))[1]
     ok("a chain replaces another version's with a warning", 'replaced' in str(answer.get('warnings')), answer)
     assert agent.put(f'keys/{name}/config', min_decryption_version=2)[0] == 200
-    ok('a retired version is neither exported nor used', list(agent.get('export/public-key/' + name)[1]['keys']) == ['2']
+    ok('a retired version is neither exported nor used',
+       list(agent.get('export/public-key/' + name)[1]['keys']) == ['2']
        and agent.get(f'export/public-key/{name}/1')[0] == agent.put(f'keys/{name}/csr', version=1)[0] == 400)
 
 
 def test():
+    kinds = set(re.findall(r'\.transit = "(.*?)"', TYPES))
+    if '--post-quantum' not in sys.argv:
+        kinds.remove('ml-dsa')
+    elif installed := openssl35.install(work):
+        os.environ.update(installed[1], PATH=os.path.dirname(installed[0]) + ':' + os.environ['PATH'])
+    else:
+        return skip('ML-DSA', openssl35.MISSING)
     team = Reference()
     team.does('ann', 'team', 'set', '--p256', 'threshold', *team.quorum())
     agent = team.agent()
-    openssl('req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'root.key', '-subj', '/CN=root', '-out', 'root.pem')
+    openssl('req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'root.key', '-subj', '/CN=root',
+            '-out', 'root.pem')
     template = openssl('req', '-new', '-key', 'root.key', '-subj', '/O=Example/CN=ca.example.org', '-addext',
                        'subjectAltName=DNS:ca.example.org', '-addext', 'basicConstraints=critical,CA:true')
-    for kind in sorted(set(re.findall(r'\.transit = "(.*?)"', TYPES))):
+    for kind in sorted(kinds):
         more = {'parameter_set': '65'} if kind == 'ml-dsa' else {}
         code, data = agent.put('keys/' + kind, type=kind, exportable=kind in THRESHOLD, **more)
-        if 'NO_POST_QUANTUM' in str(data):
-            skip(kind, 'OpenSSL lacks ML-DSA')
-            continue
         assert code == 200, data
         if kind in THRESHOLD[:2]:
             assert agent.put('keys/threshold-' + kind, type=kind)[0] == 200

@@ -135,7 +135,8 @@ TEST(each_type_outlives_its_limit_on_epochs)
                                   [PL_KEY_RSA2048] = {2, "012"}};
     for (enum pl_key_type type = PL_KEY_NONE + 1; type < PL_KEY_TYPE_COUNT; type++) {
         const bool is_longer_rsa = pl_type_is_rsa(type) && type != PL_KEY_RSA2048;
-        if (pl_type_has_threshold(type) && !is_longer_rsa && CHECK(sizes[type].k))
+        if (pl_type_has_threshold(type) && !is_longer_rsa && CHECK(sizes[type].k) &&
+            sizes[type].members)
             outlive_the_limit(pl_key_type_word(type), sizes[type].k, sizes[type].members);
     }
 }
@@ -220,6 +221,10 @@ TEST(only_the_owner_skips_to_the_last_version_numbers)
 static const char *request_drop(uint32_t oldest)
 {
     struct pl_act act = world_act(&vault[1], key_path(""), PL_OP_ROTATE, 1);
+    struct pl_api_key key = {0};
+    CHECK_OK(world_call(&vault[1], &owner, "GET", key_path(""), NULL, NULL));
+    answer_of(1, PL_API_key, &key);
+    memcpy(act.policy_sha256, key.policy_sha256, sizeof(key.policy_sha256));
     CHECK_OK(pl_params_of_epoch(vault->c, &act.params, 0, oldest));
     return (const char *)kept(pl_span_str(world_request(&vault[1], &act, vault->app_spki))).p;
 }
