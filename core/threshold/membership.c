@@ -161,7 +161,8 @@ uint32_t pl_membership_epoch_of(const struct pl_membership *m, uint32_t version)
 
 bool pl_membership_derives(const struct pl_membership *m, uint32_t epoch)
 {
-    return pl_type_derives(m->type) && !(m->imported && pl_membership_range(m, epoch).first == 1);
+    const bool has_version_1 = epoch == 1 && m->format != 3 && !m->skipped;
+    return pl_type_derives(m->type) && !(m->imported && has_version_1);
 }
 
 static struct pl_span without_first(struct pl_span list, size_t bytes)
