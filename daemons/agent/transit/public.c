@@ -186,7 +186,8 @@ pl_err transit_set_certificate(struct transit_exchange *x)
                                "chain; certify the latest version",
                                version);
     PL_TRY(agent_certificates_store(x->client->agent, key, 0, pl_wr_span(&chain)));
-    return respond(x, key->type->transit, "certificate-chain", chain_text(pl_wr_span(&chain)));
+    return respond(x, key->type->transit, "certificate-chain",
+                   json_incref(json_object_get(x->request.body, "certificate_chain")));
 }
 
 /* ---- Exports --------------------------------------------------------------------------------- */
