@@ -148,8 +148,6 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
         pl_signature_bytes(tool_use_row(u), pl_scheme_of(pl_span_str(u->options.scheme))));
     if (format == PL_HSM_JOSE && !signature_path && !u->options.path)
         name_signer(t, u);
-    if (format == PL_HSM_SSH && !signature_path)
-        tool_use_pin_version(u);
     const struct pl_bytes signature = {text.p, text.n};
     e = pl_hsm_message_new(&u->message, u->key, format, name_space,
                            signature_path ? &signature : NULL, &u->options);
@@ -216,16 +214,21 @@ static int prepare_data(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
     return code;
 }
 
+static bool has_pinned_format(const struct tool *t)
+{
+    return tool_is_openpgp(t) || tool_use_format(t, PL_HSM_RAW) == PL_HSM_SSH;
+}
+
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
 {
     u->options = options_of(t, u);
     u->call = (struct pl_hsm_call){.op = op, .options = &u->options};
     if (op == PL_HSM_VERIFY && !tool_text(t, "signature")) /* `approval request` may lack it */
         return tool_usage(t, "--signature is missing");
-    if (op == PL_HSM_SIGN && tool_is_openpgp(t)) {
+    if (op == PL_HSM_SIGN && has_pinned_format(t))
         tool_use_pin_version(u);
+    if (op == PL_HSM_SIGN && tool_is_openpgp(t))
         return tool_openpgp_prepare(t, u);
-    }
     if (tool_use_option(t, "signed-at") || tool_use_option(t, "user-id"))
         return tool_usage(t, "--signed-at and --user-id go with the OpenPGP formats");
     if (op == PL_HSM_SIGN || op == PL_HSM_VERIFY)
