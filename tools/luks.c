@@ -140,6 +140,8 @@ static pl_err do_format(struct tool *t, struct tool_disk *d)
     struct pl_split_order o;
     enum pl_resumed how;
     PL_TRY(tool_luks_split_order(t, d, &o));
+    if (tool_exists(t->args[0]))
+        tool_note_unused(t, "size", "on a file or device that exists");
     PL_TRY(pl_luks_format(d->luks, &o, tool_number(t, "size", SIZE_MIB) << 20,
                           tool_flag(t, "force") ? PL_LUKS_FORCE : 0, &how, &d->j.report));
     tool_advise_tracking_split(t, &d->j, t->args[0]);

@@ -321,8 +321,10 @@ void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *
 static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d)
 {
     const char *name = name_of(h, d);
+    /* The time of day tells apart the keys that have had one name. */
+    const int shown = name == d->of->key.name ? DATE_CHARACTERS : PL_TIME_LEN;
     const char *text =
-        pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS,
+        pl_health_text(h, "deleted, and to be destroyed on %.*s%s", shown,
                        pl_date(d->deleted_s + PL_TOMBSTONE_S).text, outlook_of(h, d->of));
     /* A warning about many keys names only the first few, and nobody could guess a full name. */
     if (name == d->of->key.name)

@@ -130,10 +130,11 @@ static const char *say_room(struct pl_health *h, const struct pl_health_entry *e
     if (epochs < most || from_s <= pl_clock_about(0).latest_s)
         return NULL;
     pl_time_format(from, from_s);
-    return pl_health_text(h,
-                          "it has no room for a fresh version until %s; wait, or have the quorum "
-                          "approve `pleiad key rotate --fresh --out FILE`",
-                          from);
+    return pl_health_text(
+        h,
+        "it has no room for a fresh version until %s; wait, or have the quorum "
+        "approve `pleiad key rotate --fresh --out FILE`, which drops its oldest version for good",
+        from);
 }
 
 static const char *say_remaining(struct pl_health *h, const struct pl_health_entry *e,

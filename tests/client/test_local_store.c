@@ -120,7 +120,8 @@ TEST(each_hides_nothing)
     CHECK_OK(pl_store_each("missing", count_kind, count));
     CHECK(pl_store_each("keys/notes", count_kind, count) != PL_OK &&
           strstr(pl_hsm_detail(), "keys/notes"));
-    CHECK(count[PL_STORE_KEY] == 3 && count[PL_STORE_PENDING] == 1 && count[PL_STORE_OTHER] == 2);
+    CHECK(count[PL_STORE_KEY] == 3 && count[PL_STORE_PENDING] == 1 &&
+          count[PL_STORE_OTHER] == 3); /* with .pinned-since */
     NEED(CHECK_OK(pl_hsm_folder_list(&named, folder)) && CHECK(named->items == 2));
     CHECK_BYTES(pl_span(named->item[0]->bytes, named->item[0]->n), PL_LIT("a"));
 }
@@ -178,7 +179,7 @@ TEST(archiving_frees_the_name_and_overwrites_nothing)
     CHECK(strstr(first, "/keys/a.key.deleted-") && strcmp(first, second) != 0);
     CHECK(pl_store_has(first, PL_STORE_WANTED));
     CHECK_OK(pl_store_each(folder, count_kind, count));
-    CHECK(count[PL_STORE_OTHER] == 4);
+    CHECK(count[PL_STORE_OTHER] == 5); /* with .pinned-since */
 }
 
 TEST_MAIN()

@@ -11,7 +11,7 @@ decide delete do draw export fetch find finish format free get give go guard hav
 make measure move name nest open plug prove put raise read register repeat replace report reset restart
 restore resume run save say see send set sign slow sort split stage start stop take try type update use wait write
 create encrypt extend follow grant import list prepare remove request rotate upgrade verify
-allow define filter omit provide reconnect reduce review select withdraw
+allow define filter omit provide reconnect reduce retire review select withdraw
 """.split())
 # Success; and what strangers are told, whatever the reason: principals get advice of their own.
 BARE = {"OK", "DENIED"}

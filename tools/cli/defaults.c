@@ -129,6 +129,10 @@ static int default_requester(struct tool *t)
 
 int tool_apply_defaults(struct tool *t)
 {
+    if (tool_takes(t, "to-token") && !tool_text(t, "to")) {
+        tool_note_unused(t, "to-token", "without --to");
+        tool_note_unused(t, "to-ca", "without --to");
+    }
     int code = tool_key_expect(t);
     if (code >= 0 || !tool_takes(t, "anchor") || !tool_takes(t, "as"))
         return code;

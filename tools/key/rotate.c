@@ -75,6 +75,10 @@ static pl_err sort(const struct tool_changing *k)
         return tool_key_leave_out(k, "a split secret has no versions");
     if (tool_number(k->each->t, "min-version", 0) == 1)
         return tool_change_set(k, TOOL_KEY_PLANNED, "Make all versions usable.");
+    if (tool_flag(k->each->t, "fresh") && !oldest)
+        return tool_change_set(
+            k, TOOL_KEY_PLANNED,
+            "Add a version. A key without room drops its oldest retired version for good.");
     if (oldest)
         (void)snprintf(text, sizeof(text),
                        "Retire the versions below %s, and make all others usable.", oldest);

@@ -159,6 +159,8 @@ static pl_err read_chain(struct pl_wr *out, const json_t *body)
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_BODY_MAX);
     const char *text = "";
     PL_TRY(transit_text(&text, body, "certificate_chain"));
+    if (strstr(text, "PRIVATE KEY-----"))
+        return TRANSIT_INVALID("certificate_chain has a private key; give only certificates");
     pl_wr_str(&file, text);
     if (agent_certificates_parse(out, &file) != PL_OK || out->bad || out->n == 0)
         return TRANSIT_INVALID(

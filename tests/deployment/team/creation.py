@@ -253,6 +253,8 @@ def options():
         (f'key create --type ed25519 --policy own.json --set profiles.a=@{profile}', f'--set profiles.a=@{profile}'),
         ('grant amend absent --state frozen', f'--set profiles.a=@{profile}'),
         ('team add --policy own.json own --out change', '--drop-passkeys'),
+        ('team set --replicas 2 --out setting', '--to-token absent'),
+        ('team set --replicas 2 --out s', '--to-ca absent'),
         ('key allow --key signer --to ben --yes --out request', '--op sign,wrap')]
     for command, option in cases:
         name = () if re.match('key allow|grant|team', command) else ('--name', team.new_name('key'))

@@ -89,6 +89,7 @@ def refusals(agent, name, chain):
             ('a word for a version', agent.get(f'export/public-key/{name}/first'), 'not a number'),
             ('a malformed template', agent.put(f'keys/{name}/csr', csr='text'), 'not a certificate request'),
             ('no chain', agent.put(route), 'not a chain'),
+            ('a private key', agent.put(route, certificate_chain=chain + '-----BEGIN PRIVATE KEY-----'), 'private key'),
             ('a malformed chain', agent.put(route, certificate_chain='text'), 'not a chain'),
             ("another version's chain", agent.put(route, certificate_chain=chain, version=1), 'not for version 1'),
             ("another key's chain", agent.put(route, certificate_chain=read('root.pem')), 'not for version 2'),
