@@ -9,17 +9,20 @@
 
 enum { TIME_BYTES = 24, DOUBT_MAX_S = 300 };
 
+/* Returns INT64_MAX for a folder that cannot note the time, which so keeps meaning the newest. */
 static int64_t read_since(const char *folder)
 {
     char path[PL_HSM_PATH_SIZE], digits[TIME_BYTES + 1] = "";
     struct pl_wr text = pl_wr_fixed(digits, TIME_BYTES);
-    if (!folder || pl_store_begin_pinning(path, folder, time(NULL)) != PL_OK ||
-        pl_file_read(&text, path, TIME_BYTES) != PL_OK)
+    if (!folder || pl_hsm_join(path, folder, PL_STORE_DIRECTORY) != PL_OK || !pl_file_there(path))
         return 0;
+    if (pl_store_begin_pinning(path, folder, time(NULL)) != PL_OK ||
+        pl_file_read(&text, path, TIME_BYTES) != PL_OK)
+        return INT64_MAX;
     return strtoll(digits, NULL, 10);
 }
 
-void pl_hsm_begin_pinning(const struct pl_hsm *hsm) { (void)read_since(hsm->folder); }
+bool pl_hsm_begin_pinning(const struct pl_hsm *hsm) { return read_since(hsm->folder) != INT64_MAX; }
 
 /* A vault dates a version by the earliest time that its clock allows. */
 static int64_t clock_doubt(const struct pl_api_key *m)

@@ -15,7 +15,8 @@ struct pl_usable_versions {
 pl_err pl_hsm_usable_versions(struct pl_usable_versions *out, const struct pl_hsm_key *key,
                               const struct pl_hsm_result *description);
 /* Notes in a folder of an earlier release that later rotations move no pinned version. Call it
- * before the folder's keys can be rotated. A read-only folder stays as it is. */
-void pl_hsm_begin_pinning(const struct pl_hsm *hsm);
+ * before the folder's keys can be rotated. Returns false if the folder is read-only; its pinned
+ * versions then remain the newest. */
+bool pl_hsm_begin_pinning(const struct pl_hsm *hsm);
 
 #endif

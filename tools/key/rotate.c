@@ -20,7 +20,7 @@ static pl_err rotate(const struct tool_changing *k)
     struct tool_use *u = k->arg;
     tool_use_end(u);
     PL_TRY(pl_hsm_key_open(&u->key, k->each->hsm, k->path));
-    pl_hsm_begin_pinning(k->each->hsm);
+    (void)pl_hsm_begin_pinning(k->each->hsm);
     if (k->text)
         return pl_hsm_approval_request(u->key, &call, 1, NULL, k->life_s, k->text);
     PL_TRY(tool_note_unsearched(t, pl_hsm_run(u->key, &call, &u->result)));

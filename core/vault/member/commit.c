@@ -173,10 +173,12 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     /* A forced reshare or a new epoch may have dropped the versions that were left usable. */
     if (t->change.min_version > t->change.use.version)
         t->change.min_version = t->change.use.version;
-    /* A member that has not dealt may have missed changes, and relies on what the dealers know. */
+    /* A member that has not dealt may have missed changes, and relies on what the dealers knew. A
+     * dealer keeps its own notes, since a version may have come back after the terms were made. */
     if (c->self->dealer)
         next->retirements = c->member.retirements;
-    return pl_member_note_retirements(next, env, t->change.min_version, (uint32_t)c->terms.m.aged);
+    const uint32_t aged = c->self->dealer ? 0 : (uint32_t)c->terms.m.aged;
+    return pl_member_note_retirements(next, env, t->change.min_version, aged);
 }
 
 pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)

@@ -81,16 +81,16 @@ static pl_err find_version(uint32_t *out, struct pl_span der, struct agent_key *
     return PL_OK;
 }
 
-/* The file has one chain after the other. This appends either that of `version`, or those of the
- * other versions that are not retired. */
+/* The file has one chain after the other. This appends the chain of `version`, or, if others_from
+ * is not 0, the chains of the other versions from that one on. */
 static pl_err select_chains(struct pl_wr *out, struct pl_span all, struct agent_key *key,
-                            uint32_t version, bool others)
+                            uint32_t version, uint32_t others_from)
 {
     uint32_t of = 0;
     for (struct pl_rd r = pl_rd(all); pl_rd_left(&r);) {
         const struct pl_span der = pl_rd_vec(&r, CERTIFICATE_FILE_MAX);
         PL_TRY(find_version(&of, der, key));
-        if (others ? of != version && of >= key->oldest_usable : of == version)
+        if (others_from ? of != version && of >= others_from : of == version)
             pl_wr_vec(out, der);
     }
     return PL_OK;
@@ -103,7 +103,7 @@ pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent, str
     if (key->newest == 1)
         return read_all(out, agent, key);
     PL_TRY(read_all(&all, agent, key));
-    return select_chains(out, pl_wr_span(&all), key, version, false);
+    return select_chains(out, pl_wr_span(&all), key, version, 0);
 }
 
 /* Sets *version unless the chain is empty. */
@@ -126,18 +126,43 @@ static pl_err check_chain(uint32_t *version, struct agent_key *key, struct pl_sp
     return PL_OK;
 }
 
-/* The file is rewritten even if it is damaged. */
+static size_t count_certificates(struct pl_span all)
+{
+    size_t n = 0;
+    for (struct pl_rd r = pl_rd(all); pl_rd_left(&r); n++)
+        (void)pl_rd_vec(&r, CERTIFICATE_FILE_MAX);
+    return n;
+}
+
+/* Appends the stored chains of the versions other than `version`. Those of retired versions are
+ * left out if there is no room for them, and a damaged file has none. */
+static pl_err keep_other_chains(struct pl_wr *out, const struct agent *agent, struct agent_key *key,
+                                uint32_t version)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
+    char path[PATH_MAX];
+    PL_TRY(agent_file_path(path, agent, key->name, "crt"));
+    PL_TRY(agent_file_read(&file, path));
+    if (agent_certificates_parse(&old, &file) != PL_OK)
+        return PL_OK;
+    const size_t own_n = out->n;
+    PL_TRY(select_chains(out, pl_wr_span(&old), key, version, 1));
+    if (count_certificates(pl_wr_span(out)) <= PL_AGENT_CERTIFICATES_MAX)
+        return PL_OK;
+    out->n = own_n;
+    return select_chains(out, pl_wr_span(&old), key, version, key->oldest_usable);
+}
+
 pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key, uint32_t version,
                                 struct pl_span chain)
 {
-    struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     PL_TRY(check_chain(&version, key, chain));
     pl_wr_bytes(&all, chain);
-    if (key->newest > 1 && read_all(&old, agent, key) == PL_OK)
-        PL_TRY(select_chains(&all, pl_wr_span(&old), key, version, true));
-    agent_detail_clear();
+    if (key->newest > 1)
+        PL_TRY(keep_other_chains(&all, agent, key, version));
     struct pl_rd r = pl_rd(pl_wr_span(&all));
     for (size_t i = 0; pl_rd_left(&r) > 0; i++) {
         if (i == PL_AGENT_CERTIFICATES_MAX)

@@ -241,7 +241,11 @@ static void *reload(void *arg)
 pl_err agent_session_start(struct agent *agent)
 {
     PL_TRY(open_session(agent->config));
-    pl_hsm_begin_pinning(current->hsm);
+    if (!pl_hsm_begin_pinning(current->hsm))
+        pl_event(PL_LOG_WARN, "versions-unpinned", "text",
+                 "the folder is from an earlier release and read-only, so a rotation changes what "
+                 "PKCS#11 labels and SSH keys mean; start the agent once with a writable folder",
+                 NULL);
     sem_init(&wake, 0, 0);
     running = true;
     if (pthread_create(&reloader, NULL, reload, agent) != 0)

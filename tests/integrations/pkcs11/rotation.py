@@ -121,6 +121,9 @@ def signing_keys(team, first):
     ok('and the numbered label stays', signs_as(team, first, 'object=ec%402', 'ec', 2))
     ok('but the retired version is gone', not signs_as(team, first, 'object=ec%401', 'ec', 1) and
        not ssh_signs(team, first, 'ec', 1))
+    renewed = certify(first, 'ec@2')
+    ok('a renewed certificate replaces that of its version',
+       certificate(first, 'ec@2') == renewed and read(team.folder('agent1') + '/keys/ec.crt').count('BEGIN') == 2)
     by_quorum(team, 'key', 'rotate', '--key', 'ec', '--min-version', '1')
     time.sleep(NOTICE_S)
     ok('the quorum undoes that', signs_as(team, first, 'object=ec', 'ec', 1) and certificate(first, 'ec') == old)
@@ -154,6 +157,13 @@ def earlier_folder(team):
     team.does('ann', 'key', 'rotate', '--key', 'rsa')
     time.sleep(NOTICE_S)
     ok('the folder of an earlier release keeps what it has meant', signs_as(team, agent, 'object=rsa', 'rsa', 2))
+    assert agent.stop()
+    os.remove(team.folder('agent2') + '/keys/.pinned-since')
+    os.mkdir(team.folder('agent2') + '/keys/.pinned-since')  # Not even root can read or write this as a file.
+    agent = start(team, 'agent2')
+    ok('one that cannot note the time keeps meaning the newest', signs_as(team, agent, 'object=rsa', 'rsa', 3))
+    ok('and its agent warns', agent.events('versions-unpinned'), read(agent.log))
+    os.rmdir(team.folder('agent2') + '/keys/.pinned-since')
 
 
 def approved_key(team):

@@ -180,6 +180,41 @@ TEST(a_version_that_comes_back_during_a_ceremony_is_not_dropped)
     stop();
 }
 
+TEST(a_delayed_reshare_does_not_age_a_version_that_came_back_meanwhile)
+{
+    struct relay r;
+    start_with_full_key("p256", 2, ALL);
+    CHECK_OK(retire_below(ALL, 2));
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    plan_reshare(&r, 2, ALL, ALL);
+    set_versions(&r, 0);
+    r.m.has_aged = true;
+    r.m.aged = 2;
+    CHECK_OK(run(&r, OPEN, VOTE));
+    CHECK_OK(retire_below(ALL, 1));
+    CHECK_OK(retire_below(ALL, 2));
+    CHECK_OK(run(&r, COMMIT, COMMIT));
+    CHECK_ERR(rotate(ALL, 2), THRESHOLD_VERSIONS);
+    stop();
+}
+
+TEST(a_member_that_has_not_dealt_forgets_its_own_notes)
+{
+    struct relay r;
+    start_with_full_key("p256", 2, ALL);
+    CHECK_OK(retire_below(ALL, 2));
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    CHECK_OK(retire_below("0123456", 1));
+    CHECK_OK(retire_below("0123456", 2));
+    caller = &owner;
+    plan_reshare(&r, 2, "0123456-", ALL);
+    set_versions(&r, 0);
+    CHECK_OK(run_all(&r));
+    caller = &manager;
+    CHECK_ERR(step(rotation(ALL, 2), OPEN, 7), THRESHOLD_VERSIONS);
+    stop();
+}
+
 TEST(a_member_with_an_old_disk_gets_the_membership_without_the_dropped_version)
 {
     struct relay r;
