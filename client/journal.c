@@ -26,7 +26,9 @@ pl_err pl_split_paths(struct pl_split_files *out, const char *descriptor)
 pl_err pl_journal_lock(int fd, const char *path)
 {
     struct stat held, there;
-    PL_REQUIRE(pl_lock_file(fd) == 0, DESCRIPTOR_BUSY);
+    const int error = pl_lock_file(fd);
+    PL_REQUIRE(error != EWOULDBLOCK, DESCRIPTOR_BUSY);
+    PL_REQUIRE(error == 0, FILE_IO);
     PL_REQUIRE(fstat(fd, &held) == 0 && lstat(path, &there) == 0, DESCRIPTOR_BUSY);
     PL_REQUIRE(held.st_ino == there.st_ino, DESCRIPTOR_BUSY); /* another's, since it was opened */
     return PL_OK;

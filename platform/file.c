@@ -1,4 +1,5 @@
 #include "platform/platform.h"
+#include "platform/stamp.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -187,10 +188,9 @@ pl_err pl_folder_sync(const char *path)
 static int move_if_absent(const char *from, const char *to)
 {
     static pthread_mutex_t other_threads = PTHREAD_MUTEX_INITIALIZER;
-    struct stat st;
     pthread_mutex_lock(&other_threads);
-    int error = lstat(to, &st) == 0 ? EEXIST : errno;
-    if (error == ENOENT)
+    int error = EEXIST;
+    if (pl_file_is_absent(to))
         error = rename(from, to) == 0 ? 0 : errno;
     pthread_mutex_unlock(&other_threads);
     errno = error;

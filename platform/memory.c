@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -41,6 +42,18 @@ static void report_unlocked(bool first_page_too)
                    first_page_too ? "some private keys, passphrases, shares and secrets"
                                   : "its buffers for large shares, secrets and imported keys");
     warn_unlocked(text);
+}
+
+/* Gramine reports a limit of 64 KiB, although its mlock always succeeds. */
+unsigned pl_threads_fitting(unsigned cores_each, size_t locked_bytes_each)
+{
+    struct rlimit locked;
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
+        return 0;
+    const unsigned n = (unsigned)CPU_COUNT(&cores) / cores_each;
+    const rlim_t fitting = locked.rlim_cur / locked_bytes_each;
+    return pl_library_os() || n < fitting ? n : (unsigned)fitting;
 }
 
 /* Keys and small secrets fit into the first page, so that one is locked if possible. mlock fails

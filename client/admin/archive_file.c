@@ -127,7 +127,7 @@ pl_err pl_archive_removed_read(struct pl_archive_segment *out,
                                const struct pl_archive_segments *all, const struct pl_hsm *hsm)
 {
     PL_TRY(pl_hsm_join(out->path, all->folder, REMOVED));
-    if (access(out->path, F_OK) != 0 && errno == ENOENT)
+    if (!pl_file_there(out->path))
         return PL_OK;
     PL_TRY(pl_input_read(&out->text, out->path, HEAD_BYTES));
     PL_TRY(pl_archive_segment_parse(out, pl_wr_span(&out->text)));

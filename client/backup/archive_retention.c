@@ -2,9 +2,9 @@
 #include "client/admin/archive.h"
 #include "client/backup/backup.h"
 #include "client/vault_list/team.h"
+#include "platform/stamp.h"
 
 #include <errno.h>
-#include <sys/stat.h>
 
 enum { DAY_S = 24 * 3600 };
 
@@ -29,10 +29,7 @@ static pl_err find_expired(size_t *out_n, struct pl_archive_segment_head *out_ne
             return pl_hsm_explain(e, "the age of %s is unknown; move it away", s.path);
         if (s.head.until_s > p->now_s + DAY_S)
             continue;
-        struct stat file;
-        if (stat(s.path, &file) != 0)
-            return pl_hsm_explain(pl_file_err(errno), "%s", s.path);
-        if (s.head.until_s >= p->before_s || file.st_mtime >= p->before_s)
+        if (s.head.until_s >= p->before_s || !pl_file_written_before(s.path, p->before_s))
             break;
         *out_n = i + 1;
         *out_newest = s.head;

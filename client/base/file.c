@@ -1,6 +1,7 @@
 /* Paths and files. */
 #include "client/base/common.h"
 #include "platform/lock.h"
+#include "platform/stamp.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,11 +18,7 @@ pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first, const c
     return PL_OK;
 }
 
-bool pl_file_there(const char *path)
-{
-    struct stat st;
-    return lstat(path, &st) == 0 || errno != ENOENT;
-}
+bool pl_file_there(const char *path) { return !pl_file_is_absent(path); }
 
 bool pl_hsm_has_file(const char *first, const char *second)
 {

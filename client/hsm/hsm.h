@@ -115,7 +115,7 @@ struct pl_hsm_key {
 
     pthread_mutex_t lock; /* guards the members below */
     char *path;           /* of the descriptor; NULL: it was given as bytes */
-    struct stat file;
+    uint64_t file_stamp;
     int64_t recheck_ms;
     uint8_t *known; /* each a struct pl_known_version that ends after the type's public bytes */
     size_t known_n;

@@ -2,6 +2,7 @@
 #include "client/hsm/data_owner.h"
 #include "client/store/app_names.h"
 #include "client/vault_list/team.h"
+#include "platform/stamp.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -224,17 +225,15 @@ const char *pl_hsm_descriptor_type(const void *descriptor, size_t n)
 
 static bool file_has_changed(struct pl_hsm_key *key, bool now)
 {
-    struct stat file;
     const int64_t now_ms = pl_now_ms();
     pthread_mutex_lock(&key->lock);
     const bool due = key->path && (now || now_ms >= key->recheck_ms);
-    const bool changed = due && stat(key->path, &file) == 0 && S_ISREG(file.st_mode) &&
-                         (file.st_ino != key->file.st_ino || file.st_size != key->file.st_size ||
-                          memcmp(&file.st_ctim, &key->file.st_ctim, sizeof(file.st_ctim)) != 0);
+    const uint64_t stamp = due ? pl_file_stamp(key->path) : 0;
+    const bool changed = stamp && stamp != key->file_stamp;
     if (due)
         key->recheck_ms = now_ms + RECHECK_MS;
     if (changed)
-        key->file = file;
+        key->file_stamp = stamp;
     pthread_mutex_unlock(&key->lock);
     return changed;
 }
@@ -257,7 +256,7 @@ static void supersede(struct pl_hsm_key *key, const struct pl_hsm_key *older,
     next->opened = key;
     pthread_mutex_lock(&key->lock);
     if (key->newer != older) /* another thread was first, perhaps with an older file */
-        key->file = (struct stat){0};
+        key->file_stamp = 0;
     next->older = key->newer;
     key->newer = next;
     pthread_mutex_unlock(&key->lock);

@@ -2,8 +2,7 @@
 #include "client/keys/keys.h"
 #include "client/store/store.h"
 #include "client/vault_list/team.h"
-
-#include <sys/stat.h>
+#include "platform/stamp.h"
 
 /* A replica says only that it was handed over, and a later version is generated also for a key that
  * was imported. */
@@ -39,12 +38,8 @@ uint64_t pl_hsm_key_stamp(const struct pl_hsm *hsm, const char *name)
     uint64_t stamp = mix(0, roster ? roster->m.serial : 0);
     for (size_t i = 0; i < 2; i++) {
         char path[PL_HSM_PATH_SIZE];
-        struct stat file;
-        if (pl_store_path(path, hsm->folder, name, i ? PL_STORE_WANTED : PL_STORE_KEY) != PL_OK ||
-            stat(path, &file) != 0)
-            continue;
-        stamp = mix(mix(stamp, file.st_ino), (uint64_t)file.st_ctim.tv_sec);
-        stamp = mix(stamp, (uint64_t)file.st_ctim.tv_nsec);
+        if (pl_store_path(path, hsm->folder, name, i ? PL_STORE_WANTED : PL_STORE_KEY) == PL_OK)
+            stamp = mix(stamp, pl_file_stamp(path));
     }
     return stamp ? stamp : 1;
 }

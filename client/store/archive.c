@@ -21,7 +21,7 @@ static pl_err archived_path(char out[static PL_HSM_PATH_SIZE], const char *path,
 
 static pl_err move_if_present(const char *from, const char *to)
 {
-    return access(from, F_OK) == 0 ? pl_hsm_explain(pl_file_move(from, to), "%s", from) : PL_OK;
+    return pl_file_there(from) ? pl_hsm_explain(pl_file_move(from, to), "%s", from) : PL_OK;
 }
 
 /* The descriptor follows the agent's files, so that a later key never inherits those. The wanted

@@ -1,6 +1,7 @@
 /* Listing the files of a folder. */
 #include "client/store/kv_names.h"
 #include "client/store/store.h"
+#include "platform/stamp.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -228,11 +229,10 @@ pl_err pl_store_leftovers(const struct pl_store_index *index, const char *descri
 
 void pl_store_remove_temporary(const struct pl_store_index *index)
 {
-    struct stat st;
     for (size_t i = 0; i < index->paths.n; i++) {
         const char *path = index->paths.text[i];
-        if (is_temporary(path) && strstr(strrchr(path, '/'), ".key.") && lstat(path, &st) == 0 &&
-            time(NULL) - st.st_mtime > TEMPORARY_S)
+        if (is_temporary(path) && strstr(strrchr(path, '/'), ".key.") &&
+            pl_file_written_before(path, time(NULL) - TEMPORARY_S))
             unlink(path);
     }
 }

@@ -1,13 +1,12 @@
 #include "generation.h"
+#include "platform/memory_limit.h"
 #include "routes.h"
 
 #include "api/api.h"
 #include <poll.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -74,14 +73,8 @@ static const struct pl_service_info info = {"pleiad-vaultd", "a Pleiad vault", "
 static unsigned default_workers(void)
 {
     enum { FEWEST = 2 };
-    struct rlimit locked;
-    cpu_set_t cores;
-    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
-        return FEWEST;
-    const rlim_t fitting = locked.rlim_cur / 2 / WORKER_ARENA_BYTES;
-    const unsigned most = fitting < WORKERS_MAX ? (unsigned)fitting : WORKERS_MAX;
-    const unsigned n = (unsigned)CPU_COUNT(&cores) < most ? (unsigned)CPU_COUNT(&cores) : most;
-    return n > FEWEST ? n : FEWEST;
+    const unsigned n = pl_threads_fitting(1, 2 * (size_t)WORKER_ARENA_BYTES);
+    return n < FEWEST ? FEWEST : n < WORKERS_MAX ? n : WORKERS_MAX;
 }
 
 static bool read_options(struct options *o)

@@ -1,12 +1,12 @@
 /* The console's pl_hsm, which all threads share. It keeps the anchor and the roots that it was
  * opened with, and is therefore replaced when the folder changes. */
 #include "integrations/console/vaults.h"
+#include "platform/stamp.h"
 #include "pleiad/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum { PATIENCE_MAX_MS = 5000 };
 
@@ -22,23 +22,15 @@ struct handles {
 
 static _Thread_local const json_t *only, *not_awaited;
 
-static uint64_t add_stamp(uint64_t stamp, const char *path)
-{
-    struct stat st;
-    if (!path || stat(path, &st) != 0)
-        return stamp;
-    return stamp ^ st.st_ino ^ (uint64_t)st.st_ctim.tv_nsec << 32 ^ (uint64_t)st.st_ctim.tv_sec;
-}
-
 /* The folder's own time covers the files that are added, removed or replaced. */
 static uint64_t folder_stamp(const struct console *c)
 {
     static const char *const names[] = {".", "vaults", "vault-list.json", "vaults.profile"};
     char path[PATH_MAX];
-    uint64_t stamp = add_stamp(0, c->config->hsm.anchor);
+    uint64_t stamp = c->config->hsm.anchor ? pl_file_stamp(c->config->hsm.anchor) : 0;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         snprintf(path, sizeof(path), "%s/%s", c->config->hsm.folder, names[i]);
-        stamp = add_stamp(stamp << 7 | stamp >> 57, path);
+        stamp = 31 * stamp + pl_file_stamp(path);
     }
     return stamp;
 }

@@ -75,8 +75,11 @@ static pl_err start(struct console *c)
 static pl_err serve(struct console *c)
 {
     const int lock PL_CLEANUP(pl_fd_cleanup) = open(c->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
+    const int error = lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0 ? errno : 0;
+    if (error == EWOULDBLOCK)
         return pl_hsm_explain(PL_FAIL(NET_LISTEN), "another console uses %s", c->state);
+    if (error)
+        return pl_hsm_explain(pl_file_err(error), "%s cannot be locked", c->state);
     const int signals PL_CLEANUP(pl_fd_cleanup) = pl_daemon_signals();
     struct pollfd wait = {.fd = signals, .events = POLLIN};
     PL_REQUIRE(signals >= 0, DAEMON_START);

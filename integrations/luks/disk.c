@@ -119,12 +119,10 @@ static bool is_free(const struct format *f)
     return f->fd < 0 || f->o->overwrite || f->left != NOTHING || blank(f->fd, 0);
 }
 
-/* Not flock, which libcryptsetup takes of a file itself. */
 static pl_err lock(struct format *f)
 {
     snprintf(f->at, sizeof(f->at), "/proc/self/fd/%d", f->fd);
-    struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    return fcntl(f->fd, F_OFD_SETLK, &all) == 0 ? PL_OK : PL_FAIL(LUKS_BUSY);
+    return pl_volume_lock(f->fd);
 }
 
 static pl_err open_container(struct format *f)
@@ -143,7 +141,9 @@ static pl_err make_file(struct format *f)
     PL_REQUIRE(f->fd >= 0 || errno != EEXIST, LUKS_BUSY); /* since we looked */
     if (f->fd < 0)
         return pl_file_err(errno);
-    PL_TRY(lock(f));
+    const pl_err e = lock(f);
+    f->made = e != PL_OK && pl_err_code(e) != PL_E_LUKS_BUSY; /* nobody else can have locked it */
+    PL_TRY(e);
     PL_REQUIRE(lseek(f->fd, 0, SEEK_END) == 0, LUKS_BUSY); /* another was faster */
     f->made = true;
     PL_REQUIRE(ftruncate(f->fd, (off_t)f->o->bytes) == 0, DISK_FULL);

@@ -127,17 +127,15 @@ const char *pl_luks_detail(const struct pl_luks *luks)
     return luks ? pl_disk_detail(luks->app) : pl_volume_said();
 }
 
-/* The same lock as a format takes; libcryptsetup uses flock, which does not conflict with it. */
 pl_err pl_luks_lock(struct pl_luks *l, int *out_fd)
 {
-    struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     pl_volume_forget();
     *out_fd = -1;
     PL_REQUIRE(l->header[0], LUKS_HEADER);
     *out_fd = open(l->header, O_RDWR | O_CLOEXEC);
     if (*out_fd < 0)
         return pl_volume_explain(pl_file_err(errno), "%s", l->header);
-    PL_REQUIRE(fcntl(*out_fd, F_OFD_SETLK, &all) == 0, LUKS_BUSY);
+    PL_TRY(pl_volume_lock(*out_fd));
     return pl_luks_load(l);
 }
 

@@ -25,6 +25,19 @@ static void hear(int level, const char *text, void *arg)
         snprintf(said, sizeof(said), "libcryptsetup: %.*s", (int)strcspn(text, "\n"), text);
 }
 
+/* libcryptsetup uses flock, which does not conflict with this kind of lock. */
+pl_err pl_volume_lock(int fd)
+{
+    struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    if (fcntl(fd, F_OFD_SETLK, &all) == 0)
+        return PL_OK;
+    PL_REQUIRE(errno != EAGAIN && errno != EACCES, LUKS_BUSY);
+    if (pl_library_os())
+        return pl_volume_explain(PL_FAIL(TEE_SETUP), "disks are not supported under Gramine");
+    return pl_volume_explain(PL_FAIL(FILE_IO), "the container's file system cannot lock it: %s",
+                             strerror(errno));
+}
+
 const char *pl_volume_said(void) { return said; }
 
 void pl_volume_forget(void) { said[0] = '\0'; }

@@ -21,6 +21,8 @@ enum {
 
 struct pl_volume; /* one header in memory: what is checked is what is opened */
 
+/* Locks an open container against other Pleiad commands. LUKS_BUSY only if one has the lock. */
+PL_CHECKED pl_err pl_volume_lock(int fd);
 /* Overwrites the file at path with a fresh header whose one keyslot opens with this key. Its label
  * says that it is unfinished. */
 PL_CHECKED pl_err pl_volume_make(struct pl_volume **out, struct pl_crypto *c, const char *path,

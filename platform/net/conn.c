@@ -87,6 +87,7 @@ static void conn_end(struct pl_conn *c, pl_err why)
     w->slots[slot].next_free = w->free_slot;
     w->free_slot = slot;
     w->conns--;
+    w->aside -= c->aside;
     pl_net_peer_leave(&s->peers, c->peer, w->now_ms);
     __atomic_sub_fetch(&s->counts.connections, 1, __ATOMIC_RELAXED);
     __atomic_sub_fetch(&w->dealt, 1, __ATOMIC_RELAXED);
@@ -193,6 +194,7 @@ static struct pl_conn *conn_new(struct pl_worker *w, const struct net_accepted *
     c->wire = (struct net_wire){.fd = a->fd, .verdict = on_verdict};
     c->peer = a->peer;
     c->watch = EPOLLIN;
+    c->heard_ms = w->now_ms;
     struct epoll_event ev = {.events = c->watch, .data.ptr = c};
     if (pl_tls_new(&c->wire.tls, a->tls, w->crypto, NULL) == PL_OK &&
         epoll_ctl(w->epoll, EPOLL_CTL_ADD, a->fd, &ev) == 0)
@@ -303,7 +305,10 @@ static void watch(struct pl_conn *c)
         return;
     struct epoll_event ev = {.events = want, .data.ptr = c};
     c->watch = want;
-    epoll_ctl(c->worker->epoll, EPOLL_CTL_MOD, c->wire.fd, &ev);
+    if (pl_quiet_take_back(c))
+        epoll_ctl(c->worker->epoll, EPOLL_CTL_MOD, c->wire.fd, &ev);
+    else
+        conn_end(c, PL_FAIL(NET_SYSTEM));
 }
 
 void pl_conn_event(struct pl_conn *c, uint32_t events)
@@ -311,7 +316,9 @@ void pl_conn_event(struct pl_conn *c, uint32_t events)
     if (c->dead)
         return;
     (void)events; /* errors and hang-ups show when reading */
-    pl_err e = pl_wire_read(&c->wire, c->worker->scratch, c->worker->now_ms);
+    c->heard_ms = c->worker->now_ms;
+    pl_err e = pl_quiet_take_back(c) ? pl_wire_read(&c->wire, c->worker->scratch, c->worker->now_ms)
+                                     : PL_FAIL(NET_SYSTEM);
     if (e == PL_OK)
         pl_conn_mark(c);
     else

@@ -88,6 +88,7 @@ static pl_err setup(struct pl_server *s)
     PL_TRY(listen_on(s));
     for (unsigned i = 0; i < s->workers; i++)
         PL_TRY(pl_net_worker_new(&s->worker[i], s, i));
+    PL_TRY(pl_quiet_start(s));
     return launch(s);
 }
 
@@ -100,7 +101,7 @@ pl_err pl_server_start(struct pl_server **out, const struct pl_server_config *cf
     s->cfg = *cfg;
     defaults(&s->cfg);
     s->workers = cfg->workers;
-    s->listener = s->spare = -1;
+    s->listener = s->spare = s->quiet.epoll = s->quiet.stop = -1;
     s->start_err = PL_OK;
     pthread_mutex_init(&s->start_lock, NULL);
     pthread_cond_init(&s->start_cond, NULL);
@@ -203,11 +204,12 @@ void pl_server_stop(struct pl_server *s, unsigned grace_ms)
         __atomic_store_n(&s->worker[i]->told_to_stop, true, __ATOMIC_RELEASE);
         pl_worker_wake(s->worker[i]);
     }
-    for (unsigned i = 0; i < s->workers && s->worker[i]; i++) {
+    for (unsigned i = 0; i < s->workers && s->worker[i]; i++)
         if (s->worker[i]->running)
             pthread_join(s->worker[i]->thread, NULL);
+    pl_quiet_stop(s);
+    for (unsigned i = 0; i < s->workers; i++)
         pl_net_worker_free(s->worker[i]);
-    }
     if (s->spare >= 0)
         close(s->spare);
     pl_net_peers_free(&s->peers);

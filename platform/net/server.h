@@ -36,6 +36,8 @@ struct pl_conn {
     bool accepted;             /* by on_established */
     bool worked;               /* a request since it was put into its list */
     bool dirty, closing, dead;
+    bool aside, was_aside; /* see quiet.c */
+    uint64_t heard_ms;     /* its last event */
     void *user;
 };
 
@@ -67,8 +69,12 @@ struct pl_worker {
         struct pl_conn *conn;
         uint32_t generation;
         uint32_t next_free;
+        bool stirred; /* atomic: its connection may have an event in the set of quiet ones */
     } * slots; /* conns_max of them */
     uint32_t free_slot;
+    unsigned aside;     /* how many of its connections are in the set of quiet ones */
+    uint64_t sorted_ms; /* when it last looked for more of them */
+    bool stirred;       /* atomic: one of its slots is */
     uint64_t weight[NET_PEERS];         /* of an address; pl_conn_relieve */
     bool woken, stopping, told_to_stop; /* woken: atomic; told_to_stop: atomic, by main */
     uint64_t stop_ms;                   /* when patience ends */
@@ -95,6 +101,11 @@ struct pl_server {
     unsigned started;
     pl_err start_err;
     struct pl_worker *worker[NET_WORKERS_MAX];
+    struct net_quiet {
+        int epoll, stop; /* negative outside a library OS */
+        pthread_t thread;
+        bool running;
+    } quiet;
 };
 
 #define NET_COUNT(s, field) __atomic_add_fetch(&(s)->counts.field, 1, __ATOMIC_RELAXED)
@@ -105,6 +116,15 @@ pl_err pl_net_worker_launch(struct pl_worker *w);
 void pl_net_worker_free(struct pl_worker *w); /* after its thread ended */
 /* False when its inbox is full. Takes what is in `a`. Any thread. */
 bool pl_net_worker_hand(struct pl_worker *w, const struct net_accepted *a);
+void pl_net_worker_ring(struct pl_worker *w); /* ends its wait; any thread */
+
+/* quiet.c. The thread starts before the workers, and stops after them but before they are freed. */
+pl_err pl_quiet_start(struct pl_server *s);
+void pl_quiet_stop(struct pl_server *s);
+void pl_quiet_sort_out(struct pl_worker *w); /* sets quiet connections aside */
+void pl_quiet_collect(struct pl_worker *w);  /* serves those of them that have an event */
+/* Has the worker watch the connection again. False if it cannot. */
+bool pl_quiet_take_back(struct pl_conn *c);
 
 /* conn.c: all in the worker's thread */
 void pl_conn_adopt(struct pl_worker *w, const struct net_accepted *a);

@@ -66,7 +66,7 @@ void pl_net_worker_free(struct pl_worker *w)
 /* ---- From other threads -----------------------------------------------------------------------
  */
 
-static void ring(struct pl_worker *w)
+void pl_net_worker_ring(struct pl_worker *w)
 {
     const uint64_t one = 1;
     ssize_t n = write(w->event, &one, sizeof(one)); /* full: it is ringing already */
@@ -76,7 +76,7 @@ static void ring(struct pl_worker *w)
 void pl_worker_wake(struct pl_worker *w)
 {
     __atomic_store_n(&w->woken, true, __ATOMIC_RELEASE);
-    ring(w);
+    pl_net_worker_ring(w);
 }
 
 bool pl_net_worker_hand(struct pl_worker *w, const struct net_accepted *a)
@@ -87,7 +87,7 @@ bool pl_net_worker_hand(struct pl_worker *w, const struct net_accepted *a)
         w->inbox[w->inbox_n++] = *a;
     pthread_mutex_unlock(&w->inbox_lock);
     if (room)
-        ring(w);
+        pl_net_worker_ring(w);
     return room;
 }
 
@@ -121,6 +121,7 @@ static void heard(struct pl_worker *w)
     ssize_t got = read(w->event, &n, sizeof(n));
     (void)got; /* nothing there: somebody was heard twice */
     take_inbox(w);
+    pl_quiet_collect(w);
     if (__atomic_load_n(&w->told_to_stop, __ATOMIC_ACQUIRE) && !w->stopping) {
         w->stopping = true;
         pl_conn_shutdown_all(w);
@@ -169,6 +170,7 @@ static void turn(struct pl_worker *w)
     pl_conn_flush_all(w);
     pl_conn_bury(w); /* not whoever ends now: he may have more to send, and be listed for that */
     pl_conn_relieve(w);
+    pl_quiet_sort_out(w);
 }
 
 static pl_err begin(struct pl_worker *w)

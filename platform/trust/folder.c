@@ -1,6 +1,7 @@
 /* Reading a collateral folder and its sub-folders. */
 #include "attest/path.h"
 #include "platform/platform.h"
+#include "platform/stamp.h"
 #include "platform/trust/internal.h"
 #include "platform/input/input.h"
 
@@ -302,30 +303,6 @@ pl_err pl_trust_read_folder(struct pl_trust_set *t, char *at, struct pl_crypto *
 
 /* ---- Noticing a change ---- */
 
-/* FNV-1a, by words. */
-static uint64_t mix(uint64_t mark, uint64_t word) { return (mark ^ word) * 0x100000001b3; }
-
-/* Gramine reports no times, and keeps the inode number and size of a replaced file. A file without
- * a time is therefore marked by its content. Returns 0 if there is no such file. */
-static uint64_t mark_of(const char *path)
-{
-    struct pl_wr content PL_CLEANUP(pl_wr_free) = pl_wr_heap(EXPANSION * (size_t)BUNDLE_BYTES);
-    uint64_t mark = 0xcbf29ce484222325;
-    struct stat st;
-    if (stat(path, &st) != 0)
-        return 0;
-    if (st.st_mtim.tv_sec == 0 && pl_file_read(&content, path, content.max) == PL_OK) {
-        for (size_t i = 0; i < content.n; i++)
-            mark = mix(mark, content.p[i]);
-        return mark;
-    }
-    const uint64_t what[] = {(uint64_t)st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec,
-                             (uint64_t)st.st_mtim.tv_nsec, (uint64_t)st.st_ctim.tv_nsec};
-    for (size_t i = 0; i < sizeof(what) / sizeof(*what); i++)
-        mark = mix(mark, what[i]);
-    return mark;
-}
-
 static bool is_collateral(const char *name)
 {
     for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
@@ -340,7 +317,7 @@ static uint64_t mark_files(const char *dir, const struct listing *l)
     uint64_t mark = 0;
     for (int i = 0; i < l->n; i++)
         if (is_collateral(l->entry[i]->d_name) && join(path, dir, l->entry[i]->d_name))
-            mark = mark * 3 + mark_of(path);
+            mark = mark * 3 + pl_file_stamp(path);
     return mark;
 }
 
@@ -349,7 +326,7 @@ uint64_t pl_trust_mark(const char *dir)
     struct listing l PL_CLEANUP(listing_free) = list(dir);
     char sub[PATH_BYTES];
     if (is_file(dir))
-        return mark_of(dir);
+        return pl_file_stamp(dir);
     uint64_t mark = mark_files(dir, &l);
     for (int i = 0; i < l.n; i++) {
         if (is_collateral(l.entry[i]->d_name) || !join(sub, dir, l.entry[i]->d_name))

@@ -33,7 +33,8 @@ def copies(name):
 
 
 def stray_files():
-    return [name for name in os.listdir('.pleiad/keys') if not name.endswith(('.key', '.key.wanted'))]
+    return [name for name in os.listdir('.pleiad/keys')
+            if not name.endswith(('.key', '.key.wanted')) and name != '.pinned-since']
 
 
 def said(done):

@@ -1,6 +1,7 @@
 #include "test.h"
 #include "platform/library.h"
 #include "platform/platform.h"
+#include "platform/stamp.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,6 +14,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 /* Runs f in a child; its return value, or 128 + signal. */
@@ -345,6 +347,26 @@ TEST(every_errno_has_a_code)
     CHECK(pl_file_code(ENOENT) == PL_E_FILE_MISSING);
     CHECK(pl_file_code(EIO) == PL_E_FILE_IO);
     CHECK(pl_file_code(0) == PL_E_FILE_IO);
+}
+
+TEST(a_stamp_changes_with_the_file_and_its_times_are_compared)
+{
+    char path[] = "/tmp/pleiad-test.XXXXXX";
+    const int fd PL_CLEANUP(pl_fd_cleanup) = mkstemp(path);
+    const int64_t now_s = time(NULL);
+    const uint64_t empty = pl_file_stamp(path);
+    CHECK(empty && pl_file_stamp(path) == empty && !pl_file_is_absent(path));
+    CHECK(pl_file_stamp_before(path, now_s + 60) == empty && !pl_file_stamp_before(path, now_s - 60));
+    CHECK(pl_file_written_before(path, now_s + 60) && !pl_file_written_before(path, now_s - 60));
+    CHECK(write(fd, "one", 3) == 3);
+    const uint64_t written = pl_file_stamp(path);
+    CHECK_OK(pl_file_write(path, PL_LIT("two"), 0600, PL_FILE_REPLACE));
+    const uint64_t replaced = pl_file_stamp(path);
+    CHECK(written != empty && replaced != written);
+    usleep(20000); /* the kernel's times are coarse */
+    CHECK(chmod(path, 0640) == 0 && pl_file_stamp(path) != replaced);
+    CHECK(unlink(path) == 0 && !pl_file_stamp(path) && errno == ENOENT && pl_file_is_absent(path));
+    CHECK(!pl_file_written_before(path, now_s + 60));
 }
 
 TEST_MAIN()

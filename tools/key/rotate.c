@@ -39,7 +39,7 @@ static pl_err rotate(const struct tool_changing *k)
     if (tool_use_row(u)->public_n && !options.min_version)
         tool_advise_once(t, "PKCS#11, SSH and OpenPGP keep the earlier version until it is "
                             "retired; PKCS#11 programs find the new one as LABEL@VERSION");
-    else if (tool_use_row(u)->public_n)
+    else if (tool_use_row(u)->public_n && options.min_version > 1)
         tool_advise_once(t, "PKCS#11 labels, SSH and OpenPGP now mean a version that is not "
                             "retired; give their programs its certificate or public key");
     return PL_OK;

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #define MAGIC "pleiad-record-1\n"
 
@@ -182,7 +183,8 @@ static pl_err make_desk(const struct pl_cache *cache, const char *path)
     return pl_err_code(e) == PL_E_FILE_EXISTS ? PL_OK : pl_hsm_explain(e, "%s", path);
 }
 
-/* A copy of the folder has other inodes, and so is another desk. */
+/* A copy of the folder has other inodes, and so is another desk. Gramine hides those, so there a
+ * copy is told by its machine's name and its place on that machine. */
 pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *folder)
 {
     struct pl_wr id PL_CLEANUP(pl_wr_free) = pl_wr_heap(CACHED_BYTES);
@@ -198,6 +200,11 @@ pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *fold
     PL_REQUIRE(stat(path, &file) == 0, FILE_IO);
     pl_wr_be64(&id, file.st_ino);
     pl_wr_be64(&id, (uint64_t)file.st_ctim.tv_nsec);
+    struct utsname machine;
+    if (pl_library_os() && uname(&machine) == 0) {
+        pl_wr_be64(&id, file.st_dev);
+        pl_wr_str(&id, machine.nodename);
+    }
     PL_TRY(pl_sha256_one(c, digest, pl_wr_span(&id)));
     memcpy(out->desk, digest, sizeof(out->desk));
     return PL_OK;

@@ -1,9 +1,9 @@
 /* Whether a name's files are still those of its remembered value. Once they have been read and
  * compared, their times stand for their contents. */
 #include "client/records/sync/internal.h"
+#include "platform/stamp.h"
 
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 
 /* File systems keep coarse times, so a further change this soon might leave a stamp as it is. */
@@ -11,13 +11,9 @@ enum { COARSE_S = 2 };
 
 static bool add_to_stamp(struct pl_wr *w, const char *path, int64_t before_s)
 {
-    struct stat file;
-    if (stat(path, &file) != 0 || file.st_ctim.tv_sec >= before_s)
-        return false;
-    pl_wr_be64(w, file.st_ino);
-    pl_wr_be64(w, (uint64_t)file.st_ctim.tv_sec);
-    pl_wr_be64(w, (uint64_t)file.st_ctim.tv_nsec);
-    return true;
+    const uint64_t stamp = pl_file_stamp_before(path, before_s);
+    pl_wr_be64(w, stamp);
+    return stamp != 0;
 }
 
 /* A stamp changes if one of the name's files is edited, or if keys/ gains or loses any file. There
@@ -25,7 +21,7 @@ static bool add_to_stamp(struct pl_wr *w, const char *path, int64_t before_s)
 static bool stamp_files(uint8_t out[static 32], const struct pl_register *reg, const char *folder,
                         const char *name, uint32_t kinds, int64_t before_s)
 {
-    uint8_t bytes[(1 + PL_STORE_KINDS) * 3 * sizeof(uint64_t)];
+    uint8_t bytes[(1 + PL_STORE_KINDS) * sizeof(uint64_t)];
     struct pl_wr w = pl_wr_fixed(bytes, sizeof(bytes));
     char path[PL_HSM_PATH_SIZE];
     if (pl_hsm_folder_file(path, folder, NULL, NULL) != PL_OK || !add_to_stamp(&w, path, before_s))

@@ -2,6 +2,7 @@
  * here, so that a reload gives new connections a renewed certificate. */
 #include "base/der.h"
 #include "daemons/agent/clients/clients.h"
+#include "platform/stamp.h"
 #include "private/expiry.h"
 
 #include <gnutls/gnutls.h>
@@ -90,11 +91,9 @@ static uint64_t stamp_of_files(const struct agent_config *config)
 {
     const char *const paths[] = {config->tls_cert, config->tls_key, config->tls_client_ca};
     uint64_t stamp = 0;
-    struct stat st;
     for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
-        if (paths[i] && stat(paths[i], &st) == 0)
-            stamp = 31 * stamp +
-                    (st.st_ino ^ (uint64_t)st.st_ctim.tv_nsec << 32 ^ (uint64_t)st.st_ctim.tv_sec);
+        if (paths[i])
+            stamp = 31 * stamp + pl_file_stamp(paths[i]);
     return stamp;
 }
 

@@ -4,6 +4,7 @@
  * first, and when changes may have gone unreported.
  */
 #include "daemons/agent/keys/keys.h"
+#include "platform/stamp.h"
 #include "private/cleanup.h"
 
 #include <pthread.h>
@@ -32,7 +33,7 @@ struct term {
 
 struct key_entry {
     char name[PL_HSM_NAME_MAX + 1]; /* first: the tree compares it */
-    struct stat descriptor;
+    uint64_t descriptor;            /* its file's stamp */
     struct term *terms;
     uint64_t stamp;             /* changes whenever `ssh` becomes out of date */
     struct agent_ssh_state ssh; /* its public key is in a term */
@@ -43,7 +44,7 @@ static void *entries;
 static LIST_HEAD(bucket, term) buckets[BUCKETS];
 static uint64_t last_stamp;
 static int watch = -1;
-static struct stat directory; /* as it was at the last lookup */
+static uint64_t directory_stamp, directory_inode; /* at the last lookup */
 static int64_t scanned_ms;
 static bool complete; /* false: the next lookup reads the whole directory */
 
@@ -156,8 +157,9 @@ static void update(const struct agent *agent, const char *name)
 {
     struct key_entry *entry = entry_of(name);
     char path[PATH_MAX];
-    struct stat file;
-    if (agent_file_path(path, agent, name, "key") != PL_OK || stat(path, &file) != 0) {
+    const uint64_t file =
+        agent_file_path(path, agent, name, "key") == PL_OK ? pl_file_stamp(path) : 0;
+    if (!file) {
         if (entry)
             remove_entry(entry);
         return;
@@ -165,7 +167,7 @@ static void update(const struct agent *agent, const char *name)
     entry = entry ? entry : new_entry(name);
     if (!entry)
         return;
-    if (!agent_same_file(&file, &entry->descriptor)) {
+    if (file != entry->descriptor) {
         if (entry->stamp)
             agent_key_expire(name);
         entry->descriptor = file;
@@ -248,13 +250,14 @@ static pl_err synchronise(const struct agent *agent)
     char path[PATH_MAX];
     struct stat now = {0};
     PL_TRY(pl_hsm_folder_file(path, agent->config->hsm.folder, NULL, NULL));
-    if (stat(path, &now) != 0)
-        now = (struct stat){0};
+    const uint64_t inode = stat(path, &now) == 0 ? now.st_ino : 0; /* what inotify watches */
+    const uint64_t stamp = pl_file_stamp(path);
     const bool reported = apply_events(agent);
-    if (now.st_ino != directory.st_ino || (!reported && !agent_same_file(&now, &directory)) ||
+    if (inode != directory_inode || (!reported && stamp != directory_stamp) ||
         (watch < 0 && pl_clock_mono_ms() >= scanned_ms + UNWATCHED_SCAN_MS))
         complete = false;
-    directory = now;
+    directory_inode = inode;
+    directory_stamp = stamp;
     if (complete)
         return PL_OK;
     start_watching(path);

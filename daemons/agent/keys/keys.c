@@ -1,5 +1,6 @@
 /* The folder's keys, opened on first use and reopened when their descriptors change. */
 #include "daemons/agent/keys/keys.h"
+#include "platform/stamp.h"
 #include "private/cleanup.h"
 #include "private/creation.h"
 #include "private/new_key.h"
@@ -13,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -25,7 +25,7 @@ enum {
 struct cached_key {
     char name[PL_HSM_NAME_MAX + 1]; /* first: the tree compares it */
     struct agent_key *key;          /* NULL for a type that the agent does not serve */
-    struct stat file;
+    uint64_t file;                  /* the stamp of its descriptor */
     json_t *identity;
     int64_t recheck_ms;
     bool closed;             /* by a reload */
@@ -83,21 +83,15 @@ void agent_keys_forget(bool all)
 
 /* ---- Opening --------------------------------------------------------------------------------- */
 
-bool agent_same_file(const struct stat *a, const struct stat *b)
-{
-    return a->st_ino == b->st_ino && a->st_size == b->st_size &&
-           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
-
 /* Finds an entry that was checked recently or, given `file`, one that was made from that file. */
-static bool recall(struct agent_key **out, const char *name, const struct stat *file)
+static bool recall(struct agent_key **out, const char *name, const uint64_t *file)
 {
     const int64_t now_ms = pl_clock_mono_ms();
     pthread_mutex_lock(&lock);
     struct cached_key **node = tfind(name, &tree, by_name);
     struct cached_key *entry = node ? *node : NULL;
     if (entry && file)
-        entry->recheck_ms = agent_same_file(file, &entry->file) ? now_ms + RECHECK_MS : 0;
+        entry->recheck_ms = *file == entry->file ? now_ms + RECHECK_MS : 0;
     const bool found = entry && !entry->closed && !entry->denied_at && now_ms < entry->recheck_ms &&
                        (!entry->key || agent_session_is_current(entry->key->session));
     *out = found ? entry->key : NULL;
@@ -160,14 +154,13 @@ static uint32_t newest_seen(const struct cached_key *entry)
 }
 
 /* Without memory the key is not remembered, and is opened again for the next request. */
-static void remember(const char *name, struct agent_key *key, const struct stat *file,
-                     uint64_t denied_at)
+static void remember(const char *name, struct agent_key *key, uint64_t file, uint64_t denied_at)
 {
     struct cached_key *entry = calloc(1, sizeof(*entry));
     if (!entry)
         return;
     *entry = (struct cached_key){.key = key,
-                                 .file = *file,
+                                 .file = file,
                                  .identity = key ? agent_key_identity(key) : NULL,
                                  .denied_at = denied_at};
     snprintf(entry->name, sizeof(entry->name), "%s", name);
@@ -256,7 +249,6 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
                        bool listing)
 {
     char path[PL_HSM_PATH_SIZE];
-    struct stat file;
     struct agent_name_lock opening PL_CLEANUP(agent_name_unlock) = {.name = name,
                                                                     .purpose = AGENT_OPENING};
     bool named = false;
@@ -267,7 +259,8 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
     /* Only names count: a client must not choose a file. */
     const pl_err found = pl_hsm_folder_find(path, &named, agent->config->hsm.folder, name);
     PL_REQUIRE(found == PL_OK && named, NAME_UNKNOWN);
-    if (stat(path, &file) != 0)
+    const uint64_t file = pl_file_stamp(path);
+    if (!file)
         return errno == ENOENT ? PL_FAIL(NAME_UNKNOWN)
                                : agent_explain(pl_file_err(errno), "%s", path);
     if (recall(out, name, &file))
@@ -277,9 +270,9 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
         return PL_OK;
     const pl_err e = load(out, name);
     /* A failed call reads the record, which removes the file of a key that was given up. */
-    PL_REQUIRE(pl_err_code(e) != PL_E_RESTORE_LOST || stat(path, &file) == 0, NAME_UNKNOWN);
+    PL_REQUIRE(pl_err_code(e) != PL_E_RESTORE_LOST || !pl_file_is_absent(path), NAME_UNKNOWN);
     if (e == PL_OK || pl_err_code(e) == PL_E_DENIED)
-        remember(name, *out, &file, e == PL_OK ? 0 : stamp);
+        remember(name, *out, file, e == PL_OK ? 0 : stamp);
     return e;
 }
 
@@ -596,7 +589,7 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->word, "uid", pl_num(c->user),
              NULL);
     /* A key that had this name a moment ago may still be remembered. */
-    recall(out, name, &(struct stat){0});
+    recall(out, name, &(uint64_t){0});
     PL_TRY(agent_key_get(out, c, name));
     (*out)->synced_ms = pl_clock_mono_ms();
     session->accepted_terms = made.accepted;

@@ -147,7 +147,6 @@ void agent_key_put(struct agent_key **key); /* for PL_CLEANUP */
 void agent_key_expire(const char *name);
 /* Whether the folder has another key under this one's name, or none. False if that is unknown. */
 bool agent_key_is_displaced(const struct agent *agent, const struct agent_key *key);
-bool agent_same_file(const struct stat *a, const struct stat *b);
 /* Asks the vaults about those of the keys whose descriptions are more than a few seconds old, or
  * with `all` about every one. A vault records each question in that key's log, so a key that the
  * agent may not use is asked about only when its stamp changes. */

@@ -3,6 +3,7 @@
  * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
  * opened. The same thread has the agent follow a restore, and polls the feed of changes. */
 #include "daemons/agent/keys/keys.h"
+#include "platform/memory_limit.h"
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
 #include "pleiad/team.h"
@@ -12,11 +13,9 @@
 #include "private/records.h"
 
 #include <pthread.h>
-#include <sched.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <time.h>
 
 enum {
@@ -98,12 +97,7 @@ static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config,
 static size_t engines_wanted(void)
 {
     enum { LOCKABLE_BYTES_EACH = 4 << 20 };
-    struct rlimit locked;
-    cpu_set_t cores;
-    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
-        return 1;
-    const size_t n = (size_t)CPU_COUNT(&cores) / 2, fitting = locked.rlim_cur / LOCKABLE_BYTES_EACH;
-    return n < fitting ? n : fitting;
+    return pl_threads_fitting(2, LOCKABLE_BYTES_EACH);
 }
 
 /* The agent serves with fewer if it must. */

@@ -48,7 +48,8 @@ static pl_err open_directory(struct agent *agent)
     if (agent->dir_fd < 0 || fstat(agent->dir_fd, &st) != 0)
         return pl_file_err(errno);
     PL_REQUIRE(st.st_uid == geteuid() && !(st.st_mode & (S_IWGRP | S_IWOTH)), SOCKET_FOLDER);
-    PL_REQUIRE(flock(agent->dir_fd, LOCK_EX | LOCK_NB) == 0, SOCKET_BUSY);
+    if (flock(agent->dir_fd, LOCK_EX | LOCK_NB) != 0)
+        return errno == EWOULDBLOCK ? PL_FAIL(SOCKET_BUSY) : pl_file_err(errno);
     if (made && shared && fchmod(agent->dir_fd, 0711) != 0)
         return pl_file_err(errno);
     if (!made && shared && !(st.st_mode & (S_IXGRP | S_IXOTH)))

@@ -298,7 +298,7 @@ def reasons():
                   'an imported AES key cannot be split' if kind == 'aes256_gcm' else 'its type has no threshold form')
         done = team.at('ann', 'import', 'prepare', '--name', kind, '--type', kind, '--out', kind)
         if 'NO_POST_QUANTUM' in done.stderr:
-            skip(kind, 'this OpenSSL lacks ML-DSA')
+            skip(kind, 'OpenSSL is older than 3.5')
             continue
         shown = team.does('ann', 'import', 'show', '--offer', kind)
         ok(f'prepare and show say why an offline {kind} key will be whole',

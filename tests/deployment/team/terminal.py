@@ -114,11 +114,12 @@ def missed_vault(team):
     team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'old')
     constellation.stop(min(constellation.holders('old')))
     lines = shown(team, 'key', 'rotate', '--key', 'old')
-    ok('a rotation names the replica that it has missed', len(lines) == 2 and
+    ok('a rotation names the replica that it has missed', len(lines) == 3 and 'LABEL@VERSION' in lines[1] and
        re.match(r'pleiad: the replica in vault \w{8} lacks the new version; a repair', lines[0]), lines)
     lines = shown(team, 'key', 'rotate', '--key', 'old', '--min-version', '2')
     ok('a retirement that misses a vault warns of that once',
-       len(lines) == 2 and re.match(r'pleiad: vault \w+ has not confirmed this', lines[0]), lines)
+       len(lines) == 3 and re.match(r'pleiad: vault \w+ has not confirmed this', lines[0]) and
+       'PKCS#11 labels' in lines[1], lines)
 
 
 def alarms(team, *selection):

@@ -24,14 +24,18 @@ KEY_ROUTES = {
     'PUT transit/verify/@': 'verify', 'PUT transit/verify/@/*': 'verify', 'PUT transit/hmac/@': 'hmac',
     'PUT transit/hmac/@/*': 'hmac', 'GET transit/keys/@': 'read', 'PUT transit/keys/@': 'create',
     'PUT transit/keys/@/rotate': 'rotate', 'PUT transit/keys/@/config': 'configure', 'DELETE transit/keys/@': 'delete',
-    'PUT transit/restore': 'restore', 'PUT transit/restore/@': 'restore'}
+    'PUT transit/restore': 'restore', 'PUT transit/restore/@': 'restore', 'PUT transit/keys/@/csr': 'sign',
+    'PUT transit/keys/@/set-certificate': 'configure', 'GET transit/export/public-key/@': 'read',
+    'GET transit/export/public-key/@/*': 'read', 'GET transit/export/certificate-chain/@': 'read',
+    'GET transit/export/certificate-chain/@/*': 'read'}
 PUBLIC_ROUTES = {'GET sys/init', 'GET sys/health', 'HEAD sys/health', 'GET sys/seal-status', 'GET sys/leader'}
 # For each operation of the native socket on a key: the key, the data, and whether it needs --manage.
 OPERATIONS = {
     'SIGN': ('ed', b'text', False), 'VERIFY': ('ed', b'text', False), 'ENCRYPT': ('aes', b'text', False),
     'DECRYPT': ('aes', bytes(32), False), 'MAC': ('hmac', b'text', False), 'MAC_VERIFY': ('hmac', b'text', False),
     'AGREE': ('ed', bytes(32), False), 'CERTIFICATES': ('ed', b'', False), 'STORE_CERTIFICATES': ('ed', b'', True),
-    'SET': ('ed', b'\6subject', True), 'DELETE': ('spare', b'', True), 'CREATE': ('new-native', native.AES, True)}
+    'SET': ('ed', b'\6subject', True), 'DELETE': ('spare', b'', True), 'CREATE': ('new-native', native.AES, True),
+    'SIGN_SALTED': ('ed', bytes(36), False)}
 ED25519, AES = 1, 4
 EXPORTABLE, SESSION = 1, 128
 NO_SIGN, NO_DECRYPT, NO_MODIFY, NO_COPY, NO_DESTROY = 1, 8, 32, 64, 128

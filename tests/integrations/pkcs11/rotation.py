@@ -121,12 +121,13 @@ def signing_keys(team, first):
     ok('and the numbered label stays', signs_as(team, first, 'object=ec%402', 'ec', 2))
     ok('but the retired version is gone', not signs_as(team, first, 'object=ec%401', 'ec', 1) and
        not ssh_signs(team, first, 'ec', 1))
-    renewed = certify(first, 'ec@2')
+    renewed = certify(first, 'ec')
     ok('a renewed certificate replaces that of its version',
        certificate(first, 'ec@2') == renewed and read(team.folder('agent1') + '/keys/ec.crt').count('BEGIN') == 2)
     by_quorum(team, 'key', 'rotate', '--key', 'ec', '--min-version', '1')
     time.sleep(NOTICE_S)
-    ok('the quorum undoes that', signs_as(team, first, 'object=ec', 'ec', 1) and certificate(first, 'ec') == old)
+    ok('the quorum undoes that', signs_as(team, first, 'object=ec', 'ec', 1))
+    ok('and the first certificate is still there', certificate(first, 'ec') == old)
 
 
 def decrypting_keys(team):

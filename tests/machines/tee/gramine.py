@@ -1,26 +1,31 @@
 #!/usr/bin/python3
 """The production vault and the command line under gramine_host, which answers system calls as Gramine does."""
+import glob
 import json
 import os
+import socket
+import ssl
 import tempfile
 import time
 
 from harness.production import (KEY, SECRET, PLEIAD, Machine, Vault, desk, grant, initialise, read, refused,
                                 split_and_recover)
 from harness.production import stop, stop_all, write
-from harness.e2e_scene import ok, path, play, until
+from harness.e2e_scene import event, ok, path, play, until
 
 CHECKPOINT_S = 60
+SETTINGS, PING, ACK = 4, 6, 1
 
 
 def enclave(machine, program, **env):
     """Runs commands on a new simulated SGX machine. `program` stands in for the manifest in the measurement."""
     os.mkdir(path(machine), 0o700)
-    socket = path(machine, "simd.sock")
+    address = path(machine, "simd.sock")
     desk.spawn(path(machine + ".out"), os.environ["SIMD"], "--dir", path(machine),
                "--authority", path("home/authority"))
-    until(lambda: os.path.exists(socket))
-    return Machine([PLEIAD, "sim", "run", "--as", program, "--socket", socket, "--", os.environ["GRAMINE_HOST"]], **env)
+    until(lambda: os.path.exists(address))
+    return Machine([PLEIAD, "sim", "run", "--as", program, "--socket", address, "--", os.environ["GRAMINE_HOST"]],
+                   **env)
 
 
 def profile_of(machine, *options):
@@ -56,6 +61,68 @@ def launcher():
         stop(first)
 
 
+def watched(host):
+    """For each epoll set of the vault under this gramine_host, the number of its descriptors."""
+    vault = read(f"/proc/{host.pid}/task/{host.pid}/children").strip()
+    sets = [link for link in glob.glob(f"/proc/{vault}/fd/*") if "eventpoll" in os.path.realpath(link)]
+    return sorted(read(link.replace("/fd/", "/fdinfo/")).count("tfd:") for link in sets)
+
+
+def frame(kind, flags, body=b""):
+    return len(body).to_bytes(3, "big") + bytes([kind, flags, 0, 0, 0, 0]) + body
+
+
+def connect(port, number):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    tls.set_alpn_protocols(["h2"])
+    connection = tls.wrap_socket(socket.create_connection(("127.0.0.1", port), 60, (f"127.9.0.{1 + number}", 0)))
+    connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0) + frame(SETTINGS, ACK))
+    return connection
+
+
+def answers(connection, text):
+    received = b""
+    connection.sendall(frame(PING, 0, text))
+    while frame(PING, ACK, text) not in received and (more := connection.recv(4096)):
+        received += more
+    return frame(PING, ACK, text) in received
+
+
+def workers_and_idle_connections():
+    """Gramine polls every descriptor of a set at each wait, so a worker's set must stay small."""
+    machine = enclave("machine4", "vault", GRAMINE_CORES="3")
+    host = machine.spawn(path("busy.log"), os.environ["VAULTD"], "--dir", path("busy"), "--listen", "127.0.0.1:0",
+                         "--operator", "1" * 64)
+    until(lambda: event(read("busy.log"), "ready"))
+    port, workers = int(event(read("busy.log"), "ready")["port"]), watched(host)[1:]
+    ok("a vault starts a worker for each core, whatever the limit on locked memory says", len(workers) == 3, workers)
+    connections = [connect(port, number) for number in range(240)]
+    for round_, text in ("first", b"12345678"), ("second", b"abcdefgh"):
+        ok(f"each of many connections is answered a {round_} time", all(answers(c, text) for c in connections))
+        time.sleep(0.1)
+        for busy in connections[:3]:
+            answers(busy, text[::-1])
+        until(lambda: watched(host)[-2] <= 1 + 8)
+        ok("and the quiet ones leave their workers' sets", watched(host)[-2] <= 1 + 8, watched(host))
+    for connection in connections[40:]:
+        connection.close()
+    until(lambda: watched(host)[-1] <= 1 + 40)
+    ok("the vault notices that quiet connections close", watched(host)[-1] <= 1 + 40, watched(host))
+    ok("and stops cleanly beside the others", stop(host) == 0)
+
+
+def disks(app):
+    reason = "disks are not supported under Gramine"
+    options = ["--grant", "grant.json", "--anchor", "anchor.json"]
+    refused("a new disk is refused with its reason", app.pleiad("luks", "format", *options, "new.img"), reason)
+    ok("and leaves no file", not glob.glob(path("new.img*")))
+    with open(path("old.img"), "wb") as image:
+        image.truncate(32 << 20)
+    refused("and so is an existing one", app.pleiad("luks", "format", *options, "old.img"), reason)
+    ok("which stays", os.path.exists(path("old.img")))
+
+
 def avoid_checkpoint():
     """All vaults write a checkpoint at each full minute of the machine's clock, and then log each other's. On a broken
     disk, those writes would lock the logs before the request arrives."""
@@ -68,6 +135,7 @@ def test():
     launcher()
     os.mkdir(path("home"), 0o700)
     desk.run(os.environ["SIMD"], "--new-authority", path("home/authority")).check_returncode()
+    workers_and_idle_connections()
     vaults = [Vault(enclave(f"machine{i}", "vault", GRAMINE_TRACE=f"trace{i}", GRAMINE_BROKEN_DISK="broken"),
                     f"vault{i}") for i in range(3)]
     options = ["--collateral", "home/authority/collateral"]
@@ -88,6 +156,7 @@ def test():
             app.but(PLEIAD_MEASURED_DIGEST="00" * 32).pleiad("key", "recover", *KEY), "TEE_UNMEASURED")
     refused("a new file replaces none, although renameat2 and link are missing",
             app.pleiad("tee", "profile", "--out", "disk.key"), "FILE_EXISTS")
+    disks(app)
     refused("the agent says that it does not run there",
             app.run(PLEIAD + "-agent", "--socket-dir", "sockets"), "does not run under Gramine; run it in")
 

@@ -1,11 +1,15 @@
-/* usage: gramine_host PROGRAM [ARGUMENT...], started by `pleiad sim run`.
+/* usage: gramine_host PROGRAM [ARGUMENT...]
  *
  * Runs an unmodified program under a seccomp filter that answers as Gramine does: ENOSYS for every
- * call that its table lacks, O_DIRECT and O_DSYNC accepted and dropped, and fsync of a directory
- * ignored. This process serves /dev/attestation, with quotes and keys from the simulator.
+ * call that its table lacks, and its own answers about files, locks, limits and memory. The test
+ * gramine_answers.py compares them with the real Gramine's. When `pleiad sim run` has started it,
+ * this process also serves /dev/attestation, with quotes and keys from the simulator.
  *
  * GRAMINE_TRACE names a file that receives a line for each write, sync and rename of a file. While
- * the file that GRAMINE_BROKEN_DISK names exists, syncs fail. */
+ * the file that GRAMINE_BROKEN_DISK names exists, syncs fail. GRAMINE_CORES is the number of cores
+ * that the host reports, up to 64. */
+#include "gramine_host.h"
+#include "platform/sim/sim.h"
 #include "platform/tee/tee.h"
 
 #include <errno.h>
@@ -22,8 +26,10 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
@@ -31,34 +37,33 @@
 
 #define ATTESTATION "/dev/attestation/"
 
-static const int supervised[] = {SYS_openat,    SYS_access,   SYS_madvise,  SYS_fsync,
-                                 SYS_fdatasync, SYS_pwrite64, SYS_renameat, SYS_rename};
+// clang-format off
+static const int supervised[] = {
+    SYS_access, SYS_faccessat, SYS_fallocate, SYS_fchmod, SYS_fcntl, SYS_fdatasync, SYS_fstat,
+    SYS_fstatfs, SYS_fsync, SYS_ftruncate, SYS_getdents64, SYS_lstat, SYS_madvise, SYS_mlock,
+    SYS_munlock, SYS_newfstatat, SYS_openat, SYS_prlimit64, SYS_pwrite64, SYS_rename, SYS_renameat,
+    SYS_rmdir, SYS_sched_getaffinity, SYS_stat, SYS_statfs, SYS_unlink, SYS_unlinkat};
 /* The rest of Gramine's table (libos/src/arch/x86_64/libos_table.c) that programs like these could
  * use. flock is off by default, and is left out. */
-// clang-format off
 static const int implemented[] = {
     SYS_accept, SYS_accept4, SYS_arch_prctl, SYS_bind, SYS_brk, SYS_chdir, SYS_chmod,
     SYS_clock_getres, SYS_clock_gettime, SYS_clock_nanosleep, SYS_clone, SYS_close, SYS_connect,
     SYS_dup, SYS_dup2, SYS_dup3, SYS_epoll_create1, SYS_epoll_ctl, SYS_epoll_pwait, SYS_epoll_wait,
-    SYS_eventfd2, SYS_execve, SYS_exit, SYS_exit_group, SYS_faccessat, SYS_fallocate, SYS_fchmod,
-    SYS_fcntl, SYS_fstat, SYS_fstatfs, SYS_ftruncate, SYS_futex, SYS_getcwd, SYS_getdents64,
-    SYS_getegid, SYS_geteuid, SYS_getgid, SYS_getpeername, SYS_getpid, SYS_getppid, SYS_getrandom,
+    SYS_eventfd2, SYS_execve, SYS_exit, SYS_exit_group, SYS_futex, SYS_getcwd, SYS_getegid,
+    SYS_geteuid, SYS_getgid, SYS_getpeername, SYS_getpid, SYS_getppid, SYS_getrandom,
     SYS_getsockname, SYS_getsockopt, SYS_gettid, SYS_gettimeofday, SYS_getuid, SYS_ioctl, SYS_kill,
-    SYS_listen, SYS_lseek, SYS_lstat, SYS_mkdir, SYS_mkdirat, SYS_mlock, SYS_mmap, SYS_mprotect,
-    SYS_munlock, SYS_munmap, SYS_nanosleep, SYS_newfstatat, SYS_pipe2, SYS_poll, SYS_ppoll,
-    SYS_pread64, SYS_prlimit64, SYS_read, SYS_readlink, SYS_readlinkat, SYS_readv, SYS_recvfrom,
-    SYS_recvmsg, SYS_rmdir, SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn,
-    SYS_sched_getaffinity, SYS_sched_yield, SYS_sendmsg, SYS_sendto, SYS_set_robust_list,
+    SYS_listen, SYS_lseek, SYS_mkdir, SYS_mkdirat, SYS_mmap, SYS_mprotect, SYS_munmap,
+    SYS_nanosleep, SYS_pipe2, SYS_poll, SYS_ppoll, SYS_pread64, SYS_read, SYS_readlink,
+    SYS_readlinkat, SYS_readv, SYS_recvfrom, SYS_recvmsg, SYS_rt_sigaction, SYS_rt_sigprocmask,
+    SYS_rt_sigreturn, SYS_sched_yield, SYS_sendmsg, SYS_sendto, SYS_set_robust_list,
     SYS_set_tid_address, SYS_setsockopt, SYS_shutdown, SYS_sigaltstack, SYS_socket, SYS_socketpair,
-    SYS_stat, SYS_statfs, SYS_sysinfo, SYS_tgkill, SYS_umask, SYS_uname, SYS_unlink, SYS_unlinkat,
-    SYS_wait4, SYS_write, SYS_writev, SYS_restart_syscall};
+    SYS_sysinfo, SYS_tgkill, SYS_umask, SYS_uname, SYS_wait4, SYS_write, SYS_writev,
+    SYS_restart_syscall};
 // clang-format on
 
 enum {
     SUPERVISED = sizeof(supervised) / sizeof(*supervised),
     IMPLEMENTED = sizeof(implemented) / sizeof(*implemented),
-    LET_THROUGH = INT_MIN, /* a handler's result: the kernel runs the call */
-    ANSWERED,              /* the handler has replied */
 };
 
 static struct pl_tee_device *simulator;
@@ -105,14 +110,32 @@ static int pass_descriptor(int socket, int fd)
 
 /* ---- the supervisor ---- */
 
-static void read_path(char out[static PATH_MAX], const struct seccomp_notif *call, int argument)
+static int open_memory(const struct seccomp_notif *call)
 {
     char memory[64];
     (void)snprintf(memory, sizeof(memory), "/proc/%u/mem", call->pid);
-    const int fd = open(memory, O_RDONLY | O_CLOEXEC);
+    return open(memory, O_RDWR | O_CLOEXEC);
+}
+
+void read_path(char out[static PATH_MAX], const struct seccomp_notif *call, int argument)
+{
+    const int fd = open_memory(call);
     const ssize_t n = pread(fd, out, PATH_MAX - 1, (off_t)call->data.args[argument]);
     out[n > 0 ? n : 0] = '\0';
     close(fd);
+}
+
+int write_result(const struct seccomp_notif *call, int argument, const void *bytes, size_t n)
+{
+    const int fd = open_memory(call);
+    const ssize_t written = pwrite(fd, bytes, n, (off_t)call->data.args[argument]);
+    close(fd);
+    return written == (ssize_t)n ? 0 : -EFAULT;
+}
+
+static bool is_attestation(const char *path)
+{
+    return simulator && strncmp(path, ATTESTATION, strlen(ATTESTATION)) == 0;
 }
 
 /* The path under /proc of the descriptor that is the call's first argument. */
@@ -178,10 +201,11 @@ static int on_open(const struct seccomp_notif *call)
     char folder[64];
     const int flags = (int)call->data.args[2];
     read_path(path, call, 1);
-    if (strncmp(path, ATTESTATION, strlen(ATTESTATION)) == 0)
+    if (is_attestation(path))
         return open_attestation(call, path + strlen(ATTESTATION));
-    if (!(flags & (O_DIRECT | O_DSYNC)))
-        return LET_THROUGH;
+    const int result = on_file_call(call);
+    if (result != LET_THROUGH || !(flags & (O_DIRECT | O_DSYNC)))
+        return result;
     descriptor_path(folder, call);
     const int dir = open(folder, O_PATH | O_CLOEXEC);
     const int fd = openat(dir, path, flags & ~(O_DIRECT | O_SYNC), 0600);
@@ -212,27 +236,90 @@ static int on_write_or_sync(const struct seccomp_notif *call)
     if (sync && broken && access(broken, F_OK) == 0)
         return -EIO;
     trace(sync ? "sync" : "write", path);
-    return LET_THROUGH;
+    return sync ? LET_THROUGH : on_file_call(call);
 }
 
-static int handle(const struct seccomp_notif *call)
+static int on_fcntl(const struct seccomp_notif *call)
 {
+    static const int known[] = {F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD,  F_SETFD, F_GETFL,
+                                F_SETFL, F_SETLK,         F_SETLKW, F_GETLK, F_SETOWN};
+    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
+        if ((int)call->data.args[1] == known[i])
+            return LET_THROUGH;
+    return -EINVAL;
+}
+
+static int on_limit(const struct seccomp_notif *call)
+{
+    const struct rlimit fixed = {64 << 10, 64 << 10};
+    if (call->data.args[1] != RLIMIT_MEMLOCK || !call->data.args[3])
+        return LET_THROUGH;
+    return write_result(call, 3, &fixed, sizeof(fixed));
+}
+
+static int on_cores(const struct seccomp_notif *call)
+{
+    const char *cores = getenv("GRAMINE_CORES");
+    if (!cores)
+        return LET_THROUGH;
+    const uint64_t mask = UINT64_MAX >> (64 - strtol(cores, NULL, 10));
+    return write_result(call, 2, &mask, sizeof(mask)) == 0 ? (int)sizeof(mask) : -EFAULT;
+}
+
+static int on_advice(uint64_t advice)
+{
+    if (advice == MADV_DONTNEED)
+        return LET_THROUGH;
+    return advice == MADV_DONTDUMP || advice == MADV_WIPEONFORK || advice == MADV_DONTFORK ? -ENOSYS
+                                                                                           : 0;
+}
+
+static int on_disk_call(const struct seccomp_notif *call)
+{
+    const struct statfs invented = {
+        .f_bsize = 4096, .f_blocks = 20000000, .f_bfree = 10000000, .f_bavail = 10000000};
     char path[PATH_MAX];
     switch (call->data.nr) {
     case SYS_openat:
         return on_open(call);
     case SYS_access:
         read_path(path, call, 0);
-        return strncmp(path, ATTESTATION, strlen(ATTESTATION)) == 0 ? 0 : LET_THROUGH;
-    case SYS_madvise:
-        return call->data.args[2] == MADV_DONTNEED ? LET_THROUGH : -ENOSYS;
+        return is_attestation(path) ? 0 : on_file_call(call);
     case SYS_rename:
     case SYS_renameat:
         read_path(path, call, call->data.nr == SYS_rename ? 1 : 3);
         trace("rename", path);
-        return LET_THROUGH;
-    default:
+        return on_file_call(call);
+    case SYS_fallocate:
+        return call->data.args[1] ? -ENOSYS : on_file_call(call);
+    case SYS_statfs:
+    case SYS_fstatfs:
+        return write_result(call, 1, &invented, sizeof(invented));
+    case SYS_pwrite64:
+    case SYS_fsync:
+    case SYS_fdatasync:
         return on_write_or_sync(call);
+    default:
+        return on_file_call(call);
+    }
+}
+
+static int handle(const struct seccomp_notif *call)
+{
+    switch (call->data.nr) {
+    case SYS_madvise:
+        return on_advice(call->data.args[2]);
+    case SYS_mlock:
+    case SYS_munlock:
+        return 0;
+    case SYS_fcntl:
+        return on_fcntl(call);
+    case SYS_prlimit64:
+        return on_limit(call);
+    case SYS_sched_getaffinity:
+        return on_cores(call);
+    default:
+        return on_disk_call(call);
     }
 }
 
@@ -245,8 +332,10 @@ static void serve_one(void)
     struct seccomp_notif_resp response = {.id = call.id};
     if (result == LET_THROUGH)
         response.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
-    else
+    else if (result < 0)
         response.error = result;
+    else
+        response.val = result;
     if (result != ANSWERED)
         (void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
 }
@@ -258,7 +347,8 @@ int main(int argc, char **argv)
     int pair[2];
     int status = 0;
     const char *trace_path = getenv("GRAMINE_TRACE");
-    PL_ASSERT(argc > 1 && pl_tee_open(&simulator, "sim") == PL_OK);
+    PL_ASSERT(argc > 1);
+    PL_ASSERT(!getenv(PL_SIM_FD_ENV) || pl_tee_open(&simulator, "sim") == PL_OK);
     PL_ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
     child = fork();
     PL_ASSERT(child >= 0);

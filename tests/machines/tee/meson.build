@@ -40,12 +40,19 @@ test('tee_library_os', executable('test_library_os', 'test_library_os.c', c_args
   suite: 'unit', protocol: 'tap')
 
 if host_machine.cpu_family() == 'x86_64'
-  gramine_host = executable('gramine_host', 'gramine_host.c', include_directories: root_inc,
+  gramine_host = executable('gramine_host', 'gramine_host.c', 'gramine_files.c', include_directories: root_inc,
     dependencies: tee_sim_dep)
   test('tee_gramine', find_program('gramine.py'),
     env: tee_env + {'SIMD': simd.full_path(), 'GRAMINE_HOST': gramine_host.full_path()},
     depends: [pleiad, pleiad_agent, simd, vaultd, gramine_host], suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 240)
+  gramine_probe = executable('gramine_probe', 'gramine_probe.c')
+  test('tee_gramine_answers', find_program('gramine_answers.py'),
+    env: {'GRAMINE_HOST': gramine_host.full_path(), 'GRAMINE_PROBE': gramine_probe.full_path()},
+    depends: [gramine_host, gramine_probe], suite: ['e2e', 'plain'], protocol: 'tap')
+  test('tee_gramine_library', find_program('gramine_library.py'),
+    env: reference_env + {'GRAMINE_HOST': gramine_host.full_path(), 'LIBRARY': libpleiad_sim.full_path()},
+    depends: reference_programs + [gramine_host, libpleiad_sim], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
   test('tee_gramine_threads', find_program('gramine_threads.py'),
     env: reference_env + {'LIBRARY': libpleiad_sim.full_path()}, depends: reference_programs + [libpleiad_sim],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)

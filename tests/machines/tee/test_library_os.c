@@ -1,13 +1,16 @@
-/* Locks, new files and disk figures where the calls that Gramine lacks fail. The linker replaces
- * those calls by doubles; Gramine itself does not run here. */
+/* Locks, new files, stamps and disk figures where the calls that Gramine lacks fail. The linker
+ * replaces those calls by doubles; Gramine itself does not run here. */
 #include "test.h"
 #include "daemons/common/daemon.h"
 #include "platform/lock.h"
 #include "platform/platform.h"
+#include "platform/stamp.h"
+#include "platform/trust/trust.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -76,6 +79,25 @@ TEST(only_one_of_two_threads_creates_a_new_file)
     CHECK(pthread_join(thread, &theirs) == 0);
     CHECK(!ours != !theirs);
     CHECK(unlink(path) == 0);
+}
+
+TEST(a_stamp_follows_the_contents_and_no_time_is_trusted)
+{
+    char folder[] = TEMPLATE;
+    char path[sizeof(folder) + 16];
+    NEED(CHECK(mkdtemp(folder)));
+    (void)snprintf(path, sizeof(path), "%s/pck_crl.der", folder);
+    const uint64_t empty = pl_file_stamp(folder);
+    CHECK(empty && !pl_file_stamp(path) && pl_file_is_absent(path));
+    CHECK_OK(pl_file_write(path, PL_LIT("one"), 0600, PL_FILE_NEW));
+    const uint64_t first = pl_file_stamp(path), collateral = pl_trust_mark(folder);
+    CHECK(first && pl_file_stamp(folder) != empty && !pl_file_is_absent(path));
+    CHECK_OK(pl_file_write(path, PL_LIT("two"), 0600, PL_FILE_REPLACE));
+    CHECK(pl_file_stamp(path) != first && pl_trust_mark(folder) != collateral);
+    CHECK_OK(pl_file_write(path, PL_LIT("one"), 0600, PL_FILE_REPLACE));
+    CHECK(pl_file_stamp(path) == first && pl_trust_mark(folder) == collateral);
+    CHECK(!pl_file_stamp_before(path, INT64_MAX) && !pl_file_written_before(path, INT64_MAX));
+    CHECK(unlink(path) == 0 && rmdir(folder) == 0);
 }
 
 TEST(made_up_disk_figures_are_not_published)

@@ -5,8 +5,6 @@
 #include "private/records.h"
 #include "table.h"
 
-#include <sys/stat.h>
-
 enum { NOW_MS = 100000, USE_MS = 700, NEVER = NOW_MS };
 
 static const struct freshness {
@@ -75,13 +73,4 @@ TEST(the_age_of_a_record_counts_from_its_confirmation)
         CHECK_ROW(row, key.oldest == (row->catches_up ? 3 : 2));
         CHECK_ROW(row, key.restrictions_due_ms == (row->age_ms < 4000));
     }
-}
-
-TEST(any_one_difference_shows_that_a_descriptor_has_changed)
-{
-    static const struct stat files[] = {
-        {0}, {.st_ino = 1}, {.st_size = 1}, {.st_ctim.tv_sec = 1}, {.st_ctim.tv_nsec = 1}};
-    for (EACH_ROW(a, files))
-        for (EACH_ROW(b, files))
-            CHECK(agent_same_file(a, b) == (a == b));
 }
