@@ -550,7 +550,7 @@ static pl_err refuse_earlier_reshare(const struct split *s)
     char path[PL_HSM_PATH_SIZE];
     for (unsigned fresh = 0; fresh < 2; fresh++) {
         PL_TRY(pl_store_beside(path, s->files.final, fresh ? PL_STORE_NEXT_NEW : PL_STORE_NEXT));
-        if (access(path, F_OK) != 0)
+        if (!pl_file_there(path))
             continue;
         pl_app_say(s->w.app, path, "an earlier key of this name has an unfinished reshare");
         return PL_FAIL(FILE_EXISTS);

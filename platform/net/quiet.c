@@ -16,6 +16,9 @@ enum {
     CROWD = 64,      /* a worker with no more connections keeps them all */
     WATCHED_MAX = 8, /* beyond these, a worker looks for quiet ones */
     QUIET_MS = 10,
+    /* Each move makes the thread poll its whole set again. A connection must therefore be quiet
+     * four times as long after each of its first moves, so that a busy one soon stays. */
+    MOVES_COUNTED = 4,
 };
 
 static const pl_conn_id stop_id = UINT64_MAX;
@@ -66,10 +69,10 @@ static void set_aside(struct pl_conn *c)
 {
     struct pl_worker *w = c->worker;
     struct epoll_event ev = {.events = EPOLLIN | EPOLLONESHOT, .data.u64 = c->id};
-    const int change = c->was_aside ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+    const int change = c->moves ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
     if (epoll_ctl(w->server->quiet.epoll, change, c->wire.fd, &ev) != 0)
         return;
-    c->was_aside = true;
+    c->moves += c->moves < MOVES_COUNTED;
     if (epoll_ctl(w->epoll, EPOLL_CTL_DEL, c->wire.fd, NULL) != 0)
         return;
     c->aside = true;
@@ -94,7 +97,8 @@ void pl_quiet_sort_out(struct pl_worker *w)
     w->sorted_ms = w->now_ms;
     for (unsigned i = 0; i < w->conns_max; i++) {
         struct pl_conn *c = w->slots[i].conn;
-        if (c && !c->aside && c->watch == EPOLLIN && w->now_ms - c->heard_ms >= QUIET_MS)
+        if (c && !c->aside && c->watch == EPOLLIN &&
+            w->now_ms - c->heard_ms >= (uint64_t)QUIET_MS << 2 * c->moves)
             set_aside(c);
     }
 }

@@ -36,8 +36,9 @@ struct pl_conn {
     bool accepted;             /* by on_established */
     bool worked;               /* a request since it was put into its list */
     bool dirty, closing, dead;
-    bool aside, was_aside; /* see quiet.c */
-    uint64_t heard_ms;     /* its last event */
+    bool aside;        /* it is in the set of quiet ones; see quiet.c */
+    unsigned moves;    /* into that set */
+    uint64_t heard_ms; /* its last event */
     void *user;
 };
 

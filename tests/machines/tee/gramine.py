@@ -100,7 +100,7 @@ def workers_and_idle_connections():
     connections = [connect(port, number) for number in range(240)]
     for round_, text in ("first", b"12345678"), ("second", b"abcdefgh"):
         ok(f"each of many connections is answered a {round_} time", all(answers(c, text) for c in connections))
-        time.sleep(0.1)
+        time.sleep(1)
         for busy in connections[:3]:
             answers(busy, text[::-1])
         until(lambda: watched(host)[-2] <= 1 + 8)
