@@ -16,8 +16,8 @@ enum { VERSION = 4, KEY_FLAGS = 27, FLAG_SIGNS = 2, KEYS_MAX = 64, SALT_BYTES = 
 /* Spans borrow the file. */
 struct secret_key {
     struct pl_import_openpgp about;
-    uint8_t algorithm;
-    bool signs;
+    uint8_t version, algorithm;
+    bool supported, signs;
     struct pl_span curve, number[4]; /* the public numbers */
     struct pl_span secret;           /* from the octet that says how it is protected */
 };
@@ -109,6 +109,16 @@ static bool sha1(uint8_t out[static PL_SHA1_BYTES], struct pl_span bytes)
     return EVP_Digest(bytes.p, bytes.n, out, NULL, EVP_sha1(), NULL) == 1;
 }
 
+static pl_err require_supported(const struct secret_key *k)
+{
+    if (k->supported)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
+                          "it has an OpenPGP key of version %u with algorithm %u; only version 4 "
+                          "with RSA, ECDSA or EdDSA (22) can be imported",
+                          k->version, k->algorithm);
+}
+
 /* Sections 5.5.2 to 5.5.5. */
 static pl_err read_key(struct secret_key *k, struct pl_span body)
 {
@@ -117,15 +127,13 @@ static pl_err read_key(struct secret_key *k, struct pl_span body)
         [ALG_ECDH] = 1, [ALG_ECDSA] = 1,   [ALG_EDDSA] = 1};
     struct pl_wr hashed PL_CLEANUP(pl_wr_free) = pl_wr_heap(body.n + 3);
     struct pl_rd r = pl_rd(body);
-    const uint8_t version = pl_rd_u8(&r);
-    *k = (struct secret_key){.about.created_s = pl_rd_be32(&r)};
+    *k = (struct secret_key){.version = pl_rd_u8(&r)};
+    k->about.created_s = pl_rd_be32(&r);
     k->algorithm = pl_rd_u8(&r);
     k->signs = k->algorithm != ALG_ELGAMAL && k->algorithm != ALG_ECDH;
-    if (version != VERSION || !numbers[k->algorithm])
-        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
-                              "it has an OpenPGP key of version %u with algorithm %u; only version "
-                              "4 with RSA, ECDSA or EdDSA (22) can be imported",
-                              version, k->algorithm);
+    k->supported = k->version == VERSION && numbers[k->algorithm];
+    if (!k->supported) /* a subkey matters only if it is the one that signs */
+        return PL_OK;
     if (k->algorithm >= ALG_ECDH)
         k->curve = pl_rd_bytes(&r, pl_rd_u8(&r));
     for (size_t i = 0; i < numbers[k->algorithm]; i++)
@@ -178,6 +186,8 @@ static pl_err read_keyring(struct keyring *ring, struct pl_span packets)
             return refuse("it has more than 64 OpenPGP keys; export only the one that signs");
         current = &ring->key[ring->n];
         PL_TRY(read_key(current, body));
+        if (tag == TAG_KEY)
+            PL_TRY(require_supported(current));
         ring->n += !is_stub(current);
     }
     return PL_OK;
@@ -198,10 +208,10 @@ static pl_err choose(const struct secret_key **out, const struct keyring *ring)
         *out = k;
         pl_hex(id, pl_span(k->about.fingerprint + PL_SHA1_BYTES - ID_BYTES, ID_BYTES));
         pl_wr_str(&list, signers++ ? ", " : "");
-        pl_wr_str(&list, id);
+        pl_wr_str(&list, k->supported ? id : "(unsupported)");
     }
     if (signers == 1 || ring->n == 1)
-        return PL_OK;
+        return require_supported(*out);
     return pl_hsm_explain(
         PL_FAIL(IMPORT_KEY_FILE),
         "it holds several OpenPGP keys, of which %zu can sign%s%s; export one with `gpg "

@@ -104,9 +104,14 @@ const char *pl_ls_holder_defect(const struct pl_ls_holder *holder, int64_t now_s
         signs |= cert->key[i].signs && pl_pgp_key_valid(cert, i, now_s);
         encrypts |= cert->key[i].encrypts && pl_pgp_key_valid(cert, i, now_s);
     }
-    if (!signs)
-        return "has no valid signing key";
-    return encrypts ? NULL : "has no valid encryption key";
+    if (signs && encrypts)
+        return NULL;
+    if (cert->unsupported_subkeys)
+        return signs ? "has an unsupported subkey and no other valid encryption key, which `gpg "
+                       "--quick-add-key FINGERPRINT cv25519` adds"
+                     : "has an unsupported subkey and no other valid signing key, which `gpg "
+                       "--quick-add-key FINGERPRINT ed25519` adds";
+    return signs ? "has no valid encryption key" : "has no valid signing key";
 }
 
 static bool share_a_key(const struct pl_pgp_cert *a, const struct pl_pgp_cert *b)

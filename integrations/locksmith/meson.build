@@ -3,8 +3,8 @@ librnp = dependency('librnp', version: '>=0.16.3')
 lib_locksmith = static_library('pl_locksmith',
   'binding.c', 'bundle.c', 'collector.c', 'custodian.c',
   'derive.c', 'derived_key.c', 'env.c', 'generate.c', 'holders.c', 'json.c',
-  'packets.c', 'pcrs.c', 'pgp_cert.c', 'pgp_message.c', 'primitives.c', 'reply.c', 'secrets.c', 'shardfile.c',
-  'shares.c', 'socket.c', 'util.c', 'wire.c',
+  'packets.c', 'pcrs.c', 'pgp_cert.c', 'pgp_message.c', 'primitives.c', 'prune.c', 'reply.c', 'secrets.c',
+  'shardfile.c', 'shares.c', 'socket.c', 'util.c', 'wire.c',
   c_pch: pch / 'programs.h', include_directories: root_inc, dependencies: [librnp, jansson] + crypto_deps)
 # With the simulator's back end after the hardware ones: the holder, not the daemon, decides which evidence counts.
 locksmith_dep = declare_dependency(link_with: [lib_locksmith, lib_attest, lib_crypto, lib_platform, lib_base],

@@ -85,6 +85,34 @@ pl_err pl_pgp_next_cert(struct pl_span *out, struct pl_span *rest)
     return PL_OK;
 }
 
+bool pl_pgp_fingerprint(uint8_t out[static PL_PGP_FINGERPRINT_BYTES], struct pl_span key)
+{
+    struct pl_wr framed PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    pl_wr_u8(&framed, 0x99);
+    pl_wr_be16(&framed, (uint16_t)key.n);
+    pl_wr_bytes(&framed, key);
+    return !framed.bad && pl_ls_sha1(out, pl_wr_span(&framed)) == PL_OK;
+}
+
+pl_err pl_pgp_find_cert(struct pl_span *out, struct pl_span keyring, const char *fingerprint)
+{
+    uint8_t bytes[PL_PGP_FINGERPRINT_BYTES];
+    char hex[PL_PGP_FINGERPRINT_TEXT];
+    while (keyring.n) {
+        struct pl_pgp_packet primary;
+        PL_TRY(pl_pgp_next_cert(out, &keyring));
+        struct pl_span packets = *out;
+        PL_TRY(pl_pgp_packet(&primary, &packets));
+        if (!pl_pgp_fingerprint(bytes, primary.body))
+            continue;
+        pl_hex(hex, PL_ARR(bytes));
+        if (strcasecmp(hex, fingerprint) == 0)
+            return PL_OK;
+    }
+    *out = pl_span(NULL, 0);
+    return PL_OK;
+}
+
 pl_err pl_pgp_next_message(struct pl_span *out, struct pl_span *rest)
 {
     struct pl_pgp_packet p;
@@ -251,8 +279,7 @@ static pl_err parse_signature(struct signature *out, struct pl_span in)
     return PL_OK;
 }
 
-/* The value of the last subpacket of this type, or an empty span. */
-static struct pl_span find_subpacket(struct pl_span area, unsigned type)
+struct pl_span pl_pgp_subpacket(struct pl_span area, unsigned type)
 {
     struct pl_span found = {0};
     for (struct pl_rd r = pl_rd(area); !r.bad && pl_rd_left(&r);) {
@@ -271,14 +298,14 @@ pl_err pl_pgp_issuer(struct pl_pgp_issuer *out, struct pl_span signature)
     struct signature s;
     *out = (struct pl_pgp_issuer){0};
     PL_TRY(parse_signature(&s, signature));
-    struct pl_rd created = pl_rd(find_subpacket(s.hashed, CREATED_SUBPACKET));
+    struct pl_rd created = pl_rd(pl_pgp_subpacket(s.hashed, CREATED_SUBPACKET));
     out->created_s = pl_rd_be32(&created);
-    struct pl_span id = find_subpacket(s.hashed, ISSUER_FINGERPRINT_SUBPACKET);
+    struct pl_span id = pl_pgp_subpacket(s.hashed, ISSUER_FINGERPRINT_SUBPACKET);
     if (!id.n)
-        id = find_subpacket(s.hashed, ISSUER_SUBPACKET);
+        id = pl_pgp_subpacket(s.hashed, ISSUER_SUBPACKET);
     out->is_signed = id.n > 0;
     if (!id.n)
-        id = find_subpacket(s.unhashed, ISSUER_SUBPACKET);
+        id = pl_pgp_subpacket(s.unhashed, ISSUER_SUBPACKET);
     for (size_t i = 0; id.n >= PL_PGP_KEY_ID_BYTES && i < PL_PGP_KEY_ID_BYTES; i++)
         snprintf(out->key_id + 2 * i, 3, "%02X", id.p[id.n - PL_PGP_KEY_ID_BYTES + i]);
     return PL_OK;
@@ -303,12 +330,8 @@ enum { EDDSA = 22, HASH_SHA256 = 8, HASH_SHA512 = 10, ED25519_BYTES = 32 };
 
 static bool has_key_id(struct pl_span key_packet, const struct pl_pgp_key_id *key)
 {
-    struct pl_wr framed PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
     uint8_t fingerprint[PL_PGP_FINGERPRINT_BYTES];
-    pl_wr_u8(&framed, 0x99);
-    pl_wr_be16(&framed, (uint16_t)key_packet.n);
-    pl_wr_bytes(&framed, key_packet);
-    return !framed.bad && pl_ls_sha1(fingerprint, pl_wr_span(&framed)) == PL_OK &&
+    return pl_pgp_fingerprint(fingerprint, key_packet) &&
            memcmp(fingerprint + sizeof(fingerprint) - sizeof(key->id), key->id, sizeof(key->id)) ==
                0;
 }

@@ -15,6 +15,7 @@ enum pl_pgp_tag {
     PL_PGP_SECRET_SUBKEY = 7,
     PL_PGP_USER_ID = 13,
     PL_PGP_PUBLIC_SUBKEY = 14,
+    PL_PGP_USER_ATTRIBUTE = 17,
     PL_PGP_SEIPD = 18,
 };
 enum { PL_PGP_KEY_ID_BYTES = 8, PL_PGP_FINGERPRINT_BYTES = 20, PL_PGP_FINGERPRINT_TEXT = 41 };
@@ -30,6 +31,25 @@ PL_CHECKED pl_err pl_pgp_packet(struct pl_pgp_packet *out, struct pl_span *rest)
 void pl_pgp_put_packet(struct pl_wr *out, enum pl_pgp_tag tag, struct pl_span body);
 /* Removes the first certificate from *rest. HOLDER_CERT if it contains a secret key. */
 PL_CHECKED pl_err pl_pgp_next_cert(struct pl_span *out, struct pl_span *rest);
+/* The first certificate of a binary keyring whose primary key has this fingerprint, in
+ * hex; empty if there is none. Of the other certificates, only the packet boundaries are read. */
+PL_CHECKED pl_err pl_pgp_find_cert(struct pl_span *out, struct pl_span keyring,
+                                   const char *fingerprint);
+/* The fingerprint of a key packet's body, as version 4 defines it. False if the body is too long.
+ */
+bool pl_pgp_fingerprint(uint8_t out[static PL_PGP_FINGERPRINT_BYTES], struct pl_span key);
+/* The value of the last subpacket of this type in a signature's area, or an empty span. */
+struct pl_span pl_pgp_subpacket(struct pl_span area, unsigned type);
+
+/* Whether `packet` can be read after the packet `primary`, which is empty for a primary key. */
+typedef bool pl_pgp_readable_fn(struct pl_span primary, struct pl_span packet);
+/* Copies one certificate into a new writer, which the caller frees. It leaves out other people's
+ * certifications, photos, unknown packets and subkeys that are not readable or not of version 4.
+ * *out_unsupported counts those subkeys. PGP_FORMAT, with the owner's name, for such a primary key
+ * and for an unreadable signature that may revoke a remaining key or make it expire. (prune.c) */
+PL_CHECKED pl_err pl_pgp_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span cert,
+                               pl_pgp_readable_fn *readable);
+
 /* Removes the first encrypted message from *rest: session key packets, then one SEIPD packet. */
 PL_CHECKED pl_err pl_pgp_next_message(struct pl_span *out, struct pl_span *rest);
 

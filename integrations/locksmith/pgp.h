@@ -28,10 +28,13 @@ static inline const char *pl_pgp_key_id_text(const struct pl_pgp_key *key)
 struct pl_pgp_cert {
     struct rnp_ffi_st *store;
     char user_id[PL_PGP_NAME_MAX]; /* printable */
+    size_t unsupported_subkeys;    /* they are not among the keys */
     size_t keys;
     struct pl_pgp_key key[PL_PGP_KEYS_MAX]; /* the primary key comes first */
 };
 
+/* pl_pgp_prune for what librnp can read. The functions below apply it to every certificate. */
+PL_CHECKED pl_err pl_pgp_cert_prune(struct pl_wr *out, struct pl_span cert);
 /* Loads one certificate or unprotected secret key into a zeroed *cert. Called again with another
  * copy of the same certificate, it merges new self-signatures, subkeys and revocations. Free *cert
  * after an error too. */

@@ -37,16 +37,55 @@ pl_err pl_rnp_input(rnp_input_t *out, struct pl_span bytes)
                               : rnp_input_from_callback(out, read_nothing, NULL, NULL));
 }
 
-pl_err pl_rnp_import(rnp_ffi_t *store, struct pl_span keys)
+static pl_err import_whole(rnp_ffi_t *store, struct pl_span keys)
 {
     rnp_input_t input PL_CLEANUP(free_input) = NULL;
     if (!*store)
         RNP_TRY(rnp_ffi_create(store, "GPG", "GPG"));
     PL_TRY(pl_rnp_input(&input, keys));
-    rnp_result_t result =
-        rnp_import_keys(*store, input, RNP_LOAD_SAVE_PUBLIC_KEYS | RNP_LOAD_SAVE_SECRET_KEYS, NULL);
-    PL_LS_REQUIRE(result == RNP_SUCCESS, PGP_FORMAT, "it is damaged or is not a version 4 key");
+    return rnp_status(rnp_import_keys(*store, input,
+                                      RNP_LOAD_SAVE_PUBLIC_KEYS | RNP_LOAD_SAVE_SECRET_KEYS, NULL));
+}
+
+/* Asks librnp, since what it can read depends on its version and on how it was built. */
+static bool is_readable(struct pl_span primary, struct pl_span packet)
+{
+    rnp_ffi_t store PL_CLEANUP(free_store) = NULL;
+    struct pl_wr both PL_CLEANUP(pl_wr_free) = pl_wr_heap(primary.n + packet.n);
+    pl_wr_bytes(&both, primary);
+    pl_wr_bytes(&both, packet);
+    const bool readable = !both.bad && import_whole(&store, pl_wr_span(&both)) == PL_OK;
+    if (!readable)
+        pl_failure_clear();
+    return readable;
+}
+
+pl_err pl_pgp_cert_prune(struct pl_wr *out, struct pl_span cert)
+{
+    RNP_SCOPE;
+    size_t unsupported;
+    return pl_pgp_prune(out, &unsupported, cert, is_readable);
+}
+
+/* Secret keys are only those that this program derives, so they are not pruned. */
+static pl_err import(rnp_ffi_t *store, size_t *out_unsupported, struct pl_span key)
+{
+    struct pl_wr pruned PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_pgp_packet first;
+    struct pl_span rest = key;
+    PL_TRY(pl_pgp_packet(&first, &rest));
+    if (first.tag != PL_PGP_SECRET_KEY) {
+        PL_TRY(pl_pgp_prune(&pruned, out_unsupported, key, is_readable));
+        key = pl_wr_span(&pruned);
+    }
+    PL_LS_REQUIRE(import_whole(store, key) == PL_OK, PGP_FORMAT, "it is damaged");
     return PL_OK;
+}
+
+pl_err pl_rnp_import(rnp_ffi_t *store, struct pl_span key)
+{
+    size_t unsupported;
+    return import(store, &unsupported, key);
 }
 
 /* The number that a session key packet has for an algorithm; 0 if it cannot encrypt. */
@@ -107,7 +146,7 @@ pl_err pl_pgp_cert_load(struct pl_pgp_cert *cert, struct pl_span bytes)
     rnp_key_handle_t primary PL_CLEANUP(free_key) = NULL;
     char *user_id PL_CLEANUP(free_text) = NULL;
     size_t subkeys = 0;
-    PL_TRY(pl_rnp_import(&cert->store, bytes));
+    PL_TRY(import(&cert->store, &cert->unsupported_subkeys, bytes));
     PL_TRY(find_primary(&primary, cert->store));
     if (rnp_key_get_primary_uid(primary, &user_id) != RNP_SUCCESS)
         (void)rnp_key_get_uid_at(primary, 0, &user_id);

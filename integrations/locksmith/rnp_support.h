@@ -31,7 +31,7 @@ void pl_rnp_leave(FILE **saved);
 
 /* An input that borrows `bytes`, which may be empty. */
 PL_CHECKED pl_err pl_rnp_input(rnp_input_t *out, struct pl_span bytes);
-/* Imports public and secret keys, and creates the store if it is NULL. */
-PL_CHECKED pl_err pl_rnp_import(rnp_ffi_t *store, struct pl_span keys);
+/* Imports one certificate, pruned, or one secret key. It creates the store if that is NULL. */
+PL_CHECKED pl_err pl_rnp_import(rnp_ffi_t *store, struct pl_span key);
 
 #endif

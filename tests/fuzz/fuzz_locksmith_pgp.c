@@ -1,4 +1,4 @@
-/* OpenPGP armor, packet boundaries, key id rewriting and the shardfile's structure. */
+/* OpenPGP armor, packet boundaries, pruning, key id rewriting and the shardfile's structure. */
 #include "fuzz.h"
 
 #include "integrations/locksmith/locksmith.h"
@@ -30,6 +30,27 @@ static void rewrite_signature(struct pl_span signature)
     FUZZ_CHECK(after.created_s == before.created_s);
 }
 
+/* In place of librnp, which cannot read a packet that ends with a question mark. */
+static bool is_readable(struct pl_span primary, struct pl_span packet)
+{
+    (void)primary;
+    return packet.p[packet.n - 1] != '?';
+}
+
+/* What pruning leaves is one certificate, and has no unsupported subkey. */
+static void prune(struct pl_span cert)
+{
+    struct pl_wr once PL_CLEANUP(pl_wr_free) = {0}, twice PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span found;
+    size_t unsupported;
+    FUZZ_CHECK(pl_pgp_find_cert(&found, cert, "none") == PL_OK && !found.n);
+    if (pl_pgp_prune(&once, &unsupported, cert, is_readable) != PL_OK)
+        return;
+    FUZZ_CHECK(once.n > 0 && once.n <= cert.n);
+    FUZZ_CHECK(pl_pgp_prune(&twice, &unsupported, pl_wr_span(&once), is_readable) == PL_OK);
+    FUZZ_CHECK(unsupported == 0 && twice.n <= once.n);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0};
@@ -47,7 +68,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     FUZZ_CHECK(binary.n > 0 && binary.n <= size);
     rewrite_signature(pl_wr_span(&binary));
-    for (struct pl_span rest = pl_wr_span(&binary); pl_pgp_next_cert(&part, &rest) == PL_OK;)
+    for (struct pl_span rest = pl_wr_span(&binary); pl_pgp_next_cert(&part, &rest) == PL_OK;) {
         FUZZ_CHECK(part.n > 0 && part.p + part.n == rest.p);
+        prune(part);
+    }
     return 0;
 }

@@ -61,7 +61,9 @@ static int commit(struct tool *t, struct tool_team *team, const struct tool_pgp 
 
 static int renew(struct tool *t, struct tool_custodian *c)
 {
-    const int code = tool_custodian_begin(t, c);
+    int code = tool_custodian_begin(t, c);
+    if (code < 0)
+        code = c->pgp->export_own(c->pgp);
     return code >= 0 ? code
                      : commit(t, &c->team, c->pgp,
                               PL_TEAM_CHANGE(.renew_custodian = c->pgp->who[0].fingerprint,

@@ -14,7 +14,9 @@ struct tool_pgp {
     int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
-    /* The same for somebody who is no custodian yet: GnuPG's one usable secret key, among those
+    /* After `identify`, sets `certificate`. */
+    int (*export_own)(struct tool_pgp *pgp);
+    /* Both steps for somebody who is no custodian yet: GnuPG's one usable secret key, among those
      * that match `wanted` unless that is NULL. */
     int (*choose_own)(struct tool_pgp *pgp, const char *wanted);
     pl_keyring_verify_fn *verify_with;

@@ -18,11 +18,20 @@ struct session {
 
 /* ---- For libpleiad --------------------------------------------------------------------------- */
 
-static const struct pl_ls_holder *find(const struct session *s, const char *fingerprint)
+/* The certificate of the custodian at this computer is exported when it is first needed. Decrypting
+ * does not need it, so nothing that it has gained can keep them from opening a backup or a vault.
+ */
+static pl_err find(const struct pl_ls_holder **out, struct session *s, const char *fingerprint)
 {
-    const struct pl_ls_holder *h = pl_ls_holders_find(&s->holders, fingerprint);
-    PL_ASSERT(h);
-    return h;
+    if (!s->holders.n && s->gnupg.key) {
+        const pl_err e = secret_gnupg_export(&s->holders, &s->gnupg);
+        if (e != PL_OK)
+            pl_ls_holders_free(&s->holders);
+        PL_TRY(e);
+    }
+    *out = pl_ls_holders_find(&s->holders, fingerprint);
+    PL_ASSERT(*out);
+    return PL_OK;
 }
 
 static pl_err check_usable(const struct pl_ls_holder *h, int64_t *out_now_s)
@@ -36,7 +45,8 @@ static pl_err check_usable(const struct pl_ls_holder *h, int64_t *out_now_s)
 static pl_err encrypt_seed(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
                            size_t *n)
 {
-    const struct pl_ls_holder *h = find(arg, fingerprint);
+    const struct pl_ls_holder *h;
+    PL_TRY(find(&h, arg, fingerprint));
     struct pl_pgp_encryption how = {.recipients = pl_wr_span(&h->bytes)};
     struct pl_wr w = pl_wr_fixed(out, *n);
     PL_TRY(check_usable(h, &how.now_s));
@@ -55,20 +65,22 @@ static pl_err decrypt_seed(void *arg, const char *fingerprint, struct pl_bytes i
     struct pl_wr w = pl_wr_fixed(out, *n);
     const pl_err e = secret_gnupg_decrypt(&w, &s->gnupg, pl_span(in.p, in.n));
     *n = w.n;
-    return PL_LS_EXPLAIN(e, "decrypting as %s", find(s, fingerprint)->name);
+    return PL_LS_EXPLAIN(e, "decrypting as %s (%s)", s->gnupg.user_id, fingerprint);
 }
 
 static pl_err sign_entry(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
                          size_t *n)
 {
-    const struct session *s = arg;
+    struct session *s = arg;
+    const struct pl_ls_holder *h;
     struct pl_wr armor PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNATURE_MAX);
     struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(find(&h, s, fingerprint));
     PL_TRY(secret_gnupg_sign(&armor, &s->gnupg, pl_span(in.p, in.n)));
     PL_TRY(pl_pgp_dearmor(&binary, pl_wr_span(&armor)));
     PL_LS_REQUIRE(binary.n <= *n, HOLDER_CERT,
                   "the signatures of %s are too long for a roster; sign with a shorter key",
-                  find(s, fingerprint)->name);
+                  h->name);
     memcpy(out, binary.p, binary.n);
     *n = binary.n;
     return PL_OK;
@@ -77,8 +89,10 @@ static pl_err sign_entry(void *arg, const char *fingerprint, struct pl_bytes in,
 static pl_err verify_entry(void *arg, const char *fingerprint, struct pl_bytes text,
                            struct pl_bytes signature)
 {
-    const struct pl_wr *own = &find(arg, fingerprint)->bytes;
-    return pl_ls_custodian_verify((struct pl_bytes){own->p, own->n}, fingerprint, text, signature);
+    const struct pl_ls_holder *h;
+    PL_TRY(find(&h, arg, fingerprint));
+    return pl_ls_custodian_verify((struct pl_bytes){h->bytes.p, h->bytes.n}, fingerprint, text,
+                                  signature);
 }
 
 /* ---- For commands ---------------------------------------------------------------------------- */
@@ -94,13 +108,12 @@ static int fail(const struct tool_pgp *pgp, const char *what, pl_err e)
 }
 
 /* A roster is public, so the address is left out of a user id that also has a name. */
-static void add_name(struct session *s, const struct pl_pgp_cert *cert)
+static void add_name(struct session *s, const char *id, const char *fingerprint)
 {
-    const char *id = cert->user_id, *address = strstr(id, " <");
+    const char *address = strstr(id, " <");
     char *name = s->name[s->pgp.n];
     pl_ls_printable(name, NAME_SIZE, pl_span(id, address ? (size_t)(address - id) : strlen(id)));
-    s->pgp.who[s->pgp.n++] =
-        (struct pl_custodian_name){*name ? name : "(no name)", cert->key[0].fingerprint};
+    s->pgp.who[s->pgp.n++] = (struct pl_custodian_name){*name ? name : "(no name)", fingerprint};
 }
 
 static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t n)
@@ -108,7 +121,7 @@ static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t 
     struct session *s = (struct session *)pgp;
     int64_t now_s;
     for (size_t i = 0; i < n; i++) {
-        const pl_err e = secret_keyring_read(&s->holders, paths[i]);
+        const pl_err e = secret_keyring_add(&s->holders, paths[i], SECRET_FLOODED_MAX);
         if (e != PL_OK)
             return fail(pgp, paths[i], e);
     }
@@ -121,7 +134,7 @@ static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t 
     if (e == PL_OK)
         e = pl_ls_holders_qualify(&s->holders, 1, now_s);
     for (size_t i = 0; e == PL_OK && i < s->holders.n; i++)
-        add_name(s, &s->holders.at[i]->cert);
+        add_name(s, s->holders.at[i]->cert.user_id, s->holders.at[i]->cert.key[0].fingerprint);
     return e == PL_OK ? -1 : fail(pgp, what, e);
 }
 
@@ -129,18 +142,12 @@ static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t 
 static pl_err find_own(struct session *s, const struct pl_team *team, bool former)
 {
     struct pl_custodian_info c;
-    pl_ls_holders_free(&s->holders);
-    for (size_t i = 0; pl_custodian_at(team, i, &c); i++)
+    const char *fingerprints[PL_LS_HOLDERS_MAX];
+    size_t n = 0;
+    for (size_t i = 0; n < PL_LS_HOLDERS_MAX && pl_custodian_at(team, i, &c); i++)
         if (c.former == former)
-            PL_TRY(secret_gnupg_export(&s->holders, &s->gnupg, c.who.fingerprint));
-    return secret_gnupg_open(&s->gnupg, &s->holders, "custodian", tool_text(s->t, "custodian"));
-}
-
-static void take_own(struct session *s)
-{
-    const struct pl_ls_holder *own = s->holders.at[s->gnupg.holder];
-    add_name(s, &own->cert);
-    s->pgp.certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
+            fingerprints[n++] = c.who.fingerprint;
+    return secret_gnupg_choose(&s->gnupg, fingerprints, n, tool_text(s->t, "custodian"));
 }
 
 static int identify(struct tool_pgp *pgp, const struct pl_team *team)
@@ -154,7 +161,18 @@ static int identify(struct tool_pgp *pgp, const struct pl_team *team)
                               pl_failure_detail(e));
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
-    take_own(s);
+    add_name(s, s->gnupg.user_id, s->gnupg.fingerprint);
+    return -1;
+}
+
+static int export_own(struct tool_pgp *pgp)
+{
+    struct session *s = (struct session *)pgp;
+    const struct pl_ls_holder *own;
+    const pl_err e = find(&own, s, s->gnupg.fingerprint);
+    if (e != PL_OK)
+        return fail(pgp, "GnuPG", e);
+    pgp->certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
     return -1;
 }
 
@@ -162,33 +180,42 @@ static int choose_own(struct tool_pgp *pgp, const char *wanted)
 {
     struct session *s = (struct session *)pgp;
     int64_t now_s;
-    pl_err e = secret_gnupg_export_own(&s->holders, &s->gnupg, wanted);
+    pl_err e = secret_gnupg_choose_own(&s->gnupg, wanted);
     if (e == PL_OK)
-        e = secret_gnupg_open(&s->gnupg, &s->holders, "custodian", NULL);
+        e = secret_gnupg_export(&s->holders, &s->gnupg);
     if (e == PL_OK)
         e = pl_clock_wall(&now_s);
     if (e == PL_OK)
         e = pl_ls_holders_qualify(&s->holders, 1, now_s);
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
-    take_own(s);
-    return -1;
+    add_name(s, s->gnupg.user_id, s->gnupg.fingerprint);
+    return export_own(pgp);
+}
+
+/* Checks only that the file consists of certificates. A signer needs few of them. */
+static pl_err append_keyring(struct pl_wr *out, const char *path)
+{
+    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(secret_keyring_read(&keyring, path, SECRET_FLOODED_MAX));
+    for (struct pl_span rest = pl_wr_span(&keyring), cert; rest.n;)
+        PL_TRY(pl_pgp_next_cert(&cert, &rest));
+    pl_wr_bytes(out, pl_wr_span(&keyring));
+    return pl_wr_end(out);
 }
 
 static int verify_request(struct tool_pgp *pgp, const struct pl_approval *request)
 {
-    struct session *s = (struct session *)pgp;
-    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = {0};
+    const struct session *s = (struct session *)pgp;
+    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
     const char *path;
     for (unsigned i = 0; (path = tool_nth(s->t, "custodians", i)); i++) {
-        const pl_err e = secret_keyring_read(&s->holders, path);
+        const pl_err e = append_keyring(&keyring, path);
         if (e != PL_OK)
             return fail(pgp, path, e);
     }
-    pl_err e = pl_ls_holders_bytes(&keyring, &s->holders);
-    if (e == PL_OK)
-        e = pl_custodian_verify_request(request, (struct pl_bytes){keyring.p, keyring.n},
-                                        pl_ls_custodian_verify);
+    const pl_err e = pl_custodian_verify_request(request, (struct pl_bytes){keyring.p, keyring.n},
+                                                 pl_ls_custodian_verify);
     return e == PL_OK ? -1 : fail(pgp, "the request", e);
 }
 
@@ -210,6 +237,7 @@ int tool_pgp_open(struct tool_pgp **out, struct tool *t)
     s->pgp = (struct tool_pgp){.openpgp = {s, encrypt_seed, decrypt_seed, sign_entry, verify_entry},
                                .read_keyrings = read_keyrings,
                                .identify = identify,
+                               .export_own = export_own,
                                .choose_own = choose_own,
                                .verify_with = pl_ls_custodian_verify,
                                .verify_request = verify_request,

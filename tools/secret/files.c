@@ -56,11 +56,18 @@ pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct 
     return PL_OK;
 }
 
-pl_err secret_keyring_read(struct pl_ls_holders *holders, const char *path)
+pl_err secret_keyring_read(struct pl_wr *out, const char *path, size_t max_bytes)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(pl_ls_read_text(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, PL_LS_KEYRING_MAX));
-    return pl_ls_holders_add(holders, pl_wr_span(&text));
+    PL_TRY(pl_ls_read_text(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, max_bytes));
+    return pl_pgp_dearmor(out, pl_wr_span(&text));
+}
+
+pl_err secret_keyring_add(struct pl_ls_holders *holders, const char *path, size_t max_bytes)
+{
+    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(secret_keyring_read(&keyring, path, max_bytes));
+    return pl_ls_holders_add(holders, pl_wr_span(&keyring));
 }
 
 pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holders,
@@ -71,7 +78,8 @@ pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holder
                   "with threshold 1 every holder has the whole secret; raise it, or add "
                   "--insecure-single-holder");
     for (unsigned i = 0; i < t->n_args; i++)
-        PL_TRY(PL_LS_EXPLAIN(secret_keyring_read(holders, t->args[i]), "%s", t->args[i]));
+        PL_TRY(PL_LS_EXPLAIN(secret_keyring_add(holders, t->args[i], PL_LS_KEYRING_MAX), "%s",
+                             t->args[i]));
     PL_TRY(pl_clock_wall(&out->now_s));
     return PL_LS_EXPLAIN(pl_ls_holders_qualify(holders, out->threshold, out->now_s), "%s%s",
                          t->args[0], t->n_args > 1 ? " and following" : "");

@@ -18,7 +18,6 @@ static pl_err status_of(gpgme_error_t error)
 }
 #define GPG_TRY(call) PL_TRY(status_of(call))
 
-static void free_key(gpgme_key_t *key) { gpgme_key_unref(*key); }
 static void free_data(gpgme_data_t *data) { gpgme_data_release(*data); }
 
 static ssize_t append(void *writer, const void *bytes, size_t n)
@@ -49,39 +48,6 @@ static void add_name(struct pl_wr *names, const char *name)
     pl_wr_str(names, name);
 }
 
-/* What the listing of GnuPG's secret keys showed. */
-struct listing {
-    const char *wanted;
-    size_t matches;
-    struct pl_wr holders, others; /* names, for messages */
-};
-
-static void listing_free(struct listing *l)
-{
-    pl_wr_free(&l->holders);
-    pl_wr_free(&l->others);
-}
-
-static void consider_key(struct secret_gnupg *g, struct listing *l, gpgme_key_t key)
-{
-    const struct pl_ls_holders *holders = g->holders;
-    char name[256];
-    for (size_t i = 0; key->fpr && i < holders->n; i++) {
-        const struct pl_ls_holder *h = holders->at[i];
-        if (strcmp(h->cert.key[0].fingerprint, key->fpr) != 0)
-            continue;
-        if (!l->wanted || strcasestr(h->name, l->wanted)) {
-            g->holder = i;
-            l->matches++;
-            add_name(&l->holders, h->name);
-        }
-        return;
-    }
-    snprintf(name, sizeof(name), "%.128s (%.40s)", key->uids ? key->uids->uid : "",
-             key->fpr ? key->fpr : "");
-    add_name(&l->others, name);
-}
-
 static pl_err new_context(struct secret_gnupg *g)
 {
     char terminal[64];
@@ -98,92 +64,144 @@ static pl_err new_context(struct secret_gnupg *g)
     return PL_OK;
 }
 
-static pl_err export_as(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                        const char *fingerprint, gpgme_export_mode_t mode)
-{
-    struct pl_wr cert PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_KEYRING_MAX);
-    gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
-    PL_TRY(new_context(g));
-    PL_TRY(open_sink(&sink, &cert));
-    GPG_TRY(gpgme_op_export(g->context, fingerprint, mode, sink));
-    PL_TRY(pl_wr_end(&cert));
-    return cert.n ? pl_ls_holders_add(holders, pl_wr_span(&cert)) : PL_OK;
-}
+/* A search among GnuPG's secret keys. */
+struct listing {
+    const char *wanted;
+    const char *const *fingerprints; /* NULL: any valid key */
+    size_t n;
+    const struct pl_ls_holders *holders; /* if not NULL, `wanted` is sought in their names */
+    size_t matches;
+    struct pl_wr matching, others; /* names, for messages */
+};
 
-pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                           const char *fingerprint)
+static void listing_free(struct listing *l)
 {
-    return export_as(holders, g, fingerprint, 0);
+    pl_wr_free(&l->matching);
+    pl_wr_free(&l->others);
 }
 
 static bool is_candidate(gpgme_key_t key, const char *wanted)
 {
-    bool matches = !wanted || (key->fpr && strcasestr(key->fpr, wanted));
+    bool matches = !wanted || strcasestr(key->fpr, wanted);
     for (gpgme_user_id_t id = key->uids; id && !matches; id = id->next)
         matches = id->uid && strcasestr(id->uid, wanted);
-    return matches && key->fpr && !key->revoked && !key->expired && !key->disabled;
+    return matches && !key->revoked && !key->expired && !key->disabled;
 }
 
-pl_err secret_gnupg_export_own(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                               const char *wanted)
+static void consider_key(struct secret_gnupg *g, struct listing *l, gpgme_key_t key)
 {
-    struct pl_wr names PL_CLEANUP(pl_wr_free) = pl_wr_heap(NAMES_MAX);
-    char fingerprint[PL_PGP_FINGERPRINT_TEXT] = "", name[256];
+    char user_id[sizeof(g->user_id)], name[256];
+    size_t i = 0;
+    pl_ls_printable(user_id, sizeof(user_id), pl_span_str(key->uids ? key->uids->uid : ""));
+    snprintf(name, sizeof(name), "%s (%.64s)", user_id, key->fpr);
+    while (i < l->n && strcmp(l->fingerprints[i], key->fpr) != 0)
+        i++;
+    if (l->fingerprints ? i == l->n : !is_candidate(key, l->wanted)) {
+        add_name(&l->others, name);
+        return;
+    }
+    const char *known_as = l->holders ? l->holders->at[i]->name : name;
+    if (l->fingerprints && l->wanted && !strcasestr(known_as, l->wanted))
+        return;
+    gpgme_key_unref(g->key);
+    gpgme_key_ref(key);
+    g->key = key;
+    g->fingerprint = key->fpr;
+    g->holder = i;
+    memcpy(g->user_id, user_id, sizeof(user_id));
+    l->matches++;
+    add_name(&l->matching, known_as);
+}
+
+static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
+{
     gpgme_key_t key = NULL;
     gpgme_error_t error;
-    size_t n = 0;
+    l->matching = pl_wr_heap(NAMES_MAX);
+    l->others = pl_wr_heap(NAMES_MAX);
     PL_TRY(new_context(g));
     GPG_TRY(gpgme_op_keylist_start(g->context, NULL, 1));
     while (!(error = gpgme_op_keylist_next(g->context, &key))) {
-        if (is_candidate(key, wanted)) {
-            snprintf(fingerprint, sizeof(fingerprint), "%s", key->fpr);
-            snprintf(name, sizeof(name), "%.128s (%.64s)", key->uids ? key->uids->uid : "",
-                     key->fpr);
-            add_name(&names, name);
-            n++;
-        }
+        if (key->fpr)
+            consider_key(g, l, key);
         gpgme_key_unref(key);
     }
-    GPG_TRY(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
-    PL_LS_REQUIRE(n < 2, GNUPG, "it has several secret keys: %.*s; choose one with --openpgp",
-                  (int)names.n, (const char *)names.p);
-    PL_LS_REQUIRE(n, GNUPG,
-                  "it has no valid secret key%s%s; see `gpg --list-secret-keys`, or create one "
-                  "with `gpg --quick-generate-key NAME`",
-                  wanted ? " that matches " : "", wanted ? wanted : "");
-    return export_as(holders, g, fingerprint, GPGME_EXPORT_MODE_MINIMAL);
+    return status_of(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
+}
+
+static pl_err choose_among(struct secret_gnupg *g, struct listing *l, const char *role)
+{
+    PL_TRY(list_keys(g, l));
+    PL_LS_REQUIRE(l->matches < 2, GNUPG, "several keys match: %.*s; choose one with --%s",
+                  (int)l->matching.n, (const char *)l->matching.p, role);
+    PL_LS_REQUIRE(l->matches || !l->wanted, HOLDER_UNKNOWN,
+                  "GnuPG has no secret key of a %s that matches %s", role, l->wanted);
+    PL_LS_REQUIRE(l->matches || l->others.n, HOLDER_UNKNOWN,
+                  "GnuPG has no secret key; check GNUPGHOME, or run `gpg --card-status`");
+    PL_LS_REQUIRE(l->matches, HOLDER_UNKNOWN, "%.*s", (int)l->others.n, (const char *)l->others.p);
+    return PL_OK;
+}
+
+pl_err secret_gnupg_choose(struct secret_gnupg *g, const char *const *fingerprints, size_t n,
+                           const char *wanted)
+{
+    struct listing l PL_CLEANUP(listing_free) = {
+        .wanted = wanted, .fingerprints = fingerprints, .n = n};
+    return choose_among(g, &l, "custodian");
 }
 
 pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *holders,
-                         const char *role, const char *wanted)
+                         const char *wanted)
 {
-    struct listing l PL_CLEANUP(listing_free) = {wanted, 0, pl_wr_heap(NAMES_MAX),
-                                                 pl_wr_heap(NAMES_MAX)};
-    gpgme_key_t key = NULL;
-    gpgme_error_t error;
+    const char *fingerprints[PL_LS_HOLDERS_MAX];
+    struct listing l PL_CLEANUP(listing_free) = {
+        .wanted = wanted, .fingerprints = fingerprints, .n = holders->n, .holders = holders};
+    for (size_t i = 0; i < holders->n; i++)
+        fingerprints[i] = holders->at[i]->cert.key[0].fingerprint;
     g->holders = holders;
-    PL_TRY(new_context(g));
-    GPG_TRY(gpgme_op_keylist_start(g->context, NULL, 1));
-    while (!(error = gpgme_op_keylist_next(g->context, &key))) {
-        consider_key(g, &l, key);
-        gpgme_key_unref(key);
-    }
-    GPG_TRY(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
-    PL_LS_REQUIRE(l.matches < 2, GNUPG, "several keys match: %.*s; choose one with --%s",
-                  (int)l.holders.n, (const char *)l.holders.p, role);
-    PL_LS_REQUIRE(l.matches || !wanted, HOLDER_UNKNOWN,
-                  "GnuPG has no secret key of a %s that matches %s", role, wanted);
-    PL_LS_REQUIRE(l.matches || l.others.n, HOLDER_UNKNOWN,
-                  "GnuPG has no secret key; check GNUPGHOME, or run `gpg --card-status`");
-    PL_LS_REQUIRE(l.matches, HOLDER_UNKNOWN, "%.*s", (int)l.others.n, (const char *)l.others.p);
+    return choose_among(g, &l, "holder");
+}
+
+pl_err secret_gnupg_choose_own(struct secret_gnupg *g, const char *wanted)
+{
+    struct listing l PL_CLEANUP(listing_free) = {.wanted = wanted};
+    PL_TRY(list_keys(g, &l));
+    PL_LS_REQUIRE(l.matches < 2, GNUPG,
+                  "it has several secret keys: %.*s; choose one with --openpgp", (int)l.matching.n,
+                  (const char *)l.matching.p);
+    PL_LS_REQUIRE(l.matches, GNUPG,
+                  "it has no valid secret key%s%s; see `gpg --list-secret-keys`, or create one "
+                  "with `gpg --quick-generate-key NAME`",
+                  wanted ? " that matches " : "", wanted ? wanted : "");
     return PL_OK;
+}
+
+/* GnuPG's minimal export would lack an expired subkey, whose signature a roster may still have. */
+pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g)
+{
+    struct pl_wr exported PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
+    struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0}, pruned PL_CLEANUP(pl_wr_free) = {0};
+    gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
+    struct pl_span cert;
+    PL_TRY(open_sink(&sink, &exported));
+    GPG_TRY(gpgme_op_export(g->context, g->fingerprint, 0, sink));
+    PL_TRY(pl_wr_end(&exported));
+    PL_TRY(pl_pgp_dearmor(&binary, pl_wr_span(&exported)));
+    /* GnuPG also exports each certificate that claims this key as a subkey. A key of another
+     * version is not found, and pruning then says that it is unsupported. */
+    PL_TRY(pl_pgp_find_cert(&cert, pl_wr_span(&binary), g->fingerprint));
+    PL_TRY(pl_pgp_cert_prune(&pruned, cert.n ? cert : pl_wr_span(&binary)));
+    g->holders = holders;
+    g->holder = holders->n;
+    return pl_ls_holders_add(holders, pl_wr_span(&pruned));
 }
 
 void secret_gnupg_close(struct secret_gnupg *g)
 {
     if (g->context)
         gpgme_release(g->context);
-    g->context = NULL;
+    gpgme_key_unref(g->key);
+    *g = (struct secret_gnupg){0};
 }
 
 static pl_err decrypt(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span message,
@@ -257,9 +275,8 @@ static const char *known_signing_key(gpgme_key_t key, const struct pl_pgp_cert *
 pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span text)
 {
     gpgme_data_t source PL_CLEANUP(free_data) = NULL, sink PL_CLEANUP(free_data) = NULL;
-    gpgme_key_t key PL_CLEANUP(free_key) = NULL;
+    gpgme_key_t key = g->key;
     const struct pl_ls_holder *holder = g->holders->at[g->holder];
-    GPG_TRY(gpgme_get_key(g->context, holder->cert.key[0].fingerprint, &key, 1));
     gpgme_signers_clear(g->context);
     GPG_TRY(gpgme_signers_add(g->context, key));
     gpgme_set_armor(g->context, 1);

@@ -29,8 +29,11 @@ const char *secret_bundle_path(const struct tool *t);
 /* Reads the bundle. The proof of a V1 bundle is verified if the keymaker's profile is available,
  * and *proven tells whether it was. */
 PL_CHECKED pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct tool *t);
-/* Appends the certificates in a file; "-" is standard input. */
-PL_CHECKED pl_err secret_keyring_read(struct pl_ls_holders *holders, const char *path);
+/* Reads a keyring into a new writer, in binary, which the caller frees. "-" is standard input. */
+PL_CHECKED pl_err secret_keyring_read(struct pl_wr *out, const char *path, size_t max_bytes);
+/* Appends the certificates in such a file. */
+PL_CHECKED pl_err secret_keyring_add(struct pl_ls_holders *holders, const char *path,
+                                     size_t max_bytes);
 /* Reads the keyrings that the arguments name and --threshold, and checks that they qualify. */
 PL_CHECKED pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holders,
                                      const struct tool *t);
@@ -72,24 +75,33 @@ PL_CHECKED pl_err secret_keymaker_generate(struct pl_wr *out, const struct tool 
 
 /* gnupg.c: the holder's keys stay in gpg-agent or on a card. */
 
+/* A certificate that others have flooded with signatures has tens of megabytes. */
+enum { SECRET_FLOODED_MAX = 256 << 20 };
+
 struct gpgme_context;
+struct _gpgme_key; // NOLINT(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): GPGME's name
+/* It must be zeroed before the first call. Close it after an error too. */
 struct secret_gnupg {
     struct gpgme_context *context;
+    /* The chosen secret key. */
+    struct _gpgme_key *key;
+    const char *fingerprint;
+    char user_id[PL_PGP_NAME_MAX]; /* printable */
+    /* Whose key it is. Signing and shards need `holders`. */
     const struct pl_ls_holders *holders;
     size_t holder;
 };
-/* Appends GnuPG's copy of this certificate, if it has one. It may precede secret_gnupg_open(). */
-PL_CHECKED pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                                      const char *fingerprint);
-/* Appends the certificate of the one valid secret key that GnuPG has, among those whose fingerprint
- * or user id contains `wanted` (NULL: all). It leaves out other people's certifications. */
-PL_CHECKED pl_err secret_gnupg_export_own(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                                          const char *wanted);
-/* Finds the one holder whose secret key GnuPG has, among those that match `wanted` (NULL: all).
- * `role` is what messages call a holder, and the option that gives `wanted`. *g must be zeroed;
- * close it after an error too. */
+/* Chooses the one secret key of these n custodians, among those whose fingerprint or
+ * user id contains `wanted` (NULL: all). It reads no certificate. */
+PL_CHECKED pl_err secret_gnupg_choose(struct secret_gnupg *g, const char *const *fingerprints,
+                                      size_t n, const char *wanted);
+/* The same among these holders. */
 PL_CHECKED pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *holders,
-                                    const char *role, const char *wanted);
+                                    const char *wanted);
+/* The same among all valid secret keys. */
+PL_CHECKED pl_err secret_gnupg_choose_own(struct secret_gnupg *g, const char *wanted);
+/* Appends the chosen key's certificate, pruned, and makes that the holder. */
+PL_CHECKED pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g);
 void secret_gnupg_close(struct secret_gnupg *g);
 /* Decrypts and checks the holder's share and the threshold. */
 PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g,

@@ -54,7 +54,7 @@ static pl_err prepare(struct sender *s)
     s->lacks_port = !colon || strchr(colon, ']');
     PL_TRY(secret_trust_load(&s->trust, s->t, tool_text(s->t, "profile")));
     PL_TRY(secret_bundle_load(&s->bundle, &proven, s->t));
-    PL_TRY(secret_gnupg_open(&s->gnupg, &s->bundle->holders, "holder", tool_text(s->t, "holder")));
+    PL_TRY(secret_gnupg_open(&s->gnupg, &s->bundle->holders, tool_text(s->t, "holder")));
     return resolve(s, s->lacks_port ? ":" PL_LS_PORT : "");
 }
 

@@ -1,6 +1,6 @@
 # A team's custodians, with real gpg keys; see tests/harness/custodians.py.
 custodian_programs = typed_programs + [pleiad_secret]
-foreach name, suites : {'recover': [], 'appoint': [], 'guards': [], 'changes': [],
+foreach name, suites : {'recover': [], 'appoint': [], 'guards': [], 'changes': [], 'keyrings': [],
                         'interrupted': ['plain']}
   test('custodians_' + name, simulated, args: files(name + '.py'), env: custody_env,
     suite: ['e2e'] + suites, depends: custodian_programs, protocol: 'tap',

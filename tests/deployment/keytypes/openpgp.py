@@ -3,6 +3,7 @@
 import hashlib
 import os
 
+from harness import pgp_packets
 from harness.key_commands import contents, refused, to_file
 from harness.agents import PLEIAD, end, must, ok, path, play, pleiad, run, write
 
@@ -67,7 +68,16 @@ def imports():
     ok('the key for encryption is not dropped silently',
        'its other keys' in moves('an armored key', 'ed25519', 'old', export('--armor', '--export-secret-keys')))
     refused('another type is refused', 'it is ed25519, not p256', *command('p256', 'no', 'export'))
-    refused('so is half a file', 'damaged', *command('ed25519', 'no', write('half', contents('export')[:400])))
+    for name, flags in ('encrypts', pgp_packets.ENCRYPTS), ('signs', pgp_packets.SIGNS):
+        binding = pgp_packets.packet(2, b'\4\x18\x16\x08' + pgp_packets.area(flags) + bytes(70))
+        with open(export('--export-secret-keys', first), 'ab') as f:
+            f.write(pgp_packets.packet(7, pgp_packets.new_key(5, 8, 99)) + binding)
+        os.rename('export', name)
+    moves('a key with an unknown subkey for encryption', 'ed25519', 'newer', 'encrypts')
+    refused('an unknown subkey that signs is named', f'{first[-16:].lower()}, (unsupported)',
+            *command('ed25519', 'no', 'signs'))
+    export('--armor', '--export-secret-keys')
+    refused('half a file is refused', 'damaged', *command('ed25519', 'no', write('half', contents('export')[:400])))
     refused('and a certificate', 'without a secret key', *command('ed25519', 'no', export('--export')))
     subkey = generate('--quick-add-key', first, 'rsa2048', 'sign')
     refused('two signing keys are named', f'{first[-16:]}, {subkey[-16:]}'.lower(),

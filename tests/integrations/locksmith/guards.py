@@ -7,7 +7,7 @@ import pty
 import socket
 import struct
 
-from harness import shard_sender as sender
+from harness import pgp_packets as p, shard_sender as sender
 import holders as w
 from holders import Holder, Locksmith, fails, ok, rejected, secret, succeeds
 
@@ -126,6 +126,21 @@ def confirmation(enclave, bob):
         os.close(slave)
 
 
+def newer_packets(alice, bob):
+    """tests/deployment/custodians/keyrings.py has the table of such packets."""
+    own = p.Owner(bob)
+    newer = own.certificate(p.foreign_signature(p.CERTIFICATION, 5), own.bind(p.new_key(4, 35, 1216)))
+    bob.gpg('--import', data=newer)
+    succeeds('a certificate may have unknown packets', secret(
+        'new', w.write('newer.gpg', alice.gpg('--export').stdout + newer), '-k', '2', '--out', 'newer.json'))
+    enclave = Locksmith('--refresh', 'newer.gpg', bundle='newer.json')
+    succeeds('and its holder sends a shard', enclave.send(bob), '1 more')
+    enclave.stop()
+    enclave = Locksmith('--refresh', w.write('revoked.gpg', newer + own.sign(p.REVOCATION)), bundle='newer.json')
+    fails('but not after a revocation that follows them', enclave.send(bob), 'revoked')
+    enclave.stop()
+
+
 def test():
     w.machine()
     alice, bob = Holder('Alice'), Holder('Bob')
@@ -143,6 +158,7 @@ def test():
     lenient = w.write('debug.profile', json.dumps({**json.loads(w.read(enclave.profile)), 'debug': True}))
     fails('an enclave in debug mode is refused under any profile', enclave.send(alice, expect=lenient), 'PROFILE_DEBUG')
     enclave.stop()
+    newer_packets(alice, bob)
     libraries = w.run('ldd', f'{w.BUILD}/tools/pleiad').out
     ok('pleiad loads neither GPGME, librnp nor libcurl',
        'libc.so' in libraries and not any(n in libraries for n in ('gpgme', 'librnp', 'libcurl')), libraries)

@@ -1,0 +1,251 @@
+/* Reduces a certificate to what its owner has stated and what the caller can read. librnp refuses a
+ * whole certificate for one unknown packet, and anybody can add packets. Its permissive mode would
+ * skip an unreadable revocation too. Nothing is verified here: librnp judges all that is kept. */
+#include "integrations/locksmith/packets.h"
+
+#include <string.h>
+
+/* RFC 9580, sections 5.2.1 and 5.2.3.7. */
+enum {
+    FIRST_CERTIFICATION = 0x10,
+    LAST_CERTIFICATION = 0x13,
+    SUBKEY_BINDING = 0x18,
+    DIRECT_KEY = 0x1f,
+    KEY_REVOCATION = 0x20,
+    SUBKEY_REVOCATION = 0x28,
+    CERTIFICATION_REVOCATION = 0x30,
+};
+enum { CREATED = 2, KEY_EXPIRY = 9, REVOCATION_KEY = 12 };
+enum { VERSION = 4, ALGORITHM_AT = 5, OWNER_MAX = 128 };
+
+/* A key, user id or photo, and the packets between it and the next one. */
+struct component {
+    struct pl_pgp_packet head;
+    struct pl_span rest;
+};
+
+/* What the newest of some self-signatures says. */
+struct newest {
+    uint32_t created_s;
+    struct pl_span expiry;
+};
+
+struct pruning {
+    pl_pgp_readable_fn *readable;
+    struct pl_pgp_packet primary;
+    uint8_t key_id[PL_PGP_KEY_ID_BYTES];
+    struct pl_span owner;  /* the first user id */
+    struct newest user_id; /* of all user ids */
+    bool names_revoker;    /* another key may revoke this one */
+};
+
+/* pl_pgp_prune has checked all packet boundaries before. */
+static bool next_packet(struct pl_pgp_packet *out, struct pl_span *rest)
+{
+    return rest->n && pl_pgp_packet(out, rest) == PL_OK;
+}
+
+static bool begins_component(unsigned tag)
+{
+    return tag == PL_PGP_PUBLIC_KEY || tag == PL_PGP_PUBLIC_SUBKEY || tag == PL_PGP_USER_ID ||
+           tag == PL_PGP_USER_ATTRIBUTE;
+}
+
+static bool next_component(struct component *out, struct pl_span *rest)
+{
+    struct pl_pgp_packet p;
+    if (!next_packet(&out->head, rest))
+        return false;
+    out->rest = pl_span(rest->p, 0);
+    for (struct pl_span after = *rest; next_packet(&p, &after) && !begins_component(p.tag);) {
+        out->rest.n += p.whole.n;
+        *rest = after;
+    }
+    return true;
+}
+
+static unsigned byte_at(const struct pl_pgp_packet *p, size_t at)
+{
+    return at < p->body.n ? p->body.p[at] : 0;
+}
+
+/* A signature's type, which follows a length in versions 2 and 3. 0 for any other packet. */
+static unsigned type_of(const struct pl_pgp_packet *p)
+{
+    return p->tag == PL_PGP_SIGNATURE ? byte_at(p, byte_at(p, 0) < VERSION ? 2 : 1) : 0;
+}
+
+static bool is_certification(unsigned type)
+{
+    return type >= FIRST_CERTIFICATION && type <= LAST_CERTIFICATION;
+}
+
+static bool is_revocation(unsigned type)
+{
+    return type == KEY_REVOCATION || type == SUBKEY_REVOCATION;
+}
+
+/* Whether a signature claims to be a statement of the primary key. Each way to name an issuer
+ * contains the key id, and a version 4 key makes no signature of a later version. */
+static bool is_own(const struct pruning *c, const struct pl_pgp_packet *p)
+{
+    const unsigned type = type_of(p);
+    const bool is_statement = is_certification(type) || is_revocation(type) || type == DIRECT_KEY ||
+                              type == SUBKEY_BINDING || type == CERTIFICATION_REVOCATION;
+    return is_statement && byte_at(p, 0) <= VERSION &&
+           memmem(p->body.p, p->body.n, c->key_id, sizeof(c->key_id));
+}
+
+static struct pl_span signed_subpacket(const struct pl_pgp_packet *p, unsigned type)
+{
+    struct pl_rd r = pl_rd(p->body);
+    const bool has_subpackets = pl_rd_be32(&r) >> 24 == VERSION;
+    const struct pl_span hashed = pl_rd_bytes(&r, pl_rd_be16(&r));
+    return has_subpackets ? pl_pgp_subpacket(hashed, type) : pl_span(NULL, 0);
+}
+
+static void find_newest(struct newest *out, const struct pruning *c, struct pl_span packets)
+{
+    for (struct pl_pgp_packet p; next_packet(&p, &packets);) {
+        struct pl_rd r = pl_rd(signed_subpacket(&p, CREATED));
+        const uint32_t created_s = pl_rd_be32(&r);
+        if (is_own(c, &p) && is_certification(type_of(&p)) && created_s >= out->created_s)
+            *out = (struct newest){created_s, signed_subpacket(&p, KEY_EXPIRY)};
+    }
+}
+
+/* Sets the fields that describe the whole certificate. */
+static void survey(struct pruning *c, struct pl_span cert)
+{
+    struct pl_span packets = cert;
+    for (struct pl_pgp_packet p; next_packet(&p, &packets);)
+        c->names_revoker |= is_own(c, &p) && signed_subpacket(&p, REVOCATION_KEY).n;
+    for (struct component part; next_component(&part, &cert);) {
+        if (part.head.tag != PL_PGP_USER_ID)
+            continue;
+        if (!c->owner.p)
+            c->owner = part.head.body;
+        find_newest(&c->user_id, c, part.rest);
+    }
+}
+
+/* A packet without a length extends to the end of the data, so it would swallow what follows it. */
+static bool can_copy(const struct pruning *c, const struct pl_pgp_packet *p)
+{
+    return (p->whole.p[0] & 0x43) != 0x03 && c->readable(c->primary.whole, p->whole);
+}
+
+/* A statement that cannot be read is never left out, since it may be a revocation or an expiry. */
+static pl_err put_statement(struct pl_wr *out, const struct pruning *c,
+                            const struct pl_pgp_packet *p)
+{
+    PL_LS_REQUIRE(can_copy(c, p), PGP_FORMAT,
+                  "the certificate has a statement that is damaged or unsupported, and may be a "
+                  "revocation or an expiry; look at it with `gpg --check-signatures`");
+    pl_wr_bytes(out, p->whole);
+    return PL_OK;
+}
+
+/* A revocation need not name its issuer, so every readable one is kept. */
+static pl_err put_signature(struct pl_wr *out, const struct pruning *c,
+                            const struct pl_pgp_packet *p)
+{
+    const bool revokes = is_revocation(type_of(p));
+    if (is_own(c, p) || (revokes && c->names_revoker))
+        return put_statement(out, c, p);
+    if (revokes && can_copy(c, p))
+        pl_wr_bytes(out, p->whole);
+    return PL_OK;
+}
+
+/* Copies either the signatures on the primary key alone, or all the others. */
+static pl_err put_signatures(struct pl_wr *out, const struct pruning *c, struct pl_span packets,
+                             bool on_primary)
+{
+    for (struct pl_pgp_packet p; next_packet(&p, &packets);) {
+        const unsigned type = type_of(&p);
+        if (on_primary == (type == KEY_REVOCATION || type == DIRECT_KEY))
+            PL_TRY(put_signature(out, c, &p));
+    }
+    return PL_OK;
+}
+
+static bool has_own_signature(const struct pruning *c, struct pl_span packets)
+{
+    for (struct pl_pgp_packet p; next_packet(&p, &packets);)
+        if (is_own(c, &p))
+            return true;
+    return false;
+}
+
+/* A photo matters only if its self-signature is the newest, and gives the key another expiry. */
+static bool changes_expiry(const struct pruning *c, const struct component *photo)
+{
+    struct newest own = {0};
+    find_newest(&own, c, photo->rest);
+    return own.expiry.n && own.created_s >= c->user_id.created_s &&
+           !pl_span_eq(own.expiry, c->user_id.expiry);
+}
+
+static bool is_needed(const struct pruning *c, const struct component *part)
+{
+    switch (part->head.tag) {
+    case PL_PGP_USER_ID: /* messages name the owner even without a self-signature */
+        return part->head.body.p == c->owner.p || has_own_signature(c, part->rest);
+    case PL_PGP_USER_ATTRIBUTE:
+        return changes_expiry(c, part);
+    case PL_PGP_PUBLIC_SUBKEY:
+        return has_own_signature(c, part->rest);
+    default:
+        return false;
+    }
+}
+
+static bool is_supported(const struct pruning *c, const struct pl_pgp_packet *key)
+{
+    const struct pl_span before = key == &c->primary ? pl_span(NULL, 0) : c->primary.whole;
+    return byte_at(key, 0) == VERSION && c->readable(before, key->whole);
+}
+
+static pl_err put_certificate(struct pl_wr *out, size_t *unsupported, const struct pruning *c,
+                              struct pl_span cert)
+{
+    PL_LS_REQUIRE(is_supported(c, &c->primary), PGP_FORMAT,
+                  "the primary key, of version %u with algorithm %u, is unsupported; create a "
+                  "version 4 key with `gpg --quick-generate-key NAME future-default`",
+                  byte_at(&c->primary, 0), byte_at(&c->primary, ALGORITHM_AT));
+    pl_wr_bytes(out, c->primary.whole);
+    /* A revocation that was appended to a file follows a component that may be left out. */
+    PL_TRY(put_signatures(out, c, cert, true));
+    for (struct component part; next_component(&part, &cert);) {
+        if (!is_needed(c, &part))
+            continue;
+        if (part.head.tag == PL_PGP_PUBLIC_SUBKEY && !is_supported(c, &part.head)) {
+            ++*unsupported;
+            continue;
+        }
+        PL_TRY(put_statement(out, c, &part.head));
+        PL_TRY(put_signatures(out, c, part.rest, false));
+    }
+    return pl_wr_end(out);
+}
+
+pl_err pl_pgp_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span cert,
+                    pl_pgp_readable_fn *readable)
+{
+    struct pruning c = {.readable = readable};
+    uint8_t fingerprint[PL_PGP_FINGERPRINT_BYTES];
+    char owner[OWNER_MAX];
+    struct pl_span rest = cert;
+    *out = pl_wr_heap(cert.n);
+    *out_unsupported = 0;
+    PL_TRY(pl_pgp_next_cert(&cert, &rest));
+    PL_LS_REQUIRE(!rest.n, PGP_FORMAT, "expected one certificate, found several");
+    rest = cert;
+    PL_TRY(pl_pgp_packet(&c.primary, &rest));
+    if (pl_pgp_fingerprint(fingerprint, c.primary.body))
+        memcpy(c.key_id, fingerprint + sizeof(fingerprint) - sizeof(c.key_id), sizeof(c.key_id));
+    survey(&c, cert);
+    pl_ls_printable(owner, sizeof(owner), c.owner.n ? c.owner : PL_LIT("(no user id)"));
+    return PL_LS_EXPLAIN(put_certificate(out, out_unsupported, &c, cert), "%s", owner);
+}
