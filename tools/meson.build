@@ -21,7 +21,7 @@ pleiad = executable('pleiad', tool_sources, 'secret/launch.c', c_pch: pch / 'too
 if get_option('locksmith')
   pleiad_secret = executable('pleiad-secret',
     'secret/add.c', 'secret/custodian.c', 'secret/enclave.c', 'secret/files.c', 'secret/gnupg.c', 'secret/inspect.c',
-    'secret/keymaker.c', 'secret/new.c', 'secret/run.c', 'secret/send.c', 'secret/verify.c',
+    'secret/keymaker.c', 'secret/new.c', 'secret/run.c', 'secret/send.c', 'secret/verify.c', 'secret/view.c',
     objects: pleiad.extract_objects(tool_sources),
     include_directories: root_inc, link_with: core_libs,
     dependencies: tool_deps + [locksmith_dep, trust_dep, dependency('gpgme')], install: true)

@@ -34,7 +34,8 @@ struct pl_pgp_cert {
 };
 
 /* pl_pgp_prune for what librnp can read. The functions below apply it to every certificate. */
-PL_CHECKED pl_err pl_pgp_cert_prune(struct pl_wr *out, struct pl_span cert);
+PL_CHECKED pl_err pl_pgp_cert_prune(struct pl_wr *out, size_t *out_unsupported,
+                                    struct pl_span cert);
 /* Loads one certificate or unprotected secret key into a zeroed *cert. Called again with another
  * copy of the same certificate, it merges new self-signatures, subkeys and revocations. Free *cert
  * after an error too. */

@@ -60,11 +60,10 @@ static bool is_readable(struct pl_span primary, struct pl_span packet)
     return readable;
 }
 
-pl_err pl_pgp_cert_prune(struct pl_wr *out, struct pl_span cert)
+pl_err pl_pgp_cert_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span cert)
 {
     RNP_SCOPE;
-    size_t unsupported;
-    return pl_pgp_prune(out, &unsupported, cert, is_readable);
+    return pl_pgp_prune(out, out_unsupported, cert, is_readable);
 }
 
 /* Secret keys are only those that this program derives, so they are not pruned. */

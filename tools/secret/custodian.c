@@ -13,6 +13,7 @@ struct session {
     const struct tool *t;
     struct pl_ls_holders holders;
     struct secret_gnupg gnupg;
+    struct pl_wr certificate; /* pruned, so that it fits into a request */
     char name[PL_CUSTODIANS_MAX][NAME_SIZE];
 };
 
@@ -169,10 +170,13 @@ static int export_own(struct tool_pgp *pgp)
 {
     struct session *s = (struct session *)pgp;
     const struct pl_ls_holder *own;
-    const pl_err e = find(&own, s, s->gnupg.fingerprint);
+    size_t unsupported;
+    pl_err e = find(&own, s, s->gnupg.fingerprint);
+    if (e == PL_OK)
+        e = pl_pgp_cert_prune(&s->certificate, &unsupported, pl_wr_span(&own->bytes));
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
-    pgp->certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
+    pgp->certificate = (struct pl_bytes){s->certificate.p, s->certificate.n};
     return -1;
 }
 
@@ -224,6 +228,7 @@ static void close_session(struct tool_pgp *pgp)
     struct session *s = (struct session *)pgp;
     secret_gnupg_close(&s->gnupg);
     pl_ls_holders_free(&s->holders);
+    pl_wr_free(&s->certificate);
     free(s);
 }
 

@@ -1,4 +1,4 @@
-/* The holder's GnuPG, through GPGME. Nothing is imported, and dirmngr is never used. */
+/* The holder's GnuPG, through GPGME. Nothing is imported into it, and dirmngr is never used. */
 #include "tools/secret/internal.h"
 
 #include <gpgme.h>
@@ -64,6 +64,34 @@ static pl_err new_context(struct secret_gnupg *g)
     return PL_OK;
 }
 
+/* Exports from the user's own home into a new writer, in binary. `pattern` NULL: everything. The
+ * minimal export would lack an expired subkey, whose signature a roster may still have. */
+static pl_err export_keys(struct pl_wr *out, const char *pattern)
+{
+    struct secret_gnupg user PL_CLEANUP(secret_gnupg_close) = {0};
+    struct pl_wr exported PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
+    gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
+    PL_TRY(new_context(&user));
+    PL_TRY(open_sink(&sink, &exported));
+    GPG_TRY(gpgme_op_export(user.context, pattern, 0, sink));
+    PL_TRY(pl_wr_end(&exported));
+    return pl_pgp_dearmor(out, pl_wr_span(&exported));
+}
+
+/* Appends a pruned copy of each of the user's certificates that has an unsupported subkey. */
+static void put_pruned(struct pl_wr *out)
+{
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span rest = export_keys(&all, NULL) == PL_OK ? pl_wr_span(&all) : pl_span(NULL, 0);
+    for (struct pl_span cert; rest.n && pl_pgp_next_cert(&cert, &rest) == PL_OK;) {
+        struct pl_wr pruned PL_CLEANUP(pl_wr_free) = {0};
+        size_t unsupported;
+        if (pl_pgp_cert_prune(&pruned, &unsupported, cert) == PL_OK && unsupported)
+            pl_wr_bytes(out, pl_wr_span(&pruned));
+    }
+    pl_failure_clear();
+}
+
 /* A search among GnuPG's secret keys. */
 struct listing {
     const char *wanted;
@@ -113,13 +141,10 @@ static void consider_key(struct secret_gnupg *g, struct listing *l, gpgme_key_t 
     add_name(&l->matching, known_as);
 }
 
-static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
+static pl_err list_once(struct secret_gnupg *g, struct listing *l)
 {
     gpgme_key_t key = NULL;
     gpgme_error_t error;
-    l->matching = pl_wr_heap(NAMES_MAX);
-    l->others = pl_wr_heap(NAMES_MAX);
-    PL_TRY(new_context(g));
     GPG_TRY(gpgme_op_keylist_start(g->context, NULL, 1));
     while (!(error = gpgme_op_keylist_next(g->context, &key))) {
         if (key->fpr)
@@ -127,6 +152,25 @@ static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
         gpgme_key_unref(key);
     }
     return status_of(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
+}
+
+/* GnuPG 2.2 imports a subkey whose algorithm it does not know, and then neither lists nor uses any
+ * secret key of that certificate. So a search without a match is repeated on pruned copies. */
+static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
+{
+    struct pl_wr pruned PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
+    l->matching = pl_wr_heap(NAMES_MAX);
+    l->others = pl_wr_heap(NAMES_MAX);
+    secret_gnupg_close(g);
+    PL_TRY(new_context(g));
+    PL_TRY(list_once(g, l));
+    if (!l->matches)
+        put_pruned(&pruned);
+    if (!pruned.n)
+        return PL_OK;
+    PL_TRY(secret_view_open(&g->view, pl_wr_span(&pruned)));
+    GPG_TRY(gpgme_ctx_set_engine_info(g->context, GPGME_PROTOCOL_OpenPGP, NULL, g->view.home));
+    return list_once(g, l);
 }
 
 static pl_err choose_among(struct secret_gnupg *g, struct listing *l, const char *role)
@@ -158,8 +202,9 @@ pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *hol
         .wanted = wanted, .fingerprints = fingerprints, .n = holders->n, .holders = holders};
     for (size_t i = 0; i < holders->n; i++)
         fingerprints[i] = holders->at[i]->cert.key[0].fingerprint;
+    PL_TRY(choose_among(g, &l, "holder"));
     g->holders = holders;
-    return choose_among(g, &l, "holder");
+    return PL_OK;
 }
 
 pl_err secret_gnupg_choose_own(struct secret_gnupg *g, const char *wanted)
@@ -176,24 +221,17 @@ pl_err secret_gnupg_choose_own(struct secret_gnupg *g, const char *wanted)
     return PL_OK;
 }
 
-/* GnuPG's minimal export would lack an expired subkey, whose signature a roster may still have. */
 pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g)
 {
-    struct pl_wr exported PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
-    struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0}, pruned PL_CLEANUP(pl_wr_free) = {0};
-    gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
+    struct pl_wr exported PL_CLEANUP(pl_wr_free) = {0};
     struct pl_span cert;
-    PL_TRY(open_sink(&sink, &exported));
-    GPG_TRY(gpgme_op_export(g->context, g->fingerprint, 0, sink));
-    PL_TRY(pl_wr_end(&exported));
-    PL_TRY(pl_pgp_dearmor(&binary, pl_wr_span(&exported)));
+    PL_TRY(export_keys(&exported, g->fingerprint));
     /* GnuPG also exports each certificate that claims this key as a subkey. A key of another
-     * version is not found, and pruning then says that it is unsupported. */
-    PL_TRY(pl_pgp_find_cert(&cert, pl_wr_span(&binary), g->fingerprint));
-    PL_TRY(pl_pgp_cert_prune(&pruned, cert.n ? cert : pl_wr_span(&binary)));
+     * version is not found, and loading it then says that it is unsupported. */
+    PL_TRY(pl_pgp_find_cert(&cert, pl_wr_span(&exported), g->fingerprint));
     g->holders = holders;
     g->holder = holders->n;
-    return pl_ls_holders_add(holders, pl_wr_span(&pruned));
+    return pl_ls_holders_add(holders, cert.n ? cert : pl_wr_span(&exported));
 }
 
 void secret_gnupg_close(struct secret_gnupg *g)
@@ -201,6 +239,7 @@ void secret_gnupg_close(struct secret_gnupg *g)
     if (g->context)
         gpgme_release(g->context);
     gpgme_key_unref(g->key);
+    secret_view_close(&g->view);
     *g = (struct secret_gnupg){0};
 }
 

@@ -73,6 +73,17 @@ PL_CHECKED pl_err secret_verify_session(struct pl_claims *claims, struct pl_ls_r
 PL_CHECKED pl_err secret_keymaker_generate(struct pl_wr *out, const struct tool *t, const char *url,
                                            json_t *request);
 
+/* view.c */
+
+struct secret_view {
+    char home[32];
+    char *socket;
+};
+/* Makes a temporary home for GnuPG with this binary keyring and the user's running gpg-agent. *v
+ * must be zeroed. Close it after an error too, which removes the home. */
+PL_CHECKED pl_err secret_view_open(struct secret_view *v, struct pl_span keyring);
+void secret_view_close(struct secret_view *v);
+
 /* gnupg.c: the holder's keys stay in gpg-agent or on a card. */
 
 /* A certificate that others have flooded with signatures has tens of megabytes. */
@@ -83,6 +94,7 @@ struct _gpgme_key; // NOLINT(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl5
 /* It must be zeroed before the first call. Close it after an error too. */
 struct secret_gnupg {
     struct gpgme_context *context;
+    struct secret_view view; /* if it is open, the context uses it */
     /* The chosen secret key. */
     struct _gpgme_key *key;
     const char *fingerprint;
@@ -100,7 +112,7 @@ PL_CHECKED pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_h
                                     const char *wanted);
 /* The same among all valid secret keys. */
 PL_CHECKED pl_err secret_gnupg_choose_own(struct secret_gnupg *g, const char *wanted);
-/* Appends the chosen key's certificate, pruned, and makes that the holder. */
+/* Appends the chosen key's certificate, and makes that the holder. */
 PL_CHECKED pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g);
 void secret_gnupg_close(struct secret_gnupg *g);
 /* Decrypts and checks the holder's share and the threshold. */

@@ -211,14 +211,19 @@ def files():
 
 # ---- Keys that the installed programs make
 
-def adopt(name, secret):
-    """A custodian whose key another program has made."""
+def with_key_from(name, *command, **more):
+    """A custodian whose GnuPG gets its key from this command."""
     custodian = Custodian.__new__(Custodian)
-    Home.__init__(custodian, name)
-    imported = custodian.gpg('--status-fd', '1', '--import', data=secret).stdout.decode()
-    custodian.fingerprint, custodian.folder = re.search(r'IMPORT_OK \d+ (\w+)', imported)[1], name
-    custodian.env = {'GNUPGHOME': custodian.home, 'PLEIAD_HOME': name}
+    Home.__init__(custodian, name.lower())
+    status = custodian.gpg('--status-fd', '1', '--passphrase', '', *command, **more).stdout.decode()
+    custodian.fingerprint = re.search(r'(?:IMPORT_OK|KEY_CREATED) \w+ (\w+)', status)[1]
+    custodian.folder = name.lower()
+    custodian.env = {'GNUPGHOME': custodian.home, 'PLEIAD_HOME': custodian.folder}
     return custodian
+
+
+def generated(name, algorithm):
+    return with_key_from(name, '--quick-generate-key', name, algorithm)
 
 
 def of_sequoia():
@@ -227,19 +232,17 @@ def of_sequoia():
         ok('a key of Sequoia # SKIP sq 0.27 is not installed', True)
         return {}
     run('sq', 'key', 'generate', '--userid', 'Sequoia <sq@example.org>', '--export', 'sq.key').check_returncode()
-    return {'a key of Sequoia': adopt('sequoia', read('sq.key').encode())}
+    return {'a key of Sequoia': with_key_from('Sequoia', '--import', 'sq.key')}
 
 
 def of_new_gnupg():
     if b'Kyber' not in dee.gpg('--version').stdout:
         ok('keys of version 5 # SKIP this GnuPG makes none', True)
         return {}
-    new, certifier = computer(dee, own.secret), Custodian.__new__(Custodian)
-    Home.__init__(certifier, 'certifier')
-    certifier.env = {'GNUPGHOME': certifier.home}
-    made = certifier.generate('--quick-generate-key', 'Newton', 'ed448', 'sign', 'never').stdout.decode()
-    certifier.fingerprint = made.split('KEY_CREATED')[1].split()[1]
+    new, certifier = computer(dee, own.secret), generated('Newton', 'ed448')
     check(reply, 'an Ed448 key', reply(certifier), 'Newton: .* version 5 .* is unsupported')
+    quantum = generated('Quentin', 'pqc')
+    check(reply, 'a post-quantum key', reply(quantum), 'Quentin.* has an unsupported subkey and no other')
     certifier.gpg('--import', data=own.cert)
     certifier.gpg('--quick-sign-key', dee.fingerprint)
     new.gpg('--import', data=certifier.gpg('--export').stdout)
@@ -299,6 +302,7 @@ def test():
     for change, size in ('a flood of certifications', 4 << 20), ('a large photo', 1 << 20), \
             ('an ML-KEM subkey of version 4', len(ML_KEM)):
         ok(f'GnuPG has kept {change}', len(computers[change].gpg('--export').stdout) > size)
+    run('gpgconf', '--kill', 'gpg-agent', env=computers['an ML-KEM subkey of version 4'].env).check_returncode()
     for change, custodian in computers.items():
         for reader in renew, reply, drill:
             check(reader, change, reader(custodian))

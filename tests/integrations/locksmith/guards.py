@@ -129,8 +129,9 @@ def confirmation(enclave, bob):
 def newer_packets(alice, bob):
     """tests/deployment/custodians/keyrings.py has the table of such packets."""
     own = p.Owner(bob)
-    newer = own.certificate(p.foreign_signature(p.CERTIFICATION, 5), own.bind(p.new_key(4, 35, 1216)))
-    bob.gpg('--import', data=newer)
+    subkey = own.bind(p.new_key(4, 35, 1216))
+    newer = own.certificate(p.foreign_signature(p.CERTIFICATION, 5), subkey)
+    bob.gpg('--import', data=own.certificate(at_end=subkey))
     succeeds('a certificate may have unknown packets', secret(
         'new', w.write('newer.gpg', alice.gpg('--export').stdout + newer), '-k', '2', '--out', 'newer.json'))
     enclave = Locksmith('--refresh', 'newer.gpg', bundle='newer.json')
