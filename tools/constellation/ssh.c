@@ -82,7 +82,9 @@ static int refuse(const struct login *at, const char *why)
 static int resolve(struct login *at)
 {
     struct addrinfo *found = NULL;
-    const int error = getaddrinfo(at->host, NULL, NULL, &found);
+    /* Without hints, glibc leaves out the families in which this computer has no address. */
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    const int error = getaddrinfo(at->host, NULL, &hints, &found);
     if (error) {
         tool_fail_as(
             at->t, at->host, PL_FAIL(NET_ADDRESS),

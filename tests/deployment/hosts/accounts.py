@@ -60,7 +60,11 @@ def accounts():
 
 def settings():
     write('host3/etc/pleiad/vaultd.conf', 'listen = "127.0.0.1:8443" # from an earlier trial\n')
-    done = add()
+    must('echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6')
+    done = add('host4', 'host3', 'host2')
+    must('echo 0 > /proc/sys/net/ipv6/conf/all/disable_ipv6; ip address add fd00::100/64 dev lan nodad')
+    ok("a host's IPv6 address counts although this computer has none",
+       '[::]:8443' in read('host4/etc/pleiad/vaultd.conf'), said(done))
     ok('a vault that listens elsewhere is explained', done.returncode == 3 and
        'host3: its vault is running' in said(done) and 'has listen = 127.0.0.1:8443.' in said(done), said(done))
     on(['host3'], 'sed -i /^listen/d /etc/pleiad/vaultd.conf')
