@@ -37,6 +37,13 @@ pl_err pl_tee_os_error(const char *path, int error)
     return pl_tee_explain(error_of(error), "%s: %s", path, strerrordesc_np(error));
 }
 
+pl_err pl_tee_present(const char *path)
+{
+    if (access(path, F_OK) == 0)
+        return PL_OK;
+    return errno == EACCES || errno == EPERM ? pl_tee_os_error(path, errno) : PL_FAIL(TEE_NONE);
+}
+
 static pl_err read_error(const char *path, pl_err e)
 {
     if (pl_err_code(e) == PL_E_FILE_SIZE || pl_err_code(e) == PL_E_NO_SPACE)

@@ -3,7 +3,6 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define FILES "/dev/attestation/"
 
@@ -37,7 +36,7 @@ static pl_err gramine_open(void **out_dev, struct pl_tee_self *self)
     uint8_t type[16];
     uint8_t report[REPORT_BYTES];
     struct pl_wr w = pl_wr_fixed(type, sizeof(type));
-    PL_REQUIRE(access(FILES "attestation_type", F_OK) == 0, TEE_NONE); /* gramine-direct has none */
+    PL_TRY(pl_tee_present(FILES "attestation_type")); /* gramine-direct has none */
     PL_TRY(pl_tee_read(&w, FILES "attestation_type", sizeof(type)));
     if (!pl_span_is(pl_wr_span(&w), "dcap"))
         return pl_tee_explain(PL_FAIL(TEE_SETUP),

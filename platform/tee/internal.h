@@ -9,6 +9,9 @@ pl_err pl_tee_explain(pl_err e, const char *format, ...) __attribute__((format(p
 /* The error for a failed call on a device file: TEE_ACCESS, TEE_BUSY, TEE_SETUP if the file is
  * missing, or TEE_DEVICE. The detail names the path and the errno. */
 pl_err pl_tee_os_error(const char *path, int error);
+/* TEE_NONE if there is no such file. If a sandbox or a folder's mode denies even that question, the
+ * error is pl_tee_os_error's. */
+PL_CHECKED pl_err pl_tee_present(const char *path);
 
 /* Appends a whole device file of at most max_bytes to `out`. */
 PL_CHECKED pl_err pl_tee_read(struct pl_wr *out, const char *path, size_t max_bytes);

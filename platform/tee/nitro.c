@@ -7,7 +7,6 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #define DEVICE "/dev/nsm"
 
@@ -103,7 +102,7 @@ static pl_err describe(struct nsm *nsm, struct pl_tee_self *self)
 
 static pl_err nitro_open(void **out_dev, struct pl_tee_self *self)
 {
-    PL_REQUIRE(access(DEVICE, F_OK) == 0, TEE_NONE);
+    PL_TRY(pl_tee_present(DEVICE));
     struct nsm *nsm = calloc(1, sizeof(*nsm));
     PL_REQUIRE(nsm, NO_MEMORY);
     nsm->channel = &device;
@@ -160,7 +159,7 @@ pl_err pl_nsm_document(struct pl_wr *out, const struct pl_nsm_channel *channel,
 
 const struct pl_tee_backend pl_backend_nitro = {
     .name = "nitro",
-    .if_absent = DEVICE " is missing: it needs a Nitro enclave",
+    .if_absent = DEVICE " is missing, or a sandbox hides it: it needs a Nitro enclave",
     .ambient = true,
     .open = nitro_open,
     .close = free,

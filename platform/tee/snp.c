@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #define DEVICE "/dev/sev-guest"
 /* A sealer is this name, a colon, and a TCB version in base64url. The name alone selects the
@@ -77,7 +76,7 @@ static pl_err snp_open(void **out_dev, struct pl_tee_self *self)
 {
     static const uint8_t no_data[PL_TEE_REPORT_DATA_BYTES];
     uint8_t report[REPORT_BYTES];
-    PL_REQUIRE(access(DEVICE, F_OK) == 0, TEE_NONE);
+    PL_TRY(pl_tee_present(DEVICE));
     PL_TRY(pl_tsm_available());
     PL_TRY(get_report(report, NULL, no_data, OPEN_TIMEOUT_MS));
     *self = (struct pl_tee_self){.tee = "snp",
@@ -307,7 +306,8 @@ static pl_err snp_measured(void *dev, struct pl_tee_files *out)
 
 const struct pl_tee_backend pl_backend_snp = {
     .name = "snp",
-    .if_absent = DEVICE " is missing: it needs an SEV-SNP guest with the sev-guest module",
+    .if_absent = DEVICE
+    " is missing, or a sandbox hides it: it needs an SEV-SNP guest with the sev-guest module",
     .ambient = true,
     .open = snp_open,
     .close = free,

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #define DEVICE "/dev/tdx_guest"
 
@@ -44,7 +43,7 @@ static pl_err tdx_open(void **out_dev, struct pl_tee_self *self)
     struct report_request request = {0};
     const uint8_t *report = request.report;
     uint8_t digest[PL_SHA256_BYTES];
-    PL_REQUIRE(access(DEVICE, F_OK) == 0, TEE_NONE);
+    PL_TRY(pl_tee_present(DEVICE));
     PL_TRY(pl_tsm_available());
     PL_TRY(pl_tee_ioctl(DEVICE, GET_REPORT, &request));
     PL_TRY(digest_registers(digest, report));
@@ -86,7 +85,8 @@ static pl_err tdx_measured(void *dev, struct pl_tee_files *out)
 
 const struct pl_tee_backend pl_backend_tdx = {
     .name = "tdx",
-    .if_absent = DEVICE " is missing: it needs a TDX guest with the tdx_guest module",
+    .if_absent =
+        DEVICE " is missing, or a sandbox hides it: it needs a TDX guest with the tdx_guest module",
     .ambient = true,
     .open = tdx_open,
     .close = free,

@@ -80,7 +80,8 @@ pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
         if (!name || strcmp(name, t->ops->name) == 0)
             e = t->ops->open(&t->dev, &t->self);
         const enum pl_code code = pl_err_code(e);
-        if (name && code == PL_E_TEE_NONE && t->ops->if_absent && strcmp(name, t->ops->name) == 0)
+        const bool is_named = name && strcmp(name, t->ops->name) == 0;
+        if (is_named && code == PL_E_TEE_NONE && t->ops->if_absent && !*pl_tee_detail())
             e = pl_tee_explain(e, "%s", t->ops->if_absent);
         if (!name && t->ops->ambient && (code == PL_E_TEE_ACCESS || code == PL_E_TEE_SETUP))
             e = PL_FAIL(TEE_NONE); /* the detail still says why */

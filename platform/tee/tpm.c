@@ -437,8 +437,9 @@ static pl_err tpm_open(void **out_dev, struct pl_tee_self *self)
 {
     const char *path = pl_tee_setting(CERTIFICATE_VARIABLE, NULL);
     struct tpm *t PL_CLEANUP(close_pointer) = NULL;
-    if (!path && !pl_tee_setting("PLEIAD_TPM", NULL) && access(DEFAULT_CERTIFICATE, F_OK) != 0)
-        return PL_FAIL(TEE_NONE);
+    if (!path && !pl_tee_setting("PLEIAD_TPM", NULL) &&
+        pl_tee_present(DEFAULT_CERTIFICATE) != PL_OK)
+        return PL_FAIL(TEE_NONE); /* if the folder is closed to this user, the detail says so */
     PL_TRY(connect_tpm(&t));
     PL_TRY(open_key(t));
     PL_TRY(load_certificates(t, path ? path : DEFAULT_CERTIFICATE));

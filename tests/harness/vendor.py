@@ -12,16 +12,18 @@ from harness.vault_host import AUTHORITY, start_machine
 
 class Vendor(http.server.BaseHTTPRequestHandler):
     """A PCCS that serves what the development authority has published last."""
-    authority, is_away = AUTHORITY, False
+    authority, is_away, asked = AUTHORITY, False, []
     FILES = {'tcb': ('tcb_info.json', 'TCB-Info', 'tcb.pem'),
              'identity': ('qe_identity.json', 'SGX-Enclave-Identity', 'tcb.pem'),
              'pckcrl': ('pck_crl.der', 'SGX-PCK-CRL', 'ca.pem'),
              'rootcacrl': ('root_ca_crl.der', 'Root', 'ca.pem')}
 
     def do_GET(self):
-        if self.is_away:
-            return self.send_error(503)
-        name, header, issuer = self.FILES[self.path.split('?')[0].split('/')[-1]]
+        self.asked.append(self.path)
+        wanted = self.path.split('?')[0].split('/')[-1]
+        if self.is_away or wanted not in self.FILES:
+            return self.send_error(503 if self.is_away else 404)
+        name, header, issuer = self.FILES[wanted]
         body = Path(self.authority, 'collateral', 'tdx' if self.path.startswith('/tdx/') else '', name).read_bytes()
         chain = Path(self.authority, issuer).read_bytes() + Path(self.authority, 'root.pem').read_bytes()
         self.send_response(200)

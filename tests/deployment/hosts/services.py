@@ -4,13 +4,16 @@
 usage: services.py CONSOLE REGISTRYD WITNESSD
 
 No host has SGX or SEV-SNP. A script takes the place of Gramine, and the vault for SEV-SNP is only seen to fail.
+units.py runs the units that need a TEE's device.
 """
 import hashlib
 import json
 import os
+import re
 import sys
 
 from harness import ROOT, hosts
+from unit_table import IN_DEPLOYMENT
 
 PROGRAMS = [os.path.abspath(name) for name in sys.argv[1:]]
 hosts.isolate()
@@ -177,12 +180,18 @@ def oneshots():
            journal('host1', 'pleiad-hold'))
 
 
+def valid_to(host, folder):
+    status = run(host, f'pleiad collateral status --json --collateral {folder} --roots /etc/pleiad/mock-roots')
+    return json.loads(status)['collateral'][0]['valid_to']
+
+
+def publish_again():
+    must('sleep 1; find vendor/collateral -type f -exec touch -d "2 days ago" {} +')
+    Vendor.publish()
+
+
 def collateral():
     """The mock of the vendor listens on the site's own network, which has no route out."""
-    def valid_to(host, folder):
-        status = run(host, f'pleiad collateral status --json --collateral {folder} --roots /etc/pleiad/mock-roots')
-        return json.loads(status)['collateral'][0]['valid_to']
-
     Vendor.authority = 'vendor'
     must(f'{program("pleiad-simd")} --new-authority vendor')
     options = ' '.join(Vendor.open('203.0.113.100')[:2]) + ' --roots /etc/pleiad/mock-roots --retries 0'
@@ -200,8 +209,7 @@ def collateral():
         ok(f"{unit}'s timer runs, and its service fails while the vendor is away",
            shows(host, unit + '.timer', 'ActiveState') == 'active' and not succeeds(host, 'systemctl start ' + unit) and
            shows(host, unit + '.service', 'ExecMainStatus') == '3', journal(host, 'pleiad-collateral*'))
-        must('sleep 1; find vendor/collateral -type f -exec touch -d "2 days ago" {} +')
-        Vendor.publish()
+        publish_again()
         Vendor.is_away = False
         ok('and renews the collateral when the vendor is back',
            succeeds(host, 'systemctl start ' + unit) and valid_to(host, folder) > before,
@@ -255,6 +263,24 @@ def user_units():
         ok(f"the user's {name} timer runs, and its service writes metrics", succeeds(
             'keeper', f'{AS_ANN} systemctl --user is-active pleiad-{name}.timer; {AS_ANN} systemctl --user start '
             f'pleiad-{name}; grep pleiad_ /var/lib/prometheus/node-exporter/{metrics}.prom'), journal('keeper', '*'))
+    run('keeper', f'''cp /etc/pleiad/collateral.env /home/ann/.config/pleiad
+        {AS_ANN} pleiad collateral fetch --collateral /home/ann/.pleiad/collateral \\
+            $(cut -d = -f 2- /etc/pleiad/collateral.env) --tee sgx --fmspc 0053494d0000
+        chown -R ann /home/ann''')
+    before = valid_to('keeper', '/home/ann/.pleiad/collateral')
+    publish_again()
+    ok("the user's service renews the collateral",
+       succeeds('keeper', AS_ANN + 'systemctl --user start pleiad-collateral') and
+       valid_to('keeper', '/home/ann/.pleiad/collateral') > before, journal('keeper', '*'))
+
+
+def every_unit():
+    for file, host in IN_DEPLOYMENT.items():
+        field = 'USER_UNIT' if '/user/' in file else 'UNIT'
+        jobs = must(f'journalctl -q -D {host}/var/log/journal -o json JOB_TYPE=start JOB_RESULT=done').splitlines()
+        ran = {re.sub(r'@.*\.', '@.', job.get(field, '')) for job in map(json.loads, jobs)
+               if re.match('Started|Finished|Listening', job['MESSAGE'])}
+        ok(f'{file} has run on {host}', os.path.basename(file) in ran, ran)
 
 
 def other_tees():
@@ -281,7 +307,7 @@ def removal():
 
 def test():
     for part in (set_up, other_services, reboots_and_crashes, collateral, failed_starts, oneshots, agent_settings,
-                 user_units, other_tees, removal):
+                 user_units, every_unit, other_tees, removal):
         part()
 
 

@@ -63,11 +63,22 @@ static enum device_kind owner_of(const char *path)
     return starts(path, "/dev/nsm") ? DEVICE_NITRO : DEVICE_NONE;
 }
 
+/* The errno with which the kernel refuses this path, or 0. The nodes have no driver. */
+static int kernel_refusal(const char *path)
+{
+    if (starts(path, REPORTS))
+        return __real_faccessat(AT_FDCWD, REPORTS, W_OK, AT_EACCESS) == 0 ? 0 : errno;
+    PL_ASSERT(__real_open64(path, O_RDWR | O_CLOEXEC) < 0);
+    return errno == ENODEV || errno == ENXIO ? 0 : errno;
+}
+
 /* The errno with which a call on a device's path fails, or 0. */
 static int fault(const char *path)
 {
     if (owner_of(path) != device.kind)
         return ENOENT;
+    if (device.has_nodes)
+        return kernel_refusal(path);
     if (!device.failures || !strstr(path, device.failing))
         return 0;
     device.failures--;
@@ -297,7 +308,7 @@ static int nsm_call(uint64_t *call)
 
 int __wrap_access(const char *path, int mode)
 {
-    if (!owner_of(path))
+    if (!owner_of(path) || device.has_nodes)
         return __real_access(path, mode);
     return result(owner_of(path) == device.kind ? 0 : ENOENT);
 }

@@ -24,6 +24,7 @@ struct device {
     const char *disk;   /* the device mapper's UUID of the system's disk; NULL: it runs in memory */
     struct pl_span evidence;     /* returned in place of the double's own, if not empty */
     struct pl_span certificates; /* auxblob */
+    bool has_nodes; /* the kernel must allow each use of the real device node and of configfs */
 
     /* Faults. */
     const char *failing; /* calls on a path that contains this fail ... */
