@@ -33,6 +33,7 @@ serial = iter(range(10000))
 
 def harmless():
     """Dee's certificate after each change that must make no difference."""
+    far = p.subpacket(9, b'\x7f\0\0\0')
     flood = b''.join(foreign_signature(p.CERTIFICATION, size=4400) for _ in range(1000))
     assert len(flood) > 4 << 20, 'it is larger than a keyring of the locksmith may be'
     return {
@@ -47,6 +48,7 @@ def harmless():
             own.certificate(at_end=foreign_signature(p.REVOCATION, 5) + foreign_signature(p.REVOCATION)),
         'a flood of certifications': own.certificate(flood),
         'a large photo': own.certificate(own.photo(1100000)),
+        'a large photo that repeats the expiry': own.certificate(own.certify(far) + own.photo(1100000, far)),
         'padding and unknown packets': own.certificate(packet(p.PADDING, bytes(9)), packet(50, b'?')),
         "a hundred of a stranger's subkeys": own.certificate(at_end=stranger.tail + b''.join(
             packet(p.SUBKEY, b'\4\0\0\0' + bytes([i]) + stranger.subkey[5:]) + stranger.binding for i in range(99))),
@@ -168,9 +170,8 @@ def renew(custodian):
 
 
 def reply(custodian):
-    file = new_file()
-    return custodian.at('join', 'invitation.json', '--dir', new_file(), '--no-passphrase', '--custodian', '--name', 'new',
-                        '--openpgp', custodian.fingerprint, '--out', file)
+    return custodian.at('join', 'invitation.json', '--dir', new_file(), '--no-passphrase', '--custodian',
+                        '--name', 'new', '--openpgp', custodian.fingerprint, '--out', new_file())
 
 
 def drill(custodian):
@@ -228,8 +229,8 @@ def generated(name, algorithm):
 
 def of_sequoia():
     """Later releases of sq have other options."""
-    if not shutil.which('sq') or '--export' not in run('sq', 'key', 'generate', '--help').stdout:
-        ok('a key of Sequoia # SKIP sq 0.27 is not installed', True)
+    if not shutil.which('sq') or not run('sq', '--version').stdout.startswith('sq 0.27.'):
+        ok('a key of Sequoia # SKIP there is no sq 0.27 on PATH', True)
         return {}
     run('sq', 'key', 'generate', '--userid', 'Sequoia <sq@example.org>', '--export', 'sq.key').check_returncode()
     return {'a key of Sequoia': with_key_from('Sequoia', '--import', 'sq.key')}
@@ -237,7 +238,7 @@ def of_sequoia():
 
 def of_new_gnupg():
     if b'Kyber' not in dee.gpg('--version').stdout:
-        ok('keys of version 5 # SKIP this GnuPG makes none', True)
+        ok('keys of version 5 # SKIP GnuPG is older than 2.5', True)
         return {}
     new, certifier = computer(dee, own.secret), generated('Newton', 'ed448')
     check(reply, 'an Ed448 key', reply(certifier), 'Newton: .* version 5 .* is unsupported')
