@@ -11,4 +11,11 @@
 
 extern const struct pl_tee_backend pl_tee_sim;
 
+/* The Gramine back end, which calls its TEE "sim-sgx" if PL_SIM_GRAMINE_MARK exists. A test under
+ * gramine-direct makes that file beside attestation files that it fills from pleiad-simd. The name
+ * grants nothing: a verifier takes the TEE from the evidence's root, and refuses a vault that
+ * states another. */
+#define PL_SIM_GRAMINE_MARK "/dev/attestation/simulated"
+extern const struct pl_tee_backend pl_tee_sim_gramine;
+
 #endif

@@ -3,6 +3,7 @@
 /* The simulator comes first: it is present only in a program that `pleiad sim run` started. */
 const struct pl_tee_backend *const pl_tee_table[] = {
     &pl_tee_sim,
-    PL_TEE_HARDWARE,
+    &pl_tee_sim_gramine,
+    PL_TEE_AFTER_GRAMINE,
     NULL,
 };

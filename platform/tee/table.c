@@ -1,6 +1,7 @@
 #include "platform/tee/tee.h"
 
 const struct pl_tee_backend *const pl_tee_table[] = {
-    PL_TEE_HARDWARE,
+    &pl_backend_gramine,
+    PL_TEE_AFTER_GRAMINE,
     NULL,
 };

@@ -191,9 +191,8 @@ struct pl_tee_backend {
 
 extern const struct pl_tee_backend pl_backend_gramine, pl_backend_tdx, pl_backend_snp,
     pl_backend_nitro, pl_backend_tpm;
-/* The hardware back ends in order of preference. */
-#define PL_TEE_HARDWARE                                                                            \
-    &pl_backend_gramine, &pl_backend_tdx, &pl_backend_snp, &pl_backend_nitro, &pl_backend_tpm
+/* The hardware back ends that follow Gramine's, in order of preference. */
+#define PL_TEE_AFTER_GRAMINE &pl_backend_tdx, &pl_backend_snp, &pl_backend_nitro, &pl_backend_tpm
 
 /* Ended by NULL. Defined by table.c or platform/sim/table.c, one of which each program links. */
 extern const struct pl_tee_backend *const pl_tee_table[];

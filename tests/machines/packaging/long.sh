@@ -169,7 +169,9 @@ measurement() {
     snapshot
     for package in pleiad pleiad-{vault,registry,sim}; do dpkg-deb -x build/debs/"$package"_*.deb "$packaged"; done
     PATH=$packaged/usr/bin:$packaged/usr/sbin:$PATH
-    ln -s /bin/true "$packaged/usr/bin/gramine-manifest"
+    # shellcheck disable=SC2016 # the double expands it
+    printf '%s\n' '#!/bin/bash' ': > "${*: -1}"' | install /dev/stdin "$packaged/usr/bin/gramine-manifest"
+    ln -s gramine-manifest "$packaged/usr/bin/gramine-sgx-gen-private-key"
     # shellcheck disable=SC2016 # the double expands it
     printf '%s\n' '#!/bin/bash' '{ head -c 960 /dev/zero; printf "A%.0s" {1..32}; echo rest; } > "${*: -1}"' |
         install /dev/stdin "$packaged/usr/bin/gramine-sgx-sign"
