@@ -3,10 +3,8 @@ import collections
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -24,16 +22,6 @@ APPLICATION = 'shop'
 NO_CHANGES = 'COSIGNED', 'BLANK', 'SNAPSHOT', 'DESCRIBE', 'LIST', 'READ_POLICY'
 CHANGES, WRITES, REQUESTS = 'changes in the logs', 'writing requests', 'requests'
 Counts = collections.Counter[str]
-
-
-def install_counting_vault(w: Any) -> str:
-    """Returns a copy of `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
-    folder = Path(tempfile.mkdtemp(dir=w.dir))
-    for name, program in {'pleiad-vaultd-sim': 'bench/bench_vaultd', 'pleiad-simd': 'daemons/simd/pleiad-simd',
-                          'pleiad-registryd': 'daemons/registryd/pleiad-registryd',
-                          'pleiad-secret': 'tools/pleiad-secret'}.items():
-        (folder / name).symlink_to(Path(w.build, program))
-    return str(shutil.copy(Path(w.build, 'tools/pleiad'), folder))
 
 
 class Application:
@@ -145,7 +133,7 @@ def measure(b: Any) -> Row:
     row = Row('builds', "An application's list of builds, on the reference deployment",
               ['pleiad profile promote --app shop DIGEST', 'pleiad approve', 'pleiad profile retire --app shop NAME'],
               'as many changes with 1,000 keys as with one')
-    many, program = QUICK_KEYS if b.quick else MANY_KEYS, install_counting_vault(b.w)
+    many, program = QUICK_KEYS if b.quick else MANY_KEYS, deployment.install_vault(b.w, 'bench/bench_vaultd')
     for contender, keys in ('pleiad', many), ('with 1 key', 1):
         with deployment.reference(b.w, program) as home:
             found = upgrade(Application(b.w, home), keys, 1 if b.quick else ROUNDS)

@@ -8,6 +8,7 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any, NamedTuple
 
 
@@ -63,6 +64,18 @@ def require_kv_custody(w: Any, folder: str, claimed: Custody) -> None:
     if found != [('threshold', claimed.vaults - claimed.threshold)]:
         raise RuntimeError(f'the row claims {claimed} for the KV key, but its custody and spare vaults are {found}')
     print(f'  the KV key: {claimed}', file=sys.stderr)
+
+
+def install_vault(w: Any, vault: str) -> str:
+    """Returns a copy of `pleiad` whose `dev up` runs this program of the build as its vaults.
+
+    The copy is in a new folder, since `dev up` runs the programs that are beside its own."""
+    folder = Path(tempfile.mkdtemp(dir=w.dir))
+    for name, program in {'pleiad-vaultd-sim': vault, 'pleiad-simd': 'daemons/simd/pleiad-simd',
+                          'pleiad-registryd': 'daemons/registryd/pleiad-registryd',
+                          'pleiad-secret': 'tools/pleiad-secret'}.items():
+        (folder / name).symlink_to(Path(w.build, program))
+    return str(shutil.copy(Path(w.build, 'tools/pleiad'), folder))
 
 
 @contextlib.contextmanager

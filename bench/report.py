@@ -201,6 +201,11 @@ def wide_table(values: list) -> str:
     return '\n'.join('| ' + ' | '.join(line) + ' |' for line in lines)
 
 
+def machine_of_page(rows: dict) -> list[str]:
+    facts, _ = next(iter(rows.values()))
+    return facts['machine']
+
+
 def section(heading: str, rows: dict, methods: dict[str, str]) -> str:
     """One table, in which each row's figures follow its title, and then the rows' methods."""
     lines, wide, how = [], [], []
@@ -214,20 +219,21 @@ def section(heading: str, rows: dict, methods: dict[str, str]) -> str:
             wide += [f'**{title}** (`{key}`)', wide_table(values)]
         elif figures:
             lines += [[f'**{title}** (`{key}`)', '', ''], *figures]
-        how.append(textwrap.fill(f'* `{key}`: {methods[key]}', 120, subsequent_indent='  ',
+        elsewhere = f' This row was measured on another machine: {"; ".join(facts["machine"][:2])}.'
+        method = methods[key] + (elsewhere if facts['machine'] != machine_of_page(rows) else '')
+        how.append(textwrap.fill(f'* `{key}`: {method}', 120, subsequent_indent='  ',
                                  break_on_hyphens=False, break_long_words=False))
     return '\n\n'.join(filter(None, [f'## {heading}', *wide, layout(lines), '\n'.join(how)]))
 
 
 def write(rows, published):
-    """Saves the published ones among `rows`, which are all of one machine, and writes the pages."""
+    """Saves the published ones among `rows`, and writes the pages."""
     rows, methods = {key: rows[key] for key in published if key in rows}, notes()
     save(rows)
     summaries.write({(key, v[0], v[1].split()[0]): v[3] for key, (_, values) in rows.items() for v in values})
     text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
             main_table(rows), methods['introduction']]
     text += [section(heading, rows, methods) for heading in SECTIONS]
-    facts, _ = next(iter(rows.values()))
-    text += ['## Machine', '\n'.join(f'* {line}' for line in facts['machine'])]
+    text += ['## Machine', '\n'.join(f'* {line}' for line in machine_of_page(rows))]
     with open(MARKDOWN, 'w') as f:
         f.write('\n\n'.join(text) + '\n')

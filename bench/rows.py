@@ -17,6 +17,7 @@ import day
 import deployment
 import distance
 import generations
+import gramine
 import holds
 import growth
 import items
@@ -679,7 +680,7 @@ def locksmith(b):
 
 ROWS = {
     **day.ROWS,
-    **typed.ROWS,
+    **typed.ROWS, **gramine.ROWS,
     **agents.ROWS,
     **distance.ROWS,
     **languages.ROWS,
@@ -721,7 +722,7 @@ ROWS = {
 # The rows of docs/BENCHMARKS.md, whose methods are in methods.md. Each runs on the reference deployment.
 # The others are instruments for developers, and only print their figures.
 PUBLISHED = ['day', 'typed-threshold-sign', 'typed-threshold-wrap', 'typed-threshold-rsa', 'typed-operations',
-             'typed-batches', 'typed-rsa', 'agent-busy', 'agent-idle', 'agent-creation', 'agent-pkcs11', 'kv-requests',
-             'distance', 'round-trips', 'growth-log', 'growth-memory', 'kv-memory', 'growth-start', 'cold-start',
-             'maintain']
+             'typed-batches', 'typed-rsa', 'typed-gramine', 'agent-busy', 'agent-idle', 'agent-creation',
+             'agent-pkcs11', 'kv-requests', 'distance', 'round-trips', 'growth-log', 'growth-memory', 'kv-memory',
+             'growth-start', 'cold-start', 'maintain']
 NOT_QUICK = {'registry-etcd', 'two-silent-vaults', 'hostile-peers', 'refusal-timing', 'durable-writes'}

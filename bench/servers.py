@@ -67,13 +67,13 @@ def settle(pids: list[int]) -> None:
 class Servers(contextlib.ExitStack):
     """If `pinned`, all servers share one core, and the load has the other. The client is the team's first agent."""
 
-    def __init__(self, bench: Any, pinned: bool = True) -> None:
+    def __init__(self, bench: Any, pinned: bool = True, program: str = 'pleiad') -> None:
         super().__init__()
         self.b, self.w = bench, bench.w
         self.cpu = bench.cpu(SERVER_CPU) if pinned else None
         self.load_cpu = bench.cpu(LOAD_CPU) if pinned else None
         self.ms, self.rounds = (QUICK_MS, 1) if bench.quick else (ROUND_MS, ROUNDS)
-        self.home = self.enter_context(deployment.reference(self.w))
+        self.home = self.enter_context(deployment.reference(self.w, program))
         self.folder = f'{self.home}/agent1'
         self.maintainer = 0  # its process id, if a row has started it
         self.find_processes()

@@ -1,6 +1,7 @@
 """Counts the results in a suite's TAP output, and decides which skipped tests are acceptable."""
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -18,7 +19,11 @@ def table(name: str) -> list[list[str]]:
 def environment() -> dict[str, str]:
     """Returns the environment of every suite, which has none of the caller's other settings."""
     passed_on = 'CHECK_FULL', 'CHECK_SLOW', 'CI', 'PL_SHARED', 'TERM'
-    return {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
+    folders = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
+    gramine = shutil.which('gramine-direct')  # Debian has no package of it, so it may be anywhere
+    if gramine and os.path.dirname(gramine) not in folders:
+        folders.append(os.path.dirname(gramine))
+    return {'PATH': ':'.join(folders), 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
             'PYTHONDONTWRITEBYTECODE': '1',
             'GIT_CONFIG_COUNT': '1', 'GIT_CONFIG_KEY_0': 'safe.directory', 'GIT_CONFIG_VALUE_0': '*',
             **{name: os.environ[name] for name in passed_on if name in os.environ}}

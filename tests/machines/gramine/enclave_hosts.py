@@ -9,11 +9,11 @@ import subprocess
 import threading
 from pathlib import Path
 
-from attestation_mount import mount_attestation
-from harness import ROOT, reference
+from harness import ROOT, outside, reference
 from harness.agents import PLEIAD, free_port, must, path, play, pleiad, skip, start, write
 from harness.vault_host import AUTHORITY, HOME, Host, program
 
+mount_attestation = outside.load('bench/attestation_mount.py').mount_attestation
 PACKAGED = os.path.join(ROOT, 'packaging/gramine')
 QUOTING_HOST = os.environ['QUOTING_HOST']
 INSTALLED = '/etc/pleiad/gramine'

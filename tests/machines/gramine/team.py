@@ -95,7 +95,7 @@ def hand_over(team, old, signer):
     new = team.spare()
     source, target = old.vault_id(), new.vault_id()
     team.approved('a successor', 'constellation', 'add', new.endpoint, '--succeeds', source)
-    moved = works('the keys are handed over', team.at('ann', 'key', 'hand-over', '--all', '--from', source,
+    moved = works('the keys are handed over', team.at('ben', 'key', 'hand-over', '--all', '--from', source,
                                                       '--to', target))
     ok('and none has failed', '0 failed' in moved and not moved.startswith('0 moved'), moved)
     signs('it signs after the hand-over', signer)

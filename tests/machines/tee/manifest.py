@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Gramine manifest, rendered as gramine-manifest renders it."""
+"""The Gramine manifests, rendered as gramine-manifest renders them."""
 import os
 import re
 import subprocess
@@ -10,6 +10,7 @@ import jinja2
 from harness.e2e_scene import ok, play
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+RUNTIME = "/usr/lib/x86_64-linux-gnu/gramine/runtime/glibc"
 
 
 def text_of(name):
@@ -23,10 +24,9 @@ def ldd(_):
     return sorted(re.findall(r"=> (/\S+)", said))
 
 
-def render(**settings):
-    template = jinja2.Template(text_of("packaging/gramine/pleiad-vaultd.manifest.template"),
-                               undefined=jinja2.StrictUndefined)
-    gramine = {"runtimedir": lambda: "/usr/lib/x86_64-linux-gnu/gramine/runtime/glibc"}
+def render(name="pleiad-vaultd", **settings):
+    template = jinja2.Template(text_of(f"packaging/gramine/{name}.manifest.template"), undefined=jinja2.StrictUndefined)
+    gramine = {"runtimedir": lambda: RUNTIME}
     return tomllib.loads(template.render(gramine=gramine, ldd=ldd, **settings))
 
 
@@ -38,21 +38,31 @@ def under(path, folders):
     return any(os.path.commonpath([path, folder]) == folder for folder in folders)
 
 
-def is_refused(**settings):
+def application(**settings):
+    """Its manifest with the variables of docs/HARDWARE.md, and these."""
+    documented = re.findall(r"-D(program|folder|libraries|digest)=(\S+)", text_of("docs/HARDWARE.md"))
+    return render("application", **{**dict(documented), **settings})
+
+
+def is_refused(manifest=render, **settings):
     try:
-        render(**settings)
+        manifest(**settings)
     except jinja2.UndefinedError as error:
         return next(iter(settings.values())) in str(error)
     return False
 
 
 def test():
-    documented = dict(re.findall(r"-D(\w+)=(\S+)", text_of("docs/HARDWARE.md").replace("$PWD", "/etc/pleiad/gramine")))
-    for name, manifest in ("by default", render()), ("as documented", render(**documented)):
+    built = {"vaultd": "/etc/pleiad/gramine/pleiad-vaultd", "libraries": "/etc/pleiad/gramine/lib"}
+    for name, manifest in (("for an application", application()), ("by default", render()),
+                           ("with the paths of build-enclave", render(**built))):
         allowed, trusted = paths(manifest, "allowed"), paths(manifest, "trusted")
         ok(f"{name}, no trusted file lies under an allowed path, which Gramine would not verify",
            len(trusted) > 2 and not any(under(path, allowed) for path in trusted), trusted, allowed)
-    linked, libraries = {os.path.basename(path) for path in ldd(None)}, documented["libraries"]
+        ok(f"{name}, only the loader and the C library of Gramine's runtime are trusted",
+           {os.path.relpath(path, RUNTIME) for path in trusted if under(path, [RUNTIME])} - {"libm.so.6"} ==
+           {"ld-linux-x86-64.so.2", "libc.so.6"}, trusted)
+    linked, libraries = {os.path.basename(path) for path in ldd(None)}, built["libraries"]
     ok("each library that the vault links is trusted, except the C library, for which Gramine has its own",
        "libcrypto.so.3" in linked and {path for path in trusted if under(path, [libraries])} ==
        {f"{libraries}/{name}" for name in linked - {"libc.so.6", "libm.so.6"}}, trusted, linked)
@@ -66,6 +76,16 @@ def test():
     ok("the enclave's size and EDMM can be chosen",
        (default["enclave_size"], default.get("edmm_enable")) == ("2G", None) and
        (chosen["enclave_size"], chosen["edmm_enable"]) == ("1G", True), default, chosen)
+    for name, manifest_of in ("the vault", render), ("an application", application):
+        ok(f"for {name}, EDMM comes with EXINFO",
+           manifest_of(edmm="true")["sgx"]["use_exinfo"] and "use_exinfo" not in manifest_of()["sgx"])
+    loader = application(arguments='serve "it"')["loader"]
+    ok("an application's arguments are measured", loader["argv"][1:] == ["serve", '"it"'] and
+       not any(key.startswith("insecure") for key in loader), loader)
+    for settings in ({"folder": "/opt/shop"}, {"folder": "/opt"}, {"folder": "/opt/shop/data"}, {"folder": "/usr"},
+                     {"libraries": "/var/lib/shop/lib"}, {"program": "shop"}, {"folder": "/var/../opt"},
+                     {"measured": "../../var/lib/shop/anchor.json"}, {"edmm": "yes"}):
+        ok(f"for an application, {settings} is refused", is_refused(application, **settings))
     ok("DNS is configured", manifest["sys"]["enable_extra_runtime_domain_names_conf"])
     for settings in ({"libraries": "/var/lib/pleiad-vaultd/lib"}, {"libraries": "/etc/pleiad/collateral"},
                      {"vaultd": "/etc/pleiad/collateral/vaultd"}, {"state": "/usr"}, {"state": "/usr/lib/"},

@@ -5,7 +5,7 @@ PATH, URI = 'path = "/dev/attestation"', 'uri = "file:attestation"'
 
 
 def mount_attestation(manifest: Path) -> None:
-    """Mounts the folder that quoting_host.c fills, since gramine-direct has no /dev/attestation of its own.
+    """Mounts the folder that tests/machines/gramine/quoting_host.c fills, since gramine-direct has no /dev/attestation.
 
     gramine-manifest writes the mounts as an array or as tables, depending on the lengths of their paths."""
     text = manifest.read_text().replace('\nallowed_files = [', '\nallowed_files = ["file:attestation",')
