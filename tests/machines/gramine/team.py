@@ -92,16 +92,18 @@ def replace(team, lost, signer):
 
 
 def hand_over(team, old, signer):
+    """Returns the host of the successor."""
     new = team.spare()
     source, target = old.vault_id(), new.vault_id()
     team.approved('a successor', 'constellation', 'add', new.endpoint, '--succeeds', source)
-    moved = works('the keys are handed over', team.at('ben', 'key', 'hand-over', '--all', '--from', source,
+    moved = works('the keys are handed over', team.at('ann', 'key', 'hand-over', '--all', '--from', source,
                                                       '--to', target))
     ok('and none has failed', '0 failed' in moved and not moved.startswith('0 moved'), moved)
     signs('it signs after the hand-over', signer)
     team.approved('the removal of the old vault', 'constellation', 'remove', source, '--successor', target, '--yes')
     old.switch_off()
     signs('and without the old vault', signer)
+    return new
 
 
 def update(team, signer):
@@ -122,16 +124,17 @@ def update(team, signer):
 def test():
     team = Team()
     found(team)
-    example(team)
     application = EnclaveApplication('app', os.environ['SIGNER'])
     admit(team, application, application.folder, team.hosts[0].vault_id())
     signer = application.start()
     signs('an application signs with a threshold key and a whole key', signer)
     replace(team, team.hosts[1], signer)
-    hand_over(team, team.hosts[0], signer)
+    # The first hand-over makes the descriptors longer. The second keeps their size, which is all that Gramine reports.
+    hand_over(team, hand_over(team, team.hosts[0], signer), signer)
     update(team, signer)
     signer.communicate('', HANG_S)
     ok('it has run all the time, and exits cleanly', signer.returncode == 0, read('app.log'))
+    example(team)
     works('all keys pass the drill', team.at('ann', 'drill', '--all'))
 
 
