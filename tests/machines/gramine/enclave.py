@@ -10,7 +10,7 @@ from pathlib import Path
 from enclave_hosts import (INSTALLED, PACKAGED, SIGNED, EnclaveApplication, EnclaveHost, begin_team, build_enclave,
                            play_under_gramine)
 from harness import ROOT
-from harness.agents import PLEIAD, must, ok, read, run, until, write
+from harness.agents import PLEIAD, WAIT_S, must, ok, read, run, start, until, write
 from harness.constellation import said
 from harness.vault_host import program
 
@@ -100,6 +100,15 @@ def signals(host, vault_id):
     ok('the vault has unsealed after each of them', host.vault_id() == vault_id, read(host.log))
 
 
+def stopped_while_loading():
+    os.mkdir('slow')
+    write('slow/gramine-sgx', '#!/bin/sh\ntouch loading\nexec sleep 600\n', 0o755)
+    script = start(PACKAGED + '/start-vault', 'vault', 'slow/state', env={'PATH': 'slow:' + os.environ['PATH']})
+    until(lambda: os.path.exists('loading'))
+    script.terminate()
+    ok('a stop while the enclave loads ends the script by SIGTERM', script.wait(WAIT_S) == -signal.SIGTERM)
+
+
 def enclaves_of(script):
     return list(map(int, read(f'/proc/{script}/task/{script}/children').split()))
 
@@ -139,6 +148,7 @@ def test():
     building()
     edmm()
     production_vault()
+    stopped_while_loading()
 
 
 play_under_gramine(test)

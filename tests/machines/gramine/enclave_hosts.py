@@ -70,8 +70,9 @@ class EnclaveHost(Host):
         (host / 'etc/pleiad/vaultd.conf').write_text(
             f'listen = 127.0.0.1:{endpoint.split(":")[1]}\nmetrics = 127.0.0.1:{free_port()}\n'
             f'operator = {pleiad("vault", "operator")}')
-        write(host / 'boot', BOOT.format(host=host, INSTALLED=INSTALLED, command=unit_command(),
-                                         namespaces='--mount' if os.getuid() == 0 else '--mount --map-root-user'), 0o755)
+        namespaces = '--mount' if os.getuid() == 0 else '--mount --map-root-user'
+        boot = BOOT.format(host=host, INSTALLED=INSTALLED, command=unit_command(), namespaces=namespaces)
+        write(host / 'boot', boot, 0o755)
         super().__init__(number, endpoint)
         if not self.events('ready'):
             raise RuntimeError('the vault did not start: ' + Path(self.log).read_text())

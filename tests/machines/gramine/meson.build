@@ -9,5 +9,5 @@ foreach name : ['enclave', 'team']
     env: {'PLEIAD': pleiad.full_path(), 'QUOTING_HOST': quoting_host.full_path(),
           'SIGNER': enclave_signer.full_path(), 'SHOP': enclave_shop.full_path()},
     depends: [pleiad, simd, vaultd, vaultd_sim, quoting_host, enclave_signer, enclave_shop],
-    suite: ['plain', 'gramine'], protocol: 'tap', timeout: 600)
+    suite: ['plain', 'gramine'], protocol: 'tap', timeout: 900)
 endforeach

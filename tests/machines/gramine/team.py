@@ -2,7 +2,8 @@
 """A team whose vaults and applications all run under gramine-direct, from the packaged manifests.
 
 The vaults are pleiad-vaultd-sim, because a verifier refuses a vault that states `sgx` and has simulated evidence.
-That program has the objects of pleiad-vaultd, and states `sim-sgx` here. The applications use the production library."""
+That program has the objects of pleiad-vaultd, and states `sim-sgx` here.
+The applications use the production library."""
 import json
 import os
 import select
@@ -71,7 +72,7 @@ def admit(team, application, *arguments):
 def example(team):
     shop = EnclaveApplication('shop', os.environ['SHOP'])
     admit(team, shop, 'serve', shop.folder)
-    team.approved('a secret for the shop', 'key', 'split', '--application', 'shop', '--name', 'api-token', input='token')
+    team.approved("the shop's secret", 'key', 'split', '--application', 'shop', '--name', 'api-token', input='token')
     printed = shop.start().communicate('order-1\n', HANG_S)[0]
     ok('examples/shop.c serves an order', 'order-1 has a key and a receipt, and the token has 5 bytes' in printed,
        printed, read('shop.log'))
