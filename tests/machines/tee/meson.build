@@ -49,7 +49,7 @@ if host_machine.cpu_family() == 'x86_64'
   gramine_probe = executable('gramine_probe', 'gramine_probe.c')
   test('tee_gramine_answers', find_program('gramine_answers.py'),
     env: {'GRAMINE_HOST': gramine_host.full_path(), 'GRAMINE_PROBE': gramine_probe.full_path()},
-    depends: [gramine_host, gramine_probe], suite: ['e2e', 'plain'], protocol: 'tap')
+    depends: [gramine_host, gramine_probe], suite: ['e2e', 'plain', 'gramine'], protocol: 'tap')
   test('tee_gramine_library', find_program('gramine_library.py'),
     env: reference_env + {'GRAMINE_HOST': gramine_host.full_path(), 'LIBRARY': libpleiad_sim.full_path()},
     depends: reference_programs + [gramine_host, libpleiad_sim], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
