@@ -173,7 +173,7 @@ measurement() {
     printf '%s\n' '#!/bin/bash' ': > "${*: -1}"' | install /dev/stdin "$packaged/usr/bin/gramine-manifest"
     ln -s gramine-manifest "$packaged/usr/bin/gramine-sgx-gen-private-key"
     # shellcheck disable=SC2016 # the double expands it
-    printf '%s\n' '#!/bin/bash' '{ head -c 960 /dev/zero; printf "A%.0s" {1..32}; echo rest; } > "${*: -1}"' |
+    printf '%s\n' '#!/bin/bash' '{ head -c 960 /dev/zero; printf "A%.0s" {1..32}; echo rest; } | tee "${*: -3:1}" > "${*: -1}"' |
         install /dev/stdin "$packaged/usr/bin/gramine-sgx-sign"
     ok "an unknown commit is refused" run 1 "$rebuild" no-such-commit
     ok "the vault is rebuilt from its commit" run 0 "$rebuild" HEAD
