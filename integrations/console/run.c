@@ -4,6 +4,7 @@
 #include "integrations/console/waiting.h"
 #include "platform/memory_limit.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

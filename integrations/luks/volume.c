@@ -35,7 +35,7 @@ pl_err pl_volume_lock(int fd)
     if (pl_library_os())
         return pl_volume_explain(PL_FAIL(TEE_SETUP), "disks are not supported under Gramine");
     return pl_volume_explain(PL_FAIL(FILE_IO), "the container's file system cannot lock it: %s",
-                             strerror(errno));
+                             strerrordesc_np(errno));
 }
 
 const char *pl_volume_said(void) { return said; }
