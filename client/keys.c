@@ -170,6 +170,12 @@ static void show_measurements(struct pl_jw *j, const struct pl_claims *c)
     pl_jw_text(j, c->memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
 }
 
+static bool is_for_min_tcb(enum pl_claim claim)
+{
+    const enum pl_claim_use use = pl_claim_info(claim)->use;
+    return use == PL_CLAIM_USE_VERSION || use == PL_CLAIM_USE_BITS || claim == PL_CLAIM_LINE;
+}
+
 static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
 {
     pl_jw_key(j, "advisories");
@@ -180,9 +186,9 @@ static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
     pl_jw_key(j, "tcb");
     pl_jw_text(j, pl_tcb_text(c->tcb.status));
     for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
-        if (pl_claim_info(claim)->use == PL_CLAIM_USE_VERSION && pl_claim_get(c, claim).n) {
+        if (is_for_min_tcb(claim) && pl_claim_get(c, claim).n) {
             pl_jw_key(j, pl_claim_text(claim));
-            pl_jw_u64(j, pl_claim_number(c, claim));
+            pl_claim_write(j, claim, pl_claim_get(c, claim));
         }
     if (c->tcb.status == PL_TCB_NOT_RATED)
         return;

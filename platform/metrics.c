@@ -16,6 +16,23 @@ void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *
     pl_wr_u8(w, '\n');
 }
 
+void pl_metric_time(struct pl_wr *w, const char *name, const char *help, int64_t at_s)
+{
+    if (at_s > 0)
+        pl_metric(w, name, "gauge", help, (uint64_t)at_s);
+}
+
+void pl_metric_collateral(struct pl_wr *w, struct pl_collateral_dates dates)
+{
+    pl_metric_time(w, "pleiad_collateral_expiry_timestamp_seconds",
+                   "when the first of the collateral in use expires", dates.expiry_s);
+    pl_metric_time(w, "pleiad_collateral_warning_timestamp_seconds",
+                   "when the first of it should have been replaced", dates.warning_s);
+    pl_metric_time(w, "pleiad_collateral_renewal_timestamp_seconds",
+                   "the last successful fetch of the part that has waited longest",
+                   dates.renewed_s);
+}
+
 static void put_escaped(struct pl_wr *w, struct pl_span text)
 {
     for (size_t i = 0; i < text.n; i++) {

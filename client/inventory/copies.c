@@ -409,7 +409,8 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
         follow_refusals(e);
     check_threshold(h, e);
     warn_of_expiry(h, e, "the vault list", h->expiries.vault_list_s);
-    warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s);
+    if (h->expiries.collateral_warning_s <= pl_app_now().latest_s)
+        warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s);
     pl_entry_conclude(h, e);
     pl_entry_check_backup(h, e);
     if (e->kind == PL_KIND_SPLIT || k->threshold)

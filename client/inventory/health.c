@@ -72,19 +72,22 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     return copy ? copy : "";
 }
 
-int64_t pl_hsm_collateral_expiry(struct pl_hsm *hsm)
+struct pl_collateral_dates pl_hsm_collateral_dates(struct pl_hsm *hsm)
 {
     struct pl_app *app = pl_hsm_lock(hsm);
     pl_app_renew(app);
-    const int64_t collateral_s = pl_trust_expiry(&app->trust);
+    const struct pl_collateral_dates dates = pl_trust_dates(&app->trust, app->collateral);
     pl_hsm_unlock(hsm, PL_OK);
-    return collateral_s == INT64_MAX ? 0 : collateral_s;
+    return dates;
 }
 
 static void read_expiries(struct pl_health *h)
 {
     const struct pl_vault_list *list = h->hsm->anchor->list;
-    h->expiries.collateral_s = pl_hsm_collateral_expiry(h->hsm);
+    const struct pl_collateral_dates collateral = pl_hsm_collateral_dates(h->hsm);
+    h->expiries.collateral_s = collateral.expiry_s;
+    h->expiries.collateral_warning_s = collateral.warning_s;
+    h->expiries.collateral_renewed_s = collateral.renewed_s;
     h->expiries.vault_list_s = list && list->m.has_not_after ? list->m.not_after : 0;
 }
 

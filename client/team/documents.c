@@ -65,6 +65,7 @@ pl_err pl_team_supports_feature(const struct pl_team *team, const struct pl_api_
     static const char *const novelty[PL_FEATURE_COUNT] = {
         [PL_FEATURE_SUPPLEMENTS] = "a team with more than 63 policies or 48 KiB of logins",
         [PL_FEATURE_THRESHOLD_P256] = "threshold P-256 keys",
+        [PL_FEATURE_LINE_MINIMUMS] = "profiles with mitigations or processor lines",
         [PL_FEATURE_CUSTOMERS] = "customers",
         [PL_FEATURE_NUMBERED_HOLDS] = "a team with numbered holds"};
     return require(team, m,

@@ -714,6 +714,7 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     if (!next)
         return PL_OK;
     PL_TRY(pl_draft_check_supplements(team));
+    PL_TRY(pl_draft_check_minimums(team, next));
     PL_TRY(pl_supplements_pack(&packed, d->supplement, now));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,

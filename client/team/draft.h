@@ -51,5 +51,7 @@ PL_CHECKED pl_err pl_draft_supplement_policies(struct pl_team *team);
 PL_CHECKED pl_err pl_draft_check_newcomers(const struct pl_team *team);
 /* The same for all vaults, if the draft names supplements and the present roster does not. */
 PL_CHECKED pl_err pl_draft_check_supplements(const struct pl_team *team);
+/* The same, if `next` has a profile that needs PL_FEATURE_LINE_MINIMUMS. */
+PL_CHECKED pl_err pl_draft_check_minimums(const struct pl_team *team, const struct pl_roster *next);
 
 #endif

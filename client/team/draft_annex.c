@@ -2,6 +2,7 @@
  * used only for what does not fit without one, because older programs refuse it. */
 #include "client/change.h"
 #include "client/team/draft.h"
+#include "platform/input/input.h"
 #include "private/holds.h"
 #include "private/team_state.h"
 
@@ -235,6 +236,41 @@ pl_err pl_team_draft_set_logins(struct pl_team *team, struct pl_span canonical)
 
 /* ---- What the vaults must support ------------------------------------------------------------ */
 
+/* Whether some `min_tcb` in this canonical JSON names a processor line or mitigations. */
+static bool has_line_minimums(struct pl_span text)
+{
+    static const char field[] = "\"min_tcb\":";
+    while ((text = pl_text_from(text, field)).n) {
+        text = pl_span_sub(text, strlen(field), text.n - strlen(field));
+        PL_EACH_FIELD(minimum, text)
+            if (pl_claim_info(pl_claim_parse(pl_span_str(minimum.name)))->use !=
+                PL_CLAIM_USE_VERSION)
+                return true;
+    }
+    return false;
+}
+
+static bool needs_line_minimums(const struct pl_roster *r)
+{
+    return has_line_minimums(r->statement) || has_line_minimums(r->annex);
+}
+
+pl_err pl_draft_check_minimums(const struct pl_team *team, const struct pl_roster *next)
+{
+    if (!next->m.vaults.n || !needs_line_minimums(next) ||
+        needs_line_minimums(pl_anchor_roster(team->anchor)))
+        return PL_OK;
+    return pl_team_supports_feature(team, &next->m, PL_FEATURE_LINE_MINIMUMS, true);
+}
+
+static bool chain_needs_line_minimums(const struct pl_chain *chain)
+{
+    for (size_t i = 0; i < chain->n; i++)
+        if (needs_line_minimums(chain->roster[i]))
+            return true;
+    return false;
+}
+
 /* A new vault gets every roster of the chain. */
 pl_err pl_draft_check_newcomers(const struct pl_team *team)
 {
@@ -245,6 +281,8 @@ pl_err pl_draft_check_newcomers(const struct pl_team *team)
     for (size_t i = 0; i < d->m.vaults.n; i++)
         if (!pl_roster_vault(now, d->vault[i].vault_id))
             vault[added.vaults.n++] = d->vault[i];
+    if (added.vaults.n && chain_needs_line_minimums(&team->anchor->list->chain))
+        return pl_team_supports_feature(team, &added, PL_FEATURE_LINE_MINIMUMS, false);
     if (!team->info.upgraded || !added.vaults.n)
         return PL_OK;
     if (now->numbered_holds)

@@ -369,6 +369,7 @@ enum pl_claim_use {
     PL_CLAIM_USE_PROGRAM, /* enough by itself to name a program */
     PL_CLAIM_USE_OPT_IN,  /* weakens isolation unless zero: a profile must name any other value */
     PL_CLAIM_USE_VERSION, /* a component of the TCB, for a profile's `min_tcb` */
+    PL_CLAIM_USE_BITS,    /* mitigations, of which a profile's `min_tcb` can require some */
 };
 struct pl_claim_info {
     const char *text;
@@ -414,12 +415,45 @@ enum {
     PL_PROFILE_MEASUREMENTS_MAX = 32, /* values of one measurement */
     PL_PROFILE_VALUES_MAX = 96,       /* values of all measurements and images together */
     PL_PROFILE_VALUE_BYTES = 64,
-    PL_PROFILE_MINIMUMS_MAX = 8,
+    PL_PROFILE_MINIMUMS_MAX = 56, /* each VERSION and BITS claim, for each enum pl_line */
     PL_PROFILE_PLATFORMS_MAX = 32,
     PL_PROFILE_ROOTS_MAX = 4,
     PL_PROFILE_CONFIG_ROOTS_MAX = 8,
     PL_PROFILE_CLAIMS_MAX = 16,
 };
+
+/* AMD's processor lines. Each numbers its microcode by itself, although several are one product
+ * with one signing key. Bergamo includes Siena. */
+enum pl_line {
+    PL_LINE_ALL = 0,
+    PL_LINE_MILAN,
+    PL_LINE_MILAN_X,
+    PL_LINE_GENOA,
+    PL_LINE_GENOA_X,
+    PL_LINE_BERGAMO,
+    PL_LINE_TURIN,
+    PL_LINE_TURIN_DENSE,
+    PL_LINE_COUNT
+};
+const char *pl_line_text(enum pl_line line); /* "Milan"; empty for ALL */
+
+/* One field of a profile's `min_tcb`. */
+struct pl_profile_minimum {
+    enum pl_claim claim;
+    enum pl_line line; /* the processors that it applies to */
+    uint64_t least;    /* the lowest version, or the bits that must be set */
+};
+#define PL_MINIMUM_NAMES                                                                           \
+    "tcb_bootloader, tcb_tee, tcb_snp, tcb_microcode, tcb_fmc, launch_mitigations or "             \
+    "current_mitigations"
+/* Sets `claim` and `line` from a name such as "tcb_snp" or "Milan.tcb_microcode", and returns the
+ * highest value that `least` may have. Returns 0 if the name is unknown. */
+uint64_t pl_minimum_parse(struct pl_profile_minimum *out, struct pl_span name);
+/* Whether the claims meet all of these n minimums that apply to their processor. If any minimum
+ * names a line, one must name the processor's. Otherwise *out_missed is the first minimum that they
+ * miss, or NULL if the line is the cause. */
+bool pl_minimums_met(const struct pl_profile_minimum **out_missed, const struct pl_claims *c,
+                     const struct pl_profile_minimum *minimum, size_t n);
 
 /* Which evidence is good enough. Flat, no pointers, about 12 KiB; copy freely. Zeroed it matches
  * nothing; pl_profile_init gives the defaults of an absent field (floor TCB, no debug, any platform
@@ -448,10 +482,7 @@ struct pl_profile {
         enum pl_claim claim;
         uint8_t n, want[PL_PROFILE_VALUE_BYTES];
     } measurement[PL_PROFILE_VALUES_MAX];
-    struct pl_profile_minimum {
-        enum pl_claim claim;
-        uint32_t least;
-    } minimum[PL_PROFILE_MINIMUMS_MAX];
+    struct pl_profile_minimum minimum[PL_PROFILE_MINIMUMS_MAX];
     struct pl_profile_signer {
         uint8_t mrsigner[32];
         uint16_t isv_prod_id;

@@ -177,6 +177,12 @@ void pl_claims_narrow(struct pl_claims *c, struct pl_period period, int64_t firm
     c->firm_s = firm_s < c->firm_s ? firm_s : c->firm_s;
 }
 
+/* An update of the firmware may change versions and mitigations while a program runs. */
+static bool is_constant(enum pl_claim_use use)
+{
+    return use != PL_CLAIM_USE_NONE && use != PL_CLAIM_USE_VERSION && use != PL_CLAIM_USE_BITS;
+}
+
 bool pl_claims_same_instance(const struct pl_claims *a, const struct pl_claims *b)
 {
     bool same = a->tee != PL_TEE_NONE && a->tee == b->tee && a->trust == b->trust &&
@@ -185,7 +191,7 @@ bool pl_claims_same_instance(const struct pl_claims *a, const struct pl_claims *
                 pl_span_eq(pl_span(a->platform_id, a->platform_id_n),
                            pl_span(b->platform_id, b->platform_id_n));
     for (unsigned i = PL_CLAIM_NONE + 1; same && i < PL_CLAIM_COUNT; i++)
-        if (rows[i].use != PL_CLAIM_USE_NONE && rows[i].use != PL_CLAIM_USE_VERSION)
+        if (is_constant(rows[i].use))
             same = pl_span_eq(pl_claim_get(a, (enum pl_claim)i), pl_claim_get(b, (enum pl_claim)i));
     return same;
 }

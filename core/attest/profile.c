@@ -153,9 +153,9 @@ static pl_err measurement(const struct pl_claims *c, const struct pl_profile *p)
 
 static pl_err minimums(const struct pl_claims *c, const struct pl_profile *p)
 {
+    const struct pl_profile_minimum *missed;
     PL_REQUIRE(p->minimums <= PL_PROFILE_MINIMUMS_MAX, PROFILE_TCB);
-    for (unsigned i = 0; i < p->minimums; i++)
-        PL_REQUIRE(pl_claim_number(c, p->minimum[i].claim) >= p->minimum[i].least, PROFILE_TCB);
+    PL_REQUIRE(pl_minimums_met(&missed, c, p->minimum, p->minimums), PROFILE_TCB);
     return PL_OK;
 }
 

@@ -215,12 +215,17 @@ static void keep_first_exposure(void *arg, const struct pl_extraction *way)
     why->text[w.n] = 0;
 }
 
+/* Whether the claim has a minimum on every processor line that the profile accepts. */
 static bool has_minimum(const struct pl_profile *f, enum pl_claim claim)
 {
-    for (unsigned i = 0; i < f->minimums; i++)
-        if (f->minimum[i].claim == claim && f->minimum[i].least > 0)
-            return true;
-    return false;
+    const unsigned all = 1u << PL_LINE_ALL;
+    unsigned named = 0, bounded = 0;
+    for (const struct pl_profile_minimum *m = f->minimum; m < f->minimum + f->minimums; m++) {
+        named |= 1u << m->line;
+        if (m->claim == claim && m->least > 0)
+            bounded |= 1u << m->line;
+    }
+    return (bounded & all) || (bounded && bounded == (named & ~all));
 }
 
 /* The host chooses the register with the digest of an application's anchor. Unless the profile pins

@@ -209,18 +209,18 @@ static void load_min_tcb(struct ctx *x)
 {
     struct pl_span key;
     for (pl_json_object(x->j); pl_json_key(x->j, &key);) {
-        const enum pl_claim claim = pl_claim_parse(key);
-        uint64_t least = 0;
-        if (pl_claim_info(claim)->use != PL_CLAIM_USE_VERSION || !narrow(x, claim)) {
+        struct pl_profile_minimum m = {0};
+        const uint64_t most = pl_minimum_parse(&m, key);
+        if (most == 0 || !narrow(x, m.claim)) {
             pl_load_refuse(x->why, x->j, PL_FAIL(POLICY_NAME),
-                           "this TEE has no TCB component `%s`: SEV-SNP has tcb_bootloader, "
-                           "tcb_tee, tcb_snp, tcb_microcode and tcb_fmc",
+                           "this TEE has no TCB component `%s`: on SEV-SNP, use " PL_MINIMUM_NAMES
+                           ", or Milan.tcb_snp for one line",
                            pl_shown(key).text);
             return;
         }
-        pl_json_u53(x->j, UINT8_MAX, &least);
-        PL_ASSERT(x->p->minimums < PL_PROFILE_MINIMUMS_MAX); /* each component comes once */
-        x->p->minimum[x->p->minimums++] = (struct pl_profile_minimum){claim, (uint32_t)least};
+        pl_json_u53(x->j, most, &m.least);
+        PL_ASSERT(x->p->minimums < PL_PROFILE_MINIMUMS_MAX); /* each name comes once */
+        x->p->minimum[x->p->minimums++] = m;
     }
 }
 

@@ -272,8 +272,7 @@ static void say_program(struct page *g, const struct pl_profile *f)
 static void say_tcb(struct page *g, const struct pl_profile *f)
 {
     unsigned n = (unsigned)__builtin_popcount(f->tcb), said = 0;
-    for (unsigned i = 0; i < f->minimums; i++)
-        say(g, "; its %s is at least %u", pl_claim_text(f->minimum[i].claim), f->minimum[i].least);
+    pl_minimums_say(g->w, f);
     if (f->tcb == PL_TCB_BIT(PL_TCB_NOT_RATED)) {
         say(g, "%s", f->minimums > 0 ? "" : "; with any firmware version");
         return;

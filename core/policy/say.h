@@ -18,4 +18,8 @@ void pl_say_textv(char *out, size_t cap, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 void pl_say_number(struct pl_wr *w, uint64_t v);
 
+struct pl_profile;
+/* Appends a clause for each field of the profile's `min_tcb`, each after a semicolon. */
+void pl_minimums_say(struct pl_wr *w, const struct pl_profile *f);
+
 #endif

@@ -131,7 +131,5 @@ bool pl_disk_space(struct pl_disk_space *out, const char *path);
 /* The size and free space of the file system that holds `path`; nothing if they are unknown. */
 void pl_metric_disk(struct pl_wr *w, const char *path);
 void pl_metric_memory(struct pl_wr *w);
-/* When the first of the collateral in use expires; nothing if there is none. */
-void pl_metric_collateral(struct pl_wr *w, struct pl_trust_set *_Atomic *set);
 
 #endif

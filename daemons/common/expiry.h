@@ -3,9 +3,11 @@
 #define PL_DAEMONS_COMMON_EXPIRY_H
 
 #include "base/base.h"
+#include "platform/expiry.h"
 
 struct pl_expiries {
-    int64_t collateral_s, certificate_s, secret_id_s, grant_s; /* 0: it has none that expires */
+    struct pl_collateral_dates collateral;
+    int64_t certificate_s, secret_id_s, grant_s; /* 0: it has none that expires */
 };
 void pl_metric_expiries(struct pl_wr *w, struct pl_expiries e);
 /* As pl_metrics_start, for a page with only these dates. It may therefore have any IPv4 address,

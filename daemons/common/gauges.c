@@ -41,12 +41,3 @@ void pl_metric_memory(struct pl_wr *w)
     pl_metric(w, "pleiad_memory_size_bytes", "gauge", "memory of the machine",
               (uint64_t)machine.totalram * machine.mem_unit);
 }
-
-void pl_metric_collateral(struct pl_wr *w, struct pl_trust_set *_Atomic *set)
-{
-    const int64_t first_s = pl_trust_expiry(set);
-    if (first_s < INT64_MAX)
-        pl_metric(w, "pleiad_collateral_expiry_timestamp_seconds", "gauge",
-                  "when the first of the collateral in use expires",
-                  first_s > 0 ? (uint64_t)first_s : 0);
-}

@@ -16,12 +16,18 @@
 
 #define BOOT               "/boot"
 #define DATA               "/data"
+#define ETC                "/etc/pleiad"
+#define COLLATERAL         "/run/collateral" /* the root becomes read-only */
+#define NEXT_COLLATERAL    "/run/collateral.next"
 #define UNTRUSTED          (MS_NOEXEC | MS_NODEV | MS_NOSUID | MS_NOSYMFOLLOW)
 #define EXT4_IOC_RESIZE_FS _IOW('f', 16, uint64_t)
 
 enum { COPY_BYTES = 8 << 20, COPY_ENTRY_BYTES = 4096, OPEN_FOLDERS = 8 };
+enum { RENEWAL_MS = 600000 };
 
-static size_t copy_room = COPY_BYTES; /* nftw passes no argument */
+/* nftw passes no argument. */
+static size_t copy_room = COPY_BYTES;
+static const char *copy_from, *copy_to;
 
 /* Returns 0 to go on, or 1 after it logged an error. */
 static int copy_entry(const char *from, const struct stat *st, int type, struct FTW *position)
@@ -35,7 +41,7 @@ static int copy_entry(const char *from, const struct stat *st, int type, struct 
         return !failed("disk", from, "settings and collateral may take 8 MiB; remove some files");
     }
     copy_room -= cost;
-    (void)snprintf(to, sizeof(to), "/etc/pleiad%s", from + strlen(BOOT));
+    (void)snprintf(to, sizeof(to), "%s%s", copy_to, from + strlen(copy_from));
     if (type == FTW_D)
         return mkdir(to, 0755) == 0 ? 0 : !failed("disk", to, NULL);
     if (pl_file_read(&bytes, from, (size_t)st->st_size) != PL_OK)
@@ -44,25 +50,58 @@ static int copy_entry(const char *from, const struct stat *st, int type, struct 
 }
 
 /* A file that does not exist is skipped. */
-static bool copy(const char *path)
+static bool copy(const char *path, const char *to)
 {
+    copy_from = path;
+    copy_to = to;
     const int result = nftw(path, copy_entry, OPEN_FOLDERS, FTW_PHYS);
     if (result >= 0)
         return result == 0;
     return errno == ENOENT || failed("disk", path, NULL);
 }
 
-/* The disk is not read afterwards, so its files can be replaced while the machine runs. */
+static bool mount_boot(const char *disk)
+{
+    return mount(disk, BOOT, "vfat", UNTRUSTED | MS_RDONLY, NULL) == 0 ||
+           failed("disk", BOOT_DISK, "the disk or its first partition must be FAT");
+}
+
+/* The disk does not stay mounted, so its files can be replaced while the machine runs. */
 bool disks_copy_settings(struct machine *m)
 {
-    char disk[DEVICE_SIZE];
-    if (!volume_find(m, disk, BOOT_DISK))
+    if (!volume_find(m, m->boot_disk, BOOT_DISK) || !mount_boot(m->boot_disk))
         return false;
-    if (mount(disk, BOOT, "vfat", UNTRUSTED | MS_RDONLY, NULL) != 0)
-        return failed("disk", BOOT_DISK, "the disk or its first partition must be FAT");
-    const bool ok = copy(BOOT "/vault.conf") && copy(BOOT "/snp.pem") && copy(BOOT "/collateral");
+    const bool ok = copy(BOOT "/vault.conf", SETTINGS_FILE) &&
+                    copy(BOOT "/snp.pem", ETC "/snp.pem") && copy(BOOT "/collateral", COLLATERAL);
     (void)umount(BOOT);
-    return ok;
+    if (!ok || access(COLLATERAL, F_OK) != 0)
+        return ok;
+    m->renew_at_ms = pl_clock_mono_ms() + RENEWAL_MS;
+    return symlink(COLLATERAL, ETC "/collateral") == 0 || failed("disk", COLLATERAL, NULL);
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *position)
+{
+    (void)st;
+    (void)type;
+    (void)position;
+    return remove(path);
+}
+
+/* Only a complete copy replaces the folder. The vault verifies it as it does any renewal. */
+void disks_renew_collateral(struct machine *m)
+{
+    if (!m->renew_at_ms || pl_clock_mono_ms() < m->renew_at_ms)
+        return;
+    m->renew_at_ms = pl_clock_mono_ms() + RENEWAL_MS;
+    if (!mount_boot(m->boot_disk))
+        return;
+    copy_room = COPY_BYTES;
+    const bool copied = copy(BOOT "/collateral", NEXT_COLLATERAL);
+    (void)umount(BOOT);
+    if (copied && renameat2(AT_FDCWD, NEXT_COLLATERAL, AT_FDCWD, COLLATERAL, RENAME_EXCHANGE) != 0)
+        failed("disk", BOOT "/collateral", "the vault keeps the collateral that it has");
+    (void)nftw(NEXT_COLLATERAL, remove_entry, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH);
 }
 
 /* Makes the file system use all of a disk that was enlarged. */

@@ -60,6 +60,8 @@ struct machine {
     struct settings settings;
     struct dhcp dhcp;
     const char *provider; /* the name of its cloud, or NULL */
+    char boot_disk[DEVICE_SIZE];
+    int64_t renew_at_ms; /* when to copy the collateral again; 0 if it had none at boot */
     bool snp;
     int signals, button; /* descriptors */
     bool stopping;       /* the host has asked for a shutdown */
@@ -130,6 +132,8 @@ bool volume_find(struct machine *m, char out[static DEVICE_SIZE], const char *na
 
 /* Copies the settings and the collateral from the boot disk into /etc/pleiad. */
 bool disks_copy_settings(struct machine *m);
+/* Copies the collateral again, if that is due. */
+void disks_renew_collateral(struct machine *m);
 bool disks_mount_data(struct machine *m);
 
 /* ---- network.c ---- */

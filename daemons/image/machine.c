@@ -1,5 +1,5 @@
-/* The one loop in which pleiad-init waits. It keeps the clock and the lease current, and notices a
- * request to shut down. */
+/* The one loop in which pleiad-init waits. It keeps the clock, the lease and the collateral
+ * current, and notices a request to shut down. */
 #include "daemons/image/init.h"
 #include "platform/platform.h"
 
@@ -23,6 +23,7 @@ void machine_wait(struct machine *m, int64_t ms)
         failed("system", "signals", NULL);
     m->stopping |= (fds[1].revents & POLLIN) != 0 || info.ssi_signo == SIGTERM;
     dhcp_step(&m->dhcp, &m->settings);
+    disks_renew_collateral(m);
 }
 
 bool machine_pause(struct machine *m, int64_t ms)

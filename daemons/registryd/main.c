@@ -112,7 +112,7 @@ static void write_metrics(void *arg, struct pl_wr *w)
         pl_metric(w, rows[i].name, rows[i].kind, rows[i].help, rows[i].v);
     if (!reg.etcd)
         pl_metric_disk(w, reg.db);
-    pl_metric_collateral(w, &reg.trust);
+    pl_metric_collateral(w, pl_trust_dates(&reg.trust, pl_daemon_opt(opts, "collateral")));
 }
 
 /* ---- start ---- */

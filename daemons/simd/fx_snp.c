@@ -15,7 +15,10 @@ enum { COMPONENTS = sizeof(components) / sizeof(*components) };
 pl_err pl_fx_snp_init(struct pl_fx_world *w, struct pl_fx_snp *out)
 {
     const struct pl_span id[] = {PL_LIT("chip id"), PL_ARR(w->platform.ppid)};
-    *out = (struct pl_fx_snp){.certified.product = "Genoa", .version = 3, .policy = POLICY_DEFAULT};
+    *out = (struct pl_fx_snp){.certified.product = "Genoa",
+                              .version = 3,
+                              .policy = POLICY_DEFAULT,
+                              .cpuid = {0x19, 0x11, 1}};
     PL_TRY(pl_sha512(w->c, out->chip_id, id, 2));
     for (size_t i = 0; i < COMPONENTS; i++)
         out->tcb[components[i].at] = w->platform.components[0];
@@ -83,13 +86,16 @@ static void signed_part(struct pl_wr *w, const struct pl_fx_snp *s)
     pl_wr_bytes(w, PL_ARR(s->report_id));
     for (size_t i = 0; i < 32; i++) /* REPORT_ID_MA: no migration agent */
         pl_wr_u8(w, 0xff);
-    pl_wr_bytes(w, PL_ARR(s->tcb));         /* REPORTED_TCB */
-    pl_wr_bytes(w, PL_LIT("\x19\x11\x01")); /* CPUID family, model and stepping */
+    pl_wr_bytes(w, PL_ARR(s->tcb)); /* REPORTED_TCB */
+    pl_wr_bytes(w, PL_ARR(s->cpuid));
     pl_wr_zeros(w, 21);
     pl_wr_bytes(w, PL_ARR(s->chip_id));
     pl_wr_bytes(w, PL_ARR(s->tcb));                             /* COMMITTED_TCB */
     pl_wr_bytes(w, PL_LIT("\x00\x37\x01\x00\x00\x37\x01\x00")); /* firmware 1.55, twice */
     pl_wr_bytes(w, PL_ARR(s->tcb));                             /* LAUNCH_TCB */
+    pl_wr_bytes(w, pl_span(s->mitigations, sizeof(s->mitigations)));
+    pl_wr_zeros(w, 24);
+    pl_wr_bytes(w, PL_ARR(s->extended));
 }
 
 pl_err pl_fx_snp_report(struct pl_fx_world *w, uint8_t out[static PL_SNP_REPORT_BYTES],

@@ -32,6 +32,8 @@ struct pl_fx_snp {
     } certified;
     uint32_t version, guest_svn, policy, vmpl, key_info;
     uint8_t report_data[64], measurement[48], host_data[32], report_id[32], chip_id[64], tcb[8];
+    uint8_t cpuid[3];                          /* family, model and stepping */
+    uint8_t mitigations[2][8], extended[0x60]; /* at launch and now; the fields of version 6 */
 };
 enum { PL_FX_SNP_MIGRATE = 1 << 18, PL_FX_SNP_DEBUG = 1 << 19, PL_FX_SNP_VLEK = 1 << 2 };
 

@@ -274,6 +274,6 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
     parts_metrics(vd, w);
     pl_metric_disk(w, vd->opt.dir);
     pl_metric_memory(w);
-    pl_metric_collateral(w, &vd->trust);
+    pl_metric_collateral(w, pl_trust_dates(&vd->trust, vd->opt.collateral));
     pl_metric_callers(w);
 }

@@ -93,7 +93,9 @@ struct pl_key_health {
 /* When the things that every key depends on expire, in Unix time; 0: never. */
 struct pl_health_expiries {
     int64_t vault_list_s;
-    int64_t collateral_s; /* the first of the caller's own collateral */
+    int64_t collateral_s;         /* the first of the caller's own collateral */
+    int64_t collateral_warning_s; /* from when its vendor should have issued a replacement */
+    int64_t collateral_renewed_s; /* its oldest renewal by `pleiad collateral fetch`; 0: unknown */
 };
 
 struct pl_health; /* a report on some keys */

@@ -4,9 +4,9 @@
 
 #include "pleiad/key.h"
 
-/* Returns the Unix time at which the first of this handle's collateral expires, or 0 if it has
- * none. It first reads collateral that has been renewed. Any thread may call it. */
-int64_t pl_hsm_collateral_expiry(struct pl_hsm *hsm);
+/* Returns the dates of this handle's collateral, which platform/expiry.h defines. It first reads
+ * collateral that has been renewed. Any thread may call it. */
+struct pl_collateral_dates pl_hsm_collateral_dates(struct pl_hsm *hsm);
 /* Returns the Unix time at which an owner's grant expires, or 0 if it is no valid grant. */
 int64_t pl_grant_expiry(struct pl_bytes grant);
 /* Returns when the first of the certificates in this PEM text expires, or 0 if it has none. */

@@ -369,7 +369,7 @@ static void write_metrics(void *console, struct pl_wr *page)
     const struct console *c = console;
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
     const struct pl_bytes chain = {c->server->cert.p, c->server->cert.n};
-    const struct pl_expiries expiries = {.collateral_s = pl_hsm_collateral_expiry(handle->hsm),
+    const struct pl_expiries expiries = {.collateral = pl_hsm_collateral_dates(handle->hsm),
                                          .certificate_s = pl_certificates_expiry(chain)};
     pl_metric_expiries(page, expiries);
 }

@@ -108,8 +108,9 @@ static json_t *take_snapshot(struct console *c)
     const struct pl_health_expiries ends =
         health ? *pl_health_expiries(health) : (struct pl_health_expiries){0};
     json_object_set_new(snapshot, "expiries",
-                        json_pack("{sI,sI,so?}", "vault_list", (json_int_t)ends.vault_list_s,
-                                  "collateral", (json_int_t)ends.collateral_s, "entries",
+                        json_pack("{sI,sI,sI,so?}", "vault_list", (json_int_t)ends.vault_list_s,
+                                  "collateral", (json_int_t)ends.collateral_s, "collateral_warning",
+                                  (json_int_t)ends.collateral_warning_s, "entries",
                                   expiries_read(c->app, c->config->hsm.folder)));
     pl_health_free(health);
     json_object_set_new(snapshot, "taken", json_integer(console_now()));

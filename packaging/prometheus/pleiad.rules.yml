@@ -11,12 +11,23 @@ groups:
           summary: "{{ $labels.instance }} does not answer. Read its journal."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiaddown
 
-      - alert: PleiadCollateralExpiring
-        expr: 0 < pleiad_collateral_expiry_timestamp_seconds - time() < 14 * 86400
+      - alert: PleiadCollateralNotRenewed
+        expr: time() - pleiad_collateral_renewal_timestamp_seconds > 3 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Collateral on {{ $labels.instance }} expires within 14 days. Check what renews it, or rebuild the initramfs."
+          summary: "Collateral on {{ $labels.instance }} has not been renewed for three days. Check what renews it."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralnotrenewed
+
+      # Services before 0.6.0 do not say when the warning begins, and get Intel's 14 days.
+      - alert: PleiadCollateralExpiring
+        expr: >-
+          0 < pleiad_collateral_expiry_timestamp_seconds - time() < 14 * 86400
+          unless pleiad_collateral_warning_timestamp_seconds > time()
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Collateral on {{ $labels.instance }} expires soon. Check what renews it, or rebuild the initramfs."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadcollateralexpiring
 
       - alert: PleiadCollateralExpired

@@ -300,6 +300,32 @@ pl_err pl_trust_read_folder(struct pl_trust_set *t, char *at, struct pl_crypto *
     return PL_OK;
 }
 
+/* ---- The last renewal ---- */
+
+/* Returns the earlier of first_s and the folder's own time. 0 stands for none. */
+static int64_t earlier_renewal(int64_t first_s, const char *dir)
+{
+    uint8_t line[PL_TIME_LEN + 2];
+    struct pl_wr text = pl_wr_fixed(line, sizeof(line));
+    char path[PATH_BYTES];
+    int64_t at_s = 0;
+    if (!join(path, dir, PL_TRUST_RENEWED) || pl_file_read(&text, path, sizeof(line)) != PL_OK ||
+        pl_time_parse(&at_s, pl_trimmed(pl_wr_span(&text))) != PL_OK)
+        return first_s;
+    return first_s && first_s < at_s ? first_s : at_s;
+}
+
+int64_t pl_trust_renewed(const char *dir)
+{
+    struct listing l PL_CLEANUP(listing_free) = list(dir);
+    char sub[PATH_BYTES];
+    int64_t first_s = earlier_renewal(0, dir);
+    for (int i = 0; i < l.n; i++)
+        if (join(sub, dir, l.entry[i]->d_name))
+            first_s = earlier_renewal(first_s, sub);
+    return first_s;
+}
+
 /* ---- Noticing a change ---- */
 
 /* FNV-1a, by words. */

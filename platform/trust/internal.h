@@ -2,6 +2,7 @@
 #ifndef PL_PLATFORM_TRUST_INTERNAL_H
 #define PL_PLATFORM_TRUST_INTERNAL_H
 
+#include "attest/x509.h"
 #include "platform/trust/trust.h"
 
 /* Shared between the sets that hold it. */
@@ -40,6 +41,15 @@ PL_CHECKED pl_err pl_trust_extend(struct pl_trust_set *_Atomic *set, struct pl_c
                                   size_t n, struct pl_interval now);
 bool pl_trust_matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
                       struct pl_interval now);
+/* The earliest time in the files PL_TRUST_RENEWED of a folder and its sub-folders, or 0. */
+int64_t pl_trust_renewed(const char *dir);
+/* Whether endorsement i is a CRL that a trusted root of SEV-SNP signed. If so, sets *out. */
+bool pl_trust_crl_at(struct pl_crl *out, const struct pl_trust_set *t, struct pl_crypto *c,
+                     size_t i);
+/* Whether the set has such a CRL of this issuer. If so, sets *out to the newest. */
+bool pl_trust_newest_crl(struct pl_crl *out, const struct pl_trust_set *t, struct pl_crypto *c,
+                         struct pl_span issuer);
+bool pl_trust_has(const struct pl_endorsement *all, size_t n, struct pl_endorsement one);
 /* Keeps a copy of a CRL if a trusted root of SEV-SNP signed it, and it revokes something new. */
 PL_CHECKED pl_err pl_trust_keep_revocation(struct pl_trust_set *t, struct pl_crypto *c,
                                            struct pl_span der);

@@ -6,6 +6,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool pl_trust_crl_at(struct pl_crl *out, const struct pl_trust_set *t, struct pl_crypto *c,
+                     size_t i)
+{
+    const struct pl_endorsement one = t->endorsement[i];
+    struct pl_period valid;
+    return strcmp(one.name, "crl.der") == 0 && pl_crl_parse(out, one.bytes) == PL_OK &&
+           pl_root_crl_period(c, &valid, &t->roots, PL_TEE_SNP, one.bytes) == PL_OK;
+}
+
+bool pl_trust_newest_crl(struct pl_crl *out, const struct pl_trust_set *t, struct pl_crypto *c,
+                         struct pl_span issuer)
+{
+    bool found = false;
+    for (size_t i = 0; i < t->endorsements; i++) {
+        struct pl_crl crl;
+        if (!pl_trust_crl_at(&crl, t, c, i) || !pl_span_eq(crl.issuer, issuer))
+            continue;
+        if (!found || crl.valid.from_s > out->valid.from_s)
+            *out = crl;
+        found = true;
+    }
+    return found;
+}
+
 static bool is_kept(const struct pl_trust_set *t, const struct pl_crl *crl)
 {
     struct pl_crl kept;

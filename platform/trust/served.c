@@ -41,7 +41,7 @@ static void write_intel(struct pl_wr *out, const struct pl_trust_entry *e)
         pl_wr_vec(out, pl_wr_span(&e->file[i]));
 }
 
-static bool has(const struct pl_endorsement *all, size_t n, struct pl_endorsement one)
+bool pl_trust_has(const struct pl_endorsement *all, size_t n, struct pl_endorsement one)
 {
     for (size_t i = 0; i < n; i++)
         if (strcmp(all[i].name, one.name) == 0 && pl_span_eq(all[i].bytes, one.bytes))
@@ -54,7 +54,7 @@ static void write_amd(struct pl_wr *out, const struct pl_trust_set *t, enum kind
 {
     for (size_t i = 0; i < t->endorsements; i++) {
         const struct pl_endorsement one = t->endorsement[i];
-        if (strcmp(one.name, amd_file[kind]) == 0 && !has(t->endorsement, i, one) &&
+        if (strcmp(one.name, amd_file[kind]) == 0 && !pl_trust_has(t->endorsement, i, one) &&
             begin_item(out, kind, one.bytes.n))
             pl_wr_bytes(out, one.bytes);
     }
@@ -164,7 +164,8 @@ static pl_err merge_intel(struct merge *m)
 static void add(struct merge *m, const struct item *item)
 {
     const struct pl_endorsement one = {amd_file[item->kind], item->bytes};
-    if (m->endorsements < PL_TRUST_ENDORSEMENTS && !has(m->endorsement, m->endorsements, one))
+    if (m->endorsements < PL_TRUST_ENDORSEMENTS &&
+        !pl_trust_has(m->endorsement, m->endorsements, one))
         m->endorsement[m->endorsements++] = one;
 }
 

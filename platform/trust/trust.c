@@ -182,6 +182,76 @@ static pl_err follow(struct pl_trust_set *t, struct pl_interval now, const char 
     return e;
 }
 
+/* ---- AMD's CRLs ---- */
+
+static pl_err copy_endorsements(struct pl_trust_set *t, const struct pl_endorsement *all, size_t n)
+{
+    size_t size = 1;
+    for (size_t i = 0; i < n; i++)
+        size += all[i].bytes.n;
+    t->endorsement_bytes = pl_wr_heap(size);
+    t->endorsement = calloc(n + 1, sizeof(*t->endorsement));
+    PL_REQUIRE(t->endorsement, NO_MEMORY);
+    for (size_t i = 0; i < n; i++)
+        pl_wr_bytes(&t->endorsement_bytes, all[i].bytes);
+    PL_TRY(pl_wr_end(&t->endorsement_bytes));
+    struct pl_rd bytes = pl_rd(pl_wr_span(&t->endorsement_bytes));
+    for (size_t i = 0; i < n; i++)
+        t->endorsement[t->endorsements++] =
+            (struct pl_endorsement){all[i].name, pl_rd_bytes(&bytes, all[i].bytes.n)};
+    return PL_OK;
+}
+
+/* Whether endorsement i is a new CRL that no trusted root has signed. */
+static bool is_unsigned(const struct pl_trust_set *t, size_t i, struct pl_crypto *c,
+                        const struct pl_trust_set *old)
+{
+    struct pl_crl crl;
+    return strcmp(t->endorsement[i].name, "crl.der") == 0 &&
+           !pl_trust_has(old->endorsement, old->endorsements, t->endorsement[i]) &&
+           !pl_trust_crl_at(&crl, t, c, i);
+}
+
+/* Whether endorsement i of `old` is a CRL that stays in force, because the folder has only an older
+ * one of its issuer. So does one that the folder lacks, if an unsigned file may be in its place. */
+static bool stays(const struct pl_trust_set *old, size_t i, struct pl_crypto *c,
+                  const struct pl_trust_set *t, bool has_unsigned)
+{
+    struct pl_crl was, is;
+    if (pl_trust_has(t->endorsement, t->endorsements, old->endorsement[i]) ||
+        !pl_trust_crl_at(&was, old, c, i))
+        return false;
+    if (pl_trust_newest_crl(&is, t, c, was.issuer))
+        return is.valid.from_s < was.valid.from_s;
+    return has_unsigned;
+}
+
+/* Keeps unsigned and older CRLs from replacing those in force, and then sets *out_refused. */
+static pl_err follow_crls(struct pl_trust_set *t, struct pl_crypto *c,
+                          const struct pl_trust_set *old, pl_err *out_refused)
+{
+    void *memory PL_CLEANUP(pl_heap_cleanup) =
+        calloc(t->endorsements + old->endorsements + 1, sizeof(struct pl_endorsement));
+    struct pl_endorsement *all = memory;
+    size_t n = 0;
+    PL_REQUIRE(all, NO_MEMORY);
+    for (size_t i = 0; i < t->endorsements; i++)
+        if (!is_unsigned(t, i, c, old))
+            all[n++] = t->endorsement[i];
+    const bool has_unsigned = n < t->endorsements;
+    for (size_t i = 0; i < old->endorsements; i++)
+        if (stays(old, i, c, t, has_unsigned))
+            all[n++] = old->endorsement[i];
+    if (!has_unsigned && n == t->endorsements)
+        return PL_OK;
+    PL_REQUIRE(n <= PL_TRUST_ENDORSEMENTS, TRUST_FULL);
+    *out_refused = has_unsigned ? PL_FAIL(ROOT_CRL_SIG) : PL_FAIL(COLLATERAL_ROLLBACK);
+    struct pl_wr read PL_CLEANUP(pl_wr_free) = t->endorsement_bytes;
+    free(t->endorsement);
+    t->endorsements = 0;
+    return copy_endorsements(t, all, n);
+}
+
 /* ---- What is kept ---- */
 
 static void mark_in_force(const struct pl_trust_set *t)
@@ -259,12 +329,16 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     if (out_bad)
         *out_bad = "";
     PL_TRY(load(&fresh, c, &old->roots, dir, old->helds, out_bad));
-    const pl_err kept = inherit(fresh, c, old);
+    pl_err refused = PL_OK, kept = follow_crls(fresh, c, old, &refused);
+    if (kept == PL_OK)
+        kept = inherit(fresh, c, old);
     if (kept != PL_OK) {
         pl_trust_free(fresh);
         return kept;
     }
-    const pl_err e = follow(fresh, now, out_bad);
+    pl_err e = follow(fresh, now, out_bad);
+    if (refused != PL_OK)
+        e = blame(refused, dir, out_bad);
     if (same(fresh, old)) {
         pl_trust_free(fresh);
         return e;
@@ -288,24 +362,6 @@ static pl_err copy_entries(struct pl_trust_set *t, const struct pl_trust_set *ol
         t->read[t->n++] = e;
     }
     return enforce_read(t, old->helds);
-}
-
-static pl_err copy_endorsements(struct pl_trust_set *t, const struct pl_endorsement *all, size_t n)
-{
-    size_t size = 1;
-    for (size_t i = 0; i < n; i++)
-        size += all[i].bytes.n;
-    t->endorsement_bytes = pl_wr_heap(size);
-    t->endorsement = calloc(n + 1, sizeof(*t->endorsement));
-    PL_REQUIRE(t->endorsement, NO_MEMORY);
-    for (size_t i = 0; i < n; i++)
-        pl_wr_bytes(&t->endorsement_bytes, all[i].bytes);
-    PL_TRY(pl_wr_end(&t->endorsement_bytes));
-    struct pl_rd bytes = pl_rd(pl_wr_span(&t->endorsement_bytes));
-    for (size_t i = 0; i < n; i++)
-        t->endorsement[t->endorsements++] =
-            (struct pl_endorsement){all[i].name, pl_rd_bytes(&bytes, all[i].bytes.n)};
-    return PL_OK;
 }
 
 static void set_cleanup(struct pl_trust_set **t) { pl_trust_free(*t); }
@@ -353,27 +409,4 @@ struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_cry
         .endorsement = t->endorsement,
         .endorsements = t->endorsements + t->revocations,
     };
-}
-
-int64_t pl_trust_expiry(struct pl_trust_set *_Atomic *set)
-{
-    struct pl_trust_set *t = pl_trust_hold(set);
-    struct pl_crypto *c = NULL;
-    int64_t first_s = INT64_MAX;
-    for (size_t i = 0; i < t->n; i++) {
-        const int64_t to_s = pl_collateral_period(pl_trust_entry_collateral(t->in_force[i])).to_s;
-        first_s = to_s < first_s ? to_s : first_s;
-    }
-    /* AMD's certificates last for years, so its CRLs are what expires. */
-    for (size_t i = 0; i < t->endorsements; i++) {
-        struct pl_period valid;
-        if (strcmp(t->endorsement[i].name, "crl.der") == 0 && (c || pl_crypto_new(&c) == PL_OK) &&
-            pl_root_crl_period(c, &valid, &t->roots, PL_TEE_SNP, t->endorsement[i].bytes) ==
-                PL_OK &&
-            valid.to_s < first_s)
-            first_s = valid.to_s;
-    }
-    pl_crypto_free(c);
-    pl_trust_free(t);
-    return first_s;
 }

@@ -18,6 +18,7 @@
 #define PL_PLATFORM_TRUST_TRUST_H
 
 #include "attest/attest.h"
+#include "platform/expiry.h"
 
 #include <limits.h>
 
@@ -56,8 +57,10 @@ PL_CHECKED pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c,
 /* Reads the folder again. If it differs, *set is replaced and its reference to the old set is
  * dropped. On an error of pl_trust_load the old set stays.
  *
- * With two errors, one family keeps what it had while all else, CRLs included, comes into force:
- *   COLLATERAL_ROLLBACK  its signer is revoked, or it is older (pl_collateral_is_older)
+ * With three errors, one family keeps what it had while all else, CRLs included, comes into force:
+ *   COLLATERAL_ROLLBACK  its signer is revoked, or it is older (pl_collateral_is_older), or
+ *                        AMD's CRL is older than the one in force
+ *   ROOT_CRL_SIG         no trusted root signed a new CRL of AMD's
  *   COLLATERAL_EARLY     it has not begun `now`, and what the family had is still valid
  * One thread renews; other threads must take the set with pl_trust_hold. */
 PL_CHECKED pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
@@ -65,8 +68,10 @@ PL_CHECKED pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_cr
 /* A new reference to the current set. */
 struct pl_trust_set *pl_trust_hold(struct pl_trust_set *_Atomic *set);
 void pl_trust_free(struct pl_trust_set *t); /* drops a reference; NULL allowed */
-/* When the first of the collateral in force expires, in Unix time; INT64_MAX if there is none. */
-int64_t pl_trust_expiry(struct pl_trust_set *_Atomic *set);
+/* The dates of the collateral in force. `dir` is the folder that it comes from, or NULL. */
+struct pl_collateral_dates pl_trust_dates(struct pl_trust_set *_Atomic *set, const char *dir);
+/* When to begin warning that collateral of this TEE, which is valid until to_s, will expire. */
+int64_t pl_trust_warning(enum pl_tee tee, int64_t to_s);
 /* A verifier over it for one thread; cache may be NULL. */
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
                                      struct pl_chain_cache *cache, struct pl_interval now);
@@ -115,6 +120,9 @@ void pl_trust_entry_part(char *out, size_t cap, const struct pl_trust_entry *e, 
 void pl_collateral_normalise(struct pl_wr *file, const char *name);
 /* The name of the Intel file that an error of verification is about; NULL when there is none. */
 const char *pl_collateral_file_at_fault(pl_err e);
+/* The file in which `pleiad collateral fetch` records when it last renewed a family's folder, as a
+ * line of RFC 3339. Only monitoring reads it. */
+#define PL_TRUST_RENEWED ".renewed"
 /* A number that changes when a file that pl_trust_load reads is written, added or removed. */
 uint64_t pl_trust_mark(const char *dir);
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """`pleiad collateral` against a local server that serves the vectors as a PCCS and AMD's KDS do.
 
-Every fetch goes through fetch() or preview(), which pass --url, so no vendor is ever contacted. TAP."""
+Every fetch goes through fetch() or preview(), which pass an address for each vendor, so none is ever contacted. TAP."""
 import base64
 import http.server
 import json
@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 import urllib.parse
+from datetime import datetime
 from pathlib import Path
 
 from cryptography.hazmat.primitives import hashes, serialization
@@ -42,7 +43,7 @@ class Service(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.asked.append(self.path)
-        path = self.path.split("?")[0]
+        path = re.sub("^/(pccs|kds)", "", self.path.split("?")[0])
         if self.path.endswith("update=early") and path + "?early" in self.routes:
             path += "?early"
         body, headers = self.routes.get(path, (b"", {}))
@@ -100,6 +101,13 @@ def verify(evidence, folder, at, *args):
 
 def contents(folder):
     return {p: p.read_bytes() for p in folder.rglob("*") if p.is_file()}
+
+
+def renewed_by(action, folder):
+    """Returns the action's result, and the families whose time of renewal it has written."""
+    for stamp in folder.glob("*/.renewed"):
+        stamp.unlink()
+    return action(), {stamp.parent.name[:9] for stamp in folder.glob("*/.renewed")}
 
 
 def intel(work):
@@ -172,7 +180,7 @@ def rollback(work):
     check(got[0] == 1 and "COLLATERAL_ROLLBACK" in got[2] and contents(store) == stored, "refuses older", got)
     serve_intel(vectors / "tdx/flashbots-v4-gcp-00806f05-uptodate", "tdx")
     got = fetch(store)
-    check(got[0] == 0 and contents(store).keys() == stored.keys(), "renews in place", got)
+    check(got[0] == 0 and contents(store).keys() == {*stored, store / ".renewed"}, "renews in place", got)
 
 
 def der(pem):
@@ -213,7 +221,7 @@ def amd(work):
     shutil.rmtree(store)
     Service.throttled = vcek
     got = fetch(store, *args, "--retries", 0)
-    check(got[0] == 3 and {p.name for p in contents(store)} == {"chain.pem", "crl.der"},
+    check(got[0] == 3 and {p.name for p in contents(store)} == {"chain.pem", "crl.der", ".renewed"},
           "a throttled request for the VCEK does not discard the chain and the CRL", got)
     Service.throttled = None
     Service.routes[vcek] = (der(source / "vcek.pem"), {})
@@ -249,6 +257,53 @@ def vlek(work):
                            "/vcek/v1/Milan/crl": Service.routes["/vcek/v1/Genoa/crl"]})
     got = fetch(work / "vlek", "--evidence", source / "report.bin", "--roots", work / "roots")
     check(got[0] == 0 and (work / "vlek/snp-Milan/asvk.pem").exists(), "a VLEK's report fetches its chain", got)
+
+
+def both_vendors(work):
+    """After vlek(), whose roots and routes it uses."""
+    source, store, url = vectors / "snp/milan-v2-virtee", work / "both", f"http://127.0.0.1:{server.server_port}"
+    quote = vectors / "sgx/phala-v3-00a067-cfg-swhard/quote.bin"
+    family = serve_intel(quote.parent, "sgx")["fmspc"]
+    root = (quote.parent / "tcb_info_issuer_chain.pem").read_text().split("-----BEGIN")[-1]
+    (work / "roots/intel.pem").write_text("-----BEGIN" + root)
+    args = ["--roots", work / "roots", "--at", "2026-06-20T00:00:00Z"]
+    fetch(store, "--evidence", quote, *args)
+    fetch(store, "--product", "Genoa", *args)
+    intel_url, amd_url = ["--intel-url", url + "/pccs"], ["--amd-url", url + "/kds"]
+    for options, pccs, kds in ((intel_url + amd_url, "/pccs", "/kds"), (["--url", url] + intel_url, "/pccs", ""),
+                               (["--url", url] + amd_url, "", "/kds")):
+        Service.asked.clear()
+        got = run("collateral", "fetch", "--collateral", store, *options, *args)
+        check(got[0] == 0 and [re.split("/sgx|/vcek", path)[0] for path in Service.asked] == [pccs] * 4 + [kds] * 2,
+              f"each vendor has its address with {options[::2]}", (got, Service.asked))
+    for option in "--intel-url", "--amd-url":
+        check(f"{option} starts with" in fetch(store, option, "cache")[2], f"{option} must be a URL")
+
+    shutil.copyfile(source / "report.bin", store / "machine.evidence")
+    Service.routes["/vcek/v1/Milan/" + (source / "report.bin").read_bytes()[0x1a0:0x1e0].hex()] = (
+        der(source / "vcek.pem"), {})
+    got = fetch(store, *args)
+    check(got[0] == 1 and "give --product" in got[2], "a report of version 2 needs its product", got)
+    sgx, amds = {f"sgx-{family}"[:9]}, {"snp-Genoa", "snp-Milan"}
+    for options, renews, vceks in ((["--product", "Milan"], sgx | amds, 1),
+                                   (["--product", "Milan", "--tee", "snp"], amds, 1),
+                                   (["--tee", "sgx"], sgx, 0),
+                                   (["--evidence", quote], sgx, 0),
+                                   (["--tee", "sgx", "--fmspc", family, "--ca", "processor"], sgx, 0)):
+        for folder in store.glob("snp-Milan-*"):
+            shutil.rmtree(folder)
+        got, renewed = renewed_by(lambda: fetch(store, *options, *args), store)
+        check((got[0], renewed, len(list(store.glob("*/vcek.pem")))) == (0, renews, vceks)
+              and got[2].count("was not renewed") == len((sgx | amds) - renews),
+              f"{options[::2]} renews what it selects, and names the rest", (got, renewed))
+    Service.throttled = "/vcek/v1/Genoa/crl"
+    got, renewed = renewed_by(lambda: fetch(store, "--product", "Milan", "--retries", 0, *args), store)
+    check(got[0] == 3 and renewed == sgx | {"snp-Milan"}, "a family that fails is not recorded as renewed", got)
+    Service.throttled = None
+    rows = json.loads(run("collateral", "status", "--collateral", store, "--json", *args)[1])["collateral"]
+    days = [(datetime.fromisoformat(row["valid_to"]) - datetime.fromisoformat(row["warning_from"])).days
+            for row in rows]
+    check(days == [14, 5, 5], "each vendor has its own warning", rows)
 
 
 def recorded_ratings(work):
@@ -328,6 +383,7 @@ with tempfile.TemporaryDirectory() as directory:
     rollback(Path(directory))
     amd(Path(directory))
     vlek(Path(directory))
+    both_vendors(Path(directory))
     recorded_ratings(Path(directory))
     running_vault(Path(directory))
 print(f"1..{checks}")

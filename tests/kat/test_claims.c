@@ -108,6 +108,51 @@ TEST(snp_has_minimums_and_weakenings_that_must_be_named)
     CHECK_ERR(pl_claim_put(&claims, PL_CLAIM_MEASUREMENT, PL_LIT("short")), CLAIM_VALUE);
 }
 
+TEST(minimums_apply_to_their_processor_line_and_require_bits)
+{
+    enum { NONE = -1 };
+    static const char lines[] = "\"Bergamo.tcb_microcode\":27,\"Genoa.tcb_microcode\":84";
+    static const struct {
+        const char *minimums, *line;
+        int microcode, launch, current;
+        bool accepted;
+    } rows[] = {
+        {lines, "Genoa", 84, NONE, NONE, true},
+        {lines, "Genoa", 83, NONE, NONE, false},
+        {lines, "Bergamo", 27, NONE, NONE, true},
+        {lines, "Bergamo", 26, NONE, NONE, false},
+        {lines, "Genoa-X", 255, NONE, NONE, false},
+        {lines, NULL, 255, NONE, NONE, false},
+        {"\"tcb_microcode\":27", NULL, 27, NONE, NONE, true},
+        {"\"Milan.tcb_microcode\":1,\"tcb_microcode\":27", "Milan", 26, NONE, NONE, false},
+        {"\"Milan.tcb_microcode\":1,\"tcb_microcode\":27", "Turin", 27, NONE, NONE, false},
+        {"\"current_mitigations\":11", "Genoa", 0, 0, 0x3f, true},
+        {"\"current_mitigations\":11", "Genoa", 0, 0x3f, 0x3d, false},
+        {"\"current_mitigations\":0", "Genoa", 0, NONE, NONE, false},
+        {"\"launch_mitigations\":11", "Genoa", 0, 11, 0, true},
+        {"\"launch_mitigations\":11", "Genoa", 0, 12, 0x3f, false},
+        {"\"Turin.launch_mitigations\":1", "Turin", 0, 1, 0, true},
+        {"\"Turin.launch_mitigations\":1", "Turin", 0, NONE, NONE, false},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        char more[128];
+        begin(PL_TEE_SNP);
+        put(PL_CLAIM_MEASUREMENT, H48("01"));
+        CHECK_OK(pl_claim_put_number(&claims, PL_CLAIM_TCB_MICROCODE, (uint64_t)rows[i].microcode));
+        if (rows[i].line)
+            CHECK_OK(pl_claim_put(&claims, PL_CLAIM_LINE, pl_span_str(rows[i].line)));
+        if (rows[i].launch != NONE) {
+            CHECK_OK(pl_claim_put_number(&claims, PL_CLAIM_LAUNCH_MITIGATIONS,
+                                         (uint64_t)rows[i].launch));
+            CHECK_OK(pl_claim_put_number(&claims, PL_CLAIM_CURRENT_MITIGATIONS,
+                                         (uint64_t)rows[i].current));
+        }
+        snprintf(more, sizeof(more), "\"min_tcb\":{%s},", rows[i].minimums);
+        test_err(match(LIST("measurement", H48("01")), more),
+                 rows[i].accepted ? PL_E_OK : PL_E_PROFILE_TCB, more, __FILE_NAME__, __LINE__);
+    }
+}
+
 /* The registers were computed with Python's hashlib. */
 TEST(an_image_counts_when_the_runtime_log_replays)
 {

@@ -111,6 +111,9 @@ def initramfs():
     build('initrd.img-6.1', collateral)
     build('initrd.img-6.1.dpkg-bak', collateral)
     ok('the hook reports the initramfs that has collateral', hook() == ({'initrd.img-6.1': 30}, ''), hook())
+    dates = dict(re.findall(r'^pleiad_collateral_(\w+)_timestamp\S+ (\d+)$',
+                            read(exporter + '/pleiad-initramfs.prom'), re.M))
+    ok('with the beginning of its warning', int(dates['expiry']) - int(dates['warning']) == 14 * DAY_S, dates)
     write('root/boot/initrd.img-6.0', 'damaged')
     days, errors = hook()
     ok('one that it cannot read counts as expired', days['initrd.img-6.0'] == 0 and 'initrd.img-6.0' in errors, errors)

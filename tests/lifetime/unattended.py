@@ -62,6 +62,8 @@ def test():
         return skip('the alerts', 'there is no promtool on PATH')
     away = [week for week in weeks if not week['vendor']]
     expect('no alert fires while the vendor serves', weeks[:weeks.index(away[0])], '', [])
+    expect('the first week without the vendor raises an alert on each service', away[:1],
+           'alertname="PleiadCollateralNotRenewed"', [('PleiadCollateralNotRenewed', service) for service in SERVICES])
     last_good_day = max(week['day'] for week in away if week['works'])
     expect("a week before the last day on which everything works, each service's collateral raises an alert",
            [week for week in away if week['day'] == last_good_day - 7], 'alertname="PleiadCollateralExpiring"',

@@ -2,6 +2,7 @@
  * as another build of the same program. */
 #include "policy_world.h"
 #include "policy/internal.h"
+#include "policy/say.h"
 #include "policy/staged.h"
 
 #define HEX16(b)        b b b b b b b b b b b b b b b b
@@ -197,6 +198,32 @@ TEST(a_minimum_is_a_byte_for_a_component_of_sev_snp)
     CHECK(strcmp(why.pointer, "/min_tcb/tcb_snp") == 0);
     CHECK_ERR(load("snp", SNP, "'min_tcb':{'vmpl':1},"), POLICY_NAME);
     CHECK_ERR(load("sgx", SGX, "'min_tcb':{'tcb_snp':1},"), POLICY_NAME);
+}
+
+TEST(a_minimum_may_name_a_known_processor_line)
+{
+    static const char *const unknown[] = {"Venice.tcb_snp", ".tcb_snp",   "Milan.",
+                                          "Milan",          "Milan.vmpl", "Milan.Milan.tcb_snp"};
+    char text[256];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
+    for (size_t i = 0; i < sizeof(unknown) / sizeof(*unknown); i++)
+        CHECK_ERR(load("snp", SNP, (const char *)json("'min_tcb':{'%s':1},", unknown[i]).p),
+                  POLICY_NAME);
+    CHECK(load("snp", SNP, "'min_tcb':{'Milan.tcb_snp':256},") != PL_OK);
+    CHECK_ERR(load("sgx", SGX, "'min_tcb':{'current_mitigations':1},"), POLICY_NAME);
+    CHECK_OK(load("snp", SNP, "'min_tcb':{'Milan.tcb_snp':24,'current_mitigations':4096},"));
+    pl_minimums_say(&w, &p);
+    CHECK_BYTES(pl_wr_span(&w), PL_LIT("; on Milan, its tcb_snp is at least 24; its "
+                                       "current_mitigations include all bits of 4096; "
+                                       "no other processor line is accepted"));
+}
+
+TEST(a_profile_has_room_for_every_minimum)
+{
+    unsigned names = 0;
+    for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
+        names += pl_minimum_parse(&p.minimum[0], pl_span_str(pl_claim_text(claim))) > 0;
+    CHECK(names * PL_LINE_COUNT == PL_PROFILE_MINIMUMS_MAX);
 }
 
 /* ---- The next build ------------------------------------------------------------------------- */

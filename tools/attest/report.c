@@ -160,7 +160,7 @@ static void named_rows(struct tool_table *tab, const struct pl_claims *c)
         const enum pl_claim claim = (enum pl_claim)i;
         const struct pl_claim_info *info = pl_claim_info(claim);
         const struct pl_span value = pl_claim_get(c, claim);
-        if (info->use == PL_CLAIM_USE_NONE || pl_span_zero(value))
+        if ((info->use == PL_CLAIM_USE_NONE && claim != PL_CLAIM_LINE) || pl_span_zero(value))
             continue;
         if (info->type == PL_CLAIM_BYTES) {
             row(tab, info->text, value);

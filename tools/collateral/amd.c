@@ -17,7 +17,7 @@ static pl_err get_chain(struct collateral_job *j, struct pl_wr *out, const char 
 {
     char path[64];
     snprintf(path, sizeof(path), "/%s/v1/%s/cert_chain", key, product);
-    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = out}));
+    PL_TRY(collateral_get(j, VENDOR_AMD, kds, path, (struct pl_http_call){.body = out}));
     return pl_root_chain_check(j->crypto, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out));
 }
 
@@ -29,7 +29,7 @@ static pl_err get_crl(struct collateral_job *j, struct pl_wr *out, const char *p
     struct pl_period is, was;
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "/vcek/v1/%s/crl", product);
-    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = out}));
+    PL_TRY(collateral_get(j, VENDOR_AMD, kds, path, (struct pl_http_call){.body = out}));
     pl_collateral_normalise(out, "crl.der");
     PL_TRY(pl_root_crl_period(j->crypto, &is, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out)));
     PL_TRY(collateral_path(path, folder, "crl.der"));
@@ -67,7 +67,7 @@ static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char 
     if (pl_file_read(&stored, file, PL_PCK_CHAIN_MAX) == PL_OK &&
         check_vcek(j, pl_wr_span(&stored), report, chain, j->now_s + VCEK_RENEWAL_S) == PL_OK)
         return PL_OK;
-    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = &der}));
+    PL_TRY(collateral_get(j, VENDOR_AMD, kds, path, (struct pl_http_call){.body = &der}));
     pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
     /* The service dates a VCEK by its own clock, which may be ahead of this one. */
@@ -85,6 +85,9 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     const bool vlek = tool_flag(j->t, "vlek") || (report.n > 0 && !has_vcek);
     char vcek_path[PL_SNP_KDS_PATH_MAX], name[32], folder[PATH_MAX];
     const pl_err e = report.n > 0 ? pl_snp_kds_path(vcek_path, report, &product) : PL_OK;
+    if (pl_err_code(e) == PL_E_SNP_PRODUCT && !product)
+        snprintf(j->fetcher.detail, sizeof(j->fetcher.detail),
+                 "a report of version 2 does not name its processor, so give --product");
     if (has_vcek || pl_err_code(e) != PL_E_SNP_CERTIFICATES)
         PL_TRY(e);
     snprintf(name, sizeof(name), "snp-%s", product);
@@ -96,6 +99,8 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     const struct collateral_file files[] = {{"chain.pem", pl_wr_span(&chain)},
                                             {"crl.der", pl_wr_span(&crl)},
                                             {"asvk.pem", pl_wr_span(&vlek_chain)}};
-    PL_TRY(collateral_store(j, folder, files, vlek ? 3 : 2));
+    PL_TRY(collateral_store_family(j, folder, files, vlek ? 3 : 2));
+    for (size_t i = 0; i < AMD_PRODUCTS; i++)
+        j->amd_renewed[i] |= strcmp(product, amd_products[i]) == 0;
     return has_vcek ? fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)) : PL_OK;
 }

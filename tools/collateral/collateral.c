@@ -27,10 +27,22 @@ pl_err collateral_path(char out[static PATH_MAX], const char *dir, const char *n
     return PL_OK;
 }
 
-pl_err collateral_get(struct collateral_job *j, const char *base, const char *path,
-                      struct pl_http_call request)
+static const char *const url_option[] = {
+    [VENDOR_INTEL] = "intel-url", [VENDOR_AMD] = "amd-url", "url"};
+
+const char *collateral_cache(const struct collateral_job *j, enum collateral_vendor vendor)
 {
-    const char *url = tool_text(j->t, "url") ? tool_text(j->t, "url") : base;
+    const char *own = tool_text(j->t, url_option[vendor]);
+    return own ? own : tool_text(j->t, "url");
+}
+
+pl_err collateral_get(struct collateral_job *j, enum collateral_vendor vendor, const char *base,
+                      const char *path, struct pl_http_call request)
+{
+    const char *cache = collateral_cache(j, vendor), *url = cache ? cache : base;
+    /* If only the other vendor has a cache, --tls-ca is for that cache. */
+    const bool has_cache = collateral_cache(j, VENDOR_INTEL) || collateral_cache(j, VENDOR_AMD);
+    j->fetcher.http = has_cache && !cache ? j->system_http : j->http;
     /* Intel's own configuration names a PCCS with this path included. */
     const char *api = strstr(url, "/sgx/certification/");
     size_t n = api ? (size_t)(api - url) : strlen(url);
@@ -79,11 +91,24 @@ pl_err collateral_store(struct collateral_job *j, const char *folder,
     return e == PL_OK ? pl_folder_sync(folder) : e;
 }
 
+pl_err collateral_store_family(struct collateral_job *j, const char *folder,
+                               const struct collateral_file *files, size_t n)
+{
+    char line[PL_TIME_LEN + 1];
+    int64_t now_s = 0; /* not that of --at */
+    PL_TRY(collateral_store(j, folder, files, n));
+    PL_TRY(pl_clock_wall(&now_s));
+    pl_time_format(line, now_s);
+    line[PL_TIME_LEN] = '\n';
+    return write_files(j, folder, &(struct collateral_file){PL_TRUST_RENEWED, PL_ARR(line)}, 1);
+}
+
 static void job_end(struct collateral_job **j)
 {
     if (!*j)
         return;
-    pl_http_close((*j)->fetcher.http);
+    pl_http_close((*j)->http);
+    pl_http_close((*j)->system_http);
     pl_trust_free((*j)->stored);
     tool_root_set_free(&(*j)->intel);
     tool_root_set_free(&(*j)->amd);
@@ -179,14 +204,9 @@ int collateral_read_evidence(struct collateral_job *j, struct pl_span *out, stru
     return e == PL_OK ? -1 : tool_fail(j->t, j->failed, e);
 }
 
-static int fetch_for(struct collateral_job *j, const char *origin, bool is_vault)
+static int fetch_for_evidence(struct collateral_job *j, struct pl_span evidence)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_collateral_info want;
-    struct pl_span evidence = {0};
-    const int code = collateral_read_evidence(j, &evidence, &file, origin, is_vault);
-    if (code >= 0)
-        return code;
     const enum pl_tee tee = pl_evidence_tee(evidence);
     if (tee == PL_TEE_SNP && evidence.n >= PL_SNP_REPORT_BYTES)
         return collateral_outcome(j,
@@ -196,6 +216,14 @@ static int fetch_for(struct collateral_job *j, const char *origin, bool is_vault
         return tool_usage(j->t, "%s evidence has no collateral to fetch", pl_tee_text(tee));
     const pl_err e = pl_collateral_wanted(&want, evidence);
     return collateral_outcome(j, e == PL_OK ? collateral_fetch_intel(j, &want) : e);
+}
+
+static int fetch_for(struct collateral_job *j, const char *origin, bool is_vault)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span evidence = {0};
+    const int code = collateral_read_evidence(j, &evidence, &file, origin, is_vault);
+    return code >= 0 ? code : fetch_for_evidence(j, evidence);
 }
 
 static int fetch_family(struct collateral_job *j, const char *fmspc)
@@ -219,10 +247,38 @@ static bool selected(const struct collateral_job *j, enum pl_tee tee)
 
 static int worse(int a, int b) { return a > b ? a : b; }
 
+/* Returns -1 if the folder has no evidence of this machine, or --tee excludes it. */
+static int fetch_for_machine(struct collateral_job *j)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span evidence = {0};
+    char path[PATH_MAX];
+    if (collateral_path(path, j->dir, OWN_EVIDENCE) != PL_OK || !tool_exists(path))
+        return -1;
+    const int code = collateral_read_evidence(j, &evidence, &file, path, false);
+    if (code >= 0 || !selected(j, pl_evidence_tee(evidence)))
+        return code;
+    return fetch_for_evidence(j, evidence);
+}
+
+static bool holds_product(const struct collateral_job *j, const char *product)
+{
+    char name[32], folder[PATH_MAX];
+    snprintf(name, sizeof(name), "snp-%s", product);
+    return collateral_path(folder, j->dir, name) == PL_OK && tool_exists(folder);
+}
+
+static bool wants_product(const struct collateral_job *j, const char *product)
+{
+    const char *named = tool_text(j->t, "product");
+    if (named && strcmp(named, product) == 0)
+        return true;
+    return selected(j, PL_TEE_SNP) && holds_product(j, product);
+}
+
 /* A family that fails does not keep the others from being renewed. */
 static int renew_all(struct collateral_job *j)
 {
-    char name[32], folder[PATH_MAX];
     int code = -1;
     for (size_t i = 0; i < j->stored->n; i++) {
         const struct pl_collateral_info want =
@@ -230,15 +286,11 @@ static int renew_all(struct collateral_job *j)
         if (selected(j, want.tee))
             code = worse(code, collateral_outcome(j, collateral_fetch_intel(j, &want)));
     }
-    for (size_t i = 0; i < AMD_PRODUCTS && selected(j, PL_TEE_SNP); i++) {
-        snprintf(name, sizeof(name), "snp-%s", amd_products[i]);
-        if (collateral_path(folder, j->dir, name) == PL_OK && tool_exists(folder))
+    for (size_t i = 0; i < AMD_PRODUCTS; i++)
+        if (wants_product(j, amd_products[i]))
             code = worse(code, collateral_outcome(
                                    j, collateral_fetch_amd(j, amd_products[i], pl_span(NULL, 0))));
-    }
-    if (!tool_text(j->t, "tee") && collateral_path(folder, j->dir, OWN_EVIDENCE) == PL_OK &&
-        tool_exists(folder))
-        code = worse(code, fetch_for(j, folder, false));
+    code = worse(code, fetch_for_machine(j));
     if (code < 0)
         return tool_usage(j->t,
                           "%s has nothing to renew; name a platform with --vault, --evidence, "
@@ -262,28 +314,44 @@ static int fetch(struct collateral_job *j)
         return code;
     if (evidence)
         return fetch_for(j, evidence, false);
-    if (fmspc)
-        return fetch_family(j, fmspc);
-    if (!product)
-        return renew_all(j);
-    return collateral_outcome(j, collateral_fetch_amd(j, product, pl_span(NULL, 0)));
+    return fmspc ? fetch_family(j, fmspc) : renew_all(j);
+}
+
+/* In a timer's options, anything that narrows the renewal lets the rest of the folder expire. */
+static void note_skipped(const struct collateral_job *j)
+{
+    static const char text[] = "%s %s was not renewed; to renew it, leave out --vault, --evidence, "
+                               "--fmspc and --tee";
+    for (size_t i = 0; i < j->stored->n; i++) {
+        const struct pl_collateral_info info =
+            pl_collateral_info(pl_trust_entry_collateral(j->stored->read[i]));
+        if (!j->intel_renewed[i])
+            tool_note(j->t, text, pl_tee_text(info.tee), info.family);
+    }
+    for (size_t i = 0; i < AMD_PRODUCTS; i++)
+        if (!j->amd_renewed[i] && holds_product(j, amd_products[i]))
+            tool_note(j->t, text, "snp", amd_products[i]);
 }
 
 static int begin_online(struct collateral_job **out, struct tool *t)
 {
-    const char *url = tool_text(t, "url");
-    const struct pl_http_options options = {
-        .ca_file = tool_text(t, "tls-ca"), .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
-    if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) {
-        tool_usage(t, "--url starts with https:// or http://");
-        return TOOL_USAGE;
+    struct pl_http_options options = {.timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
+    for (size_t i = 0; i < sizeof(url_option) / sizeof(*url_option); i++) {
+        const char *url = tool_text(t, url_option[i]);
+        if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) {
+            tool_usage(t, "--%s starts with https:// or http://", url_option[i]);
+            return TOOL_USAGE;
+        }
     }
     const int code = job_begin(out, t, true);
     if (code != TOOL_DONE)
         return code;
     (*out)->fetcher =
         (struct tool_fetcher){.t = t, .retries = (unsigned)tool_number(t, "retries", 4)};
-    const pl_err e = pl_http_open(&(*out)->fetcher.http, options);
+    pl_err e = pl_http_open(&(*out)->system_http, options);
+    options.ca_file = tool_text(t, "tls-ca");
+    if (e == PL_OK)
+        e = pl_http_open(&(*out)->http, options);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "collateral", e);
 }
 
@@ -300,6 +368,8 @@ static int run_fetch(struct tool *t)
     int code = begin_online(&j, t);
     if (code == TOOL_DONE)
         code = fetch(j);
+    if (code == TOOL_DONE)
+        note_skipped(j);
     if (code == TOOL_DONE)
         code = load_stored(j, false);
     if (code == TOOL_DONE && collateral_status(j, 0) != TOOL_DONE)
@@ -336,6 +406,14 @@ static int run_status(struct tool *t)
      .arg = TOOL_TEXT,                                                                             \
      .meta = "URL",                                                                                \
      .help = "send every request to this PCCS or KDS cache instead of the vendor"},                \
+    {.name = "intel-url",                                                                          \
+     .arg = TOOL_TEXT,                                                                             \
+     .meta = "URL",                                                                                \
+     .help = "send the requests for Intel's collateral to this PCCS"},                             \
+    {.name = "amd-url",                                                                            \
+     .arg = TOOL_TEXT,                                                                             \
+     .meta = "URL",                                                                                \
+     .help = "send the requests for AMD's collateral to this KDS cache"},                          \
     {.name = "tls-ca",                                                                             \
      .arg = TOOL_FILE,                                                                             \
      .meta = "FILE",                                                                               \
@@ -386,7 +464,7 @@ static const struct tool_opt fetch_opts[] = {
      .arg = TOOL_CHOICE,
      .meta = "NAME",
      .choices = "Milan,Genoa,Turin",
-     .help = "fetch for this AMD product; needed with a version 2 report"},
+     .help = "also fetch for this AMD product; needed with a version 2 report"},
     {.name = "vlek", .arg = TOOL_FLAG, .help = "also fetch AMD's chain for VLEKs"},
     SERVICE_OPTS,
     FOLDER_OPTS,

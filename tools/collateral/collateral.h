@@ -17,7 +17,9 @@ struct collateral_job {
     char dir[PATH_MAX];
     struct pl_trust_set *stored; /* what the folder held at the start */
     int64_t now_s;
-    struct tool_fetcher fetcher;
+    struct tool_fetcher fetcher;        /* its `http` is one of the next two */
+    struct pl_http *http, *system_http; /* the second ignores --tls-ca */
+    bool intel_renewed[PL_TRUST_FOLDERS], amd_renewed[AMD_PRODUCTS]; /* by this run */
     char failed[PATH_MAX]; /* the URL or path that an error is about */
 };
 
@@ -27,13 +29,19 @@ struct collateral_file {
 };
 /* dir/name; FILE_KIND when that is too long. */
 PL_CHECKED pl_err collateral_path(char out[static PATH_MAX], const char *dir, const char *name);
-/* GETs base + path. With --url, that replaces `base`. */
-PL_CHECKED pl_err collateral_get(struct collateral_job *j, const char *base, const char *path,
-                                 struct pl_http_call request);
+enum collateral_vendor { VENDOR_INTEL, VENDOR_AMD };
+/* The cache that an option names for this vendor, or NULL. */
+const char *collateral_cache(const struct collateral_job *j, enum collateral_vendor vendor);
+/* GETs base + path. The vendor's cache, if there is one, replaces `base`. */
+PL_CHECKED pl_err collateral_get(struct collateral_job *j, enum collateral_vendor vendor,
+                                 const char *base, const char *path, struct pl_http_call request);
 /* Writes files into a folder. A new folder appears complete; in an existing one each file is
  * replaced atomically. */
 PL_CHECKED pl_err collateral_store(struct collateral_job *j, const char *folder,
                                    const struct collateral_file *files, size_t n);
+/* The same for all files of a family. It also records the time of this renewal. */
+PL_CHECKED pl_err collateral_store_family(struct collateral_job *j, const char *folder,
+                                          const struct collateral_file *files, size_t n);
 
 /* Each fetches, verifies and only then stores. */
 PL_CHECKED pl_err collateral_fetch_intel(struct collateral_job *j,

@@ -36,7 +36,7 @@ static pl_err get_with_chain(struct collateral_job *j, const char *path, struct 
                              struct pl_wr *chain)
 {
     return collateral_get(
-        j, pcs, path,
+        j, VENDOR_INTEL, pcs, path,
         (struct pl_http_call){.body = body, .header_name = "-Issuer-Chain", .header = chain});
 }
 
@@ -53,9 +53,9 @@ static pl_err download(struct collateral_job *j, struct pl_wr file[static FILES]
     snprintf(path, sizeof(path), "/sgx/certification/v4/pckcrl?ca=%s&encoding=der", ca_of(want));
     PL_TRY(get_with_chain(j, path, &file[PCK_CRL], &file[CRL_CHAIN]));
     /* Intel publishes the root's CRL on another host; a PCCS has a route for it. */
-    return collateral_get(j, certificates,
-                          tool_text(j->t, "url") ? "/sgx/certification/v4/rootcacrl"
-                                                 : "/IntelSGXRootCA.der",
+    return collateral_get(j, VENDOR_INTEL, certificates,
+                          collateral_cache(j, VENDOR_INTEL) ? "/sgx/certification/v4/rootcacrl"
+                                                            : "/IntelSGXRootCA.der",
                           (struct pl_http_call){.body = &file[ROOT_CRL]});
 }
 
@@ -93,6 +93,7 @@ static pl_err choose_folder(struct collateral_job *j, char out[static PATH_MAX],
         const bool worse = ends_s < j->now_s && ends_s < pl_collateral_period(old).to_s;
         PL_REQUIRE(!worse && !pl_collateral_is_older(fresh, old), COLLATERAL_ROLLBACK);
         snprintf(out, PATH_MAX, "%s", pl_trust_entry_folder(j->stored->read[i]));
+        j->intel_renewed[i] = true;
         return PL_OK;
     }
     PL_REQUIRE(j->stored->n < PL_TRUST_FOLDERS, TRUST_FULL);
@@ -124,7 +125,7 @@ pl_err collateral_fetch_intel(struct collateral_job *j, const struct pl_collater
     PL_TRY(choose_folder(j, folder, f.collateral, name));
     for (size_t i = 0; i < FILES; i++)
         files[i] = (struct collateral_file){file_name(i), pl_wr_span(&f.file[i])};
-    return collateral_store(j, folder, files, FILES);
+    return collateral_store_family(j, folder, files, FILES);
 }
 
 pl_err collateral_rate_intel(struct collateral_job *j, struct collateral_rating *out,

@@ -81,6 +81,7 @@ static pl_err print_json(const struct tool *t, const struct rows *rows)
         }
         pl_jw_put_time(&w, "valid_from", r->valid.from_s);
         pl_jw_put_time(&w, "valid_to", r->valid.to_s);
+        pl_jw_put_time(&w, "warning_from", pl_trust_warning(r->tee, r->valid.to_s));
         pl_jw_put_text(&w, "state", r->state);
         pl_jw_close(&w, '}');
     }

@@ -61,8 +61,8 @@ struct record {
     bool open_creation; /* anyone may create keys */
     bool endless_log;   /* the first configuration sets no retention */
     unsigned tcb;       /* PL_TCB_BIT of each status that is accepted beyond PL_TCB_FLOOR */
-    uint8_t min_tcb[PL_CLAIM_COUNT]; /* the lowest accepted version of each SEV-SNP component */
-    char creator[CREATORS_MAX][HEX_SIZE]; /* further keys that may create keys */
+    uint64_t min_tcb[PL_LINE_COUNT][PL_CLAIM_COUNT]; /* `least` of each minimum, or 0 */
+    char creator[CREATORS_MAX][HEX_SIZE];            /* further keys that may create keys */
     size_t creators;
     struct member member[2 * MEMBERS_MAX];
     size_t members;
@@ -316,7 +316,7 @@ bool tcb_accepted(const struct record *r, const char *status);
 #define MIN_TCB_OPT                                                                                \
     {                                                                                              \
         .name = "min-tcb", .arg = TOOL_TEXT, .meta = "NAME=N", .repeats = true,                    \
-        .help = "refuse SEV-SNP vaults with a lower version of this component, as in tcb_snp=24"   \
+        .help = "refuse SEV-SNP vaults below this minimum, as in tcb_snp=24 or Milan.tcb_snp=24"   \
     }
 /* The member "tcb" of the record and of Intel profiles. It is left out for the default statuses. */
 PL_CHECKED pl_err tcb_read(struct record *r, struct pl_span list);
@@ -325,8 +325,9 @@ void tcb_put(struct pl_jw *j, const struct record *r);
 PL_CHECKED pl_err min_tcb_read(struct record *r, struct pl_span object);
 void min_tcb_put(struct pl_jw *j, const struct record *r);
 bool min_tcb_applies(const char *evidence); /* whether it is from SEV-SNP */
-/* Whether a component in the evidence is below the minimum. If so, `out` says which. */
-bool min_tcb_missed(char out[static 64], const struct record *r, const char *evidence);
+enum { MISSED_SIZE = 128 };
+/* Whether the evidence misses a minimum. If so, `out` says what it has instead. */
+bool min_tcb_missed(char out[static MISSED_SIZE], const struct record *r, const char *evidence);
 /* Replaces the accepted statuses by those of --tcb, and sets the components of --min-tcb. */
 int tcb_choose(struct constellation *c);
 /* Refuses unless every vault that stays and answers has an accepted TCB now. */

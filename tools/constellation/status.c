@@ -27,7 +27,7 @@ struct summary {
 static const char *state_of(const struct constellation *c, const struct health *h)
 {
     const struct record *r = &c->r;
-    char missed[64];
+    char missed[MISSED_SIZE];
     if (pl_err_code(h->error) == PL_E_VAULT_LOCKED)
         return "locked";
     if (pl_err_code(h->error) == PL_E_WITNESSES_AWAITED)
@@ -79,7 +79,7 @@ static unsigned default_threshold(const struct constellation *c)
 static void explain(const struct constellation *c, const struct row *row, const struct health *h)
 {
     const char *endpoint = row->m->endpoint;
-    char missed[64];
+    char missed[MISSED_SIZE];
     if (min_tcb_missed(missed, &c->r, h->evidence))
         tool_note(c->t, "%s has %s, so clients refuse it; update its host's firmware", endpoint,
                   missed);

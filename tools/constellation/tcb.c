@@ -4,6 +4,8 @@
 #include "attest/attest.h"
 #include "tools/constellation/constellation.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 bool tcb_accepted(const struct record *r, const char *status)
@@ -37,6 +39,8 @@ void tcb_put(struct pl_jw *j, const struct record *r)
     pl_jw_close(j, ']');
 }
 
+static bool is_bits(enum pl_claim claim) { return pl_claim_info(claim)->use == PL_CLAIM_USE_BITS; }
+
 pl_err min_tcb_read(struct record *r, struct pl_span object)
 {
     struct pl_json j;
@@ -45,29 +49,47 @@ pl_err min_tcb_read(struct record *r, struct pl_span object)
         return PL_OK;
     pl_json_init(&j, object);
     for (pl_json_object(&j); pl_json_key(&j, &name);) {
-        const enum pl_claim claim = pl_claim_parse(name);
-        uint64_t least = 0;
-        PL_REQUIRE(pl_claim_info(claim)->use == PL_CLAIM_USE_VERSION, POLICY_NAME);
-        if (pl_json_u53(&j, UINT8_MAX, &least) && least > r->min_tcb[claim])
-            r->min_tcb[claim] = (uint8_t)least;
+        struct pl_profile_minimum m = {0};
+        const uint64_t most = pl_minimum_parse(&m, name);
+        PL_REQUIRE(most > 0, POLICY_NAME);
+        uint64_t *least = &r->min_tcb[m.line][m.claim];
+        if (!pl_json_u53(&j, most, &m.least))
+            break;
+        if (is_bits(m.claim))
+            *least |= m.least;
+        else if (m.least > *least)
+            *least = m.least;
     }
     return pl_json_end(&j);
 }
 
-static bool has_minimum(const struct record *r)
+struct minimums {
+    size_t n;
+    struct pl_profile_minimum at[PL_PROFILE_MINIMUMS_MAX];
+};
+
+static struct minimums minimums_of(const struct record *r)
 {
-    static const uint8_t none[sizeof(r->min_tcb)];
-    return memcmp(r->min_tcb, none, sizeof(none)) != 0;
+    struct minimums all = {0};
+    for (enum pl_line line = PL_LINE_ALL; line < PL_LINE_COUNT; line++)
+        for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
+            if (r->min_tcb[line][claim])
+                all.at[all.n++] = (struct pl_profile_minimum){claim, line, r->min_tcb[line][claim]};
+    return all;
 }
 
 void min_tcb_put(struct pl_jw *j, const struct record *r)
 {
-    if (!has_minimum(r))
+    const struct minimums all = minimums_of(r);
+    char name[64];
+    if (all.n == 0)
         return;
     pl_jw_put_open(j, "min_tcb", '{');
-    for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
-        if (r->min_tcb[claim])
-            pl_jw_put_u64(j, pl_claim_text(claim), r->min_tcb[claim]);
+    for (const struct pl_profile_minimum *m = all.at; m < all.at + all.n; m++) {
+        snprintf(name, sizeof(name), "%s%s%s", pl_line_text(m->line),
+                 m->line == PL_LINE_ALL ? "" : ".", pl_claim_text(m->claim));
+        pl_jw_put_u64(j, name, m->least);
+    }
     pl_jw_close(j, '}');
 }
 
@@ -76,23 +98,48 @@ bool min_tcb_applies(const char *evidence)
     return pl_json_member(pl_span_str(evidence), "measurement").n != 0;
 }
 
-bool min_tcb_missed(char out[static 64], const struct record *r, const char *evidence)
+/* Reads the claims that these minimums are about. One that cannot be read counts as absent. */
+static void read_claims(struct pl_claims *out, const struct minimums *all, struct pl_span evidence)
 {
-    if (!min_tcb_applies(evidence))
-        return false;
-    for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++) {
-        const char *name = pl_claim_text(claim);
-        uint64_t version = 0;
-        if (!r->min_tcb[claim])
-            continue;
-        (void)!pl_undecimal(&version, pl_json_member(pl_span_str(evidence), name));
-        if (version < r->min_tcb[claim]) {
-            snprintf(out, 64, "%s=%u, below the minimum of %u", name, (unsigned)version,
-                     r->min_tcb[claim]);
-            return true;
-        }
+    char line[32];
+    tool_json_text(line, sizeof(line), evidence, pl_claim_text(PL_CLAIM_LINE));
+    if (*line)
+        (void)!pl_claim_put(out, PL_CLAIM_LINE, pl_span_str(line));
+    for (const struct pl_profile_minimum *m = all->at; m < all->at + all->n; m++) {
+        uint64_t value = 0;
+        if (pl_undecimal(&value, pl_json_member(evidence, pl_claim_text(m->claim))) == PL_OK)
+            (void)!pl_claim_put_number(out, m->claim, value);
     }
-    return false;
+}
+
+bool min_tcb_missed(char out[static MISSED_SIZE], const struct record *r, const char *evidence)
+{
+    const struct minimums all = minimums_of(r);
+    const struct pl_profile_minimum *m = NULL;
+    struct pl_claims claims = {0};
+    read_claims(&claims, &all, pl_span_str(evidence));
+    if (!min_tcb_applies(evidence) || pl_minimums_met(&m, &claims, all.at, all.n))
+        return false;
+    const struct pl_span line = pl_claim_get(&claims, PL_CLAIM_LINE);
+    if (m)
+        snprintf(out, MISSED_SIZE, "%s=%" PRIu64 ", %s %" PRIu64, pl_claim_text(m->claim),
+                 pl_claim_number(&claims, m->claim),
+                 is_bits(m->claim) ? "without all bits of" : "below the minimum of", m->least);
+    else if (line.n)
+        snprintf(out, MISSED_SIZE, "a %.*s processor, and --min-tcb names only other lines",
+                 (int)line.n, (const char *)line.p);
+    else
+        snprintf(out, MISSED_SIZE, "firmware that does not report its processor line");
+    return true;
+}
+
+/* AMD's bulletins give mitigations in hexadecimal. */
+static bool read_number(uint64_t *out, const char *text)
+{
+    if (strncmp(text, "0x", 2) != 0)
+        return pl_undecimal(out, pl_span_str(text)) == PL_OK;
+    *out = strtoull(text, NULL, 16);
+    return text[2] && !text[2 + strspn(text + 2, "0123456789abcdefABCDEF")];
 }
 
 static int choose_minimum(struct constellation *c)
@@ -100,13 +147,13 @@ static int choose_minimum(struct constellation *c)
     const char *given;
     for (unsigned i = 0; (given = tool_nth_if_taken(c->t, "min-tcb", i)); i++) {
         const size_t n = strcspn(given, "=");
-        const enum pl_claim claim = pl_claim_parse(pl_span(given, n));
-        uint64_t least = 0;
-        if (pl_claim_info(claim)->use != PL_CLAIM_USE_VERSION || !given[n] ||
-            pl_undecimal(&least, pl_span_str(given + n + 1)) != PL_OK || least > UINT8_MAX)
-            return tool_usage(c->t, "--min-tcb takes tcb_bootloader, tcb_tee, tcb_snp, "
-                                    "tcb_microcode or tcb_fmc with 0 to 255, as in tcb_snp=24");
-        c->r.min_tcb[claim] = (uint8_t)least;
+        struct pl_profile_minimum m = {0};
+        const uint64_t most = pl_minimum_parse(&m, pl_span(given, n));
+        if (most == 0 || !given[n] || !read_number(&m.least, given + n + 1) || m.least > most)
+            return tool_usage(c->t, "--min-tcb takes " PL_MINIMUM_NAMES
+                                    ", as in tcb_snp=24, or Milan.tcb_snp=24 for one processor "
+                                    "line; a version is 0 to 255");
+        c->r.min_tcb[m.line][m.claim] = m.least;
     }
     return -1;
 }
@@ -153,7 +200,7 @@ static int refuse_status(const struct constellation *c, const struct member *ref
 int tcb_check(const struct constellation *c)
 {
     bool has_snp = false;
-    char missed[64];
+    char missed[MISSED_SIZE];
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         if (m->leaves)
             continue;
@@ -161,7 +208,7 @@ int tcb_check(const struct constellation *c)
         has_snp |= m->unseen || min_tcb_applies(m->evidence);
         if (min_tcb_missed(missed, &c->r, h.evidence)) {
             tool_fail_as(c->t, m->endpoint, PL_FAIL(PROFILE_TCB),
-                         "it has %s; update its host's firmware, or give a lower --min-tcb to %s",
+                         "it has %s; update its host's firmware, or give another --min-tcb to %s",
                          missed, command_for_tcb(c->t));
             return tool_exit_of(PL_E_PROFILE_TCB);
         }
@@ -171,7 +218,7 @@ int tcb_check(const struct constellation *c)
             return tool_fail(c->t, m->endpoint, PL_FAIL(PROFILE_REVOKED));
         return refuse_status(c, m, h.tcb);
     }
-    if (!has_snp && has_minimum(&c->r) && tool_nth_if_taken(c->t, "min-tcb", 0))
+    if (!has_snp && minimums_of(&c->r).n > 0 && tool_nth_if_taken(c->t, "min-tcb", 0))
         return tool_usage(c->t, "--min-tcb is for SEV-SNP, and no vault runs on it");
     return -1;
 }

@@ -24,12 +24,6 @@ static const char *metric_status(const struct pl_key_health *k)
     return tool_key_health_word(k);
 }
 
-static void put_time(struct pl_wr *out, const char *name, const char *help, int64_t at_s)
-{
-    if (at_s)
-        pl_metric(out, name, "gauge", help, (uint64_t)at_s);
-}
-
 /* Items share a series if they have the same name or, for KV secrets, the same mount. */
 static struct pl_span label_of(const struct pl_key_health *k)
 {
@@ -118,13 +112,14 @@ static void put_requests(struct pl_wr *out, const struct pl_health *h)
         oldest_s = !n || request->date_s < oldest_s ? request->date_s : oldest_s;
     pl_metric(out, "pleiad_requests_waiting", "gauge", "requests that wait for `pleiad approve`",
               n);
-    put_time(out, "pleiad_oldest_request_timestamp_seconds",
-             "when the oldest waiting request was made", oldest_s);
+    pl_metric_time(out, "pleiad_oldest_request_timestamp_seconds",
+                   "when the oldest waiting request was made", oldest_s);
 }
 
 static void put_metrics(struct pl_wr *out, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
+    const struct pl_health_expiries *ends = pl_health_expiries(h);
     put_items(out, h);
     put_owners(out, h);
     put_requests(out, h);
@@ -137,12 +132,12 @@ static void put_metrics(struct pl_wr *out, const struct pl_health *h)
               "1 if a descriptor or record is unreadable", *s->unreadable != '\0');
     pl_metric(out, "pleiad_not_backed_up", "gauge", "items that the last backup would not restore",
               s->not_backed_up);
-    put_time(out, "pleiad_vault_list_expiry_timestamp_seconds", "when the vault list expires",
-             pl_health_expiries(h)->vault_list_s);
-    put_time(out, "pleiad_collateral_expiry_timestamp_seconds",
-             "when the first of the collateral in use expires",
-             pl_health_expiries(h)->collateral_s);
-    put_time(out, "pleiad_drill_timestamp_seconds", "when the drill ran", time(NULL));
+    pl_metric_time(out, "pleiad_vault_list_expiry_timestamp_seconds", "when the vault list expires",
+                   ends->vault_list_s);
+    pl_metric_collateral(out, (struct pl_collateral_dates){ends->collateral_s,
+                                                           ends->collateral_warning_s,
+                                                           ends->collateral_renewed_s});
+    pl_metric_time(out, "pleiad_drill_timestamp_seconds", "when the drill ran", time(NULL));
 }
 
 pl_err tool_metrics_text(struct pl_wr *out, const struct pl_health *h)

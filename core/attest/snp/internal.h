@@ -25,6 +25,8 @@ enum { /* offsets in the report */
        PL_SNP_CHIP_ID = 0x1a0,
        PL_SNP_COMMITTED_TCB = 0x1e0,
        PL_SNP_LAUNCH_TCB = 0x1f0,
+       PL_SNP_LAUNCH_MITIGATIONS = 0x1f8,
+       PL_SNP_CURRENT_MITIGATIONS = 0x200,
        PL_SNP_SIGNATURE = 0x2a0,
 };
 
@@ -41,8 +43,9 @@ const struct pl_snp_product *pl_snp_product_named(struct pl_span name); /* NULL:
 struct pl_snp_report {
     const uint8_t *bytes; /* PL_SNP_REPORT_BYTES, borrowed */
     uint32_t guest_svn;
-    bool vlek, debug, migratable;
+    bool vlek, debug, migratable, has_mitigations;
     const struct pl_snp_product *product; /* NULL in version 2 */
+    enum pl_line line;                    /* known if the product is */
 };
 /* Checks the form of the report at the start of `evidence`. */
 PL_CHECKED pl_err pl_snp_report_parse(struct pl_snp_report *out, struct pl_span evidence);

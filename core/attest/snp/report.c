@@ -1,4 +1,4 @@
-/* The attestation report, versions 2 to 5 (AMD 56860), and the processors that issue it. */
+/* The attestation report, versions 2 to 6 (AMD 56860), and the processors that issue it. */
 #include "attest/snp/internal.h"
 
 enum {
@@ -25,18 +25,26 @@ const struct pl_snp_product *pl_snp_product_named(struct pl_span name)
     return NULL;
 }
 
-static const struct pl_snp_product *product_of_cpuid(uint8_t family, uint8_t model)
+/* Sets the product and the line from the CPUID's family, model and stepping. */
+static pl_err identify_processor(struct pl_snp_report *out, const uint8_t cpuid[static 3])
 {
+    enum { X_STEPPING = 2 };
     static const struct {
         uint8_t family, first, last, product;
-    } models[] = {{0x19, 0x00, 0x0f, MILAN},
-                  {0x19, 0x10, 0x1f, GENOA},
-                  {0x19, 0xa0, 0xaf, GENOA},
-                  {0x1a, 0x00, 0x11, TURIN}};
-    for (size_t i = 0; i < sizeof(models) / sizeof(*models); i++)
-        if (family == models[i].family && model >= models[i].first && model <= models[i].last)
-            return &products[models[i].product];
-    return NULL;
+        enum pl_line line, x_line;
+    } models[] = {{0x19, 0x00, 0x0f, MILAN, PL_LINE_MILAN, PL_LINE_MILAN_X},
+                  {0x19, 0x10, 0x1f, GENOA, PL_LINE_GENOA, PL_LINE_GENOA_X},
+                  {0x19, 0xa0, 0xaf, GENOA, PL_LINE_BERGAMO, PL_LINE_BERGAMO},
+                  {0x1a, 0x00, 0x0f, TURIN, PL_LINE_TURIN, PL_LINE_TURIN},
+                  {0x1a, 0x10, 0x11, TURIN, PL_LINE_TURIN_DENSE, PL_LINE_TURIN_DENSE}};
+    for (size_t i = 0; i < sizeof(models) / sizeof(*models); i++) {
+        if (cpuid[0] != models[i].family || cpuid[1] < models[i].first || cpuid[1] > models[i].last)
+            continue;
+        out->product = &products[models[i].product];
+        out->line = cpuid[2] == X_STEPPING ? models[i].x_line : models[i].line;
+        return PL_OK;
+    }
+    return PL_FAIL(SNP_PRODUCT);
 }
 
 static uint32_t word(const uint8_t *report, size_t offset)
@@ -58,13 +66,23 @@ static bool reserved_are_zero(const uint8_t *report)
     return true;
 }
 
+/* Version 6 adds extended TCB versions, which none of the known processors uses. */
+static pl_err check_version(const uint8_t *report, uint32_t version)
+{
+    enum { EXTENDED_TCBS = 0x220, EXTENDED_TCBS_BYTES = 0x60 };
+    PL_REQUIRE(version >= 2 && version <= 6, SNP_VERSION);
+    if (version == 6)
+        PL_REQUIRE(pl_span_zero(pl_span(report + EXTENDED_TCBS, EXTENDED_TCBS_BYTES)), SNP_VERSION);
+    return PL_OK;
+}
+
 pl_err pl_snp_report_parse(struct pl_snp_report *out, struct pl_span evidence)
 {
     PL_REQUIRE(evidence.n >= PL_SNP_REPORT_BYTES, SNP_FORMAT);
     const uint8_t *p = evidence.p;
     const uint32_t version = word(p, 0), policy = word(p, PL_SNP_POLICY);
     const uint32_t signing_key = word(p, PL_SNP_KEY_INFO) >> 2;
-    PL_REQUIRE(version >= 2 && version <= 5, SNP_VERSION);
+    PL_TRY(check_version(p, version));
     PL_REQUIRE(word(p, PL_SNP_SIGNATURE_ALGO) == ECDSA_P384_SHA384 && signing_key <= 1, SNP_SIGNER);
     PL_REQUIRE(policy & PL_SNP_POLICY_RESERVED_ONE && policy >> POLICY_BITS == 0, SNP_FORMAT);
     PL_REQUIRE(reserved_are_zero(p), SNP_FORMAT);
@@ -75,10 +93,9 @@ pl_err pl_snp_report_parse(struct pl_snp_report *out, struct pl_span evidence)
         .vlek = signing_key == 1,
         .debug = policy & POLICY_DEBUG,
         .migratable = policy & POLICY_MIGRATE_MA,
-        .product = version == 2 ? NULL : product_of_cpuid(p[PL_SNP_CPUID], p[PL_SNP_CPUID + 1]),
+        .has_mitigations = version >= 5,
     };
-    PL_REQUIRE(version == 2 || out->product, SNP_PRODUCT);
-    return PL_OK;
+    return version == 2 ? PL_OK : identify_processor(out, p + PL_SNP_CPUID);
 }
 
 pl_err pl_snp_kds_path(char out[static PL_SNP_KDS_PATH_MAX], struct pl_span report,

@@ -1,8 +1,29 @@
 /* From an SEV-SNP report and its certificates to claims. */
+#include "api/api.h"
 #include "attest/internal.h"
 #include "attest/snp/internal.h"
 
 #include <string.h>
+
+static pl_err put_mitigations(struct pl_claims *out, enum pl_claim claim, const uint8_t *vector)
+{
+    struct pl_rd r = pl_rd(pl_span(vector, sizeof(uint64_t)));
+    const uint64_t low = pl_rd_le32(&r);
+    const uint64_t high = pl_rd_le32(&r);
+    return pl_claim_put_number(out, claim, (high << 32 | low) & PL_U53_MAX);
+}
+
+/* Older reports get none of these claims, so that they fail a profile that asks for one. */
+static pl_err put_later_fields(struct pl_claims *out, const struct pl_snp_report *report)
+{
+    const uint8_t *p = report->bytes;
+    if (report->product)
+        PL_TRY(pl_claim_put(out, PL_CLAIM_LINE, pl_span_str(pl_line_text(report->line))));
+    if (!report->has_mitigations)
+        return PL_OK;
+    PL_TRY(put_mitigations(out, PL_CLAIM_LAUNCH_MITIGATIONS, p + PL_SNP_LAUNCH_MITIGATIONS));
+    return put_mitigations(out, PL_CLAIM_CURRENT_MITIGATIONS, p + PL_SNP_CURRENT_MITIGATIONS);
+}
 
 static pl_err put_report(struct pl_claims *out, const struct pl_snp_report *report)
 {
@@ -33,6 +54,7 @@ static pl_err put_report(struct pl_claims *out, const struct pl_snp_report *repo
     PL_TRY(pl_claim_put_number(out, PL_CLAIM_VMPL, p[PL_SNP_VMPL]));
     PL_TRY(pl_claim_put_number(out, PL_CLAIM_SMT, p[PL_SNP_PLATFORM_INFO] & 1));
     PL_TRY(pl_claim_put_number(out, PL_CLAIM_MIGRATABLE, report->migratable));
+    PL_TRY(put_later_fields(out, report));
     return pl_claim_put(out, PL_CLAIM_SIGNING_KEY, pl_span_str(report->vlek ? "VLEK" : "VCEK"));
 }
 

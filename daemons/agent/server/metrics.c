@@ -7,7 +7,7 @@
 static void write_page(void *unused, struct pl_wr *page)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    const struct pl_expiries expiries = {.collateral_s = pl_hsm_collateral_expiry(session->hsm),
+    const struct pl_expiries expiries = {.collateral = pl_hsm_collateral_dates(session->hsm),
                                          .certificate_s = agent_tls_expiry(),
                                          .secret_id_s = agent_secret_id_expiry(),
                                          .grant_s = pl_grant_expiry(session->new_key.grant)};

@@ -107,7 +107,7 @@ function constellation({ vaults, counts, summary, expiries, error }) {
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
     outage(vaults, counts.unavailable > 0),
     expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 14 * DAY), '.'),
-    expiries.collateral > 0 && expiries.collateral - now() < 14 * DAY && notice('warn', 'This console\u2019s collateral ',
+    expiries.collateral > 0 && expiries.collateral_warning < now() && notice('warn', 'This console\u2019s collateral ',
       expiry(expiries.collateral, 14 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),
     expiries.entries === false && notice('warn', 'The registry does not answer, so its entries were not checked.'),
     summary && [totals(summary), attention(summary)],

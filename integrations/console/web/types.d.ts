@@ -103,7 +103,7 @@ interface Inventory {
 interface Snapshot {
   taken?: number; refreshing: boolean; error?: string; matches: number; page_size: number; summary?: Inventory;
   vaults: Vault[]; keys: KeyHealth[]; counts: { ok: number; at_risk: number; degraded: number; unavailable: number; unknown: number };
-  expiries: { vault_list: number; collateral: number; entries: Record<string, number> | false | null };
+  expiries: { vault_list: number; collateral: number; collateral_warning: number; entries: Record<string, number> | false | null };
 }
 
 interface AuditEvent {

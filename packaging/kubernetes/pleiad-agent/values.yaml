@@ -16,7 +16,7 @@ logins: main
 kv: [secret]
 # Further options of pleiad-agent(1).
 extraArgs: []
-# Options of `pleiad collateral fetch`, such as --url=PCCS, for vaults on SGX or SEV-SNP.
+# Options of `pleiad collateral fetch` for vaults on SGX or SEV-SNP, such as --intel-url=PCCS and --amd-url=CACHE.
 collateralArgs: []
 
 # Each replica's volume, which holds its folder and its member key.

@@ -42,5 +42,5 @@ test('inventory_rules', executable('test_inventory_rules',
   'test_repairing.c', 'test_warnings.c',
   link_args: ',--wrap='.join('-Wl', 'pl_deleted_remove', 'pl_health_advise', 'pl_listing_find', 'pl_origin_of',
     'pl_sources_find', 'pl_sync_has_cache', 'pl_tracked_verify', 'pl_health_check_vaults', 'pl_listing_add',
-    'pl_health_note', 'pl_sources_read', 'pl_sources_reread', 'pl_trust_expiry'),
+    'pl_health_note', 'pl_sources_read', 'pl_sources_reread', 'pl_trust_dates'),
   kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)

@@ -39,10 +39,12 @@ static void replicas(void) { begin(PL_KEY_ED25519, 1); }
 static void members(void) { begin(PL_KEY_ED25519, 2); }
 static void shares(void) { begin(PL_KEY_RAW_SHARE, 2); }
 
-MOCK(int64_t, pl_trust_expiry, (struct pl_trust_set * _Atomic * set))
+MOCK(struct pl_collateral_dates, pl_trust_dates,
+     (struct pl_trust_set * _Atomic * set, const char *dir))
 {
     (void)set;
-    return INT64_MAX;
+    (void)dir;
+    return (struct pl_collateral_dates){0};
 }
 
 /* ---- Backups --------------------------------------------------------------------------------- */

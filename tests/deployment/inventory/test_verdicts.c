@@ -146,6 +146,8 @@ TEST(a_missed_change_and_a_near_expiry_are_reported)
     ROW(replicas(), vault[2]->certified_s = near_s, warns("machine certificate"));
     ROW(replicas(), report->expiries.vault_list_s = near_s, warns("vault list expires"));
     ROW(replicas(), report->expiries.collateral_s = near_s, warns("collateral expires"));
+    ROW(replicas(), report->expiries.collateral_s = near_s,
+        report->expiries.collateral_warning_s = near_s - ONE_DAY_S, IS(OK, 2));
 }
 
 static bool lacks_restriction(void)

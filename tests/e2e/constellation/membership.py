@@ -256,7 +256,7 @@ def minimum(team):
     two, old = [new_host(operator, "snp"), new_host(operator)], new_host(operator, "snp", tcb="OutOfDate")
     version = c.json("vault", "verify", two[0].endpoint)["tcb_snp"]
     option, force = ["--min-tcb", f"tcb_snp={version}"], ["--yes", "--force"]
-    for text in "24", "vmpl=1", "tcb_snp", "tcb_snp=", "tcb_snp=256":
+    for text in "24", "vmpl=1", "tcb_snp", "tcb_snp=", "tcb_snp=256", "Venice.tcb_snp=1", "current_mitigations=0xg":
         refused("--min-tcb " + text, "as in tcb_snp=24", "set", "--min-tcb", text)
     refused("a minimum without SEV-SNP", "no vault runs on it", "add", two[1].endpoint, *option, *force)
     trusted = [word for host in two for word in ("--measurement", measurement(host))]
@@ -264,6 +264,12 @@ def minimum(team):
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "2", stdin=SECRET)
     refused("a minimum above a member", f"tcb_snp={version}, below", "set", "--min-tcb", f"tcb_snp={version + 1}")
     changes("another component is set", two, "set", "--min-tcb", "tcb_tee=1")
+    refused("a mitigation that a member lacks", "without all bits of 11", "set", "--min-tcb", "launch_mitigations=0x0b")
+    refused("a minimum for other lines only", "a Genoa processor", "set", "--min-tcb", "Milan.tcb_microcode=219")
+    refused("a minimum above a member's line", "minimum of 255", "set", "--min-tcb", "Genoa.tcb_microcode=255")
+    changes("each line gets its minimum", two, "set", "--min-tcb", "Milan.tcb_microcode=219",
+            "--min-tcb", "Genoa.tcb_bootloader=1")
+    refused("they are kept", "a Genoa processor", "set", "--min-tcb", "Genoa.tcb_bootloader=0")
     refused("a new vault below the first minimum", f"minimum of {version}", "add", old.endpoint, *force)
     two[0].rate("OutOfDate")
     ok("status reports older firmware", until(lambda: states() == ["unaccepted", "serving"]), states())

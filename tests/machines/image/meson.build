@@ -13,3 +13,7 @@ foreach name : ['enrolment', 'three_clouds']
     suite: ['e2e'] + (name == 'three_clouds' ? ['manual'] : []), protocol: 'tap', timeout: 900)
 endforeach
 test('opentofu_update', find_program('../opentofu/update.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')
+test('image_disks', executable('test_image_disks', 'test_disks.c', '../../../daemons/image/disks.c',
+  '../../../daemons/image/system.c', c_args: test_args, include_directories: test_inc,
+  link_args: '-Wl,--wrap=mount,--wrap=umount', link_with: [lib_test] + image_libs,
+  dependencies: crypto_deps + [platform_dep, threads]), suite: ['unit', 'plain'], protocol: 'tap')

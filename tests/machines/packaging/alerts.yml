@@ -20,6 +20,24 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 400000+0x40}
+      - {series: 'pleiad_collateral_warning_timestamp_seconds{job="pleiad", instance="bad"}', values: -32000+0x40}
+      - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 500000+0x40}
+      - {series: 'pleiad_collateral_warning_timestamp_seconds{job="pleiad", instance="good"}', values: 68000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadCollateralExpiring", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_collateral_renewal_timestamp_seconds{job="pleiad", instance="bad"}', values: -260000+0x40}
+      - {series: 'pleiad_collateral_renewal_timestamp_seconds{job="pleiad", instance="good"}', values: -250000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadCollateralNotRenewed", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="bad"}', values: 60+0x40}
       - {series: 'pleiad_collateral_expiry_timestamp_seconds{job="pleiad", instance="good"}', values: 86400+0x40}
     promql_expr_test:

@@ -153,6 +153,11 @@ def vaults_as_services():
     ok("a reload finds the first collateral and does not restart",
        first.event("collateral-renewed")
        and first.metrics()["pleiad_collateral_expiry_timestamp_seconds"] > time.time())
+    write("vault0/etc/collateral/.renewed", "1970-01-02T00:00:00Z\n")
+    dates = {kind: first.metrics()[f"pleiad_collateral_{kind}_timestamp_seconds"]
+             for kind in ("expiry", "warning", "renewal")}
+    ok("it reports the last renewal, and warns of Intel's collateral 14 days ahead",
+       dates["renewal"] == 86400 and dates["expiry"] - dates["warning"] == 14 * 86400, dates)
 
     stop(vaults[3].process)
     stop(first.process)
