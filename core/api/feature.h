@@ -13,7 +13,13 @@ enum pl_feature {
 };
 _Static_assert(PL_FEATURE_COUNT < 32, "a set of features has 32 bits");
 
-enum { PL_FEATURES_TEXT = 256 };
+enum {
+    PL_FEATURES_TEXT = sizeof(""
+#define PL_FEATURE(name, word) word ", "
+#include "api/feature.def"
+#undef PL_FEATURE
+                              )
+};
 
 /* Every feature of this release. */
 #define PL_FEATURES_ALL ((UINT32_C(1) << PL_FEATURE_COUNT) - 1)

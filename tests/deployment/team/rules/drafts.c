@@ -252,6 +252,7 @@ static void check_minimum(struct roster_spec spec, enum pl_code code)
     CHECK_NAMED_CODE("the draft", pl_draft_check_minimums(&world.team, next), code);
     world_enact(next);
     NEED(CHECK_OK(pl_draft_begin(&world.team)));
+    memcpy(world.team.draft->vault, next->m.vaults.v, next->m.vaults.n * sizeof(*next->m.vaults.v));
     CHECK_OK(pl_draft_check_newcomers(&world.team));
     memcpy(world.team.draft->vault[0].vault_id, id_of_vault(WORLD_VAULTS - 1), PL_ID_BYTES);
     CHECK_NAMED_CODE("a new vault", pl_draft_check_newcomers(&world.team), code);
@@ -273,9 +274,10 @@ TEST(a_roster_gives_no_vault_a_minimum_that_it_cannot_read)
                 TEXT("{'tee':'snp','platforms':'any','min_tcb':{'tcb_snp':1,'%s':1},"
                      "'measurements':{'measurement':['%096d']}}",
                      row->name, 0);
-            check_minimum(in_annex ? SPEC(.annex = TEXT("'applications':{'shop':{'v1':%s}}", build))
-                                   : SPEC(.fields = TEXT("'vault_profiles':[%s]", build)),
-                          row->code);
+            check_minimum(
+                in_annex ? SPEC(.annex = TEXT("'applications':{'shop':{'v1':%s}}", build))
+                         : SPEC(.fields = TEXT("'vault_profiles':[{" CONFIGURED ",%s]", build + 1)),
+                row->code);
         }
     }
 }
