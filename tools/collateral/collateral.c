@@ -346,6 +346,7 @@ static int begin_online(struct collateral_job **out, struct tool *t)
     const int code = job_begin(out, t, true);
     if (code != TOOL_DONE)
         return code;
+    PL_ASSERT(*out);
     (*out)->fetcher =
         (struct tool_fetcher){.t = t, .retries = (unsigned)tool_number(t, "retries", 4)};
     pl_err e = pl_http_open(&(*out)->system_http, options);
