@@ -100,6 +100,19 @@ TEST(a_stamp_follows_the_contents_and_no_time_is_trusted)
     CHECK(unlink(path) == 0 && rmdir(folder) == 0);
 }
 
+TEST(a_stamp_covers_the_end_of_a_long_file)
+{
+    static uint8_t contents[100000];
+    char path[] = TEMPLATE;
+    close(mkstemp(path));
+    CHECK_OK(pl_file_write(path, PL_ARR(contents), 0600, PL_FILE_REPLACE));
+    const uint64_t before = pl_file_stamp(path);
+    contents[sizeof(contents) - 1] = 1;
+    CHECK_OK(pl_file_write(path, PL_ARR(contents), 0600, PL_FILE_REPLACE));
+    CHECK(before && pl_file_stamp(path) != before);
+    CHECK(unlink(path) == 0);
+}
+
 TEST(made_up_disk_figures_are_not_published)
 {
     struct pl_disk_space disk;
