@@ -15,7 +15,7 @@ enum {
     SUBKEY_REVOCATION = 0x28,
     CERTIFICATION_REVOCATION = 0x30,
 };
-enum { CREATED = 2, KEY_EXPIRY = 9, REVOCATION_KEY = 12 };
+enum { CREATED = 2, KEY_EXPIRY = 9, REVOCATION_KEY = 12, ISSUER = 16, ISSUER_FINGERPRINT = 33 };
 enum { VERSION = 4, ALGORITHM_AT = 5, OWNER_MAX = 128 };
 
 /* A key, user id or photo, and the packets between it and the next one. */
@@ -146,14 +146,46 @@ static pl_err put_statement(struct pl_wr *out, const struct pruning *c,
     return PL_OK;
 }
 
+enum { NAMES_OWNER = 1, NAMES_ANOTHER = 2 };
+
+/* Reads each subpacket of this type, beginning with the last. */
+static unsigned issuers_in(const struct pruning *c, struct pl_span area, unsigned type)
+{
+    unsigned named = 0;
+    for (struct pl_span id; (id = pl_pgp_subpacket(area, type)).p;) {
+        named |= memmem(id.p, id.n, c->key_id, sizeof(c->key_id)) ? NAMES_OWNER : NAMES_ANOTHER;
+        area.n = (size_t)(id.p - area.p) - 1; /* the area now ends inside this subpacket */
+    }
+    return named;
+}
+
+/* GnuPG imports a stranger's signature unchecked, and it may contain the owner's key id too. A
+ * packet that is too damaged to show its issuer is not known to be a stranger's. */
+static bool is_from_stranger(const struct pruning *c, const struct pl_pgp_packet *p)
+{
+    enum { BEFORE_OLD_ISSUER = 7 };
+    struct pl_rd r = pl_rd(p->body);
+    unsigned named = 0;
+    if (byte_at(p, 0) < VERSION) {
+        (void)pl_rd_bytes(&r, BEFORE_OLD_ISSUER);
+        return !pl_span_eq(pl_rd_bytes(&r, sizeof(c->key_id)), PL_ARR(c->key_id)) && !r.bad;
+    }
+    (void)pl_rd_be32(&r);
+    for (int i = 0; i < 2; i++) {
+        const struct pl_span area = pl_rd_bytes(&r, pl_rd_be16(&r));
+        named |= issuers_in(c, area, ISSUER) | issuers_in(c, area, ISSUER_FINGERPRINT);
+    }
+    return !r.bad && named != NAMES_OWNER;
+}
+
 /* A revocation need not name its issuer, so every readable one is kept. */
 static pl_err put_signature(struct pl_wr *out, const struct pruning *c,
                             const struct pl_pgp_packet *p)
 {
-    const bool revokes = is_revocation(type_of(p));
-    if (is_own(c, p) || (revokes && c->names_revoker))
+    const bool revokes = is_revocation(type_of(p)), own = is_own(c, p);
+    if ((own && !is_from_stranger(c, p)) || (revokes && c->names_revoker))
         return put_statement(out, c, p);
-    if (revokes && can_copy(c, p))
+    if ((own || revokes) && can_copy(c, p))
         pl_wr_bytes(out, p->whole);
     return PL_OK;
 }

@@ -53,9 +53,9 @@ def new_key(version, algorithm, size):
     return bytes([version]) + LATER + bytes([algorithm]) + struct.pack('>I', size) * (version > 4) + b'\x09' * size
 
 
-def foreign_signature(kind, version=4, size=0):
+def foreign_signature(kind, version=4, size=0, subpackets=b''):
     """It names an issuer that nobody has, and is not valid."""
-    hashed = subpacket(2, LATER) + subpacket(33, bytes([version]) + os.urandom(20 if version == 4 else 32))
+    hashed = subpacket(2, LATER) + subpacket(33, bytes([version]) + os.urandom(20 if version == 4 else 32)) + subpackets
     if size:
         hashed += subpacket(100, bytes(size))
     if version == 6:

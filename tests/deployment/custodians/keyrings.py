@@ -36,6 +36,10 @@ def harmless():
     far = p.subpacket(9, b'\x7f\0\0\0')
     flood = b''.join(foreign_signature(p.CERTIFICATION, size=4400) for _ in range(1000))
     assert len(flood) > 4 << 20, 'it is larger than a keyring of the locksmith may be'
+    mentions = b''.join(foreign_signature(p.CERTIFICATION, subpackets=p.subpacket(kind, b'\4' + own.fingerprint) +
+                                          p.UNKNOWN_AND_CRITICAL) for kind in (33, 100))
+    mentions += packet(p.SIGNATURE, bytes([3, 5, p.CERTIFICATION]) + p.LATER + stranger.fingerprint[-8:] +
+                       bytes([99, 8, 0, 0]) + own.fingerprint)
     return {
         'an ML-KEM subkey of version 4': own.certificate(at_end=own.bind(ML_KEM)),
         'subkeys of versions 5 and 6 before the usable one':
@@ -44,6 +48,7 @@ def harmless():
             own.certificate(at_end=own.bind(ML_KEM) + own.sign(p.SUBKEY_REVOCATION, p.framed(ML_KEM))),
         'certifications of versions 5 and 6':
             own.certificate(foreign_signature(p.CERTIFICATION, 5) + foreign_signature(p.CERTIFICATION, 6)),
+        "strangers' unreadable certifications that mention the owner": own.certificate(mentions),
         "strangers' revocations":
             own.certificate(at_end=foreign_signature(p.REVOCATION, 5) + foreign_signature(p.REVOCATION)),
         'a flood of certifications': own.certificate(flood),
@@ -283,6 +288,8 @@ def open_backup(computers):
     def restore(custodian):
         return custodian.at('restore', '--open', 'restore.json', '--yes')
 
+    # A vault that has just been opened may still wait for its witnesses.
+    desks.until(lambda: not run(PLEIAD, 'constellation', 'backup', new_file()).returncode)
     pleiad('constellation', 'backup', 'backups')
     pleiad('dev', 'lose', '1', '2', '3', '4')
     run(PLEIAD, 'restore', 'backups', '--yes')
