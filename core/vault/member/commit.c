@@ -152,6 +152,17 @@ static uint32_t keep_later_versions(struct pl_turn *t, uint32_t last)
     return own > last ? own : last;
 }
 
+/* The version below which the terms make epochs count as long retired here. A version may have come
+ * back after the terms were made, so a dealer keeps its own notes. Another member may have missed
+ * changes, and so needs both its own notes and the dealers' word. A new member has only the latter.
+ */
+static uint32_t accepted_age(const struct ceremony *c, struct pl_interval now)
+{
+    const uint32_t stated = c->self->dealer ? 0 : (uint32_t)c->terms.m.aged;
+    const uint32_t own = c->member.number ? pl_member_aged(&c->member, now) : stated;
+    return own < stated ? own : stated;
+}
+
 static pl_err install(struct member *next, struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
@@ -173,12 +184,9 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     /* A forced reshare or a new epoch may have dropped the versions that were left usable. */
     if (t->change.min_version > t->change.use.version)
         t->change.min_version = t->change.use.version;
-    /* A member that has not dealt may have missed changes, and relies on what the dealers knew. A
-     * dealer keeps its own notes, since a version may have come back after the terms were made. */
     if (c->self->dealer)
         next->retirements = c->member.retirements;
-    const uint32_t aged = c->self->dealer ? 0 : (uint32_t)c->terms.m.aged;
-    return pl_member_note_retirements(next, env, t->change.min_version, aged);
+    return pl_member_note_retirements(next, env, t->change.min_version, accepted_age(c, env->now));
 }
 
 pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)

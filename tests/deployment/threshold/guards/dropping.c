@@ -198,6 +198,35 @@ TEST(a_delayed_reshare_does_not_age_a_version_that_came_back_meanwhile)
     stop();
 }
 
+static struct relay *aged_reshare(const char *dealers, const char *members)
+{
+    static struct relay r;
+    plan_reshare(&r, 2, dealers, members);
+    set_versions(&r, 0);
+    r.m.min_version = r.m.aged = 2;
+    r.m.has_aged = true;
+    return &r;
+}
+
+/* Members 1 and 2 can use the version again, and each then takes a share without dealing. */
+TEST(reshares_do_not_age_a_version_at_a_member_that_took_it_back_and_has_not_dealt)
+{
+    start_with_full_key("p256", 2, "012");
+    CHECK_OK(retire_below("012", 2));
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    struct relay *r = aged_reshare("01-", "012");
+    CHECK_OK(run(r, OPEN, VOTE));
+    CHECK_OK(retire_below("12", 1));
+    CHECK_OK(run(r, COMMIT, COMMIT));
+    CHECK_ERR(step(aged_reshare("0-2", "012"), OPEN, 2), CEREMONY_STATE);
+    CHECK_OK(retire_below("012", 2));
+    CHECK_ERR(step(rotation("012", 2), OPEN, 2), THRESHOLD_VERSIONS);
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    CHECK_OK(run_all(aged_reshare("01-", "012")));
+    CHECK_OK(rotate("012", 2));
+    stop();
+}
+
 TEST(a_member_that_has_not_dealt_forgets_its_own_notes)
 {
     struct relay r;
