@@ -201,20 +201,22 @@ def collateral():
             ('keeper', 'collateral@pleiad-backup', 'backup', '/var/lib/pleiad-backup/member'),
             ('keeper', 'collateral@pleiad-console', 'console', '/var/lib/pleiad-console')]:
         folder, unit = folder + '/collateral', 'pleiad-' + unit
+        timer = shows(host, unit + '.timer', 'ActiveState')
+        run(host, f'systemctl stop {unit}.timer {unit}')  # At its random time, the timer would replace the status.
         put(host + '/etc/pleiad/collateral.env', f'PLEIAD_COLLATERAL_OPTIONS={options}\n')
         run(host, 'install -D -m 644 -t /etc/pleiad/mock-roots ../roots/root.pem;'
                   f'runuser -u pleiad-{user} -- pleiad collateral fetch --collateral {folder} {options}'
                   ' --tee sgx --fmspc 0053494d0000')
         before, Vendor.is_away = valid_to(host, folder), True
         ok(f"{unit}'s timer runs, and its service fails while the vendor is away",
-           shows(host, unit + '.timer', 'ActiveState') == 'active' and not succeeds(host, 'systemctl start ' + unit) and
+           timer == 'active' and not succeeds(host, 'systemctl start ' + unit) and
            shows(host, unit + '.service', 'ExecMainStatus') == '3', journal(host, 'pleiad-collateral*'))
         publish_again()
         Vendor.is_away = False
         ok('and renews the collateral when the vendor is back',
            succeeds(host, 'systemctl start ' + unit) and valid_to(host, folder) > before,
            journal(host, 'pleiad-collateral*'))
-        run(host, f'rm -r {folder}/sgx-*')
+        run(host, f'rm -r {folder}/sgx-*; systemctl start {unit}.timer')
 
 
 def agent_settings():

@@ -227,6 +227,24 @@ TEST(reshares_do_not_age_a_version_at_a_member_that_took_it_back_and_has_not_dea
     stop();
 }
 
+TEST(the_seven_days_begin_again_if_no_dealer_stays)
+{
+    start_with_full_key("p256", 2, "012");
+    CHECK_OK(retire_below("012", 2));
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    caller = &owner;
+    struct relay *r = aged_reshare("012", "345");
+    CHECK_OK(run(r, OPEN, VOTE));
+    CHECK_OK(retire_below("012", 1));
+    CHECK_OK(run(r, COMMIT, COMMIT));
+    caller = &manager;
+    plan_rotation(r, 2, "345");
+    r->m.has_oldest = true;
+    r->m.min_version = r->m.oldest = 2;
+    CHECK_ERR(step(r, OPEN, 3), THRESHOLD_VERSIONS);
+    stop();
+}
+
 TEST(a_member_that_has_not_dealt_forgets_its_own_notes)
 {
     struct relay r;
