@@ -228,7 +228,8 @@ static int run_verify(struct tool *t)
         return code;
     e = read_profile(j, profile, &why);
     if (e != PL_OK)
-        return why.text[0] ? tool_fail_with(t, profile, e, "%s: %s", why.pointer, why.text)
+        return why.text[0] ? tool_fail_with(t, profile, e, "%s%s%s", why.pointer,
+                                            why.pointer[0] ? ": " : "", why.text)
                            : tool_fail(t, profile, e);
     if (j->r.error == PL_OK)
         j->r.error = verify(j);

@@ -221,8 +221,8 @@ def amd(work):
     shutil.rmtree(store)
     Service.throttled = vcek
     got = fetch(store, *args, "--retries", 0)
-    check(got[0] == 3 and {p.name for p in contents(store)} == {"chain.pem", "crl.der", ".renewed"},
-          "a throttled request for the VCEK does not discard the chain and the CRL", got)
+    check(got[0] == 3 and {p.name for p in contents(store)} == {"chain.pem", "crl.der"},
+          "a throttled request for the VCEK keeps the chain and the CRL, but is no renewal", got)
     Service.throttled = None
     Service.routes[vcek] = (der(source / "vcek.pem"), {})
     got = fetch(store, *args, "--json")
@@ -243,6 +243,12 @@ def amd(work):
     got = fetch(own, *args[2:])
     check(got[0] == 0 and (own / "snp-Genoa-140d5ad4162427f1/vcek.pem").exists(),
           "renewing fetches the machine's own VCEK to where its back end looks", (got, list(own.iterdir())))
+    stored_vcek = own / "snp-Genoa-140d5ad4162427f1/vcek.pem"
+    kept, Service.throttled = stored_vcek.rename(work / "kept.pem"), vcek
+    got, renewed = renewed_by(lambda: fetch(own, *args[2:], "--retries", 0), own)
+    check(got[0] == 3 and not renewed, "without that VCEK, the machine's product does not count as renewed", got)
+    Service.throttled = None
+    kept.rename(stored_vcek)
     (store / "snp-Genoa/crl.der").unlink()
     got = verify(report, store, want["verification_time"])
     check(got.get("accepted"), "the bare report verifies with the folder", got)

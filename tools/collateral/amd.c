@@ -84,6 +84,8 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     const bool has_vcek = report.n > 0 && !pl_snp_signed_by_vlek(report);
     const bool vlek = tool_flag(j->t, "vlek") || (report.n > 0 && !has_vcek);
     char vcek_path[PL_SNP_KDS_PATH_MAX], name[32], folder[PATH_MAX];
+    const bool lacked_vcek = j->lacks_vcek;
+    j->lacks_vcek |= has_vcek;
     const pl_err e = report.n > 0 ? pl_snp_kds_path(vcek_path, report, &product) : PL_OK;
     if (pl_err_code(e) == PL_E_SNP_PRODUCT && !product)
         snprintf(j->fetcher.detail, sizeof(j->fetcher.detail),
@@ -99,8 +101,11 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     const struct collateral_file files[] = {{"chain.pem", pl_wr_span(&chain)},
                                             {"crl.der", pl_wr_span(&crl)},
                                             {"asvk.pem", pl_wr_span(&vlek_chain)}};
-    PL_TRY(collateral_store_family(j, folder, files, vlek ? 3 : 2));
+    PL_TRY(collateral_store(j, folder, files, vlek ? 3 : 2));
     for (size_t i = 0; i < AMD_PRODUCTS; i++)
         j->amd_renewed[i] |= strcmp(product, amd_products[i]) == 0;
-    return has_vcek ? fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)) : PL_OK;
+    if (has_vcek)
+        PL_TRY(fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)));
+    j->lacks_vcek = lacked_vcek;
+    return lacked_vcek ? PL_OK : collateral_note_renewal(j, folder);
 }

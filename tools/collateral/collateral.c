@@ -91,12 +91,10 @@ pl_err collateral_store(struct collateral_job *j, const char *folder,
     return e == PL_OK ? pl_folder_sync(folder) : e;
 }
 
-pl_err collateral_store_family(struct collateral_job *j, const char *folder,
-                               const struct collateral_file *files, size_t n)
+pl_err collateral_note_renewal(struct collateral_job *j, const char *folder)
 {
     char line[PL_TIME_LEN + 1];
     int64_t now_s = 0; /* not that of --at */
-    PL_TRY(collateral_store(j, folder, files, n));
     PL_TRY(pl_clock_wall(&now_s));
     pl_time_format(line, now_s);
     line[PL_TIME_LEN] = '\n';
@@ -276,10 +274,11 @@ static bool wants_product(const struct collateral_job *j, const char *product)
     return selected(j, PL_TEE_SNP) && holds_product(j, product);
 }
 
-/* A family that fails does not keep the others from being renewed. */
+/* A family that fails does not keep the others from being renewed. This machine comes first, since
+ * its product does not count as renewed without its VCEK. */
 static int renew_all(struct collateral_job *j)
 {
-    int code = -1;
+    int code = fetch_for_machine(j);
     for (size_t i = 0; i < j->stored->n; i++) {
         const struct pl_collateral_info want =
             pl_collateral_info(pl_trust_entry_collateral(j->stored->read[i]));
@@ -290,7 +289,6 @@ static int renew_all(struct collateral_job *j)
         if (wants_product(j, amd_products[i]))
             code = worse(code, collateral_outcome(
                                    j, collateral_fetch_amd(j, amd_products[i], pl_span(NULL, 0))));
-    code = worse(code, fetch_for_machine(j));
     if (code < 0)
         return tool_usage(j->t,
                           "%s has nothing to renew; name a platform with --vault, --evidence, "

@@ -20,6 +20,7 @@ struct collateral_job {
     struct tool_fetcher fetcher;        /* its `http` is one of the next two */
     struct pl_http *http, *system_http; /* the second ignores --tls-ca */
     bool intel_renewed[PL_TRUST_FOLDERS], amd_renewed[AMD_PRODUCTS]; /* by this run */
+    bool lacks_vcek;       /* this run has failed to get one, so it notes no renewal for AMD */
     char failed[PATH_MAX]; /* the URL or path that an error is about */
 };
 
@@ -39,9 +40,8 @@ PL_CHECKED pl_err collateral_get(struct collateral_job *j, enum collateral_vendo
  * replaced atomically. */
 PL_CHECKED pl_err collateral_store(struct collateral_job *j, const char *folder,
                                    const struct collateral_file *files, size_t n);
-/* The same for all files of a family. It also records the time of this renewal. */
-PL_CHECKED pl_err collateral_store_family(struct collateral_job *j, const char *folder,
-                                          const struct collateral_file *files, size_t n);
+/* Records that a family's folder has been renewed now. */
+PL_CHECKED pl_err collateral_note_renewal(struct collateral_job *j, const char *folder);
 
 /* Each fetches, verifies and only then stores. */
 PL_CHECKED pl_err collateral_fetch_intel(struct collateral_job *j,

@@ -125,7 +125,8 @@ pl_err collateral_fetch_intel(struct collateral_job *j, const struct pl_collater
     PL_TRY(choose_folder(j, folder, f.collateral, name));
     for (size_t i = 0; i < FILES; i++)
         files[i] = (struct collateral_file){file_name(i), pl_wr_span(&f.file[i])};
-    return collateral_store_family(j, folder, files, FILES);
+    PL_TRY(collateral_store(j, folder, files, FILES));
+    return collateral_note_renewal(j, folder);
 }
 
 pl_err collateral_rate_intel(struct collateral_job *j, struct collateral_rating *out,

@@ -49,6 +49,10 @@ def building():
     ok('the command can be repeated', build('operator').stdout == first.stdout)
     refuses('it does not overwrite another enclave', build('operator', '-Denclave_size=1G'), first.stdout.strip())
     ok('and neither has changed a file', contents('operator') == before)
+    os.remove('operator/start-vault')
+    next(Path('operator/lib').iterdir()).write_bytes(b'damaged')
+    ok('it repairs its own enclave', build('operator').stdout == first.stdout and contents('operator') == before and
+       os.access('operator/start-vault', os.X_OK))
     refuses('it needs a vault', build('none', vault='missing'), 'no program missing')
     refuses('which must be a program', build('none', vault=write('text', 'text')), 'libraries of text')
     refuses("it reports the template's refusal", build('none', '-Dedmm=yes'), 'edmm must be true or false')
