@@ -69,7 +69,6 @@ struct pl_members_view {
     bool outdated; /* some vault is too old for derived versions and for membership format 2 */
     /* The copy that has each member's share, or NULL. Valid until the plan changes. */
     struct pl_copy *copy[PL_MEMBERS_MAX];
-    uint32_t aged[PL_MEMBERS_MAX]; /* as in that copy's ceremony_state, or 0 */
 };
 void pl_members_view_free(struct pl_members_view *v);
 /* After a survey: reads the newest membership that k vaults confirm. */

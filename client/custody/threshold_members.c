@@ -128,14 +128,6 @@ static void find_copies(struct pl_members_view *v, const struct pl_custody *c)
     }
 }
 
-static void find_aged(struct pl_members_view *v, const struct states *s)
-{
-    for (unsigned member = 0; member < v->m.n; member++)
-        for (size_t i = 0; i < s->n; i++)
-            if (s->copy[i] == v->copy[member])
-                v->aged[member] = (uint32_t)s->m[i].aged;
-}
-
 static pl_err explain_disagreement(struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan) {
@@ -166,7 +158,6 @@ pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
         PL_REQUIRE(out->m.body.n > 0, VAULT_ANSWER);
         out->outdated = s->outdated;
         find_copies(out, c);
-        find_aged(out, s);
         return PL_OK;
     }
     return explain_disagreement(c);
@@ -365,11 +356,10 @@ pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custod
     struct pl_api_terms *m = &ceremony->m;
     const bool rotates = m->kind == PL_API_CEREMONY_ROTATE;
     unsigned n = 0;
-    uint32_t aged = UINT32_MAX;
+    bool keeps_a_dealer = false;
     for (const struct pl_party *p = ceremony->party; p < ceremony->party + ceremony->parties; p++) {
         n += p->member != 0;
-        if (p->dealer && v->aged[p->dealer - 1] < aged)
-            aged = v->aged[p->dealer - 1];
+        keeps_a_dealer |= p->dealer && p->member;
     }
     const uint32_t oldest =
         pl_threshold_oldest_with_room(&v->m, (unsigned)m->threshold, n, rotates);
@@ -380,10 +370,12 @@ pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custod
                               "the key must drop old versions or has done so, which the release of "
                               "vault %s does not support; update the vaults",
                               pl_short_id_of(older->vault_id).text);
+    if (oldest && !keeps_a_dealer)
+        return pl_hsm_explain(PL_FAIL(THRESHOLD_VERSIONS),
+                              "the key must drop old versions, which needs a member that stays; "
+                              "reshare in two steps, and keep one member in the first");
     m->oldest = oldest;
     m->has_oldest = oldest != 0;
     m->has_latest |= m->has_oldest;
-    m->has_aged = !rotates && !older && aged > pl_membership_oldest(&v->m);
-    m->aged = m->has_aged ? aged : 0;
     return PL_OK;
 }

@@ -111,6 +111,16 @@ static pl_err check_vacancies(const struct pl_terms *terms)
     return PL_OK;
 }
 
+/* Only a dealer that stays a member certifies, and so checks late enough that no version which the
+ * ceremony drops has come back. */
+static bool keeps_a_dealer(const struct pl_api_terms *m)
+{
+    for (size_t i = 0; i < m->participants.n; i++)
+        if (m->participants.v[i].dealer && m->participants.v[i].member)
+            return true;
+    return false;
+}
+
 static pl_err check_versions(const struct pl_terms *terms)
 {
     const struct pl_api_terms *m = &terms->m;
@@ -120,8 +130,7 @@ static pl_err check_versions(const struct pl_terms *terms)
     PL_REQUIRE(!m->has_first || (rotates && m->has_latest && m->first > m->latest), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_dates || (!rotates && m->dates.n == m->latest * sizeof(uint32_t)),
                CEREMONY_TERMS);
-    PL_REQUIRE(!m->has_oldest || m->has_latest, CEREMONY_TERMS);
-    PL_REQUIRE(!m->has_aged || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_oldest || (m->has_latest && keeps_a_dealer(m)), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_vendors || (!rotates && m->vendors <= terms->present), CEREMONY_TERMS);
     return PL_OK;
 }

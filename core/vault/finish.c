@@ -345,7 +345,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     struct pl_span ops[PL_OP_COUNT];
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     if (t->call.ceremony)
-        return pl_member_show(body, t, r, env->now);
+        return pl_member_show(body, r);
     if (t->call.descriptor)
         return pl_cards_write_descriptor(body, r);
     PL_TRY(sign_key(t, env, &carrier, r));

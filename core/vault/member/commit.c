@@ -152,27 +152,6 @@ static uint32_t keep_later_versions(struct pl_turn *t, uint32_t last)
     return own > last ? own : last;
 }
 
-static bool keeps_a_dealer(const struct pl_terms *terms)
-{
-    for (size_t i = 0; i < terms->m.participants.n; i++)
-        if (terms->m.participants.v[i].dealer && terms->m.participants.v[i].member)
-            return true;
-    return false;
-}
-
-/* The version below which the terms make epochs count as long retired here. A version may have come
- * back after the terms were made, so a dealer keeps its own notes. Another member may have missed
- * changes, and so needs both its own notes and the dealers' word. A new member has only that word,
- * and takes it only if a dealer stays, whose notes then stop an early drop. */
-static uint32_t accepted_age(const struct ceremony *c, struct pl_interval now)
-{
-    if (c->self->dealer || !keeps_a_dealer(&c->terms))
-        return 0;
-    const uint32_t stated = (uint32_t)c->terms.m.aged;
-    const uint32_t own = c->member.number ? pl_member_aged(&c->member, now) : stated;
-    return own < stated ? own : stated;
-}
-
 static pl_err install(struct member *next, struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
@@ -194,9 +173,10 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     /* A forced reshare or a new epoch may have dropped the versions that were left usable. */
     if (t->change.min_version > t->change.use.version)
         t->change.min_version = t->change.use.version;
+    /* A member that has not dealt may have missed changes, and so counts the days from now. */
     if (c->self->dealer)
         next->retirements = c->member.retirements;
-    return pl_member_note_retirements(next, env, t->change.min_version, accepted_age(c, env->now));
+    return pl_member_note_retirements(next, env, t->change.min_version);
 }
 
 pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)

@@ -209,8 +209,7 @@ pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r)
     return PL_OK;
 }
 
-pl_err pl_member_show(struct pl_wr *body, const struct pl_turn *t, const struct record *r,
-                      struct pl_interval now)
+pl_err pl_member_show(struct pl_wr *body, const struct record *r)
 {
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
     struct member m;
@@ -223,11 +222,7 @@ pl_err pl_member_show(struct pl_wr *body, const struct pl_turn *t, const struct 
         pl_wr_bytes(&whole, v.pub);
     }
     PL_TRY(pl_wr_end(&whole));
-    const uint32_t aged = m.number ? pl_member_aged(&m, now) : 0;
-    const bool reads_aged = pl_features_have(t->call.features, PL_FEATURE_DROPPED_EPOCHS);
-    const struct pl_api_ceremony_state state = {.has_aged = aged > 1 && reads_aged,
-                                                .aged = aged,
-                                                .has_membership = m.number != 0,
+    const struct pl_api_ceremony_state state = {.has_membership = m.number != 0,
                                                 .membership = pl_wr_span(&whole),
                                                 .has_proof = m.proof.n > 0,
                                                 .proof = m.proof};

@@ -71,8 +71,7 @@ PL_CHECKED pl_err pl_member_describe(struct pl_api_key *m,
                                      const struct record *r);
 PL_CHECKED pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r);
 /* Appends a ceremony_state. */
-PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct pl_turn *t,
-                                 const struct record *r, struct pl_interval now);
+PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct record *r);
 
 /* ---- epochs.c: derived versions ------------------------------------------------------------- */
 
@@ -103,10 +102,10 @@ PL_CHECKED pl_err pl_member_load(struct use_run *u, const struct member *m, uint
 /* Checks a change to t->change.min_version, and seals the state that results. KEY_VERSION if that
  * version has been dropped. */
 PL_CHECKED pl_err pl_member_retire(struct pl_turn *t, const struct pl_env *env);
-/* Sets m->retirements for this minimum version, in the arena. An epoch keeps the time that it has.
- * Those below the version `aged` count as long retired, and the others are retired from now on. */
+/* Sets m->retirements for this minimum version, in the arena. An epoch keeps the time that it has,
+ * and the others are retired from now on. */
 PL_CHECKED pl_err pl_member_note_retirements(struct member *m, const struct pl_env *env,
-                                             uint32_t min_version, uint32_t aged);
+                                             uint32_t min_version);
 /* INT64_MAX unless the epoch is known to be retired. */
 int64_t pl_member_retired_since(const struct member *m, uint32_t epoch);
 /* The version below which all epochs have been retired for PL_EPOCH_AGED_S, or dropped. */

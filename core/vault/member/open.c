@@ -392,7 +392,6 @@ static pl_err check_as_dealer(struct pl_turn *t, struct pl_interval now)
     PL_TRY(pl_ceremony_check_latest(t));
     PL_TRY(pl_ceremony_check_room(t, now));
     PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of));
-    PL_REQUIRE(c->terms.m.aged <= pl_member_aged(&c->member, now), CEREMONY_STATE);
     /* Only the owners take a member back to an earlier version. */
     const bool goes_back = typed->versions > pl_terms_latest(&c->terms, &c->member.of);
     PL_REQUIRE(goes_back || c->terms.m.min_version == typed->min_version, CEREMONY_STATE);

@@ -30,8 +30,7 @@ uint32_t pl_member_aged(const struct member *m, struct pl_interval now)
     return pl_membership_range(&m->of, epoch).first;
 }
 
-pl_err pl_member_note_retirements(struct member *m, const struct pl_env *env, uint32_t min_version,
-                                  uint32_t aged)
+pl_err pl_member_note_retirements(struct member *m, const struct pl_env *env, uint32_t min_version)
 {
     const uint32_t retired = pl_membership_epoch_of(&m->of, min_version) - 1;
     const size_t room = (size_t)retired * NOTE_BYTES;
@@ -39,11 +38,9 @@ pl_err pl_member_note_retirements(struct member *m, const struct pl_env *env, ui
     PL_REQUIRE(p, NO_MEMORY);
     struct pl_wr notes = pl_wr_fixed(p, room);
     for (uint32_t epoch = 1; epoch <= retired; epoch++) {
-        const bool is_aged = pl_membership_range(&m->of, epoch + 1).first <= aged;
-        const int64_t latest_s = is_aged ? 0 : env->now.latest_s;
         const int64_t noted_s = pl_member_retired_since(m, epoch);
         pl_wr_be16(&notes, (uint16_t)pl_membership_range(&m->of, epoch).first);
-        pl_wr_be64(&notes, (uint64_t)(noted_s < latest_s ? noted_s : latest_s));
+        pl_wr_be64(&notes, (uint64_t)(noted_s < env->now.latest_s ? noted_s : env->now.latest_s));
     }
     m->retirements = pl_wr_span(&notes);
     return pl_wr_end(&notes);
@@ -80,7 +77,7 @@ pl_err pl_member_retire(struct pl_turn *t, const struct pl_env *env)
             "version of at least ",
             oldest, "");
     const struct pl_span before = m.retirements;
-    PL_TRY(pl_member_note_retirements(&m, env, t->change.min_version, 0));
+    PL_TRY(pl_member_note_retirements(&m, env, t->change.min_version));
     if (pl_span_eq(before, m.retirements))
         return PL_OK;
     PL_TRY(pl_member_rewrite(t, env, &m, true));

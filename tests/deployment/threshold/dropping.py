@@ -76,9 +76,12 @@ def unattended(team, agent):
     ok('and the status has no note', 'fresh' not in status(team), status(team))
     team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', '2')
     works('a lost member is replaced', team.at('ann', 'repair', '--all'))
+    refused('and the new one counts its own seven days', team.at('ben', *ROTATE), 'seven days', '--out')
     assert agent.stop()
+    simulator_control.skip(8 * DAY_S)
+    restart(team)
     agent = team.agent()
-    ok('and the new one need not wait', agent.put('keys/ca/rotate')[0] == 200 and versions(team) == (4, 67))
+    ok('after which an agent rotates', agent.put('keys/ca/rotate')[0] == 200 and versions(team) == (4, 67))
     days = []
     for newest in range(68, 88):
         days.append(agent.put('keys/ca/config', min_decryption_version=max(20, newest - 55)))

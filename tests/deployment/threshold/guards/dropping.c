@@ -188,8 +188,6 @@ TEST(a_delayed_reshare_does_not_age_a_version_that_came_back_meanwhile)
     pass_time(PL_EPOCH_AGED_S + DAY_S);
     plan_reshare(&r, 2, ALL, ALL);
     set_versions(&r, 0);
-    r.m.has_aged = true;
-    r.m.aged = 2;
     CHECK_OK(run(&r, OPEN, VOTE));
     CHECK_OK(retire_below(ALL, 1));
     CHECK_OK(retire_below(ALL, 2));
@@ -198,13 +196,12 @@ TEST(a_delayed_reshare_does_not_age_a_version_that_came_back_meanwhile)
     stop();
 }
 
-static struct relay *aged_reshare(const char *dealers, const char *members)
+static struct relay *reshare_from_2(const char *dealers, const char *members)
 {
     static struct relay r;
     plan_reshare(&r, 2, dealers, members);
     set_versions(&r, 0);
-    r.m.min_version = r.m.aged = 2;
-    r.m.has_aged = true;
+    r.m.min_version = 2;
     return &r;
 }
 
@@ -214,26 +211,25 @@ TEST(reshares_do_not_age_a_version_at_a_member_that_took_it_back_and_has_not_dea
     start_with_full_key("p256", 2, "012");
     CHECK_OK(retire_below("012", 2));
     pass_time(PL_EPOCH_AGED_S + DAY_S);
-    struct relay *r = aged_reshare("01-", "012");
+    struct relay *r = reshare_from_2("01-", "012");
     CHECK_OK(run(r, OPEN, VOTE));
     CHECK_OK(retire_below("12", 1));
     CHECK_OK(run(r, COMMIT, COMMIT));
-    CHECK_ERR(step(aged_reshare("0-2", "012"), OPEN, 2), CEREMONY_STATE);
+    CHECK_ERR(step(reshare_from_2("0-2", "012"), OPEN, 2), CEREMONY_STATE);
     CHECK_OK(retire_below("012", 2));
     CHECK_ERR(step(rotation("012", 2), OPEN, 2), THRESHOLD_VERSIONS);
     pass_time(PL_EPOCH_AGED_S + DAY_S);
-    CHECK_OK(run_all(aged_reshare("01-", "012")));
     CHECK_OK(rotate("012", 2));
     stop();
 }
 
-TEST(the_seven_days_begin_again_if_no_dealer_stays)
+TEST(new_members_count_the_seven_days_from_their_commit)
 {
     start_with_full_key("p256", 2, "012");
     CHECK_OK(retire_below("012", 2));
     pass_time(PL_EPOCH_AGED_S + DAY_S);
     caller = &owner;
-    struct relay *r = aged_reshare("012", "345");
+    struct relay *r = reshare_from_2("012", "345");
     CHECK_OK(run(r, OPEN, VOTE));
     CHECK_OK(retire_below("012", 1));
     CHECK_OK(run(r, COMMIT, COMMIT));
@@ -328,7 +324,7 @@ TEST(the_owner_drops_a_retired_version_at_once_and_approves_only_that)
     stop();
 }
 
-TEST(a_reshare_to_more_members_drops_only_aged_epochs_and_tells_the_new_member)
+TEST(a_reshare_to_more_members_drops_only_aged_epochs)
 {
     struct relay r;
     start_with_full_key("p256", 2, "0123456");
@@ -341,13 +337,30 @@ TEST(a_reshare_to_more_members_drops_only_aged_epochs_and_tells_the_new_member)
     pass_time(PL_EPOCH_AGED_S + DAY_S);
     plan_reshare(&r, 2, "0123456", ALL);
     set_versions(&r, oldest);
-    r.m.has_aged = true;
-    r.m.aged = oldest + 2;
-    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_STATE);
-    r.m.aged = oldest + 1;
     CHECK_OK(run_all(&r));
     caller = &manager;
+    CHECK_ERR(rotate(ALL, oldest + 1), THRESHOLD_VERSIONS);
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
     CHECK_OK(rotate(ALL, oldest + 1));
+    stop();
+}
+
+TEST(a_reshare_that_drops_epochs_keeps_a_dealer)
+{
+    struct relay r;
+    start_with_full_key("p256", 2, "012");
+    CHECK_OK(retire_below("012", newest));
+    pass_time(PL_EPOCH_AGED_S + DAY_S);
+    caller = &owner;
+    const struct pl_membership old = membership(1);
+    const uint32_t oldest = pl_threshold_oldest_with_room(&old, 2, 5, false);
+    NEED(CHECK(oldest > 1));
+    plan_reshare(&r, 2, "012", "34567");
+    set_versions(&r, oldest);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    plan_reshare(&r, 2, "012", "24567");
+    set_versions(&r, oldest);
+    CHECK_OK(step(&r, OPEN, 1));
     stop();
 }
 
