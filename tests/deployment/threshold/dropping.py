@@ -74,14 +74,9 @@ def unattended(team, agent):
     restart(team)
     works('after seven days one administrator rotates', team.at('ben', *ROTATE))
     ok('and the status has no note', 'fresh' not in status(team), status(team))
-    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', '2')
-    works('a lost member is replaced', team.at('ann', 'repair', '--all'))
-    refused('and the new one counts its own seven days', team.at('ben', *ROTATE), 'seven days', '--out')
     assert agent.stop()
-    simulator_control.skip(8 * DAY_S)
-    restart(team)
     agent = team.agent()
-    ok('after which an agent rotates', agent.put('keys/ca/rotate')[0] == 200 and versions(team) == (4, 67))
+    ok('and so does an agent', agent.put('keys/ca/rotate')[0] == 200 and versions(team) == (4, 67))
     days = []
     for newest in range(68, 88):
         days.append(agent.put('keys/ca/config', min_decryption_version=max(20, newest - 55)))
@@ -103,8 +98,17 @@ def restored(team):
     team.join('ben')
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     team.does('ann', 'repair', '--all')
+    team.join('agent1')
     works('a key that is restored from a backup rotates', team.at('ann', *ROTATE))
     ok('and its members agree on what is dropped', versions(team) == (25, 88) and signs(team, 88), versions(team))
+
+
+def replaced(team):
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', '--replace', '6')
+    works('a lost member is replaced', team.at('ann', 'repair', '--all'))
+    done = team.at('ben', *ROTATE)
+    ok('the new one counts its own seven days', done.returncode and 'seven days' in said(done), said(done))
+    works('and the quorum need not wait', with_quorum(team, '--fresh'))
 
 
 def test():
@@ -117,6 +121,7 @@ def test():
         return skip('the time after seven days', 'moving the clocks needs the simulator')
     unattended(team, agent)
     restored(team)
+    replaced(team)
 
 
 play(test, reference.end)

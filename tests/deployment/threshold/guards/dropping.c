@@ -215,7 +215,7 @@ TEST(reshares_do_not_age_a_version_at_a_member_that_took_it_back_and_has_not_dea
     CHECK_OK(run(r, OPEN, VOTE));
     CHECK_OK(retire_below("12", 1));
     CHECK_OK(run(r, COMMIT, COMMIT));
-    CHECK_ERR(step(reshare_from_2("0-2", "012"), OPEN, 2), CEREMONY_STATE);
+    CHECK_OK(run_all(reshare_from_2("0-2", "012")));
     CHECK_OK(retire_below("012", 2));
     CHECK_ERR(step(rotation("012", 2), OPEN, 2), THRESHOLD_VERSIONS);
     pass_time(PL_EPOCH_AGED_S + DAY_S);
