@@ -64,18 +64,63 @@ static pl_err new_context(struct secret_gnupg *g)
     return PL_OK;
 }
 
-/* Exports from the user's own home into a new writer, in binary. `pattern` NULL: everything. The
- * minimal export would lack an expired subkey, whose signature a roster may still have. */
-static pl_err export_keys(struct pl_wr *out, const char *pattern)
+/* GPGME has no setting for --no-options, so its spawn protocol runs gpg. That protocol reports no
+ * exit status, and a failure leaves the output empty. */
+static pl_err export_without_options(gpgme_ctx_t context, const char *pattern, gpgme_data_t sink)
+{
+    const char *gpg = gpgme_get_dirinfo("gpg-name");
+    const char *argv[] = {"gpg", "--no-options", "--batch", "--export", "--", pattern, NULL};
+    PL_LS_REQUIRE(gpg, GNUPG, "gpg was not found; install GnuPG");
+    GPG_TRY(gpgme_set_protocol(context, GPGME_PROTOCOL_SPAWN));
+    return status_of(gpgme_op_spawn(context, gpg, argv, NULL, sink, NULL, 0));
+}
+
+static pl_err export_once(struct pl_wr *out, const char *pattern, bool with_options)
 {
     struct secret_gnupg user PL_CLEANUP(secret_gnupg_close) = {0};
     struct pl_wr exported PL_CLEANUP(pl_wr_free) = pl_wr_heap(SECRET_FLOODED_MAX);
     gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
     PL_TRY(new_context(&user));
     PL_TRY(open_sink(&sink, &exported));
-    GPG_TRY(gpgme_op_export(user.context, pattern, 0, sink));
+    if (with_options)
+        GPG_TRY(gpgme_op_export(user.context, pattern, 0, sink));
+    else
+        PL_TRY(export_without_options(user.context, pattern, sink));
     PL_TRY(pl_wr_end(&exported));
     return pl_pgp_dearmor(out, pl_wr_span(&exported));
+}
+
+/* Exports from the user's own home into a new writer, in binary. `pattern` NULL: everything.
+ * Options in gpg.conf can remove an expired subkey, which a roster may still need, but they can
+ * also name the keyring that has the key. So gpg runs with and without them, and the longer export
+ * is used. */
+static pl_err export_keys(struct pl_wr *out, const char *pattern)
+{
+    struct pl_wr configured PL_CLEANUP(pl_wr_free) = {0};
+    if (export_once(out, pattern, false) != PL_OK) {
+        pl_failure_clear();
+        pl_wr_free(out);
+        return export_once(out, pattern, true);
+    }
+    if (export_once(&configured, pattern, true) == PL_OK && configured.n > out->n) {
+        const struct pl_wr shorter = *out;
+        *out = configured;
+        configured = shorter;
+    }
+    pl_failure_clear();
+    return PL_OK;
+}
+
+/* Exports the chosen key into a new writer, and points *cert to its certificate there. GnuPG also
+ * exports each certificate that claims this key as a subkey. A key of another version is not found
+ * among them, so *cert is then the whole export, and loading it says that it is unsupported. */
+static pl_err export_chosen(struct pl_wr *out, struct pl_span *cert, const struct secret_gnupg *g)
+{
+    PL_TRY(export_keys(out, g->fingerprint));
+    PL_TRY(pl_pgp_find_cert(cert, pl_wr_span(out), g->fingerprint));
+    if (!cert->n)
+        *cert = pl_wr_span(out);
+    return PL_OK;
 }
 
 /* Appends a pruned copy of each of the user's certificates that has an unsupported subkey. */
@@ -154,6 +199,41 @@ static pl_err list_once(struct secret_gnupg *g, struct listing *l)
     return status_of(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
 }
 
+static pl_err use_home(const struct secret_gnupg *g, const char *home)
+{
+    return status_of(gpgme_ctx_set_engine_info(g->context, GPGME_PROTOCOL_OpenPGP, NULL, home));
+}
+
+static pl_err enter_view(struct secret_gnupg *g, struct pl_span keyring)
+{
+    PL_TRY(secret_view_open(&g->view, keyring));
+    return use_home(g, g->view.home);
+}
+
+/* Fails unless gpg finds the chosen secret key in the new view. */
+static pl_err enter_view_of_chosen(struct secret_gnupg *g)
+{
+    struct pl_wr exported PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span cert;
+    gpgme_key_t key = NULL;
+    PL_TRY(export_chosen(&exported, &cert, g));
+    PL_TRY(enter_view(g, cert));
+    GPG_TRY(gpgme_get_key(g->context, g->fingerprint, &key, 1));
+    gpgme_key_unref(key);
+    return PL_OK;
+}
+
+/* Has gpg sign and decrypt in a view, where the user's gpg.conf does not apply. If no view works,
+ * as when /tmp is full, the user's own home serves, so that a recovery remains possible. */
+static pl_err leave_options_behind(struct secret_gnupg *g)
+{
+    if (*g->view.home || enter_view_of_chosen(g) == PL_OK)
+        return PL_OK;
+    pl_failure_clear();
+    secret_view_close(&g->view);
+    return use_home(g, NULL);
+}
+
 /* GnuPG 2.2 imports a subkey whose algorithm it does not know, and then neither lists nor uses any
  * secret key of that certificate. So a search without a match is repeated on pruned copies. */
 static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
@@ -166,11 +246,11 @@ static pl_err list_keys(struct secret_gnupg *g, struct listing *l)
     PL_TRY(list_once(g, l));
     if (!l->matches)
         put_pruned(&pruned);
-    if (!pruned.n)
-        return PL_OK;
-    PL_TRY(secret_view_open(&g->view, pl_wr_span(&pruned)));
-    GPG_TRY(gpgme_ctx_set_engine_info(g->context, GPGME_PROTOCOL_OpenPGP, NULL, g->view.home));
-    return list_once(g, l);
+    if (pruned.n) {
+        PL_TRY(enter_view(g, pl_wr_span(&pruned)));
+        PL_TRY(list_once(g, l));
+    }
+    return l->matches == 1 ? leave_options_behind(g) : PL_OK;
 }
 
 static pl_err choose_among(struct secret_gnupg *g, struct listing *l, const char *role)
@@ -225,13 +305,10 @@ pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g
 {
     struct pl_wr exported PL_CLEANUP(pl_wr_free) = {0};
     struct pl_span cert;
-    PL_TRY(export_keys(&exported, g->fingerprint));
-    /* GnuPG also exports each certificate that claims this key as a subkey. A key of another
-     * version is not found, and loading it then says that it is unsupported. */
-    PL_TRY(pl_pgp_find_cert(&cert, pl_wr_span(&exported), g->fingerprint));
+    PL_TRY(export_chosen(&exported, &cert, g));
     g->holders = holders;
     g->holder = holders->n;
-    return pl_ls_holders_add(holders, cert.n ? cert : pl_wr_span(&exported));
+    return pl_ls_holders_add(holders, cert);
 }
 
 void secret_gnupg_close(struct secret_gnupg *g)

@@ -104,7 +104,7 @@ struct secret_gnupg {
     size_t holder;
 };
 /* Chooses the one secret key of these n custodians, among those whose fingerprint or
- * user id contains `wanted` (NULL: all). It reads no certificate. */
+ * user id contains `wanted` (NULL: all). No defect of a certificate makes it fail. */
 PL_CHECKED pl_err secret_gnupg_choose(struct secret_gnupg *g, const char *const *fingerprints,
                                       size_t n, const char *wanted);
 /* The same among these holders. */

@@ -112,6 +112,17 @@ def neighbours():
     }
 
 
+def settings():
+    """The lines of a gpg.conf that must make no difference. Dee's GnuPG also has Sam's secret key."""
+    other = stranger.fingerprint.hex()
+    return [f'local-user {other}', 'local-user gone@example.org', 'default-key gone@example.org', 'digest-algo SHA1',
+            'armor\ntextmode\nthrow-keyids', f'encrypt-to {other}\nhidden-recipient {other}',
+            'sig-notation !critical@example.org=1', 'default-sig-expire seconds=1', 'compliance de-vs',
+            'faked-system-time 20190101T000000!', 'list-only', 'dry-run', 'use-embedded-filename', 'max-output 8',
+            'disable-cipher-algo AES256', 'export-options export-minimal,export-dane',
+            'export-filter drop-subkey=usage=~e']
+
+
 # ---- The readers
 
 def new_file(content=None):
@@ -129,6 +140,18 @@ def computer(person, secret, *certificates):
     for certificate in certificates:
         other.gpg('--import', data=certificate, check=False)
     return other
+
+
+def configured_computers():
+    """Dee's computer with each of the settings, and with the certificate in a keyring that gpg.conf names."""
+    computers = {}
+    for lines in settings():
+        custodian = computers[f'{lines!r} in gpg.conf'] = computer(dee, own.secret, stranger.secret)
+        Path(custodian.home, 'gpg.conf').write_text(f'disable-dirmngr\n{lines}\n')
+    moved = computers['a keyring that gpg.conf names'] = computer(dee, own.secret)
+    Path(moved.home, 'pubring.kbx').rename(Path(moved.home, 'other.kbx'))
+    Path(moved.home, 'gpg.conf').write_text('disable-dirmngr\nkeyring other.kbx\ndigest-algo SHA1\n')
+    return computers
 
 
 def in_turn(*steps):
@@ -306,7 +329,7 @@ def test():
     files()
     computers = {**{change: computer(dee, own.secret, cert) for change, cert in harmless().items()},
                  **{change: computer(dee, own.secret, *certs) for change, certs in neighbours().items()},
-                 **sequoia, **of_new_gnupg()}
+                 **configured_computers(), **sequoia, **of_new_gnupg()}
     for change, size in ('a flood of certifications', 4 << 20), ('a large photo', 1 << 20), \
             ('an ML-KEM subkey of version 4', len(ML_KEM)):
         ok(f'GnuPG has kept {change}', len(computers[change].gpg('--export').stdout) > size)

@@ -142,6 +142,16 @@ def newer_packets(alice, bob):
     enclave.stop()
 
 
+def settings(alice):
+    """tests/deployment/custodians/keyrings.py has the table of such settings."""
+    before = w.read(alice.home + '/gpg.conf')
+    w.write(alice.home + '/gpg.conf', before + 'local-user gone@example.org\ndigest-algo SHA1\nlist-only\n')
+    enclave = Locksmith()
+    succeeds("a holder's gpg.conf makes no difference", enclave.send(alice), '1 more')
+    enclave.stop()
+    w.write(alice.home + '/gpg.conf', before)
+
+
 def test():
     w.machine()
     alice, bob = Holder('Alice'), Holder('Bob')
@@ -159,6 +169,7 @@ def test():
     lenient = w.write('debug.profile', json.dumps({**json.loads(w.read(enclave.profile)), 'debug': True}))
     fails('an enclave in debug mode is refused under any profile', enclave.send(alice, expect=lenient), 'PROFILE_DEBUG')
     enclave.stop()
+    settings(alice)
     newer_packets(alice, bob)
     libraries = w.run('ldd', f'{w.BUILD}/tools/pleiad').out
     ok('pleiad loads neither GPGME, librnp nor libcurl',
