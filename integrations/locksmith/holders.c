@@ -138,7 +138,7 @@ pl_err pl_ls_holders_qualify(const struct pl_ls_holders *holders, size_t thresho
     struct pl_wr defects PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_KEYRING_MAX);
     for (size_t i = 0; i < holders->n; i++) {
         const struct pl_ls_holder *h = holders->at[i];
-        const char *defect = pl_ls_holder_defect(h, now_s);
+        const char *defect = pl_ls_holder_defect(h, h->stays ? EARLIEST_S : now_s);
         for (size_t j = 0; j < i && !defect; j++) {
             if (share_a_key(&h->cert, &holders->at[j]->cert)) {
                 report(&defects, i, h->name, "shares a key with certificate ");

@@ -14,6 +14,8 @@ struct pl_ls_holder {
     /* Caution's service keeps this holder's key and signs once a passkey has approved. It never
      * renews the certificate, so its expiry is ignored. A revocation still counts. */
     bool has_passkey;
+    /* Nothing new is encrypted to this holder, so they qualify even after an expiry. */
+    bool stays;
 };
 
 /* A zeroed value is an empty list. */

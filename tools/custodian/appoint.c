@@ -77,6 +77,8 @@ static int replace(struct tool *t, struct tool_custodian *c)
         code = c->pgp->read_keyrings(c->pgp, (const char *const *)t->args, t->n_args);
     if (code < 0)
         code = tool_team_begin(t, &c->team);
+    if (code < 0 && t->n_args)
+        code = c->pgp->qualify(c->pgp, c->team.team);
     if (code >= 0)
         return code;
     const unsigned present = pl_custodian_quorum(c->team.team);
@@ -153,6 +155,8 @@ int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
     code = tool_pgp_open(out, t);
     if (code < 0)
         code = (*out)->read_keyrings(*out, paths, n);
+    if (code < 0)
+        code = (*out)->qualify(*out, NULL);
     const uint64_t quorum = tool_number(t, "custodian-quorum", DEFAULT_QUORUM);
     if (code < 0 && quorum > (*out)->n)
         return tool_usage(t, "a quorum of %u needs that many custodians, and the keyring has %zu",

@@ -10,8 +10,11 @@
 
 struct tool_pgp {
     struct pl_openpgp openpgp;
-    /* Reads the certificates of new custodians into `who`, and checks that they qualify. */
+    /* Reads the certificates of the next custodians into `who`. */
     int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
+    /* Checks that those certificates qualify. The expiry of a present custodian of `team`, which
+     * may be NULL, only causes a warning. */
+    int (*qualify)(struct tool_pgp *pgp, const struct pl_team *team);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
     /* After `identify`, sets `certificate`. */

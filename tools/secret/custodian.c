@@ -13,6 +13,7 @@ struct session {
     const struct tool *t;
     struct pl_ls_holders holders;
     struct secret_gnupg gnupg;
+    const char *keyrings;     /* what messages call the files of `holders` */
     struct pl_wr certificate; /* pruned, so that it fits into a request */
     char name[PL_CUSTODIANS_MAX][NAME_SIZE];
 };
@@ -120,23 +121,44 @@ static void add_name(struct session *s, const char *id, const char *fingerprint)
 static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t n)
 {
     struct session *s = (struct session *)pgp;
-    int64_t now_s;
     for (size_t i = 0; i < n; i++) {
         const pl_err e = secret_keyring_add(&s->holders, paths[i], SECRET_FLOODED_MAX);
         if (e != PL_OK)
             return fail(pgp, paths[i], e);
     }
-    const char *what = n == 1 ? paths[0] : "the keyrings";
+    s->keyrings = n == 1 ? paths[0] : "the keyrings";
     if (s->holders.n > PL_CUSTODIANS_MAX)
-        return tool_fail_with(s->t, what, PL_FAIL(TEAM_CHANGE),
+        return tool_fail_with(s->t, s->keyrings, PL_FAIL(TEAM_CHANGE),
                               "%zu certificates, but a team has at most %d custodians",
                               s->holders.n, PL_CUSTODIANS_MAX);
+    for (size_t i = 0; i < s->holders.n; i++)
+        add_name(s, s->holders.at[i]->cert.user_id, s->holders.at[i]->cert.key[0].fingerprint);
+    return -1;
+}
+
+static int qualify(struct tool_pgp *pgp, const struct pl_team *team)
+{
+    struct session *s = (struct session *)pgp;
+    struct pl_custodian_info c;
+    int64_t now_s;
+    for (size_t i = 0; team && pl_custodian_at(team, i, &c) && !c.former; i++) {
+        struct pl_ls_holder *h = pl_ls_holders_find(&s->holders, c.who.fingerprint);
+        if (h)
+            h->stays = true;
+    }
     pl_err e = pl_clock_wall(&now_s);
     if (e == PL_OK)
         e = pl_ls_holders_qualify(&s->holders, 1, now_s);
-    for (size_t i = 0; e == PL_OK && i < s->holders.n; i++)
-        add_name(s, s->holders.at[i]->cert.user_id, s->holders.at[i]->cert.key[0].fingerprint);
-    return e == PL_OK ? -1 : fail(pgp, what, e);
+    if (e != PL_OK)
+        return fail(pgp, s->keyrings, e);
+    for (size_t i = 0; i < s->holders.n; i++)
+        if (pl_ls_holder_defect(s->holders.at[i], now_s))
+            tool_note(s->t,
+                      "a key of %s has expired. They stay a custodian and keep their recovery key, "
+                      "but must extend the expired key with `gpg --quick-set-expire` before their "
+                      "next `pleiad team custodians --renew`",
+                      s->holders.at[i]->name);
+    return -1;
 }
 
 /* Looks among the present custodians, or else among the former ones. */
@@ -241,6 +263,7 @@ int tool_pgp_open(struct tool_pgp **out, struct tool *t)
     s->t = t;
     s->pgp = (struct tool_pgp){.openpgp = {s, encrypt_seed, decrypt_seed, sign_entry, verify_entry},
                                .read_keyrings = read_keyrings,
+                               .qualify = qualify,
                                .identify = identify,
                                .export_own = export_own,
                                .choose_own = choose_own,

@@ -6,6 +6,7 @@ A key of GnuPG 2.5 is made if that is the `gpg` on PATH, and a key of Sequoia if
 import json
 import re
 import shutil
+import time
 from pathlib import Path
 
 from harness import pgp_packets as p
@@ -90,6 +91,22 @@ def disqualifying():
             (own.certificate(foreign_signature(p.CERTIFICATION, 5) + own.certify(p.EXPIRED)), 'has expired'),
         'an unreadable expiry': (own.certificate(own.certify(p.EXPIRED + p.UNKNOWN_AND_CRITICAL)), unreadable),
         'an expiry that only a photo states': (own.certificate(own.photo(100, p.EXPIRED)), 'has expired'),
+        'a revocation after an expiry':
+            (own.certificate(own.certify(just_expired()), own.sign(p.REVOCATION)), 'is revoked'),
+    }
+
+
+def just_expired():
+    """An expiry that has passed, but is later than Dee's signature on the recovery key."""
+    return p.subpacket(9, (int(time.time()) - 2 - int.from_bytes(own.primary[1:5], 'big')).to_bytes(4, 'big'))
+
+
+def only_expired():
+    """Dee's certificate after each change that disqualifies a new custodian, but not one who stays."""
+    return {
+        'a recent expiry': (own.certificate(own.certify(just_expired())), 'has expired'),
+        "the subkey's expiry": (own.certificate(
+            at_end=own.sign(p.BINDING, p.framed(own.subkey), p.ENCRYPTS + p.EXPIRED)), 'no valid encryption key'),
     }
 
 
@@ -236,6 +253,14 @@ def files():
     for change, cert, refusal in rows:
         for reader in enrol, replace_custodians, make_bundle:
             check(reader, change, reader(cert), refusal)
+    for change, (cert, why) in only_expired().items():
+        for reader in enrol, make_bundle:
+            check(reader, change, reader(cert), 'Dee.*' + why)
+        done = replace_custodians(cert)
+        check(replace_custodians, change, done)
+        ok('and warns of it', re.search('a key of Dee.* has expired', said(done)), said(done))
+    check(replace_custodians, "a new custodian's expiry",
+          replace_custodians(own.cert + stranger.certificate(stranger.certify(p.EXPIRED))), 'Sam.*has expired')
 
 
 # ---- Keys that the installed programs make
