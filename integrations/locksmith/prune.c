@@ -15,7 +15,15 @@ enum {
     SUBKEY_REVOCATION = 0x28,
     CERTIFICATION_REVOCATION = 0x30,
 };
-enum { CREATED = 2, KEY_EXPIRY = 9, REVOCATION_KEY = 12, ISSUER = 16, ISSUER_FINGERPRINT = 33 };
+enum {
+    CREATED = 2,
+    REVOCABLE = 7,
+    KEY_EXPIRY = 9,
+    REVOCATION_KEY = 12,
+    ISSUER = 16,
+    ISSUER_FINGERPRINT = 33,
+    SUBPACKET_TYPES = 128,
+};
 enum { VERSION = 4, ALGORITHM_AT = 5, OWNER_MAX = 128 };
 
 /* A key, user id or photo, and the packets between it and the next one. */
@@ -178,12 +186,30 @@ static bool is_from_stranger(const struct pruning *c, const struct pl_pgp_packet
     return !r.bad && named != NAMES_OWNER;
 }
 
+/* Whether a signature states nothing except that a key of version 5 or 6 may revoke this one.
+ * librnp cannot read so long a fingerprint. The signature can be left out, because `names_revoker`
+ * still has that key's revocation refused as unreadable. */
+static bool only_names_newer_revoker(const struct pl_pgp_packet *p)
+{
+    enum { NEWER_REVOKER_BYTES = 2 + 32 };
+    if (type_of(p) != DIRECT_KEY || signed_subpacket(p, REVOCATION_KEY).n != NEWER_REVOKER_BYTES)
+        return false;
+    for (unsigned type = 0; type < SUBPACKET_TYPES; type++) {
+        const bool is_expected = type == CREATED || type == REVOCABLE || type == REVOCATION_KEY ||
+                                 type == ISSUER || type == ISSUER_FINGERPRINT;
+        if (!is_expected && signed_subpacket(p, type).p)
+            return false;
+    }
+    return true;
+}
+
 /* A revocation need not name its issuer, so every readable one is kept. */
 static pl_err put_signature(struct pl_wr *out, const struct pruning *c,
                             const struct pl_pgp_packet *p)
 {
     const bool revokes = is_revocation(type_of(p)), own = is_own(c, p);
-    if ((own && !is_from_stranger(c, p)) || (revokes && c->names_revoker))
+    const bool is_required = own && !is_from_stranger(c, p) && !only_names_newer_revoker(p);
+    if (is_required || (revokes && c->names_revoker))
         return put_statement(out, c, p);
     if ((own || revokes) && can_copy(c, p))
         pl_wr_bytes(out, p->whole);

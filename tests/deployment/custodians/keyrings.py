@@ -27,6 +27,7 @@ ENROLMENT = {
     'sq-0.27.0-rsa3k.asc': None,
 }
 ML_KEM = new_key(4, 35, 32 + 1184)
+ED448_REVOKER = p.subpacket(12, b'\x80\x16' + bytes(range(32))) + p.subpacket(7, b'\0')
 dee, eli, fay = Custodian('Dee'), Custodian('Eli'), Custodian('Fay')
 own, colleague, stranger = Owner(dee), Owner(eli), Owner(Custodian('Sam'))
 serial = iter(range(10000))
@@ -52,6 +53,7 @@ def harmless():
         "strangers' unreadable certifications that mention the owner": own.certificate(mentions),
         "strangers' revocations":
             own.certificate(at_end=foreign_signature(p.REVOCATION, 5) + foreign_signature(p.REVOCATION)),
+        'an Ed448 revoker': own.certificate(at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER)),
         'a flood of certifications': own.certificate(flood),
         'a large photo': own.certificate(own.photo(1100000)),
         'a large photo that repeats the expiry': own.certificate(own.certify(far) + own.photo(1100000, far)),
@@ -80,6 +82,12 @@ def disqualifying():
             (own.certificate(at_end=own.sign(p.REVOCATION, subpackets=p.UNKNOWN_AND_CRITICAL)), unreadable),
         'an unreadable revocation, where another key may revoke':
             (own.certificate(at_end=revoker + foreign_signature(p.REVOCATION, 5)), unreadable),
+        'a revocation by an Ed448 revoker': (own.certificate(
+            at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER) + foreign_signature(p.REVOCATION, 5)), unreadable),
+        'an expiry in the signature that names an Ed448 revoker':
+            (own.certificate(at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER + p.EXPIRED)), unreadable),
+        'a revocation that names an Ed448 revoker':
+            (own.certificate(at_end=own.sign(p.REVOCATION, subpackets=ED448_REVOKER)), unreadable),
         "the subkey's revocation after unknown packets": (own.certificate(
             at_end=foreign_signature(p.BINDING, 6) + packet(50, b'?') + own.sign(p.SUBKEY_REVOCATION, subkey) +
             unknown), 'no other valid encryption key'),
