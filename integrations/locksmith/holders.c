@@ -168,7 +168,8 @@ static pl_err explain_no_match(const struct pl_ls_holders *holders, const char *
                               pl_pgp_key_valid(cert, j, now_s),
                           HOLDER_SIGNATURE,
                           "it claims to be from the key %s, which has expired or is revoked in "
-                          "the enclave's copy of the certificate",
+                          "the enclave's copy of the certificate; if the key has only expired, "
+                          "extend it and give the certificate to `pleiad-locksmithd --refresh`",
                           id);
     }
     return PL_LS_FAIL(HOLDER_UNKNOWN,

@@ -388,11 +388,48 @@ static const char *known_signing_key(gpgme_key_t key, const struct pl_pgp_cert *
     return found;
 }
 
+/* An expired signing key whose secret GnuPG has. NULL if there is none, or if another is valid. */
+static const char *expired_signing_key(gpgme_key_t key)
+{
+    const char *found = NULL;
+    for (gpgme_subkey_t sub = key->subkeys; sub; sub = sub->next) {
+        if (!sub->can_sign || !sub->secret || sub->revoked)
+            continue;
+        if (!sub->expired)
+            return NULL;
+        found = sub->fpr;
+    }
+    return found;
+}
+
+/* Names the causes that gpg reports only as an unusable secret key. */
+static pl_err check_can_sign(const struct secret_gnupg *g, const struct pl_ls_holder *holder)
+{
+    const char *subkey = expired_signing_key(g->key);
+    const char *refresh =
+        pl_ls_holder_defect(holder, pl_clock_about(0).latest_s)
+            ? ", and give the extended certificate to `pleiad-locksmithd --refresh`"
+            : "";
+    PL_LS_REQUIRE(!g->key->revoked, GNUPG,
+                  "%s is revoked; have the other holders replace it with `pleiad secret "
+                  "rotate-holders`",
+                  holder->name);
+    PL_LS_REQUIRE(!g->key->expired, GNUPG,
+                  "%s has expired; extend it with `gpg --quick-set-expire %s 2y`%s", holder->name,
+                  g->fingerprint, refresh);
+    PL_LS_REQUIRE(!subkey, GNUPG,
+                  "the signing subkey of %s has expired; extend it with `gpg --quick-set-expire %s "
+                  "2y %s`%s",
+                  holder->name, g->fingerprint, subkey, refresh);
+    return PL_OK;
+}
+
 pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span text)
 {
     gpgme_data_t source PL_CLEANUP(free_data) = NULL, sink PL_CLEANUP(free_data) = NULL;
     gpgme_key_t key = g->key;
     const struct pl_ls_holder *holder = g->holders->at[g->holder];
+    PL_TRY(check_can_sign(g, holder));
     gpgme_signers_clear(g->context);
     GPG_TRY(gpgme_signers_add(g->context, key));
     gpgme_set_armor(g->context, 1);

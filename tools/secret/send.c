@@ -142,6 +142,20 @@ static pl_err confirm(const struct sender *s)
     return PL_OK;
 }
 
+/* Whether the signature's key is one that the bundle's copy of the holder's certificate lacks. */
+static bool is_from_new_subkey(const struct pl_ls_holder *holder, struct pl_span signature)
+{
+    struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_pgp_issuer issuer;
+    if (pl_pgp_dearmor(&binary, signature) != PL_OK ||
+        pl_pgp_issuer(&issuer, pl_wr_span(&binary)) != PL_OK)
+        return false;
+    for (size_t i = 0; i < holder->cert.keys; i++)
+        if (strcmp(pl_pgp_key_id_text(&holder->cert.key[i]), issuer.key_id) == 0)
+            return false;
+    return true;
+}
+
 /* Steps 3 and 4. */
 static pl_err deliver(struct sender *s)
 {
@@ -160,7 +174,18 @@ static pl_err deliver(struct sender *s)
     PL_TRY(secret_gnupg_sign(&signature, &s->gnupg, pl_wr_span(&payload)));
     pl_ls_envelope_write(&envelope, pl_wr_span(&payload), pl_wr_span(&signature));
     PL_TRY(pl_wr_end(&envelope));
-    return pl_ls_exchange(&s->reply, s->fd, pl_wr_span(&envelope), ANSWER_MS);
+    const struct pl_ls_holder *holder = s->bundle->holders.at[s->gnupg.holder];
+    const bool has_new_subkey = is_from_new_subkey(holder, pl_wr_span(&signature));
+    const pl_err e = pl_ls_exchange(&s->reply, s->fd, pl_wr_span(&envelope), ANSWER_MS);
+    /* The enclave cannot tell a holder's new subkey from the key of somebody else. */
+    if (has_new_subkey && pl_err_code(e) == PL_E_LOCKSMITH_REJECTED &&
+        strstr(pl_failure_detail(e), "[HOLDER_UNKNOWN]"))
+        return PL_LS_FAIL(LOCKSMITH_REJECTED,
+                          "%s signed with a subkey that the enclave's copy of their certificate "
+                          "lacks; put the present certificate into the image, and name it with "
+                          "`pleiad-locksmithd --refresh` [HOLDER_UNKNOWN]",
+                          holder->name);
+    return e;
 }
 
 static pl_err run(struct sender *s)

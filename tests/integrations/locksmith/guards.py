@@ -152,6 +152,41 @@ def settings(alice):
     w.write(alice.home + '/gpg.conf', before)
 
 
+def changed_keys(alice):
+    """A holder's key changes after the bundle was made, and the error names a remedy that works."""
+    later = '--faked-system-time', '20200601T000000!'
+
+    def subkeys(holder):
+        listing = holder.gpg('--with-colons', '--list-keys').stdout.decode().splitlines()
+        return [line.split(':')[9] for line in listing if line.startswith('fpr:')][1:]
+
+    def expire(holder, *subkey):
+        holder.gpg(*later, '--quick-set-expire', holder.fingerprint, '1d', *subkey)
+
+    def replace_subkey(holder):
+        expire(holder, subkeys(holder)[-1])
+        holder.generate('--quick-add-key', holder.fingerprint, 'ed25519', 'sign', 'never')
+
+    rows = (('Lapsed', expire, ('has expired; extend it', '[GNUPG]')),
+            ('Partly', lambda holder: expire(holder, subkeys(holder)[-1]), ('signing subkey of Partly', '[GNUPG]')),
+            ('Moved', replace_subkey, ('signed with a subkey', '--refresh', '[HOLDER_UNKNOWN] [LOCKSMITH_REJECTED]')))
+    for name, change, words in rows:
+        holder, bundle = Holder(name, usage='cert'), name + '.json'
+        holder.generate('--quick-add-key', holder.fingerprint, 'ed25519', 'sign', 'never')
+        secret('new', w.keyring('changed.asc', alice, holder), '-k', '2', '--out', bundle)
+        change(holder)
+        enclave = Locksmith(bundle=bundle)
+        done = enclave.send(holder)
+        fails(f'{name} learns the cause', done, *words)
+        if '--refresh' in words:
+            enclave.stop()
+            enclave = Locksmith('--refresh', w.keyring('changed.asc', holder), bundle=bundle)
+        else:
+            holder.gpg(*done.err.split('`')[1].split()[1:])
+        succeeds('and sends a shard after the remedy', enclave.send(holder), '1 more')
+        enclave.stop()
+
+
 def test():
     w.machine()
     alice, bob = Holder('Alice'), Holder('Bob')
@@ -170,6 +205,7 @@ def test():
     fails('an enclave in debug mode is refused under any profile', enclave.send(alice, expect=lenient), 'PROFILE_DEBUG')
     enclave.stop()
     settings(alice)
+    changed_keys(alice)
     newer_packets(alice, bob)
     libraries = w.run('ldd', f'{w.BUILD}/tools/pleiad').out
     ok('pleiad loads neither GPGME, librnp nor libcurl',
