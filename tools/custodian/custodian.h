@@ -17,6 +17,9 @@ struct tool_pgp {
     int (*qualify)(struct tool_pgp *pgp, const struct pl_team *team);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
+    /* After `identify`, warns if GnuPG knows a revocation of that key, or of a subkey to which the
+     * decrypted recovery key was encrypted. Returns true if it has warned. */
+    bool (*warn_if_revoked)(const struct tool_pgp *pgp);
     /* After `identify`, sets `certificate`. */
     int (*export_own)(struct tool_pgp *pgp);
     /* Both steps for somebody who is no custodian yet: GnuPG's one usable secret key, among those

@@ -31,12 +31,16 @@ int tool_custodian_drill(struct tool *t)
     const pl_err e = pl_custodian_drill(c.custodian, vault, &n);
     const int failure = e == PL_OK ? TOOL_DONE : c.pgp->fail(c.pgp, c.pgp->who[0].name, e);
     code = n ? tool_custodian_report(t, vault, n, true) : TOOL_DONE;
+    const bool is_revoked = c.pgp->warn_if_revoked(c.pgp);
     if (e != PL_OK)
         return code == TOOL_DONE ? failure : code;
-    tool_note(t, has_renewed(&c)
-                     ? "the drill is recorded; your own signature is on your recovery key"
-                     : "the drill is recorded. An administrator generated your recovery key, and "
-                       "could have kept it; replace it with `pleiad team custodians --renew`");
+    if (is_revoked)
+        tool_note(t, "the drill is recorded");
+    else if (has_renewed(&c))
+        tool_note(t, "the drill is recorded; your own signature is on your recovery key");
+    else
+        tool_note(t, "the drill is recorded. An administrator generated your recovery key, and "
+                     "could have kept it; replace it with `pleiad team custodians --renew`");
     return code;
 }
 

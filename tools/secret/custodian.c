@@ -8,6 +8,8 @@
 
 enum { NAME_SIZE = PL_PGP_NAME_MAX, SIGNATURE_MAX = 16 * 1024 };
 
+#define REPLACE_REVOKED "create a new OpenPGP key, and have an administrator list it in place of this one with `pleiad team custodians`"
+
 struct session {
     struct tool_pgp pgp; /* first, so that one pointer serves for both */
     const struct tool *t;
@@ -16,6 +18,7 @@ struct session {
     const char *keyrings;     /* what messages call the files of `holders` */
     struct pl_wr certificate; /* pruned, so that it fits into a request */
     char name[PL_CUSTODIANS_MAX][NAME_SIZE];
+    bool is_for_revoked_subkey; /* the recovery key that was decrypted last */
 };
 
 /* ---- For libpleiad --------------------------------------------------------------------------- */
@@ -36,8 +39,11 @@ static pl_err find(const struct pl_ls_holder **out, struct session *s, const cha
     return PL_OK;
 }
 
-static pl_err check_usable(const struct pl_ls_holder *h, int64_t *out_now_s)
+static pl_err check_usable(const struct session *s, const struct pl_ls_holder *h,
+                           int64_t *out_now_s)
 {
+    PL_LS_REQUIRE(!h->cert.key[0].revoked && !secret_gnupg_is_revoked(&s->gnupg), HOLDER_CERT,
+                  "%s is revoked; " REPLACE_REVOKED, h->name);
     PL_TRY(pl_clock_wall(out_now_s));
     const char *defect = pl_ls_holder_defect(h, *out_now_s);
     PL_LS_REQUIRE(!defect, HOLDER_CERT, "%s %s; renew the certificate with gpg", h->name, defect);
@@ -51,7 +57,7 @@ static pl_err encrypt_seed(void *arg, const char *fingerprint, struct pl_bytes i
     PL_TRY(find(&h, arg, fingerprint));
     struct pl_pgp_encryption how = {.recipients = pl_wr_span(&h->bytes)};
     struct pl_wr w = pl_wr_fixed(out, *n);
-    PL_TRY(check_usable(h, &how.now_s));
+    PL_TRY(check_usable(arg, h, &how.now_s));
     const pl_err e = pl_pgp_encrypt(&w, &how, pl_span(in.p, in.n));
     PL_LS_REQUIRE(!w.bad, HOLDER_CERT,
                   "%s has too many encryption keys for a roster; let the unused ones expire",
@@ -63,10 +69,11 @@ static pl_err encrypt_seed(void *arg, const char *fingerprint, struct pl_bytes i
 static pl_err decrypt_seed(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
                            size_t *n)
 {
-    const struct session *s = arg;
+    struct session *s = arg;
     struct pl_wr w = pl_wr_fixed(out, *n);
     const pl_err e = secret_gnupg_decrypt(&w, &s->gnupg, pl_span(in.p, in.n));
     *n = w.n;
+    s->is_for_revoked_subkey = e == PL_OK && secret_gnupg_was_for_revoked(&s->gnupg);
     return PL_LS_EXPLAIN(e, "decrypting as %s (%s)", s->gnupg.user_id, fingerprint);
 }
 
@@ -93,8 +100,12 @@ static pl_err verify_entry(void *arg, const char *fingerprint, struct pl_bytes t
 {
     const struct pl_ls_holder *h;
     PL_TRY(find(&h, arg, fingerprint));
-    return pl_ls_custodian_verify((struct pl_bytes){h->bytes.p, h->bytes.n}, fingerprint, text,
-                                  signature);
+    const struct pl_bytes certificate = {h->bytes.p, h->bytes.n};
+    const pl_err e = pl_ls_custodian_verify(certificate, fingerprint, text, signature);
+    if (h->cert.key[0].revoked)
+        return PL_LS_EXPLAIN(
+            e, "their OpenPGP key is revoked, so its signatures no longer count; " REPLACE_REVOKED);
+    return e;
 }
 
 /* ---- For commands ---------------------------------------------------------------------------- */
@@ -188,6 +199,23 @@ static int identify(struct tool_pgp *pgp, const struct pl_team *team)
     return -1;
 }
 
+static bool warn_if_revoked(const struct tool_pgp *pgp)
+{
+    const struct session *s = (const struct session *)pgp;
+    const bool is_revoked = secret_gnupg_is_revoked(&s->gnupg);
+    if (is_revoked)
+        tool_note(s->t,
+                  "your OpenPGP key %s is revoked, and whoever has a copy of it can decrypt your "
+                  "recovery key; " REPLACE_REVOKED,
+                  s->gnupg.fingerprint);
+    else if (s->is_for_revoked_subkey)
+        tool_note(s->t,
+                  "your recovery key is encrypted to a subkey that is revoked, and whoever has "
+                  "a copy of that subkey can decrypt it; once your certificate has a valid "
+                  "encryption subkey, run `pleiad team custodians --renew`");
+    return is_revoked || s->is_for_revoked_subkey;
+}
+
 static int export_own(struct tool_pgp *pgp)
 {
     struct session *s = (struct session *)pgp;
@@ -265,6 +293,7 @@ int tool_pgp_open(struct tool_pgp **out, struct tool *t)
                                .read_keyrings = read_keyrings,
                                .qualify = qualify,
                                .identify = identify,
+                               .warn_if_revoked = warn_if_revoked,
                                .export_own = export_own,
                                .choose_own = choose_own,
                                .verify_with = pl_ls_custodian_verify,

@@ -334,6 +334,18 @@ pl_err secret_gnupg_decrypt(struct pl_wr *out, const struct secret_gnupg *g, str
     return decrypt(out, g, message, 0);
 }
 
+bool secret_gnupg_is_revoked(const struct secret_gnupg *g) { return g->key && g->key->revoked; }
+
+bool secret_gnupg_was_for_revoked(const struct secret_gnupg *g)
+{
+    gpgme_decrypt_result_t result = gpgme_op_decrypt_result(g->context);
+    for (gpgme_recipient_t to = result ? result->recipients : NULL; to; to = to->next)
+        for (gpgme_subkey_t sub = g->key->subkeys; sub; sub = sub->next)
+            if (sub->revoked && strcmp(sub->keyid, to->keyid) == 0)
+                return true;
+    return false;
+}
+
 /* Addresses a private copy of the message to the holder's keys, so that gpg does not try, and ask
  * the PIN of, every other key. Message 0 lists its recipients in the holders' order. */
 static pl_err decrypt_hidden(struct pl_wr *out, const struct secret_gnupg *g,

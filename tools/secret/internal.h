@@ -121,6 +121,10 @@ PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secre
 /* Appends the plaintext of a message that names its recipients. Discard `out` after an error. */
 PL_CHECKED pl_err secret_gnupg_decrypt(struct pl_wr *out, const struct secret_gnupg *g,
                                        struct pl_span message);
+/* Whether the user's GnuPG knows that the chosen key is revoked. */
+bool secret_gnupg_is_revoked(const struct secret_gnupg *g);
+/* Directly after a decryption: whether a revoked subkey of the chosen key can decrypt it too. */
+bool secret_gnupg_was_for_revoked(const struct secret_gnupg *g);
 /* Appends an armored detached signature. */
 PL_CHECKED pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g,
                                     struct pl_span text);

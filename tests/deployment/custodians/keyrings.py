@@ -375,6 +375,21 @@ def test():
     for change, custodian, refusal in ('a revocation', revoked, 'is revoked'), ('an expiry', expired, 'has expired'):
         check(renew, change, renew(custodian), 'Dee.*' + refusal)
         computers[change] = custodian
+    check(renew, 'a revocation, and advises a new key', renew(revoked), 'is revoked; create a new OpenPGP key')
+    superseded = computer(dee, own.secret, own.certificate(at_end=own.sign(p.SUBKEY_REVOCATION, p.framed(own.subkey))))
+    lapsed = computer(dee, own.secret, own.certificate(own.certify(just_expired())))
+    for change, custodian, refusal, warning in (
+            ('a revocation', revoked, 'no longer count; create a new', 'is revoked, and .*create a new OpenPGP key'),
+            ("the subkey's revocation", superseded, None, 'subkey that is revoked.*--renew'),
+            ('a recent expiry', lapsed, None, None), ('no change', dee, None, None)):
+        done = drill(custodian)
+        check(drill, change, done, refusal)
+        ok('and warns of a revocation alone',
+           re.search(warning, said(done)) if warning else 'revoked' not in said(done), said(done))
+    eli_revoked = computer(eli, colleague.secret, colleague.sign(p.REVOCATION))
+    done = drill(eli_revoked)
+    ok('a drill passes with that warning if the recovery key has no signature',
+       not done.returncode and 'is revoked' in said(done) and '--renew' not in said(done), said(done))
     open_vaults(computers)
     open_backup(computers)
 
