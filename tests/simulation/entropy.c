@@ -1,6 +1,7 @@
 /* Random bytes and the names of temporary files. Each thread has a stream of its own. */
 #include "preload.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +56,14 @@ ALIAS(mkostemp64, mkostemp);
 EXPORT int mkstemp(char *name) { return mkostemp(name, 0); }
 ALIAS(mkstemp64, mkstemp);
 
-EXPORT char *mkdtemp(char *name) { return mkdir(fill_name(name), 0700) == 0 ? name : NULL; }
+/* Tests that run at once with the same seed generate the same names in /tmp. */
+EXPORT char *mkdtemp(char *name)
+{
+    while (mkdir(fill_name(name), 0700) != 0)
+        if (errno != EEXIST)
+            return NULL;
+    return name;
+}
 
 /* Botan, which librnp uses, mixes the processor's own noise into its other generators. */
 EXPORT int botan_rng_init(void *out, const char *kind);
