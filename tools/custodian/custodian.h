@@ -10,10 +10,16 @@
 
 struct tool_pgp {
     struct pl_openpgp openpgp;
-    /* Reads the certificates of new custodians into `who`, and checks that they qualify. */
+    /* Reads the certificates of the next custodians into `who`. */
     int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
+    /* Checks that those certificates qualify. The expiry of a present custodian of `team`, which
+     * may be NULL, only causes a warning. */
+    int (*qualify)(struct tool_pgp *pgp, const struct pl_team *team);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
+    /* After `identify`, warns if GnuPG knows a revocation of that key, or of a subkey to which the
+     * decrypted recovery key was encrypted. Returns true if it has warned. */
+    bool (*warn_if_revoked)(const struct tool_pgp *pgp);
     /* After `identify`, sets `certificate`. */
     int (*export_own)(struct tool_pgp *pgp);
     /* Both steps for somebody who is no custodian yet: GnuPG's one usable secret key, among those

@@ -104,7 +104,7 @@ struct secret_gnupg {
     size_t holder;
 };
 /* Chooses the one secret key of these n custodians, among those whose fingerprint or
- * user id contains `wanted` (NULL: all). It reads no certificate. */
+ * user id contains `wanted` (NULL: all). No defect of a certificate makes it fail. */
 PL_CHECKED pl_err secret_gnupg_choose(struct secret_gnupg *g, const char *const *fingerprints,
                                       size_t n, const char *wanted);
 /* The same among these holders. */
@@ -121,6 +121,10 @@ PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secre
 /* Appends the plaintext of a message that names its recipients. Discard `out` after an error. */
 PL_CHECKED pl_err secret_gnupg_decrypt(struct pl_wr *out, const struct secret_gnupg *g,
                                        struct pl_span message);
+/* Whether the user's GnuPG knows that the chosen key is revoked. */
+bool secret_gnupg_is_revoked(const struct secret_gnupg *g);
+/* Directly after a decryption: whether a revoked subkey of the chosen key can decrypt it too. */
+bool secret_gnupg_was_for_revoked(const struct secret_gnupg *g);
 /* Appends an armored detached signature. */
 PL_CHECKED pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g,
                                     struct pl_span text);

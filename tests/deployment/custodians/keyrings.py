@@ -6,6 +6,7 @@ A key of GnuPG 2.5 is made if that is the `gpg` on PATH, and a key of Sequoia if
 import json
 import re
 import shutil
+import time
 from pathlib import Path
 
 from harness import pgp_packets as p
@@ -26,6 +27,7 @@ ENROLMENT = {
     'sq-0.27.0-rsa3k.asc': None,
 }
 ML_KEM = new_key(4, 35, 32 + 1184)
+ED448_REVOKER = p.subpacket(12, b'\x80\x16' + bytes(range(32))) + p.subpacket(7, b'\0')
 dee, eli, fay = Custodian('Dee'), Custodian('Eli'), Custodian('Fay')
 own, colleague, stranger = Owner(dee), Owner(eli), Owner(Custodian('Sam'))
 serial = iter(range(10000))
@@ -51,6 +53,7 @@ def harmless():
         "strangers' unreadable certifications that mention the owner": own.certificate(mentions),
         "strangers' revocations":
             own.certificate(at_end=foreign_signature(p.REVOCATION, 5) + foreign_signature(p.REVOCATION)),
+        'an Ed448 revoker': own.certificate(at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER)),
         'a flood of certifications': own.certificate(flood),
         'a large photo': own.certificate(own.photo(1100000)),
         'a large photo that repeats the expiry': own.certificate(own.certify(far) + own.photo(1100000, far)),
@@ -79,6 +82,12 @@ def disqualifying():
             (own.certificate(at_end=own.sign(p.REVOCATION, subpackets=p.UNKNOWN_AND_CRITICAL)), unreadable),
         'an unreadable revocation, where another key may revoke':
             (own.certificate(at_end=revoker + foreign_signature(p.REVOCATION, 5)), unreadable),
+        'a revocation by an Ed448 revoker': (own.certificate(
+            at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER) + foreign_signature(p.REVOCATION, 5)), unreadable),
+        'an expiry in the signature that names an Ed448 revoker':
+            (own.certificate(at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER + p.EXPIRED)), unreadable),
+        'a revocation that names an Ed448 revoker':
+            (own.certificate(at_end=own.sign(p.REVOCATION, subpackets=ED448_REVOKER)), unreadable),
         "the subkey's revocation after unknown packets": (own.certificate(
             at_end=foreign_signature(p.BINDING, 6) + packet(50, b'?') + own.sign(p.SUBKEY_REVOCATION, subkey) +
             unknown), 'no other valid encryption key'),
@@ -90,6 +99,22 @@ def disqualifying():
             (own.certificate(foreign_signature(p.CERTIFICATION, 5) + own.certify(p.EXPIRED)), 'has expired'),
         'an unreadable expiry': (own.certificate(own.certify(p.EXPIRED + p.UNKNOWN_AND_CRITICAL)), unreadable),
         'an expiry that only a photo states': (own.certificate(own.photo(100, p.EXPIRED)), 'has expired'),
+        'a revocation after an expiry':
+            (own.certificate(own.certify(just_expired()), own.sign(p.REVOCATION)), 'is revoked'),
+    }
+
+
+def just_expired():
+    """An expiry that has passed, but is later than Dee's signature on the recovery key."""
+    return p.subpacket(9, (int(time.time()) - 2 - int.from_bytes(own.primary[1:5], 'big')).to_bytes(4, 'big'))
+
+
+def only_expired():
+    """Dee's certificate after each change that disqualifies a new custodian, but not one who stays."""
+    return {
+        'a recent expiry': (own.certificate(own.certify(just_expired())), 'has expired'),
+        "the subkey's expiry": (own.certificate(
+            at_end=own.sign(p.BINDING, p.framed(own.subkey), p.ENCRYPTS + p.EXPIRED)), 'no valid encryption key'),
     }
 
 
@@ -112,6 +137,17 @@ def neighbours():
     }
 
 
+def settings():
+    """The lines of a gpg.conf that must make no difference. Dee's GnuPG also has Sam's secret key."""
+    other = stranger.fingerprint.hex()
+    return [f'local-user {other}', 'local-user gone@example.org', 'default-key gone@example.org', 'digest-algo SHA1',
+            'armor\ntextmode\nthrow-keyids', f'encrypt-to {other}\nhidden-recipient {other}',
+            'sig-notation !critical@example.org=1', 'default-sig-expire seconds=1', 'compliance de-vs',
+            'faked-system-time 20190101T000000!', 'list-only', 'dry-run', 'use-embedded-filename', 'max-output 8',
+            'disable-cipher-algo AES256', 'export-options export-minimal,export-dane',
+            'export-filter drop-subkey=usage=~e']
+
+
 # ---- The readers
 
 def new_file(content=None):
@@ -129,6 +165,18 @@ def computer(person, secret, *certificates):
     for certificate in certificates:
         other.gpg('--import', data=certificate, check=False)
     return other
+
+
+def configured_computers():
+    """Dee's computer with each of the settings, and with the certificate in a keyring that gpg.conf names."""
+    computers = {}
+    for lines in settings():
+        custodian = computers[f'{lines!r} in gpg.conf'] = computer(dee, own.secret, stranger.secret)
+        Path(custodian.home, 'gpg.conf').write_text(f'disable-dirmngr\n{lines}\n')
+    moved = computers['a keyring that gpg.conf names'] = computer(dee, own.secret)
+    Path(moved.home, 'pubring.kbx').rename(Path(moved.home, 'other.kbx'))
+    Path(moved.home, 'gpg.conf').write_text('disable-dirmngr\nkeyring other.kbx\ndigest-algo SHA1\n')
+    return computers
 
 
 def in_turn(*steps):
@@ -213,6 +261,14 @@ def files():
     for change, cert, refusal in rows:
         for reader in enrol, replace_custodians, make_bundle:
             check(reader, change, reader(cert), refusal)
+    for change, (cert, why) in only_expired().items():
+        for reader in enrol, make_bundle:
+            check(reader, change, reader(cert), 'Dee.*' + why)
+        done = replace_custodians(cert)
+        check(replace_custodians, change, done)
+        ok('and warns of it', re.search('a key of Dee.* has expired', said(done)), said(done))
+    check(replace_custodians, "a new custodian's expiry",
+          replace_custodians(own.cert + stranger.certificate(stranger.certify(p.EXPIRED))), 'Sam.*has expired')
 
 
 # ---- Keys that the installed programs make
@@ -306,7 +362,7 @@ def test():
     files()
     computers = {**{change: computer(dee, own.secret, cert) for change, cert in harmless().items()},
                  **{change: computer(dee, own.secret, *certs) for change, certs in neighbours().items()},
-                 **sequoia, **of_new_gnupg()}
+                 **configured_computers(), **sequoia, **of_new_gnupg()}
     for change, size in ('a flood of certifications', 4 << 20), ('a large photo', 1 << 20), \
             ('an ML-KEM subkey of version 4', len(ML_KEM)):
         ok(f'GnuPG has kept {change}', len(computers[change].gpg('--export').stdout) > size)
@@ -319,6 +375,21 @@ def test():
     for change, custodian, refusal in ('a revocation', revoked, 'is revoked'), ('an expiry', expired, 'has expired'):
         check(renew, change, renew(custodian), 'Dee.*' + refusal)
         computers[change] = custodian
+    check(renew, 'a revocation, and advises a new key', renew(revoked), 'is revoked; create a new OpenPGP key')
+    superseded = computer(dee, own.secret, own.certificate(at_end=own.sign(p.SUBKEY_REVOCATION, p.framed(own.subkey))))
+    lapsed = computer(dee, own.secret, own.certificate(own.certify(just_expired())))
+    for change, custodian, refusal, warning in (
+            ('a revocation', revoked, 'no longer count; create a new', 'is revoked, and .*create a new OpenPGP key'),
+            ("the subkey's revocation", superseded, None, 'subkey that is revoked.*--renew'),
+            ('a recent expiry', lapsed, None, None), ('no change', dee, None, None)):
+        done = drill(custodian)
+        check(drill, change, done, refusal)
+        ok('and warns of a revocation alone',
+           re.search(warning, said(done)) if warning else 'revoked' not in said(done), said(done))
+    eli_revoked = computer(eli, colleague.secret, colleague.sign(p.REVOCATION))
+    done = drill(eli_revoked)
+    ok('a drill passes with that warning if the recovery key has no signature',
+       not done.returncode and 'is revoked' in said(done) and '--renew' not in said(done), said(done))
     open_vaults(computers)
     open_backup(computers)
 
