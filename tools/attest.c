@@ -203,6 +203,14 @@ static pl_err verify(struct job *j)
     return PL_OK;
 }
 
+static int refuse_profile(struct tool *t, const char *path, pl_err e, const struct pl_refusal *why)
+{
+    if (!why->text[0])
+        return tool_fail(t, path, e);
+    return tool_fail_with(t, path, e, "%s%s%s", why->pointer, why->pointer[0] ? ": " : "",
+                          why->text);
+}
+
 static int run_verify(struct tool *t)
 {
     struct job *j PL_CLEANUP(job_end) = calloc(1, sizeof(*j));
@@ -228,9 +236,7 @@ static int run_verify(struct tool *t)
         return code;
     e = read_profile(j, profile, &why);
     if (e != PL_OK)
-        return why.text[0] ? tool_fail_with(t, profile, e, "%s%s%s", why.pointer,
-                                            why.pointer[0] ? ": " : "", why.text)
-                           : tool_fail(t, profile, e);
+        return refuse_profile(t, profile, e, &why);
     if (j->r.error == PL_OK)
         j->r.error = verify(j);
     if (is_file_error(j->r.error))

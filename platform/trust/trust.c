@@ -246,10 +246,12 @@ static pl_err follow_crls(struct pl_trust_set *t, struct pl_crypto *c,
         return PL_OK;
     PL_REQUIRE(n <= PL_TRUST_ENDORSEMENTS, TRUST_FULL);
     *out_refused = has_unsigned ? PL_FAIL(ROOT_CRL_SIG) : PL_FAIL(COLLATERAL_ROLLBACK);
-    struct pl_wr read PL_CLEANUP(pl_wr_free) = t->endorsement_bytes;
+    struct pl_wr read = t->endorsement_bytes; /* `all` points into it */
     free(t->endorsement);
     t->endorsements = 0;
-    return copy_endorsements(t, all, n);
+    const pl_err e = copy_endorsements(t, all, n);
+    pl_wr_free(&read);
+    return e;
 }
 
 /* ---- What is kept ---- */

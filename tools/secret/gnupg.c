@@ -2,11 +2,12 @@
 #include "tools/secret/internal.h"
 
 #include <gpgme.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { NAMES_MAX = 700, SIGNED_SHARE_MAX = 16 * 1024 };
+enum { NAMES_MAX = 700, SIGNED_SHARE_MAX = 16 * 1024, OPTIONS_MAX = 1 << 20 };
 
 static pl_err status_of(gpgme_error_t error)
 {
@@ -223,11 +224,31 @@ static pl_err enter_view_of_chosen(struct secret_gnupg *g)
     return PL_OK;
 }
 
-/* Has gpg sign and decrypt in a view, where the user's gpg.conf does not apply. If no view works,
- * as when /tmp is full, the user's own home serves, so that a recovery remains possible. */
+/* Whether the user's gpg.conf has the option `passphrase` or `passphrase-file`. */
+static bool options_supply_passphrase(void)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(OPTIONS_MAX);
+    const char *home = gpgme_get_dirinfo("homedir");
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/gpg.conf", home ? home : "");
+    if (pl_file_read(&text, path, OPTIONS_MAX - 1) != PL_OK)
+        return false;
+    pl_wr_u8(&text, 0);
+    for (const char *line = text.bad ? "" : (const char *)text.p; *line;
+         line += strcspn(line, "\n")) {
+        line += strspn(line, " \t\r\n");
+        const struct pl_span option = pl_span(line, strcspn(line, " \t\r\n"));
+        if (pl_span_is(option, "passphrase") || pl_span_is(option, "passphrase-file"))
+            return true;
+    }
+    return false;
+}
+
+/* Has gpg sign and decrypt in a view, where the user's gpg.conf does not apply. The user's own home
+ * serves if that file supplies the passphrase, or if no view works, as when /tmp is full. */
 static pl_err leave_options_behind(struct secret_gnupg *g)
 {
-    if (*g->view.home || enter_view_of_chosen(g) == PL_OK)
+    if (*g->view.home || options_supply_passphrase() || enter_view_of_chosen(g) == PL_OK)
         return PL_OK;
     pl_failure_clear();
     secret_view_close(&g->view);

@@ -176,6 +176,14 @@ def configured_computers():
     moved = computers['a keyring that gpg.conf names'] = computer(dee, own.secret)
     Path(moved.home, 'pubring.kbx').rename(Path(moved.home, 'other.kbx'))
     Path(moved.home, 'gpg.conf').write_text('disable-dirmngr\nkeyring other.kbx\ndigest-algo SHA1\n')
+    unattended = computers['a passphrase that gpg.conf supplies'] = computer(dee, own.secret)
+    phrase = Path(unattended.home, 'phrase')
+    phrase.write_text('correct horse\n')
+    Path(unattended.home, 'gpg.conf').write_text(f'disable-dirmngr\npinentry-mode loopback\npassphrase-file {phrase}\n')
+    unattended.gpg('--passwd', dee.fingerprint)
+    with open(Path(unattended.home, 'gpg-agent.conf'), 'a') as file:
+        file.write('default-cache-ttl 0\npinentry-program /bin/false\n')
+    run('gpgconf', '--homedir', unattended.home, '--kill', 'gpg-agent')
     return computers
 
 
