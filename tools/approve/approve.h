@@ -5,6 +5,19 @@
 
 #include "tools/cli/requests.h"
 
+/* One request, and where it came from. */
+struct review {
+    struct tool_requests *r;
+    struct pl_waiting *w;
+    const char *path; /* of its file; NULL if it is in the records */
+    char subject[PATH_MAX];
+};
+
+/* ---- present.c ------------------------------------------------------------------------------- */
+
+/* Shows `w`, which is the request under review or its renewal, on standard error. */
+int approve_present(const struct review *v, const struct pl_waiting *w);
+
 /* ---- complete.c ------------------------------------------------------------------------------ */
 
 /* Refuses a roster whose removal of vaults would now lose something, unless --force is given. */

@@ -23,14 +23,6 @@
 
 enum { JSON_BYTES = 64 * 1024, ID_SIZE = 2 * PL_SHA256_BYTES + 1 };
 
-/* One request, and where it came from. */
-struct review {
-    struct tool_requests *r;
-    struct pl_waiting *w;
-    const char *path; /* of its file; NULL if it is in the records */
-    char subject[PATH_MAX];
-};
-
 static struct review review_of(struct tool_requests *r, struct pl_waiting *w, const char *path)
 {
     struct review v = {.r = r, .w = w, .path = path};
@@ -68,44 +60,7 @@ static int refuse(const struct review *v, pl_err e)
     return code;
 }
 
-/* ---- Showing and signing --------------------------------------------------------------------- */
-
-static void show_parts(const struct pl_waiting_info *info)
-{
-    char code[sizeof(info->code)];
-    for (size_t i = 0; i < info->parts; i++) {
-        pl_request_code(code, info->part[i]);
-        (void)fprintf(stderr, "%s%s", i ? ", " : "It joins the requests ", code);
-    }
-    if (info->parts)
-        (void)fputs(".\nTo leave one out, first run `pleiad approve --decline CODE`.\n", stderr);
-}
-
-static int present(const struct review *v, const struct pl_waiting *w)
-{
-    const struct pl_waiting_info *info = pl_waiting_about(v->w);
-    struct pl_approval *roster = pl_waiting_roster(w);
-    char date[PL_TIME_LEN + 1];
-    size_t n;
-    struct pl_approval *const *item = pl_waiting_items(w, &n);
-    const size_t keys = n - (roster != NULL);
-    struct tool *t = v->r->t;
-    int code =
-        roster ? tool_custodians_verify(t, roster) : -1; /* this may start the command again */
-    if (code >= 0)
-        return code;
-    pl_time_format(date, info->date_s);
-    (void)fprintf(stderr, "Request %s, made%s%s at %s:\n", info->code,
-                  *info->requester ? " by " : "", info->requester, date);
-    show_parts(info);
-    if (keys == 1)
-        code = tool_approval_present(t, item[0], v->subject);
-    else if (keys)
-        code = tool_present_keys(t, item, keys, v->subject);
-    if (code < 0 && roster)
-        code = tool_approval_present(t, roster, v->subject);
-    return code;
-}
+/* ---- Signing --------------------------------------------------------------------------------- */
 
 static const char *id_of(char out[static ID_SIZE], const struct pl_waiting_info *info)
 {
@@ -314,7 +269,7 @@ static void warn_of_requester(const struct review *v)
 static int sign_and_pass_on(const struct review *v)
 {
     struct pl_approval *roster = pl_waiting_roster(v->w);
-    int code = present(v, v->w);
+    int code = approve_present(v, v->w);
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
     if (code < 0 && roster && !v->r->restore)
@@ -348,7 +303,7 @@ static int ask_to_take_over(const struct review *v, const struct pl_waiting *nex
                   "%s's signature on %s has expired [STATEMENT_EXPIRED]. You can ask for the same "
                   "change yourself, and a colleague then completes it with `pleiad approve`.",
                   pl_waiting_about(v->w)->requester, v->subject);
-    const int code = present(v, next);
+    const int code = approve_present(v, next);
     if (code >= 0)
         return code;
     if (pl_waiting_roster(next))

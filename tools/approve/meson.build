@@ -1,1 +1,1 @@
-tool_sources += files('attend.c', 'command.c', 'complete.c')
+tool_sources += files('attend.c', 'command.c', 'complete.c', 'present.c')
