@@ -190,6 +190,7 @@ static pl_err make_with_list(struct pl_anchor **out, struct pl_app *app, struct 
     PL_REQUIRE(json.n <= ANCHOR_BYTES, ANCHOR_FORM);
     pl_wr_bytes(&text, json);
     pl_input_text(&text);
+    pl_input_mail(&text);
     if (pl_input_values(&text, &why) != PL_OK) {
         pl_app_say(app, why.pointer, why.cause);
         return PL_FAIL(ANCHOR_FORM);

@@ -1,5 +1,6 @@
 #include "tools/tool.h"
 #include "tools/cli/input.h"
+#include "tools/cli/mistyped.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,9 +69,7 @@ static int check_value(const struct tool *t, const struct tool_opt *o, const cha
                               (unsigned long long)o->min, (unsigned long long)o->max);
         return -1;
     case TOOL_CHOICE:
-        return among(o->choices, value)
-                   ? -1
-                   : tool_usage(t, "--%s takes one of %s", o->name, o->choices);
+        return among(o->choices, value) ? -1 : tool_unknown_choice(t, o, value);
     case TOOL_FILE:
     case TOOL_DIR:
         return *value ? -1 : tool_usage(t, "--%s takes a path", o->name);
@@ -128,10 +127,8 @@ static int option(struct tool *t, int argc, char **argv, int *i)
         o = o ? o : find_letter(tool_common_opts, word[1]);
         value = word[2] ? word + 2 : NULL;
     }
-    if (!o && word[1] != '-' && t->cmd->max_args)
-        return tool_usage(t, "unknown option %s; if it is a name, give it last, after --", word);
     if (!o)
-        return tool_usage(t, "unknown option %s", word);
+        return tool_unknown_option(t, word);
     if (o->arg == TOOL_FLAG)
         return value ? tool_usage(t, "--%s takes no value", o->name) : take(t, o, "");
     if (!value && *i + 1 < argc)
@@ -182,7 +179,7 @@ static bool is_help(const char *word)
 static int find_command(struct tool *t, int argc, char **argv, int *i)
 {
     if (argc < 2)
-        return tool_usage(t, "give a command; `pleiad --help` lists them");
+        return tool_missing_command(t);
     if (strcmp(argv[1], "--version") == 0) {
         puts("pleiad " PL_VERSION);
         return TOOL_DONE;
@@ -195,7 +192,7 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
     while (noun->name && strcmp(noun->name, argv[1]) != 0)
         noun++;
     if (!noun->name)
-        return tool_usage(t, "unknown command %s", argv[1]);
+        return tool_unknown_noun(t, argv[1]);
     t->noun = noun;
     *i = 2;
     if (noun->cmds->verb && !*noun->cmds->verb) {
@@ -203,7 +200,7 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
         return -1;
     }
     if (argc < 3)
-        return tool_usage(t, "%s needs a command", argv[1]);
+        return tool_missing_command(t);
     if (is_help(argv[2])) {
         tool_help(noun, NULL);
         return TOOL_DONE;
@@ -212,7 +209,7 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
         if (strcmp(c->verb, argv[2]) == 0)
             t->cmd = c;
     *i = 3;
-    return t->cmd ? -1 : tool_usage(t, "%s has no command %s", argv[1], argv[2]);
+    return t->cmd ? -1 : tool_unknown_verb(t, argv[2]);
 }
 
 static int take_key_args(struct tool *t)

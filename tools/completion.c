@@ -1,4 +1,5 @@
-#include "tools/tool.h"
+#include "tools/completion/completion.h"
+#include "tools/home.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -27,7 +28,9 @@ static void zsh_value(const struct tool_opt *o)
     putchar(':');
     zsh_text(o->meta ? o->meta : "value");
     putchar(':');
-    if (o->arg == TOOL_CHOICE) {
+    if (completion_names_of_option(o)) {
+        printf("{_pleiad_names %s}", completion_names_of_option(o));
+    } else if (o->arg == TOOL_CHOICE) {
         putchar('(');
         for (const char *c = o->choices; *c; c++)
             putchar(*c == ',' ? ' ' : *c);
@@ -72,7 +75,11 @@ static void zsh_noun(const struct tool_noun *n)
                *c->verb ? "" : "*", skip, skip);
         zsh_options(c->opts);
         zsh_options(tool_common_opts);
-        printf(" \\\n        '*:file:_files' ;;\n");
+        if (completion_names_of_arguments(n, c))
+            printf(" \\\n        '*:name:{_pleiad_names %s}' ;;\n",
+                   completion_names_of_arguments(n, c));
+        else
+            printf(" \\\n        '*:file:_files' ;;\n");
     }
 }
 
@@ -80,6 +87,10 @@ static int zsh(struct tool *t)
 {
     (void)t;
     printf("#compdef pleiad\n# Made by `pleiad completion zsh`.\nlocal -a items\n"
+           "_pleiad_names() {\n"
+           "    local dir=${(Q)opt_args[--dir]/#\\~/$HOME}\n"
+           "    compadd -- ${(f)\"$(pleiad completion names $1 ${dir:+--dir=$dir} 2> /dev/null)\"} "
+           "||\n        { [[ $1 == keys ]] && _files }\n}\n"
            "case \"$CURRENT $words[2] $words[3]\" in\n'2 '*) items=(");
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
         zsh_item(n->name, n->summary);
@@ -89,6 +100,8 @@ static int zsh(struct tool *t)
     printf("esac\n");
     return TOOL_DONE;
 }
+
+static const struct tool_opt names_opts[] = {TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_completion[] = {
     {.verb = "bash",
@@ -101,5 +114,13 @@ const struct tool_cmd tool_completion[] = {
      .args = "",
      .example = "pleiad completion zsh > ~/.zfunc/_pleiad",
      .run = zsh},
+    {.verb = "names",
+     .summary = "print the folder's keys, members, groups or applications, for those scripts",
+     .args = "KIND",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = names_opts,
+     .example = "pleiad completion names keys",
+     .run = completion_print_names},
     {0},
 };

@@ -98,11 +98,15 @@ static void put_subject(const struct tool *t, const char *what)
 
 void tool_fail_as(const struct tool *t, const char *what, pl_err e, const char *text, ...)
 {
+    struct pl_input_fault fault;
     va_list ap;
-    put_subject(t, what);
+    snprintf(fault.where, sizeof(fault.where), "%s", what ? what : "");
     va_start(ap, text);
-    put_format(stderr, text, ap);
+    vsnprintf(fault.cause, sizeof(fault.cause), text, ap);
     va_end(ap);
+    (void)tool_blame_damage(&fault, t, e);
+    put_subject(t, fault.where);
+    tool_put(stderr, fault.cause);
     put_code(t, e);
 }
 
@@ -114,7 +118,7 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
     if (more)
         vsnprintf(detail, sizeof(detail), more, *ap);
     tool_blame(&fault, t, e, what, detail);
-    const bool is_whole = tool_blame_attachment(&fault, t, e);
+    const bool is_whole = tool_blame_attachment(&fault, t, e) || tool_blame_damage(&fault, t, e);
     put_subject(t, fault.where);
     pl_message(message, sizeof(message), c, fault.cause);
     tool_put(stderr, is_whole ? fault.cause : message);

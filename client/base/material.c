@@ -375,21 +375,6 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
     return read_other_text(key, pl_trimmed(text), passphrase);
 }
 
-/* Armor that is copied from a web page or an email may have no-break spaces. */
-static void restore_spaces(struct pl_wr *text)
-{
-    size_t n = 0;
-    if (!count_of(pl_wr_span(text), "-----BEGIN"))
-        return;
-    for (size_t i = 0; i < text->n; i++) {
-        const bool no_break = pl_span_starts(pl_span(text->p + i, text->n - i), "\xc2\xa0");
-        text->p[n++] = no_break ? ' ' : text->p[i];
-        i += no_break;
-    }
-    pl_wipe(text->p + n, text->n - n);
-    text->n = n;
-}
-
 static pl_err read_file(struct pl_import_key *key, struct pl_span file,
                         const struct pl_import_options *o)
 {
@@ -400,7 +385,8 @@ static pl_err read_file(struct pl_import_key *key, struct pl_span file,
         return pl_material_store(key, file, "raw bytes");
     pl_plain_text(&text, file);
     PL_TRY(pl_wr_end(&text));
-    restore_spaces(&text);
+    if (count_of(pl_wr_span(&text), "-----BEGIN"))
+        pl_input_spaces(&text);
     if (o->format == PL_IMPORT_DETECT)
         return detect(key, file, pl_wr_span(&text), pl_span_of(o->passphrase));
     PL_REQUIRE(o->format == PL_IMPORT_HEX || o->format == PL_IMPORT_BASE64, CALL_ARGUMENT);

@@ -164,6 +164,7 @@ static pl_err read_file(struct pl_wr *out, const char *path)
 {
     PL_TRY(pl_hsm_explain(pl_input_read_bytes(out, path, PL_IMPORT_KEY_FILE_MAX), "%s", path));
     pl_input_text(out);
+    pl_input_spaces(out);
     return pl_wr_end(out);
 }
 

@@ -98,6 +98,11 @@ pl_err pl_identity_find_ssh_line(struct pl_pub *out, struct pl_span file, const 
     if (pl_decode_base64(&blob, fields[1]) && pl_identity_from_ssh(out, pl_wr_span(&blob)) &&
         pl_span_is(fields[0], pl_identity_row(out)->ssh))
         return PL_OK;
+    if (pl_span_is(fields[0], pl_type_row(PL_KEY_ED25519)->ssh) ||
+        pl_span_is(fields[0], pl_type_row(PL_KEY_P256)->ssh))
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path,
+                                  "its type is right, but the key is incomplete or damaged, so "
+                                  "copy all of it again, on one line");
     return pl_identity_refuse(
         PL_FAIL(KEY_FORMAT), path,
         "an OpenSSH key must be ssh-ed25519 or ecdsa-sha2-nistp256, on one line");

@@ -81,6 +81,7 @@ pl_err pl_document_read(struct pl_document *d, enum pl_api_msg kind, void *out_m
     if (file.n > PL_IMPORT_DOCUMENT_MAX)
         return pl_hsm_explain(malformed, "it is larger than 512 KiB");
     pl_plain_text(&plain, pl_span_of(file));
+    pl_input_mail(&plain);
     PL_TRY(pl_wr_end(&plain));
     if (pl_jcs(&d->text, pl_wr_span(&plain)) != PL_OK)
         return pl_hsm_explain(malformed, "it is not JSON, or is cut short");

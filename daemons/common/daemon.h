@@ -3,6 +3,7 @@
 #define PL_DAEMONS_COMMON_DAEMON_H
 
 #include "base/base.h"
+#include "platform/input/nearest.h"
 #include "platform/metrics.h"
 #include "platform/trust/trust.h"
 
@@ -24,6 +25,9 @@ int pl_daemon_options(struct pl_dopt *opts, const char *program, const char *wha
 int pl_daemon_flags(struct pl_dopt *opts, const char *program, const char *what, int argc,
                     char **argv);
 const char *pl_daemon_opt(const struct pl_dopt *opts, const char *name); /* asserted to exist */
+/* pl_nearest_hint() for an unknown option, with or without its hyphens. */
+const char *pl_daemon_hint(struct pl_nearest *n, const struct pl_dopt *opts, const char *typed,
+                           const char *prefix);
 /* A decimal number in [min, max], or *ok becomes false and the error is printed. */
 uint64_t pl_daemon_number(const struct pl_dopt *opts, const char *name, uint64_t min, uint64_t max,
                           bool *ok);
@@ -60,6 +64,11 @@ struct pl_service_info {
  * the file, which overrides the defaults. Call it once in a process. */
 int pl_service_args(struct pl_dopt *opts, const struct pl_service_info *info, int argc,
                     char **argv);
+/* What --check does after the daemon has read its options: it refuses the values that would only
+ * fail later, such as an address. Returns the exit code. */
+int pl_service_check(const struct pl_dopt *opts);
+/* Prints what is wrong with an option's value, and its line if it is from the file. Returns false. */
+bool pl_service_refuse(const char *name, const char *problem);
 /* Whether this value of an option is a default of --system, which nobody asked for by name. */
 bool pl_service_defaulted(const char *value);
 /* Whether this value is such a default and names a file that does not exist. */
@@ -121,6 +130,8 @@ PL_CHECKED pl_err pl_metrics_start(const char *address, void (*write)(void *arg,
 /* Before that call: lets the page have any IPv4 address, and serves it only to this list of at most
  * 8 IPv4 addresses. NULL changes nothing. False after it printed an error. */
 bool pl_metrics_allow(const char *addresses);
+/* Whether pl_metrics_start() accepts the address. */
+bool pl_metrics_can_serve(const char *address);
 /* Once it returns, `write` does not run: the page is empty. Also where none was started. */
 void pl_metrics_stop(void); /* a later start keeps the listener, and replaces the page */
 struct pl_disk_space {

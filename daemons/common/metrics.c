@@ -140,6 +140,12 @@ static bool parse(const char *address, struct sockaddr_in *out)
            (reader_count || is_public || (ntohl(out->sin_addr.s_addr) >> 24) == 127);
 }
 
+bool pl_metrics_can_serve(const char *address)
+{
+    struct sockaddr_in a;
+    return parse(address, &a);
+}
+
 pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w), void *arg)
 {
     struct sockaddr_in a;

@@ -28,6 +28,15 @@ static struct pl_dopt *find(struct pl_dopt *opts, const char *arg)
     return NULL;
 }
 
+const char *pl_daemon_hint(struct pl_nearest *n, const struct pl_dopt *opts, const char *typed,
+                           const char *prefix)
+{
+    *n = (struct pl_nearest){.typed = pl_span_str(typed + strspn(typed, "-"))};
+    for (; opts->name; opts++)
+        pl_nearest_offer(n, pl_span_str(opts->name));
+    return pl_nearest_hint(n, prefix);
+}
+
 static int check_required(const struct pl_dopt *opts, const char *program)
 {
     for (const struct pl_dopt *o = opts; o->name; o++)
@@ -52,8 +61,10 @@ int pl_daemon_flags(struct pl_dopt *opts, const char *program, const char *what,
         }
         struct pl_dopt *o = find(opts, argv[i]);
         if (!o || (o->meta && i + 1 == argc)) {
-            fprintf(stderr, "%s: %s %s; --help lists the options\n", program,
-                    o ? "a value is required after" : "unknown option", argv[i]);
+            struct pl_nearest n;
+            fprintf(stderr, "%s: %s %s%s; --help lists the options\n", program,
+                    o ? "a value is required after" : "unknown option", argv[i],
+                    o ? "" : pl_daemon_hint(&n, opts, argv[i], "--"));
             return 2;
         }
         o->value = o->meta ? argv[++i] : "yes";

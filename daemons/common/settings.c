@@ -23,6 +23,9 @@ struct reader {
     unsigned set_on_line[OPTIONS_MAX];
 };
 
+static struct reader reader;
+static char usual_path[PATH_MAX];
+
 static struct pl_dopt *find(struct pl_dopt *opts, const char *name)
 {
     while (opts->name && strcmp(opts->name, name) != 0)
@@ -126,11 +129,21 @@ static char *bare_value(char *s)
     return trim(s);
 }
 
+static bool refuse_unknown(const struct reader *r, const char *name)
+{
+    struct pl_nearest n;
+    char problem[192];
+    snprintf(problem, sizeof(problem),
+             "no such setting%s; --help lists them, and the file omits the dashes",
+             pl_daemon_hint(&n, r->opts, name, ""));
+    return refuse(r, name, problem);
+}
+
 static bool set(struct reader *r, const char *name, const char *value)
 {
     struct pl_dopt *o = find(r->opts, name);
     if (!o)
-        return refuse(r, name, "no such setting; --help lists them, and the file omits the dashes");
+        return refuse_unknown(r, name);
     if (!strcmp(name, "system") || !strcmp(name, "settings") || !strcmp(name, "check"))
         return refuse(r, name, "this option is only for the command line; remove the line");
     PL_ASSERT(o - r->opts < OPTIONS_MAX);
@@ -154,6 +167,12 @@ static bool read_line(struct reader *r, char *line)
     line = trim(line);
     if (*line == '\0' || *line == '#')
         return true;
+    /* Inside a value, such as a path, the same characters may be meant. */
+    const size_t name_bytes = strcspn(line, "=");
+    const size_t value_column = name_bytes + strspn(line + name_bytes, "= \t") + 1;
+    const struct pl_input_damage damage = pl_input_damage(pl_span_str(line));
+    if (damage.remedy && damage.place.column <= value_column)
+        return refuse(r, "", damage.remedy);
     char *equals = strchr(line, '=');
     if (!equals)
         return refuse(r, "", "expected OPTION = VALUE, or a comment that starts with #");
@@ -175,7 +194,7 @@ static bool read_lines(struct reader *r, char *text)
     return true;
 }
 
-static bool apply_file(struct pl_dopt *opts, const char *program, const char *path, bool optional)
+static bool apply_file(const char *program, const char *path, bool optional)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)PL_SETTINGS_BYTES);
     const pl_err e = pl_file_read(&text, path, PL_SETTINGS_BYTES);
@@ -194,22 +213,34 @@ static bool apply_file(struct pl_dopt *opts, const char *program, const char *pa
         return true;
     memcpy(file_text, text.p, text.n);
     file_text[text.n] = '\0';
-    struct reader r = {.opts = opts, .program = program, .path = path};
-    return read_lines(&r, file_text);
+    reader.path = path;
+    return read_lines(&reader, file_text);
+}
+
+bool pl_service_refuse(const char *name, const char *problem)
+{
+    const struct pl_dopt *o = find(reader.opts, name);
+    PL_ASSERT(o != NULL);
+    if ((uintptr_t)o->value - (uintptr_t)file_text >= sizeof(file_text)) {
+        fprintf(stderr, "%s: --%s: %s\n", reader.program, name, problem);
+        return false;
+    }
+    reader.line = reader.set_on_line[o - reader.opts];
+    return refuse(&reader, name, problem);
 }
 
 int pl_service_args(struct pl_dopt *opts, const struct pl_service_info *info, int argc, char **argv)
 {
-    char usual[PATH_MAX];
+    reader = (struct reader){.opts = opts, .program = info->program};
     int done = pl_daemon_flags(opts, info->program, info->what, argc, argv);
     if (done >= 0)
         return done;
     const bool system = pl_daemon_opt(opts, "system") != NULL;
     const char *named = pl_daemon_opt(opts, "settings");
-    if (system && !(join(usual, info, PL_IN_ETC, info->file) &&
-                    apply_defaults(opts, info, named || access(usual, F_OK) == 0)))
+    if (system && !(join(usual_path, info, PL_IN_ETC, info->file) &&
+                    apply_defaults(opts, info, named || access(usual_path, F_OK) == 0)))
         return 2;
-    if ((named || system) && !apply_file(opts, info->program, named ? named : usual, !named))
+    if ((named || system) && !apply_file(info->program, named ? named : usual_path, !named))
         return 2;
     return pl_daemon_options(opts, info->program, info->what, argc, argv);
 }

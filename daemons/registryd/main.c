@@ -180,7 +180,7 @@ int main(int argc, char **argv)
     if (!pl_service_options(&service, opts) || !ok)
         return 2;
     if (pl_daemon_opt(opts, "check"))
-        return 0;
+        return pl_service_check(opts);
     umask(077);
     int signals = pl_daemon_signals();
     pl_err e = signals < 0 ? PL_FAIL(DAEMON_START) : pl_crypto_new(&c);

@@ -1,4 +1,5 @@
 #include "generation.h"
+#include "platform/input/input.h"
 #include "platform/memory_limit.h"
 #include "routes.h"
 
@@ -105,6 +106,32 @@ static bool read_options(struct options *o)
         .reseal_days = (unsigned)pl_daemon_number(opts, "reseal-every", 1, 36500, &ok),
     };
     return ok && pl_metrics_allow(pl_daemon_opt(opts, "metrics-from"));
+}
+
+static bool is_digest(const char *text)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    return pl_unhex(digest, sizeof(digest), pl_span_str(text)) == PL_OK;
+}
+
+static bool has_tee(const char *name)
+{
+    struct pl_span item;
+    for (const char *rest = pl_tee_names(); pl_text_item(&item, &rest, ", ");)
+        if (item.n && pl_span_is(item, name))
+            return true;
+    return false;
+}
+
+static bool check_options(const struct options *o)
+{
+    if (o->tee && !has_tee(o->tee))
+        return pl_service_refuse("tee", "this build has no such TEE; --version lists its TEEs");
+    if (o->operator_id && !is_digest(o->operator_id))
+        return pl_service_refuse("operator", "write the 64 digits of `pleiad vault operator`");
+    if (o->erase && !is_digest(o->erase))
+        return pl_service_refuse("erase", "write all 64 digits of the vault's id");
+    return true;
 }
 
 static pl_err serve(struct vaultd *vd)
@@ -320,7 +347,7 @@ int main(int argc, char **argv)
     if (!read_options(&vd.opt))
         return 2;
     if (pl_daemon_opt(opts, "check"))
-        return 0;
+        return check_options(&vd.opt) ? pl_service_check(opts) : 2;
     umask(077);
     int signals = pl_daemon_signals();
     if (signals < 0) {

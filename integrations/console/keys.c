@@ -103,13 +103,38 @@ struct reply key_list(const struct call *call)
     return reply_ok(json_pack("{sO,sO,sO*}", "keys", names, "labels", labels, "error", error));
 }
 
+static json_t *public_key_as(struct pl_hsm_key *key, enum pl_hsm_format format)
+{
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+    if (pl_hsm_public_key(key, format, NULL, &text) != PL_OK)
+        return NULL;
+    size_t n = 0;
+    const char *bytes = pl_hsm_result_bytes(text, &n);
+    return json_stringn(bytes, n);
+}
+
+/* NULL for a key without a public half, or one that the console's member may not read. */
+static json_t *public_half(const struct key *key, const char *name)
+{
+    struct pl_hsm_key *typed PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    if (!key->label || pl_hsm_key_open(&typed, key->handle->hsm, name) != PL_OK)
+        return NULL;
+    return json_pack("{so,so*}", "pem", public_key_as(typed, PL_HSM_PEM), "ssh",
+                     public_key_as(typed, PL_HSM_SSH));
+}
+
 struct reply key_show(const struct call *call)
 {
     struct key key PL_CLEANUP(key_close) = {0};
     pl_err e = key_open(&key, call->console, call->subject);
     if (e == PL_OK)
         e = pl_admin_read_staged(key.admin);
-    return e == PL_OK ? reply_ok(key_describe(key.admin)) : key_error(key.admin, e);
+    if (e != PL_OK)
+        return key_error(key.admin, e);
+    json_t *found = key_describe(key.admin), *half = public_half(&key, call->subject);
+    if (half)
+        json_object_set_new(found, "public_key", half);
+    return reply_ok(found);
 }
 
 struct reply key_history(const struct call *call)

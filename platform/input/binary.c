@@ -145,6 +145,7 @@ static bool peel(struct pl_wr *file, bool pem)
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(file->n + 1);
     pl_wr_bytes(&copy, pl_wr_span(file));
     pl_input_text(&copy);
+    pl_input_spaces(&copy);
     const struct pl_span text = pl_trimmed(pl_wr_span(&copy));
     if (copy.bad || text.n == 0 || !pl_input_is_text(text))
         return false;
@@ -237,6 +238,7 @@ void pl_input_pem(struct pl_wr *file, const char *label)
     }
     out.n = 0;
     pl_input_text(&plain);
+    pl_input_spaces(&plain);
     if (rewrap_pem(&out, pl_wr_span(&plain), label))
         pl_input_replace(file, &out);
 }

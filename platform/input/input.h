@@ -31,7 +31,7 @@ struct pl_input_place {
 
 struct pl_input_fault {
     char where[4096 + 32]; /* "FILE" or "FILE:LINE:COLUMN" */
-    char cause[1024];      /* may be empty */
+    char cause[1536];      /* may be empty */
 };
 
 /* Records for this thread that `e` is about a place in this file, and returns `e`. The command line
@@ -49,6 +49,9 @@ const struct pl_input_fault *pl_input_fault(pl_err e);
 /* Converts UTF-16 and UTF-32 to UTF-8 and CRLF and CR to LF. Removes a byte order mark, and NULs
  * and Ctrl-Z at the end. A binary file stays as it is. */
 void pl_input_text(struct pl_wr *file);
+/* Replaces the no-break spaces of a text file by ordinary ones. Use it only where no value can have
+ * one, as in PEM. */
+void pl_input_spaces(struct pl_wr *file);
 /* Whether it has no control characters other than white space. */
 bool pl_input_is_text(struct pl_span bytes);
 /* The text without white space at either end. */
@@ -104,6 +107,16 @@ const char *pl_input_digest(struct pl_wr *out, struct pl_span text);
  * prefix such as "> " and a Markdown fence. It also joins the lines of a signed document that was
  * cut at a fixed width. pl_input_json_check() names the damage that is left. */
 void pl_input_mail(struct pl_wr *file);
+
+struct pl_input_damage {
+    const char *remedy; /* a constant clause; NULL if nothing was found */
+    struct pl_input_place place;
+    bool is_fatal; /* no reader takes such a file, so this is why it was refused */
+};
+/* Finds a missing end, a quotation, a Markdown fence or a no-break space in a file that a reader has
+ * refused. JSON that is well formed has none of them. */
+struct pl_input_damage pl_input_damage(struct pl_span text);
+
 /* Appends an id or code without line ends and invisible characters, without the spaces and quotes
  * around it, and with hyphens for typographic dashes. */
 void pl_input_id(struct pl_wr *out, struct pl_span text);
@@ -152,8 +165,8 @@ PL_CHECKED pl_err pl_input_json_strict(struct pl_span text, const char *path);
 /* Where the value at this JSON pointer is, or else its nearest ancestor. A member's place is that
  * of its value. */
 struct pl_input_place pl_input_locate(struct pl_span text, const char *pointer);
-/* pl_input_text(), then the canonical form of RFC 8785 or, if there is none, pl_input_compact().
- * It undoes reformatting. */
+/* pl_input_text() and pl_input_mail(), then the canonical form of RFC 8785 or, if there is none,
+ * pl_input_compact(). It undoes reformatting. */
 void pl_input_canonical(struct pl_wr *file);
 /* Removes the white space between tokens, and keeps order and escapes. */
 void pl_input_compact(struct pl_wr *file);

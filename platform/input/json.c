@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct pl_input_place place_of(struct pl_span text, const uint8_t *at)
+struct pl_input_place pl_input_place_of(struct pl_span text, const uint8_t *at)
 {
     struct pl_input_place place = {1, 1};
     for (const uint8_t *p = text.p; p < at; p++) {
@@ -40,9 +40,9 @@ static const char *syntax_cause(struct pl_span text, size_t at)
         {"'", quotes},
         {"\xe2\x80\x9c", quotes},
         {"\xe2\x80\x9d", quotes},
-        {"`", "remove the Markdown fence"},
-        {">", "the text is quoted; remove the > before each line, or get it as an attachment"},
-        {"\xc2\xa0", "replace this no-break space with an ordinary one"},
+        {"`", PL_REMEDY_FENCE},
+        {">", PL_REMEDY_QUOTATION},
+        {"\xc2\xa0", PL_REMEDY_NO_BREAK_SPACE},
     };
     const struct pl_span before = pl_trimmed(pl_span(text.p, at));
     struct pl_span rest = pl_trimmed(pl_input_after(text, at));
@@ -76,11 +76,11 @@ static pl_err check(struct pl_span text, const char *path, bool wide)
     const size_t at = text.n ? (size_t)(j.p - text.p) : 0;
     const char *why = pl_err_code(e) == PL_E_JSON_SYNTAX ? syntax_cause(text, at) : "";
     if (pl_trimmed(text).n == 0)
-        return pl_input_blame(e, path, place_of(text, j.p), "the file is empty");
+        return pl_input_blame(e, path, pl_input_place_of(text, j.p), "the file is empty");
     pl_json_pointer(&j, pointer, sizeof(pointer));
     snprintf(cause, sizeof(cause), "at %s%s%s", *pointer ? pointer : "the document",
              *why ? ": " : "", why);
-    return pl_input_blame(e, path, place_of(text, j.p), cause);
+    return pl_input_blame(e, path, pl_input_place_of(text, j.p), cause);
 }
 
 pl_err pl_input_json_check(struct pl_span text, const char *path)
@@ -130,7 +130,7 @@ struct pl_input_place pl_input_locate(struct pl_span text, const char *pointer)
         value = inner;
         pointer += n;
     }
-    return place_of(text, value.p);
+    return pl_input_place_of(text, value.p);
 }
 
 static bool has_canonical_form(struct pl_span json)
@@ -164,12 +164,13 @@ pl_err pl_input_json_strict(struct pl_span text, const char *path)
         return e;
     for (struct pl_span child; (child = uncanonical_child(value)).n > 0;)
         value = child;
-    return pl_input_blame(e, path, place_of(text, value.p), "");
+    return pl_input_blame(e, path, pl_input_place_of(text, value.p), "");
 }
 
 void pl_input_canonical(struct pl_wr *file)
 {
     pl_input_text(file);
+    pl_input_mail(file);
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * file->n + 64);
     if (pl_jcs(&out, pl_wr_span(file)) == PL_OK || out.bad)
         pl_input_replace(file, &out);

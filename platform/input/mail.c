@@ -5,7 +5,7 @@
 
 /* ---- Documents ------------------------------------------------------------------------------- */
 
-static bool is_json(struct pl_span text)
+bool pl_input_is_json(struct pl_span text)
 {
     struct pl_json j;
     pl_json_init(&j, text);
@@ -77,13 +77,13 @@ void pl_input_mail(struct pl_wr *file)
 {
     const struct pl_span text = pl_wr_span(file);
     struct pl_span body, prefix;
-    if (!text.n || !find_body(&body, &prefix, text) || is_json(text))
+    if (!text.n || !find_body(&body, &prefix, text) || pl_input_is_json(text))
         return;
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(text.n + 2);
     for (const uint8_t *p = text.p; p < body.p; p++) /* errors keep their line numbers */
         pl_wr_str(&out, *p == '\n' ? "\n" : "");
     put_lines(&out, body, prefix, "\n");
-    if (!is_json(pl_wr_span(&out)) && is_cut_evenly(body, prefix)) {
+    if (!pl_input_is_json(pl_wr_span(&out)) && is_cut_evenly(body, prefix)) {
         out.n = 0;
         put_lines(&out, body, prefix, "");
         /* Only a signature would reveal a space that was lost at the end of a full line. */
@@ -91,7 +91,7 @@ void pl_input_mail(struct pl_wr *file)
             pl_input_kind_of(pl_wr_span(&out)) != PL_INPUT_REPLY)
             return;
     }
-    if (is_json(pl_wr_span(&out)) && pl_input_kind_of(pl_wr_span(&out)))
+    if (pl_input_is_json(pl_wr_span(&out)) && pl_input_kind_of(pl_wr_span(&out)))
         pl_input_replace(file, &out);
 }
 

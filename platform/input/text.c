@@ -123,6 +123,22 @@ static struct pl_span as_utf8(struct pl_wr *room, struct pl_span file)
     return file;
 }
 
+void pl_input_spaces(struct pl_wr *file)
+{
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(file->n + 1);
+    struct pl_span text = pl_wr_span(file);
+    if (!pl_input_is_text(text))
+        return;
+    for (struct pl_span at; (at = pl_text_from(text, "\xc2\xa0")).n;) {
+        pl_wr_bytes(&out, pl_span(text.p, text.n - at.n));
+        pl_wr_u8(&out, ' ');
+        text = pl_input_after(at, 2);
+    }
+    pl_wr_bytes(&out, text);
+    if (out.n != file->n)
+        pl_input_replace(file, &out);
+}
+
 void pl_input_text(struct pl_wr *file)
 {
     struct pl_wr room PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * file->n + 1);

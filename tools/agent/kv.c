@@ -193,7 +193,18 @@ static pl_err list(struct command *c)
 
 /* ---- put and delete -------------------------------------------------------------------------- */
 
-static pl_err read_field(struct pl_wr *out, const char *file, const char *field)
+static void warn_of_editor(const struct tool *t, struct pl_span value)
+{
+    if (pl_span_starts(value, "\xef\xbb\xbf"))
+        tool_note(t, "warning: the value begins with a byte order mark, which is stored with it; "
+                     "if that is not meant, save the file without one and store it again");
+    if (pl_text_from(value, "\r\n").n)
+        tool_note(t, "warning: the value has Windows line ends (CRLF), which are stored with it; "
+                     "if that is not meant, remove them and store it again");
+}
+
+static pl_err read_field(struct pl_wr *out, const struct tool *t, const char *file,
+                         const char *field)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(INPUT_MAX);
     size_t n = 0;
@@ -210,6 +221,7 @@ static pl_err read_field(struct pl_wr *out, const char *file, const char *field)
     json_auto_t *object = json_pack("{ss%}", field, (const char *)text.p, n);
     if (!object)
         return TRANSIT_INVALID("the input is not UTF-8; encode it first, for example with base64");
+    warn_of_editor(t, pl_span(text.p, n));
     *out = pl_wr_heap(INPUT_MAX);
     return transit_json_write(out, object) ? PL_OK
                                            : TRANSIT_INVALID("a secret may have at most 1 MiB");
@@ -276,7 +288,7 @@ static pl_err put(struct command *c)
     const uint64_t cas = tool_number(c->t, "cas", 0);
     bool exists;
     PL_TRY(require_policy(c));
-    PL_TRY(field ? read_field(&value, file, field)
+    PL_TRY(field ? read_field(&value, c->t, file, field)
                  : read_object(&value, file ? file : "/dev/stdin"));
     PL_TRY(follow_secret(&exists, c));
     if (tool_flag(c->t, "unversioned"))

@@ -51,6 +51,7 @@ static const char *file_at_fault(const struct tool *t, pl_err e, const char *wha
         {"GRANT_FILE", "grant", true},
         {"SPLIT_GRANT", "grant", true},
         {"APPROVAL_FILE", "approval", true},
+        {"IMPORT_KEY_FILE", "public-key", true},
         {"ANCHOR_FORM", "anchor", true},
         {"ANCHOR_CONFIG", "anchor", true},
         {"JSON_", "grant", false},

@@ -24,6 +24,10 @@ void tool_blame(struct pl_input_fault *out, const struct tool *t, pl_err e, cons
  * returns true, and fault->cause becomes the whole message. */
 bool tool_blame_attachment(struct pl_input_fault *fault, const struct tool *t, pl_err e);
 
+/* If the error is about a file that the command was given, adds what pl_input_damage() finds there
+ * to fault->cause. Returns true if that is the whole message. */
+bool tool_blame_damage(struct pl_input_fault *fault, const struct tool *t, pl_err e);
+
 /* Reads a text file, and a JSON file as pl_input_document() does. */
 PL_CHECKED pl_err tool_document_read(struct pl_wr *out, const char *path, size_t max);
 

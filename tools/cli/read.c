@@ -8,6 +8,8 @@ static bool is_json(struct pl_span text, const char *path)
 {
     const char *dot = strrchr(path, '.');
     text = pl_trimmed(text);
+    while (pl_input_plain(&text)) /* such as a no-break space, which the check then names */
+        text = pl_trimmed(text);
     return (text.n && text.p[0] == '{') || (dot && strcmp(dot, ".json") == 0) ||
            pl_input_mentions_type(text);
 }

@@ -1,4 +1,6 @@
 /* Runs a command of `pleiad secret`. */
+#include "base/message.h"
+#include "platform/failure.h"
 #include "tools/secret/internal.h"
 
 #include <string.h>
@@ -25,10 +27,8 @@ int tool_secret_run(struct tool *t)
     if (e == PL_OK)
         return TOOL_DONE;
     fflush(stdout);
-    fputs("pleiad: ", stderr);
-    tool_put(stderr, pl_ls_message(e));
-    if (t->verbose)
-        fprintf(stderr, " (%s:%d)", e->file, e->line);
-    fputc('\n', stderr);
+    char message[PL_MESSAGE_SIZE];
+    pl_message(message, sizeof(message), pl_err_code(e), pl_failure_detail(e));
+    tool_fail_as(t, NULL, e, "%s", message);
     return tool_exit_of(pl_err_code(e));
 }

@@ -1,7 +1,7 @@
 // One key: its vaults, its builds and the people in its policy.
 import { api } from './api.js';
 import { mayChange, measurements, reviewChange } from './change.js';
-import { back, badge, button, card, el, facts, fill, follow, heading, loading, notice, problem, table } from './dom.js';
+import { back, badge, button, card, copyButton, el, facts, fill, follow, heading, loading, notice, problem, table } from './dom.js';
 import { policyOf, stagedCards } from './upgrades.js';
 import { custody, failure, isFrozen, keyLabel, keyState, margin, sentence, short } from './words.js';
 
@@ -49,11 +49,18 @@ function profileRow(view, key, name, profile) {
     mayChange(view) && button('Retire', '', () => reviewChange(view, key.name, { action: 'retire', profile: name }, `\u201c${name}\u201d`)));
 }
 
+/** @param {{ pem: string, ssh?: string }} half */
+function publicCard({ pem, ssh }) {
+  return card('Public key', el('pre', '', pem), copyButton(pem),
+    ssh && el('details', '', el('summary', '', 'For OpenSSH'), el('pre', '', ssh), copyButton(ssh)));
+}
+
 /** @param {View} view @param {KeyDetail} key */
 function policyCards(view, key) {
   const policy = policyOf(key), profiles = Object.entries(policy.profiles || {});
   return [
     stagedCards(view, key),
+    key.public_key && publicCard(key.public_key),
     profiles.length > 0 && card('Builds with access', profiles.map(([name, profile]) => profileRow(view, key, name, profile))),
     card('Named in the policy', facts(Object.entries(policy.principals).map(([group, members]) =>
       [group, Object.entries(members).map(([name, { kind }]) => `${name} (${kind})`).join(', ')])),

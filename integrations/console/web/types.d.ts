@@ -68,7 +68,10 @@ interface Policy {
 }
 /** The names in routes, and what people call each. */
 interface KeyList { keys: string[]; labels: Record<string, string>; error?: string }
-interface KeyDetail { name: string; label: string; vaults: { error: string; policy?: Policy; staged?: Staged[] }[] }
+interface KeyDetail {
+  name: string; label: string; public_key?: { pem: string; ssh?: string };
+  vaults: { error: string; policy?: Policy; staged?: Staged[] }[];
+}
 
 /** A build of an application's list; see private/builds.h. `request` is its promotion in the inbox. */
 interface Build {

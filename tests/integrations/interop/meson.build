@@ -13,3 +13,9 @@ foreach name, programs : {
   test(name, name == 'foreign_shares' ? unsimulated : simulated, args: files(name + '.py'), env: interop_env,
     depends: [pleiad] + programs, suite: 'e2e', protocol: 'tap', timeout: 180)
 endforeach
+test('readers', simulated, args: files('readers.py'), env: reference_env + {'SOURCE': meson.project_source_root()},
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+foreach name, runner : {'suggestions': unsimulated, 'completion': simulated}
+  test('typing_' + name, runner, args: [files('typing_aids.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endforeach

@@ -58,6 +58,23 @@ class Service:
         self.process.send_signal(signal.SIGHUP)
 
 
+def addresses():
+    """Tries each option of each service that its help describes as an address."""
+    for program, *needed in ((VAULTD, "--dir", "d"), (WITNESSD, "--dir", "d", "--logs", "l"),
+                             (REGISTRYD, "--db", "d", "--collateral", "c")):
+        names = re.findall(r"--([a-z-]+) HOST:PORT", desk.run(program, "--help").stdout)
+        ok(f"{os.path.basename(program)} has addresses", "listen" in names, names)
+        for name in names:
+            def check(value):
+                return desk.run(program, *needed, f"--{name}", value, "--check")
+            ok(f"--{name} takes an address", check("127.0.0.1:443").returncode == 0)
+            for value in "not an address", "127.0.0.1", "127.0.0.1:65536", "https://127.0.0.1:443", ":443", "[::1:443":
+                done = check(value)
+                ok(f"--check refuses --{name} {value}", done.returncode == 2 and f"--{name}: " in done.stderr, done)
+        done = desk.run(program, "--lisen", "x")
+        ok("a mistyped flag gets a suggestion", "(did you mean --listen?)" in done.stderr, done)
+
+
 def settings_files():
     def check(content, *flags):
         with open(path("a.conf"), "wb") as f:
@@ -81,10 +98,19 @@ def settings_files():
         ("another settings file", b"settings = b.conf\n", "only for the command line"),
         ("a binary file", b"dir = d\n\0\1\2\xff\n", "save it as UTF-8"),
         ("a number out of range", b"dir = d\nworkers = 99\n", "workers takes a number from 1 to 16"),
+        ("a mistyped option", b"dir = d\nlsiten = x\n", r"no such setting \(did you mean listen\?\)"),
+        ("a Markdown fence", b"```ini\ndir = d\n```\n", r"a\.conf:1: remove the Markdown fence"),
+        ("a quotation", b"> dir = d\n", r"a\.conf:1: the text is quoted"),
+        ("a no-break space before a value", b"dir = \xc2\xa0d\n", r"a\.conf:1: replace this no-break space"),
+        ("an unknown TEE", b"dir = d\ntee = sxg\n", r"a\.conf:2: tee: "),
+        ("half a digest", b"dir = d\noperator = abcd\n", r"a\.conf:2: operator: "),
+        ("half an id", b"dir = d\nerase = abcd\n", r"a\.conf:2: erase: "),
+        ("metrics for everybody", b"dir = d\nmetrics = 0.0.0.0:9443\n", r"a\.conf:2: metrics: .*loopback"),
         ("more than 64 KiB", b"#" * 65537, r"a\.conf: .*large"),
     ]:
         done = check(content)
         ok(f"settings: {name} is refused", done.returncode == 2 and re.search(message, done.stderr), done)
+    ok("a path keeps its no-break space", check("dir = a\u00a0b\n".encode()).returncode == 0)
     ok("a flag overrides the file", check(b"dir = d\nworkers = 99\n", "--workers", "2").returncode == 0)
     done = desk.run(VAULTD, "--settings", "missing.conf")
     ok("a named file must exist", done.returncode == 2 and "missing.conf" in done.stderr, done)
@@ -214,6 +240,7 @@ def test():
         os.symlink(program, path("bin/pleiad-" + name))
     desk.run(os.environ["SIMD"], "--new-authority", path("home/authority")).check_returncode()
     settings_files()
+    addresses()
     vaults_as_services()
     other_services()
     environment_files()

@@ -1,0 +1,1 @@
+tool_sources += files('bash.c', 'names.c')
