@@ -1,4 +1,4 @@
-#include "tools/completion/completion.h"
+#include "tools/cli/completion.h"
 #include "tools/home.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #define PL_DAEMONS_COMMON_DAEMON_H
 
 #include "base/base.h"
-#include "platform/input/nearest.h"
+#include "platform/input/input.h"
 #include "platform/metrics.h"
 #include "platform/trust/trust.h"
 

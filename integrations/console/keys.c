@@ -116,8 +116,15 @@ static json_t *public_key_as(struct pl_hsm_key *key, enum pl_hsm_format format)
 /* NULL for a key without a public half, or one that the console's member may not read. */
 static json_t *public_half(const struct key *key, const char *name)
 {
+    struct pl_hsm *as_owner PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_hsm_key *typed PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    if (!key->label || pl_hsm_key_open(&typed, key->handle->hsm, name) != PL_OK)
+    const struct pl_hsm_config config = hsm_config(key->console);
+    if (!key->label)
+        return NULL;
+    /* A sole owner's console connects with a key of its own, which no policy lets describe. */
+    if (!key->console->roster && config.as_owner && pl_hsm_open(&as_owner, &config) != PL_OK)
+        return NULL;
+    if (pl_hsm_key_open(&typed, as_owner ? as_owner : key->handle->hsm, name) != PL_OK)
         return NULL;
     return json_pack("{so,so*}", "pem", public_key_as(typed, PL_HSM_PEM), "ssh",
                      public_key_as(typed, PL_HSM_SSH));

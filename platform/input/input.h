@@ -113,8 +113,8 @@ struct pl_input_damage {
     struct pl_input_place place;
     bool is_fatal; /* no reader takes such a file, so this is why it was refused */
 };
-/* Finds a missing end, a quotation, a Markdown fence or a no-break space in a file that a reader has
- * refused. JSON that is well formed has none of them. */
+/* Finds a missing end, a quotation, a Markdown fence or a no-break space in a file that a reader
+ * has refused. JSON that is well formed has none of them. */
 struct pl_input_damage pl_input_damage(struct pl_span text);
 
 /* Appends an id or code without line ends and invisible characters, without the spaces and quotes
@@ -125,6 +125,22 @@ void pl_input_one_line(struct pl_wr *out, struct pl_span text);
 /* If *text begins with a typographic dash, space or quote, or an invisible character, moves behind
  * that and returns its ASCII form, which may be "". Otherwise returns NULL. */
 const char *pl_input_plain(struct pl_span *text);
+
+/* ---- The word that somebody probably meant by one that is unknown ---- */
+
+/* Set `typed`, leave the rest zero, and offer every valid word. */
+struct pl_nearest {
+    struct pl_span typed;
+    struct pl_span best; /* empty while no word is near enough; it borrows from that word */
+    size_t distance;
+    char hint[96];
+};
+
+/* Keeps the word if it is the first of the nearest. It is near enough if `typed` is its beginning,
+ * or differs by one slip of the fingers, or by two in a long word. Case does not count. */
+void pl_nearest_offer(struct pl_nearest *n, struct pl_span word);
+/* Returns " (did you mean PREFIXWORD?)" in n->hint, or "" if no word was near enough. */
+const char *pl_nearest_hint(struct pl_nearest *n, const char *prefix);
 
 /* ---- JSON ---- */
 

@@ -34,15 +34,9 @@ static const char *syntax_cause(struct pl_span text, size_t at)
     static const char comments[] = "JSON has no comments";
     static const char quotes[] = "strings need straight double quotes";
     static const char *const rows[][2] = {
-        {"#", comments},
-        {"//", comments},
-        {"/*", comments},
-        {"'", quotes},
-        {"\xe2\x80\x9c", quotes},
-        {"\xe2\x80\x9d", quotes},
-        {"`", PL_REMEDY_FENCE},
-        {">", PL_REMEDY_QUOTATION},
-        {"\xc2\xa0", PL_REMEDY_NO_BREAK_SPACE},
+        {"#", comments},        {"//", comments},           {"/*", comments},
+        {"'", quotes},          {"\xe2\x80\x9c", quotes},   {"\xe2\x80\x9d", quotes},
+        {"`", PL_REMEDY_FENCE}, {">", PL_REMEDY_QUOTATION}, {"\xc2\xa0", PL_REMEDY_NO_BREAK_SPACE},
     };
     const struct pl_span before = pl_trimmed(pl_span(text.p, at));
     struct pl_span rest = pl_trimmed(pl_input_after(text, at));

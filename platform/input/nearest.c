@@ -1,4 +1,5 @@
-#include "platform/input/nearest.h"
+/* Suggestions for mistyped words. */
+#include "platform/input/input.h"
 
 #include <ctype.h>
 #include <stdio.h>

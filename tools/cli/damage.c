@@ -1,4 +1,4 @@
-/* The damaged copy: a file that a command has refused because of what a mail or a chat did to it. */
+/* The damaged copy: a file that was refused because of what a mail or a chat did to it. */
 #include "private/requests.h"
 #include "tools/cli/input.h"
 

@@ -1,4 +1,4 @@
-tool_sources += files('asking.c', 'container.c', 'data_grant.c', 'defaults.c', 'disk.c', 'each_change.c', 'each_key.c', 'each_request.c',
+tool_sources += files('asking.c', 'completion_bash.c', 'completion_names.c', 'container.c', 'data_grant.c', 'defaults.c', 'disk.c', 'each_change.c', 'each_key.c', 'each_request.c',
   'failures.c',
   'fetch.c', 'joint.c', 'keys.c', 'launch.c', 'maintained.c', 'name.c',
   'pins.c', 'requests.c', 'retired.c', 'rivals.c', 'session.c', 'tracked.c', 'tracking.c')

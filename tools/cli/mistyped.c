@@ -1,6 +1,5 @@
 #include "tools/cli/mistyped.h"
 #include "platform/input/input.h"
-#include "platform/input/nearest.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -264,6 +264,11 @@ def literal():
            any(entry.get('build', '').startswith('shop-v1@')
                for log in history['vaults'] for entry in log['entries']),
            history)
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
+    team.does('ann', 'key', 'rotate', '--key', 'release')
+    half = Browser(team, 'ben').api('keys/release').get('public_key', {})
+    ok("an administrator's console shows a key's public half",
+       half.get('pem') == team.does('ann', 'key', 'public', '--key', 'release'), half)
     disk = names['shop/data']
     answer = b.change(disk, 'promote', profile='shop-v2')
     ok("the shared console names the disk in an administrator's command",

@@ -75,6 +75,10 @@ def check_people(c):
     c.refuses('an approver cannot freeze', 'ROLE', '/api/keys/release/change', {'action': 'freeze'}, approver)
     for verb in 'retry', 'dismiss':
         c.refuses(f'an approver cannot {verb} a change', 'ROLE', f'/api/unfinished/x/{verb}', {}, approver)
+    half = c.send('/api/keys/release', None, approver)[1].get('public_key', {})
+    for form in 'pem', 'ssh':
+        printed = pleiad('key', 'public', '--key', 'release', '--format', form).stdout.strip()
+        ok(printed and half.get(form, '').strip() == printed, f"a key's page has its public half as {form}", half)
     c.refuses('a change needs its review', 'REVIEW', '/api/keys/release/change', {'action': 'freeze'}, admin)
     c.refuses('a key is never a file outside the folder', 'NAME_UNKNOWN', '/api/keys/policy.json', None, admin)
     c.refuses('a large body is refused unread', 'SIZE', '/api/session', '', Content_Length='40000')

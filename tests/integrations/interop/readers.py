@@ -82,12 +82,14 @@ def make_samples(team):
     write('rosters.json', read(*glob.glob(HOME + '/rosters.*.json')))
     write('secret.json', json.dumps({'password': 'correct horse'}))
     write('limits.json', json.dumps({'limits': {'log_days': 90}}))
-    write('logins.json', json.dumps({'pleiad_logins': 2, 'agents': 'agents', 'policies': {
-        'shop': [{'paths': ['secret/shop/*'], 'operations': ['read']}]}, 'mounts': {'jwt': {
-        'type': 'jwt', 'issuer': 'https://ci.example.org', 'jwks_url': 'https://ci.example.org/keys',
-        'roles': {'deploy': {'audience': 'pleiad', 'policies': ['shop'], 'claims': {'repository': ['acme/shop']}}}}}}))
-    for name, line in [('v1.profile', 'sim measure --as shop -- /bin/true'), ('attestation', 'key attest --key release'),
-                       ('ssh.pub', 'key public --key release --format ssh'), ('release.pub', 'key public --key release'),
+    role = {'audience': 'pleiad', 'policies': ['shop'], 'claims': {'repository': ['acme/shop']}}
+    mount = {'type': 'jwt', 'issuer': 'https://ci.example.org', 'jwks_url': 'https://ci.example.org/keys',
+             'roles': {'deploy': role}}
+    write('logins.json', json.dumps({'pleiad_logins': 2, 'agents': 'agents', 'mounts': {'jwt': mount},
+                                     'policies': {'shop': [{'paths': ['secret/shop/*'], 'operations': ['read']}]}}))
+    for name, line in [('v1.profile', 'sim measure --as shop -- /bin/true'),
+                       ('attestation', 'key attest --key release'), ('release.pub', 'key public --key release'),
+                       ('ssh.pub', 'key public --key release --format ssh'),
                        ('ssh.sig', 'sign --key release --format ssh secret.json')]:
         write(name, team.does('ann', *line.split()))
 
@@ -120,8 +122,8 @@ def completeness():
 
 
 def field_values(team):
-    for what, value, warning in [('a byte order mark', '\ufeffsecret', 'byte order mark'), ('CRLF', 'secret\r\n', 'CRLF'),
-                                 ('a line feed', 'secret\n', '')]:
+    for what, value, warning in [('a byte order mark', '\ufeffsecret', 'byte order mark'),
+                                 ('CRLF', 'secret\r\n', 'CRLF'), ('a line feed', 'secret\n', '')]:
         done = team.at('agent1', 'kv', 'put', 'secret/field', '--field', 'p', input=value)
         ok(f'a value with {what} gets {"a" if warning else "no"} warning, which does not show it',
            done.returncode == 0 and warning in done.stderr and bool(warning) == ('warning' in done.stderr)

@@ -1,5 +1,5 @@
 /* Completion for bash, from the same rows as the parser. */
-#include "tools/completion/completion.h"
+#include "tools/cli/completion.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* The names of keys, members and applications that shell completion offers. */
-#ifndef PL_TOOLS_COMPLETION_COMPLETION_H
-#define PL_TOOLS_COMPLETION_COMPLETION_H
+#ifndef PL_TOOLS_CLI_COMPLETION_H
+#define PL_TOOLS_CLI_COMPLETION_H
 
 #include "tools/tool.h"
 

@@ -1,7 +1,7 @@
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/team_names.h"
-#include "tools/completion/completion.h"
+#include "tools/cli/completion.h"
 #include "tools/home.h"
 
 #include <stdio.h>

@@ -1,1 +1,0 @@
-tool_sources += files('bash.c', 'names.c')
