@@ -356,6 +356,7 @@ int audit_compare(struct tool *t)
 {
     static const char *const heads[COLUMNS] = {"WHEN", "WHAT", "BY", "WHERE", "ODD"};
     static struct audit_key k;
+    k.reads_all = true;
     int code = audit_key_open(&k, t);
     if (code < 0) {
         struct history h = {

@@ -21,6 +21,14 @@ pl_err audit_note_gap(void *tool, const struct pl_audit_gap *gap)
     return PL_OK;
 }
 
+pl_err audit_key_note_departures(struct audit_key *k)
+{
+    if (pl_history_origins_are_whole(&k->origins, pl_admin_key(k->s.admin)))
+        return PL_OK;
+    return pl_archive_read_as(k->s.admin,
+                              &(struct pl_archive_order){.gap = audit_note_gap, .arg = k->t});
+}
+
 int audit_key_open(struct audit_key *k, struct tool *t)
 {
     k->t = t;
@@ -31,9 +39,8 @@ int audit_key_open(struct audit_key *k, struct tool *t)
     k->options.size = sizeof(k->options);
     k->options.patience_s = (unsigned)tool_number(t, "patience", k->options.patience_s);
     pl_err e = pl_audit_open(&k->reader, k->s.admin, &k->options);
-    if (e == PL_OK)
-        e = pl_archive_read_as(k->s.admin,
-                               &(struct pl_archive_order){.gap = audit_note_gap, .arg = t});
+    if (e == PL_OK && !k->reads_all)
+        e = audit_key_note_departures(k);
     if (e != PL_OK)
         return tool_app_fail(t, k->s.j.app, tool_text(t, "descriptor"), e);
     k->info = pl_admin_key(k->s.admin);
@@ -68,6 +75,7 @@ pl_err audit_key_record(struct audit_key *k, size_t i, pl_err e)
 }
 
 struct taking {
+    struct audit_key *k;
     audit_take *take;
     void *ctx;
     pl_err error;
@@ -76,13 +84,14 @@ struct taking {
 static bool take_entry(void *arg, const struct pl_audit_entry *entry)
 {
     struct taking *x = arg;
+    pl_history_origins_note(&x->k->origins, entry, x->k->info);
     x->error = x->take(x->ctx, entry);
     return x->error == PL_OK;
 }
 
 pl_err audit_key_read(struct audit_key *k, size_t i, audit_take *take, void *ctx)
 {
-    struct taking x = {take, ctx, PL_OK};
+    struct taking x = {k, take, ctx, PL_OK};
     const pl_err e = audit_key_record(k, i, pl_audit_read(k->reader, i, take_entry, &x));
     if (x.error == PL_OK)
         return e;
@@ -95,6 +104,8 @@ pl_err audit_key_read_all(struct audit_key *k, audit_take *take, void *ctx)
     size_t answered = 0;
     for (size_t i = 0; i < k->info->vaults; i++)
         answered += audit_key_read(k, i, take, ctx) == PL_OK;
+    if (k->reads_all)
+        PL_TRY(audit_key_note_departures(k));
     PL_REQUIRE(answered == k->info->vaults, KEYS_SOME);
     return PL_OK;
 }

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_AUDIT_KEY_H
 #define PL_TOOLS_AUDIT_KEY_H
 
-#include "pleiad/audit.h"
+#include "private/history.h"
 #include "tools/seats.h"
 
 enum { AUDIT_WORDS = 1024 };
@@ -14,6 +14,8 @@ struct audit_key {
     struct tool *t;
     struct tool_seats s;
     struct pl_audit_options options; /* set before audit_key_open() */
+    bool reads_all; /* likewise, if vaults that have left are to be named after the reading */
+    struct pl_history_origins origins;
     struct pl_audit_reader *reader;
     const struct pl_descriptor_info *info;
     struct audit_vault {
@@ -25,6 +27,8 @@ struct audit_key {
 /* Reads the descriptor and the anchor. Returns -1, or an exit code. Close it in either case. */
 int audit_key_open(struct audit_key *k, struct tool *t);
 void audit_key_close(struct audit_key *k);
+/* Names the vaults that have left, unless the entries so far show that none has had this key. */
+PL_CHECKED pl_err audit_key_note_departures(struct audit_key *k);
 /* After a call of the reader: copies the vault's row to the job's report, notes once if it has
  * archived part of its log, and returns `e`. */
 pl_err audit_key_record(struct audit_key *k, size_t i, pl_err e);

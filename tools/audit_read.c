@@ -139,6 +139,7 @@ static pl_err read_all(struct reading *r, struct audit_key *k)
         pl_wr_str(&r->json, k->vault[i].id);
         pl_wr_str(&r->json, "\"}");
     }
+    PL_TRY(audit_key_note_departures(k));
     pl_wr_str(&r->json, "]");
     PL_TRY(pl_wr_end(&r->json));
     if (r->t->json)
@@ -180,6 +181,7 @@ static int read_one(struct tool *t)
                                                "BY",    "RULE",  "PROVED", "REASON"};
     static struct audit_key k;
     const struct audit_saver saver = {.folder = tool_text(t, "save")};
+    k.reads_all = true;
     int code = audit_key_open(&k, t);
     pl_err e = code < 0 ? audit_save_begin(&saver) : PL_OK;
     if (e != PL_OK)

@@ -2,10 +2,11 @@
  * which is written with 20 digits. Its first line is
  *
  *     {"entries":N, "from":INDEX, "key_list":B64U, "lacks_before":TIME, "next":INDEX, "root":HEX,
- *      "since":TIME, "size":N, "team":ID, "typ":"pleiad-audit-archive-2", "until":TIME}
+ *      "since":TIME, "size":N, "team":ID, "typ":"pleiad-audit-archive-3", "until":TIME}
  *
  * and N lines follow. Each is a key_log with only chained entries, or a key_log_entry with its
- * receipt. A file that has only the second kind is a pleiad-audit-archive-1.
+ * receipt. A file without the entries of rosters and holds is a pleiad-audit-archive-2. If it also
+ * has only the second kind of line, it is a pleiad-audit-archive-1.
  *
  * VAULT_ID/removed.json is the first line of the newest file that the retention has removed, with
  * N = 0. It explains the gap to readers, and has the position if no other file is left. */
@@ -23,7 +24,8 @@ struct pl_archive_segment_head {
     uint8_t team[32], key_list[PL_KEY_LIST_BYTES];
     size_t key_list_n;
     uint64_t from, next, entries; /* it has so many lines, whose entries are all below `next` */
-    bool is_chained;              /* the file is of version 2 */
+    bool is_chained;              /* the file is at least of version 2 */
+    bool has_team;                /* it is of version 3 */
     int64_t since_s, until_s;     /* the period that it covers */
     int64_t lacks_before_s;    /* the vault's retention had ended for older entries; 0: for none */
     struct pl_head checkpoint; /* the last that was seen */

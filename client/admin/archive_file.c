@@ -14,6 +14,7 @@
 
 #define TYP_1 "pleiad-audit-archive-1"
 #define TYP_2 "pleiad-audit-archive-2"
+#define TYP_3 "pleiad-audit-archive-3"
 #define REMOVED "/removed.json"
 #define SUFFIX ".jsonl"
 enum { DIGITS = 20, HEAD_BYTES = 2 * PL_KEY_LIST_BYTES + 4096 };
@@ -30,7 +31,8 @@ static bool parse_head(struct pl_archive_segment_head *h, struct pl_span line)
 {
     struct pl_json j;
     const struct pl_span typ = pl_json_member(line, "typ");
-    h->is_chained = pl_span_is(typ, "\"" TYP_2 "\"");
+    h->has_team = pl_span_is(typ, "\"" TYP_3 "\"");
+    h->is_chained = h->has_team || pl_span_is(typ, "\"" TYP_2 "\"");
     return (h->is_chained || pl_span_is(typ, "\"" TYP_1 "\"")) &&
            pl_json_u53(pl_json_at(&j, line, "entries"), PL_U53_MAX, &h->entries) &&
            pl_json_u53(pl_json_at(&j, line, "next"), PL_U53_MAX, &h->next) &&
@@ -144,6 +146,13 @@ pl_err pl_archive_segments_remove(const struct pl_archive_segments *all, size_t 
     return PL_OK;
 }
 
+static const char *typ_of(const struct pl_archive_segment_head *head)
+{
+    if (head->has_team)
+        return TYP_3;
+    return head->is_chained ? TYP_2 : TYP_1;
+}
+
 static pl_err write_file(const struct pl_archive_segments *all, const char *name,
                          const struct pl_archive_segment_head *head, struct pl_span lines)
 {
@@ -161,7 +170,7 @@ static pl_err write_file(const struct pl_archive_segments *all, const char *name
     pl_jw_put_time(&j, "since", head->since_s);
     pl_jw_put_u64(&j, "size", head->checkpoint.size);
     pl_jw_put_hex(&j, "team", PL_ARR(head->team));
-    pl_jw_put_text(&j, "typ", head->is_chained ? TYP_2 : TYP_1);
+    pl_jw_put_text(&j, "typ", typ_of(head));
     pl_jw_put_time(&j, "until", head->until_s);
     pl_jw_close(&j, '}');
     pl_wr_u8(&w, '\n');
@@ -186,5 +195,6 @@ pl_err pl_archive_removed_write(const struct pl_archive_segments *all,
 {
     newest.entries = 0;
     newest.is_chained = true;
+    newest.has_team = false;
     return write_file(all, REMOVED, &newest, PL_LIT(""));
 }

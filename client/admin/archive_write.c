@@ -70,6 +70,7 @@ static bool take_chain(void *arg, const struct pl_audit_chain *chain)
     if (chain->latest_s > x->latest_s)
         x->latest_s = chain->latest_s;
     x->head.is_chained = true;
+    x->head.has_team |= chain->has_team;
     x->lines.bad |= pl_api_write_key_log(&x->lines, &line) != PL_OK;
     return end_line(x, chain->next);
 }
@@ -131,6 +132,7 @@ static pl_err store(struct extension *x, const struct pl_archive_segments *all,
     struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SEGMENT_BYTES);
     if (all->n && continues(last, &x->head)) {
         x->head.is_chained |= last->head.is_chained;
+        x->head.has_team |= last->head.has_team;
         x->head.from = last->head.from;
         x->head.since_s = last->head.since_s;
         x->head.lacks_before_s = last->head.lacks_before_s;

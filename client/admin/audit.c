@@ -249,6 +249,7 @@ static pl_err take_chained(const struct visit *x, const struct pl_api_key_log *m
         PL_TRY(pl_entry_check_chained(&when_s, reader->admin->info.vault->handle, &entry));
         if (when_s > all.latest_s)
             all.latest_s = when_s;
+        all.has_team |= pl_payload_team_document(entry.payload).n > 0;
         if (x->each && !reader->take_chain)
             PL_TRY(deliver_chained(x, &entry, &chain, m->checkpoint));
         v->position.entries++;

@@ -30,6 +30,7 @@ struct pl_audit_chain {
     struct pl_span entries;
     uint64_t next;    /* the index behind the last */
     int64_t latest_s; /* the greatest when_s among them */
+    bool has_team;    /* one of them is a roster or a hold */
 };
 
 struct pl_audit_reader {
@@ -54,6 +55,8 @@ PL_CHECKED pl_err pl_audit_replay(uint64_t *out_line, struct pl_audit_reader *re
                                   struct pl_span key_list, struct pl_span lines,
                                   pl_audit_callback *each, void *arg);
 
+/* The signed roster or hold in the payload of a checked entry. Empty for any other kind. */
+struct pl_span pl_payload_team_document(struct pl_span payload);
 /* The handle in the entry's payload; zeros if it has none. */
 void pl_entry_read_handle(uint8_t out[static PL_HANDLE_BYTES],
                           const struct pl_api_key_log_entry *m);

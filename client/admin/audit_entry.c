@@ -35,6 +35,12 @@ static struct pl_entry entry_of(const struct pl_api_key_log_entry *m)
                              .body = pl_span_sub(m->payload, 2, m->payload.n - 2)};
 }
 
+struct pl_span pl_payload_team_document(struct pl_span payload)
+{
+    const struct pl_entry entry = entry_of(&(struct pl_api_key_log_entry){.payload = payload});
+    return pl_entry_team_document(&entry);
+}
+
 void pl_entry_read_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_api_key_log_entry *m)
 {
     const struct pl_entry entry = entry_of(m);

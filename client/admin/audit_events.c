@@ -300,3 +300,8 @@ const char *pl_audit_field(char out[static PL_AUDIT_FIELD_SIZE], const struct pl
     pl_json_at(&j, pl_span_str(event->json), name);
     return pl_json_str(&j, out, PL_AUDIT_FIELD_SIZE, 1, NULL) ? out : "";
 }
+
+bool pl_audit_is_of_team(const char *kind)
+{
+    return strcmp(kind, "ROSTER") == 0 || strcmp(kind, "HOLD") == 0;
+}

@@ -209,6 +209,8 @@ static void put_caller(struct pl_wr *w, const struct act *a)
         (void)snprintf(text, sizeof(text), " (key %.8s)", a->entry->caller ? a->entry->caller : "");
         pl_wr_str(w, *principals ? principals : "an unknown caller");
         pl_wr_str(w, a->entry->caller ? text : "");
+    } else if (is(a, "kind", "ROSTER")) {
+        pl_wr_str(w, "the founder"); /* nobody signs the first roster */
     } else {
         pl_wr_str(w, has(a, "error") ? "an unknown caller" : "the vaults");
     }
@@ -520,6 +522,16 @@ static void put_what(struct pl_wr *w, const struct act *a)
 {
     char buffer[FIELD];
     const char *text = pl_audit_field(buffer, a->entry, "text");
+    if (is(a, "kind", "HOLD")) {
+        pl_wr_str(w, text);
+        return;
+    }
+    if (is(a, "kind", "ROSTER")) {
+        pl_wr_str(w, "changed the team");
+        put_field(w, " with ", a, "approved_by");
+        put(w, " in ", text);
+        return;
+    }
     if (a->verb->kind) {
         put_verb(w, a);
         put(w, " ", a->subject);
@@ -564,6 +576,7 @@ static void put_vaults(struct pl_wr *w, const struct act *a)
 static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
 {
     char what[5 * FIELD] = "", vaults[FIELD / 2] = "", key[FIELD];
+    const bool of_team = pl_audit_is_of_team(pl_audit_field(key, a->entry, "kind"));
     struct pl_wr w = pl_wr_fixed(what, sizeof(what) - 1);
     put_what(&w, a);
     w = pl_wr_fixed(vaults, sizeof(vaults) - 1);
@@ -574,6 +587,7 @@ static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
                                                    .what = what,
                                                    .vaults = vaults,
                                                    .key = pl_audit_field(key, a->entry, "key"),
+                                                   .of_team = of_team,
                                                    .steps = a->steps,
                                                    .refused = has(a, "error"),
                                                    .approved = has(a, "approvers"),

@@ -152,7 +152,7 @@ bool pl_roster_has_custodian(const struct pl_roster *r, const struct pl_api_team
 
 static const char *key_origin(const struct page *p, const struct pl_api_team_custodian *is)
 {
-    if (pl_roster_has_custodian(p->request->current, is))
+    if (!p->request->current || pl_roster_has_custodian(p->request->current, is))
         return is->has_signature ? "It is marked as signed by that custodian. To verify that, give "
                                    "`pleiad approval "
                                    "sign` their certificate with --custodians."
@@ -751,12 +751,11 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
 {
     static const struct pl_roster_request none;
     const struct page p = {out, c, &none, was, is, true, NULL};
-    pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
-                    (unsigned long long)was->m.serial, pl_hex32(was->sha256).text,
-                    (unsigned long long)is->m.serial, pl_hex32(is->sha256).text);
     tell_people(&p);
     tell_custodians(&p);
     tell_vaults(&p);
+    tell_lost(&p);
+    tell_restored(&p);
     pl_display_builds(out, was->m.vault_profiles, is->m.vault_profiles);
     if (!same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
@@ -772,10 +771,6 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
                              "file with the rest of one is missing.");
     if (was->annex.n && is->annex.n && pl_annex_is_complete(was) && pl_annex_is_complete(is))
         tell_annex(&p);
-    if (pl_roster_has_annex(was) &&
-        (!pl_roster_has_annex(is) || memcmp(was->annex_sha256, is->annex_sha256, 32) != 0))
-        pl_display_line(out,
-                        "Replace the suspensions, lists of builds and logins by that roster's.");
     tell_settings(&p);
     return pl_wr_end(out);
 }

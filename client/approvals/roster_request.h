@@ -47,8 +47,8 @@ PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
  * the rest of it, and is not shown it again merely because another one joins. */
 PL_CHECKED pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c,
                                     const struct pl_roster_request *r, bool is_for_admin);
-/* The difference between the newest rosters of two histories, without their configurations and the
- * texts of their policies. */
+/* The difference between any two rosters, without their holds, their configurations and the texts
+ * of their policies. */
 PL_CHECKED pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c,
                                     const struct pl_roster *was, const struct pl_roster *is);
 /* Whether the signers see all of `next`: it has a new administrator or a higher quorum, or is the

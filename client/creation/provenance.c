@@ -129,6 +129,19 @@ static bool is_accepted_by_one(struct inquiry *q, const struct pl_hsm_key *key)
     return answered && take_answer(q, answer) == PL_OK && q->accepted;
 }
 
+/* A vault does not describe a key to a caller whom its policy does not name. */
+static pl_err explain_denial(pl_err e, const struct pl_hsm_key *key)
+{
+    const struct pl_roster_member *self = pl_anchor_member(key->hsm->anchor, key->hsm->app);
+    if (!self)
+        return pl_hsm_explain(e, "this caller may not use the key %s, or it no longer exists",
+                              key->name);
+    return pl_hsm_explain(e,
+                          "%s may not use the key %s, or it no longer exists; an administrator can "
+                          "allow it with `pleiad key allow --key %s --to %s --op OPERATION`",
+                          self->name, key->name, key->name, self->name);
+}
+
 static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
 {
     struct pl_vault_self *self PL_CLEANUP(pl_heap_cleanup) = calloc(key->replicas, sizeof(*self));
@@ -151,6 +164,8 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                               "member may have forged; tell the administrators",
                               key->name);
     const pl_err failure = pl_verdict_of(&q->answers, 1).error;
+    if (!q->refused && pl_err_code(failure) == PL_E_DENIED)
+        return explain_denial(failure, key);
     if (!q->refused && failure != PL_OK)
         return pl_hsm_explain(failure, "no vault describes %s, so its provenance is unknown",
                               key->name);

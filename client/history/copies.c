@@ -1,4 +1,4 @@
-/* The names of the copies in a vault's whole log. */
+/* The names of the copies in a vault's whole log, and where copies have come from. */
 #include "client/history/history.h"
 #include "private/deletions.h"
 
@@ -144,4 +144,31 @@ bool pl_history_copies_shown(const struct pl_history_copies *all,
     const struct pl_history_copy *found =
         find(all, copy_at(copy->place.vault_id, copy->handle, copy->signer_sha256));
     return found && found->shown;
+}
+
+static void toggle(uint8_t sum[static PL_ID_BYTES], const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < PL_ID_BYTES; i++)
+        sum[i] ^= vault_id[i];
+}
+
+void pl_history_origins_note(struct pl_history_origins *o, const struct pl_audit_entry *entry,
+                             const struct pl_descriptor_info *key)
+{
+    o->created += strcmp(entry->kind, "CREATE") == 0;
+    if (strcmp(entry->kind, "RECEIVED") == 0) {
+        o->received++;
+        toggle(o->unmatched, key->vault[entry->vault].place.vault_id);
+    }
+    if (entry->target)
+        toggle(o->unmatched, entry->target);
+    o->moved |= entry->gone.n || strcmp(entry->kind, "RETURNED") == 0 ||
+                (entry->ceremony && strcmp(entry->ceremony, "reshare") == 0);
+}
+
+bool pl_history_origins_are_whole(const struct pl_history_origins *o,
+                                  const struct pl_descriptor_info *key)
+{
+    return !o->moved && !key->generation && o->created && o->created + o->received == key->vaults &&
+           pl_span_zero(PL_ARR(o->unmatched));
 }

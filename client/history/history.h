@@ -31,4 +31,22 @@ bool pl_history_copies_shown(const struct pl_history_copies *all,
                              const struct pl_descriptor_place *copy);
 void pl_history_copies_free(struct pl_history_copies *all);
 
+/* ---- read.c ---------------------------------------------------------------------------------- */
+
+/* Whether the history's order asks for this entry. */
+bool pl_history_selects(const struct pl_history *h, const struct pl_audit_entry *m);
+
+/* ---- team.c ---------------------------------------------------------------------------------- */
+
+/* Takes the entry of a roster or a hold, unless that lacks the team's signatures. */
+PL_CHECKED pl_err pl_history_team_add(struct pl_history *h, const struct pl_audit_log *log,
+                                      const struct pl_audit_entry *entry);
+/* Returns the entry with its caller's name, if only a logged roster has that. The name is valid
+ * until the next roster is added. */
+struct pl_audit_entry pl_history_team_name(const struct pl_history *h,
+                                           const struct pl_audit_entry *entry);
+/* Adds an act to `ready` for each hold, and for each change that a roster has made. */
+PL_CHECKED pl_err pl_history_team_tell(struct pl_history *h);
+void pl_history_team_free(struct pl_history_team *team); /* NULL is allowed */
+
 #endif

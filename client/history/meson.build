@@ -1,2 +1,2 @@
 # include/private/history.h
-client_sources += files('copies.c', 'paths.c', 'read.c', 'sources.c')
+client_sources += files('copies.c', 'paths.c', 'read.c', 'sources.c', 'team.c')

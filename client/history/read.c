@@ -22,6 +22,7 @@ struct reading {
     struct pl_admin *admin;
     struct pl_audit_reader *reader;
     struct pl_audit_events events;
+    struct pl_history_origins origins;
     pl_err fatal;
     size_t taken;
     struct {
@@ -36,6 +37,7 @@ void pl_history_end(struct pl_history *h)
     free(h->positions.at);
     pl_history_copies_free(&h->copies);
     pl_history_paths_free(&h->paths);
+    pl_history_team_free(h->team);
     pl_audit_events_free(&h->ready);
     pl_audit_events_free(&h->unnamed);
 }
@@ -81,7 +83,7 @@ static void show_progress(const struct pl_history *h, const char *task, size_t d
 /* ---- Entries --------------------------------------------------------------------------------- */
 
 /* Reading the log is logged too, so showing those entries would never end. */
-static bool selects(const struct pl_history *h, const struct pl_audit_entry *m)
+bool pl_history_selects(const struct pl_history *h, const struct pl_audit_entry *m)
 {
     if (strcmp(m->kind, "AUDIT") == 0 || (m->when_s && m->when_s < h->order.since_s))
         return false;
@@ -99,11 +101,13 @@ static struct pl_audit_log log_of(const struct pl_audit_vault *v)
     return (struct pl_audit_log){.vault_id = v->place.vault_id, .key = v->position.log_key};
 }
 
-static bool take(void *arg, const struct pl_audit_entry *m)
+static bool take(void *arg, const struct pl_audit_entry *entry)
 {
     struct reading *r = arg;
     struct pl_history *h = r->h;
-    const bool selected = selects(h, m);
+    const struct pl_audit_entry named = pl_history_team_name(h, entry), *m = &named;
+    const bool selected = pl_history_selects(h, m);
+    pl_history_origins_note(&r->origins, m, pl_admin_key(r->admin));
     r->fatal = pl_history_paths_learn(&h->paths, m, selected);
     if (selected && r->fatal == PL_OK) {
         if (h->order.follows && r->taken++ == BATCH) {
@@ -309,12 +313,14 @@ static pl_err read_source(struct pl_history *h, struct pl_history_source *source
     struct reading r PL_CLEANUP(reading_end) = {.h = h, .source = source, .fatal = PL_OK};
     const pl_err why = open_source(&r);
     source->finished = !source->listed;
+    h->moved |= why != PL_OK;
     if (why != PL_OK)
         return source->listed ? pl_history_report(h, source->name, NULL, why) : PL_OK;
     pl_audit_events_find_departures(&h->ready, r.admin);
     for (size_t i = 0; i < pl_admin_key(r.admin)->vaults; i++)
         PL_TRY(read_copy(&r, i));
     PL_TRY(report_refusals(&r));
+    h->moved |= !pl_history_origins_are_whole(&r.origins, pl_admin_key(r.admin));
     source->finished &= !h->has_more;
     return h->order.follows ? hold_back(&r) : pl_audit_events_move(&h->ready, &r.events);
 }
@@ -346,12 +352,15 @@ struct whole_log {
 };
 
 /* `copy` is NULL if no descriptor names the entry's. */
-static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *m,
+static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *entry,
                       const struct pl_history_copy *copy)
 {
     struct pl_history *h = w->h;
     char handle[PL_B64U_LEN(16) + 2] = "#";
-    const bool selected = selects(h, m);
+    if (pl_audit_is_of_team(entry->kind))
+        return pl_history_team_add(h, &w->log, entry);
+    const struct pl_audit_entry named = pl_history_team_name(h, entry), *m = &named;
+    const bool selected = pl_history_selects(h, m);
     PL_TRY(pl_history_paths_learn(&h->paths, m, selected));
     if (!selected)
         return PL_OK;
@@ -430,7 +439,8 @@ pl_err pl_history_add_archived(struct pl_audit_events *named, struct pl_history 
     if (!copy)
         copy = pl_history_copies_with_handle(&h->copies, entry->handle);
     memcpy(w.key.vault->place.vault_id, log->vault_id, PL_ID_BYTES);
-    return copy || entry->of_vault || any ? add_any(&w, entry, copy) : PL_OK;
+    const bool concerns_key = copy || (entry->of_vault && !pl_audit_is_of_team(entry->kind));
+    return concerns_key || any ? add_any(&w, entry, copy) : PL_OK;
 }
 
 /* ---- All sources ----------------------------------------------------------------------------- */
@@ -459,6 +469,7 @@ pl_err pl_history_read(struct pl_history *h)
 pl_err pl_history_finish(struct pl_history *h)
 {
     PL_TRY(pl_audit_events_move_new(&h->ready, &h->unnamed));
+    PL_TRY(pl_history_team_tell(h));
     if (!h->whole)
         PL_TRY(report_reshares(h));
     pl_history_paths_complete(&h->paths, h->hsm);

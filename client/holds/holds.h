@@ -75,6 +75,9 @@ void pl_hold_keep(const char *folder, const struct pl_hold *hold);
 /* The earliest hold that suspends this member of the set's roster, or NULL. Every program that lets
  * a member act without asking a vault asks this. */
 const struct pl_hold *pl_hold_set_suspension(const struct pl_hold_set *set, const char *member);
+/* What its signer did, such as "suspended agent1". */
+void pl_hold_name_subject(char out[static PL_HOLD_TEXT_SIZE], const struct pl_hold *hold,
+                          const struct pl_roster *roster);
 /* A clause such as "cy suspended agent1 at TIME". Returns `out`. */
 const char *pl_hold_describe(char out[static PL_HOLD_TEXT_SIZE], const struct pl_hold *hold,
                              const struct pl_roster *roster);

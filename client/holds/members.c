@@ -15,8 +15,8 @@ const struct pl_hold *pl_hold_set_suspension(const struct pl_hold_set *set, cons
     return first;
 }
 
-static void name_subject(char out[static PL_HOLD_TEXT_SIZE], const struct pl_hold *hold,
-                         const struct pl_roster *roster)
+void pl_hold_name_subject(char out[static PL_HOLD_TEXT_SIZE], const struct pl_hold *hold,
+                          const struct pl_roster *roster)
 {
     static const char *const on_keys[] = {[PL_API_HOLD_FROZEN] = "froze",
                                           [PL_API_HOLD_DELETED] = "deleted",
@@ -42,7 +42,7 @@ const char *pl_hold_describe(char out[static PL_HOLD_TEXT_SIZE], const struct pl
 {
     const struct pl_roster_member *signer = pl_hold_signer(hold, roster);
     char subject[PL_HOLD_TEXT_SIZE];
-    name_subject(subject, hold, roster);
+    pl_hold_name_subject(subject, hold, roster);
     (void)snprintf(out, PL_HOLD_TEXT_SIZE, "%s %.128s at %s",
                    signer ? signer->name : "a former administrator", subject,
                    pl_date(hold->m.date).text);

@@ -73,7 +73,18 @@ static void add(struct pl_builds *all, const char *application, const struct pl_
         pl_wr_bytes(&all->all, pl_span(b, sizeof(*b)));
 }
 
-static void add_in_force(struct pl_builds *all, const char *application)
+/* A chain has every former administrator. */
+static const struct pl_roster_member *signer_of(const struct pl_hold *hold,
+                                                const struct pl_chain *chain)
+{
+    const struct pl_roster_member *who = NULL;
+    for (size_t i = chain->n; !who && i-- > 0;)
+        who = pl_hold_signer(hold, chain->roster[i]);
+    return who;
+}
+
+static void add_in_force(struct pl_builds *all, const struct pl_chain *chain,
+                         const char *application)
 {
     const struct pl_roster *r = all->holds.roster;
     struct pl_build_id id;
@@ -90,7 +101,7 @@ static void add_in_force(struct pl_builds *all, const char *application)
         const struct pl_listed_build *listed = pl_roster_lists(r, id.application, id.sha256);
         struct pl_build b =
             build_of(listed ? &listed->id : &id, PL_BUILD_RETIRED,
-                     listed ? listed->profile : (struct pl_span){0}, pl_hold_signer(hold, r));
+                     listed ? listed->profile : (struct pl_span){0}, signer_of(hold, chain));
         b.date_s = hold->m.date;
         add(all, application, &b);
     }
@@ -137,7 +148,7 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     PL_ASSERT(all->holds.roster);
     all->all = pl_wr_heap((all->holds.n + all->holds.roster->listed.n + PL_LIMIT_PROPOSALS) *
                           sizeof(struct pl_build));
-    add_in_force(all, application);
+    add_in_force(all, &hsm->anchor->list->chain, application);
     PL_TRY(scope == PL_BUILDS_AND_PROPOSALS ? add_proposals(all, hsm, application) : PL_OK);
     PL_TRY(pl_wr_end(&all->all));
     if (all->all.n)

@@ -54,6 +54,20 @@ static bool name_secret_change(struct pl_entry_said *out, const struct pl_entry 
     return true;
 }
 
+struct pl_span pl_entry_team_document(const struct pl_entry *entry)
+{
+    struct change ch;
+    if (!pl_kind_is_of_team(entry->kind) || pl_change_read(&ch, entry) != PL_OK)
+        return (struct pl_span){0};
+    return entry->kind == PL_ENTRY_ROSTER ? ch.config : ch.hold;
+}
+
+/* Rosters and holds belong to no key's log. A reader of all keys asks for them with zeros. */
+static bool about_team(const struct pl_entry *entry, const uint8_t handle[static PL_HANDLE_BYTES])
+{
+    return pl_span_zero(pl_span(handle, PL_HANDLE_BYTES)) && pl_entry_team_document(entry).n;
+}
+
 /* Changes of the vault that each key hangs on. */
 static bool about_all(enum pl_entry_kind kind)
 {
@@ -70,7 +84,7 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         pl_change_read(&ch, entry) != PL_OK)
         return false;
     const bool own = ch.has_handle && memcmp(ch.handle, handle, PL_HANDLE_BYTES) == 0;
-    if (!own && !about_all(ch.kind))
+    if (!own && !about_all(ch.kind) && !about_team(entry, handle))
         return false;
     bool counted = ch.kind == PL_ENTRY_REFUSALS;
     bool failed = counted || ch.kind == PL_ENTRY_REFUSED || ch.kind == PL_ENTRY_FAILED;
@@ -88,7 +102,7 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         .times = counted ? ch.count : 0,
         .version = ch.use.version,
         .has_input = ch.use.has_input,
-        .has_caller = ch.has_key && !counted,
+        .has_caller = ch.has_key,
         .of_vault = !own,
     };
     memcpy(out->caller, ch.caller, sizeof(out->caller));

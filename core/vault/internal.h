@@ -413,6 +413,8 @@ struct refused {
     bool used;
     uint8_t handle[PL_HANDLE_BYTES], source[PL_SOURCE_BYTES];
     struct tally n;
+    bool of_member; /* one member of the team, with this key, has made all the counted requests */
+    uint8_t caller[32];
 };
 /* Before the log of this key is read: an entry for its refusals that found no place. */
 void pl_tell_unplaced(struct record *key, const struct pl_log *log, struct pl_interval now);

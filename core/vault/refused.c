@@ -84,6 +84,19 @@ static bool count(struct tally *n, const struct pl_turn *t)
     return true;
 }
 
+static bool count_placed(struct refused *r, const struct pl_turn *t)
+{
+    const bool is_first = r->n.times == 0;
+    if (!count(&r->n, t))
+        return false;
+    if (is_first)
+        memcpy(r->caller, t->peer.spki_sha256, sizeof(r->caller));
+    r->of_member = (is_first || r->of_member) && t->peer.has_key &&
+                   memcmp(r->caller, t->peer.spki_sha256, sizeof(r->caller)) == 0 &&
+                   pl_roster_by_key(t->roster, r->caller);
+    return true;
+}
+
 static bool count_unplaced(struct pl_vault *v, const struct pl_turn *t)
 {
     struct record *key = pl_vault_find(v, t->call.handle);
@@ -107,7 +120,7 @@ void pl_turn_refused(struct pl_vault *v, struct pl_turn *t, const struct pl_log 
     v->refused++;
     v->strangers += !t->principal;
     t->change.denial = pl_err_code(why) == PL_E_DENIED ? denial_of(t) : 0;
-    if (r ? count(&r->n, t) : count_unplaced(v, t))
+    if (r ? count_placed(r, t) : count_unplaced(v, t))
         return;
     pl_note_rule(t);
     t->change.has_handle = t->call.has_handle;
@@ -127,11 +140,13 @@ static pl_err tell(const struct refused *r, const struct pl_log *log, struct pl_
                         .error = PL_E_DENIED,
                         .denial = r->n.causes,
                         .count = r->n.times,
+                        .has_key = r->of_member,
                         .has_handle = memcmp(r->handle, none, sizeof(none)) != 0};
     if (r->n.times == 0)
         return PL_OK;
     memcpy(ch.handle, r->handle, sizeof(ch.handle));
     memcpy(ch.source, r->source, sizeof(ch.source));
+    memcpy(ch.caller, r->caller, sizeof(ch.caller));
     PL_TRY(pl_change_write(&w, &ch));
     PL_TRY(log->room(log->ctx, 1, w.n));
     log->append(log->ctx, ch.kind, pl_wr_span(&w));

@@ -121,14 +121,21 @@ static pl_err put_chained(struct page *p, const struct pl_epoch *epoch,
     return pl_wr_end(&p->chained);
 }
 
+/* An earlier client would take an entry of a kind that it does not expect for a forgery. */
+static bool can_read(const struct job *job, unsigned kind)
+{
+    if (pl_kind_is_of_team(kind))
+        return job->all_keys && pl_features_have(job->features, PL_FEATURE_TEAM_LOG);
+    return kind != PL_ENTRY_SECRET || pl_features_have(job->features, PL_FEATURE_SECRET_LOG);
+}
+
 static bool each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry)
 {
     struct page *p = ctx;
     struct pl_entry_said said;
     if (p->auditor && entry->index >= p->job->on.size) /* later policies are not known yet */
         return false;
-    if (entry->kind == PL_ENTRY_SECRET &&
-        !pl_features_have(p->job->features, PL_FEATURE_SECRET_LOG))
+    if (!can_read(p->job, entry->kind))
         return true;
     if (p->auditor ? !pl_auditable_about(&said, p->auditor->keys, entry)
                    : !pl_entry_about(&said, entry, p->job->handle))

@@ -59,6 +59,8 @@ size_t pl_audit_act_length(const struct pl_audit_events *all, size_t first);
 /* Returns a text field of the event's JSON, or "" if it has none. */
 const char *pl_audit_field(char out[static PL_AUDIT_FIELD_SIZE], const struct pl_audit_event *event,
                            const char *name);
+/* Whether this kind of entry is a roster or a hold. */
+bool pl_audit_is_of_team(const char *kind);
 /* For the merged events of one key: holds those without a receipt, for a few minutes the rest of
  * their acts, and whatever follows a held event in its vault's log. */
 void pl_audit_events_hold(struct pl_audit_events *all, int64_t now_s);
@@ -81,7 +83,8 @@ struct pl_audit_sentence {
     const char *who;    /* "ann" */
     const char *what;   /* "created the key release" */
     const char *vaults; /* "4 vaults agree" */
-    const char *key;    /* its name; "" for a KV secret or a whole vault */
+    const char *key;    /* its name; "" for a KV secret, a whole vault or the team */
+    bool of_team;       /* a change of the roster, or a hold such as a suspension */
     size_t steps;
     bool refused, approved, only_reads; /* the last: of metadata, a policy or a log */
     bool proved;                        /* so is every entry of the act and of its steps */

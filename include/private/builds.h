@@ -17,7 +17,7 @@ struct pl_build {
     enum pl_build_state state;
     bool was_retired;  /* it is staged, and its promotion would undo a retirement */
     bool by_suspended; /* it is staged, and its proposer has since been suspended */
-    /* Who staged or retired it, and when. The name is empty if they have left the team. */
+    /* Who staged or retired it, and when. The name is empty if no known roster has them. */
     char by[PL_BUILD_NAME_SIZE];
     int64_t date_s;
     /* What the proposer says of it, which nobody has verified. `claims` is a JSON array or empty.
@@ -53,7 +53,8 @@ pl_err pl_builds_each_unstaged(struct pl_hsm *hsm, const struct pl_approval *req
                                void (*each)(void *arg, const char *application, const char *name),
                                void *arg);
 /* The build that a promotion of this name would list: the proposal, or else the listed build, which
- * may be retired. A name may also be a digest in hex. STAGED_NONE, which explains what there is. */
+ * may be retired. A name may also be a digest in hex. STAGED_NONE, which explains what there is.
+ * With that error, *out is set if the build is retired and the list has dropped its profile. */
 pl_err pl_builds_find_promotable(const struct pl_build **out, const struct pl_builds *builds,
                                  const char *application, const char *name);
 /* Likewise the listed or retired build. POLICY_NAME. */

@@ -1,5 +1,5 @@
-/* The history of several keys, collected from the logs of all their vaults. The caller lists the
- * sources, has pl_history_read() collect their entries, and tells those with
+/* The history of several keys and of their team, collected from the logs of all their vaults. The
+ * caller lists the sources, has pl_history_read() collect their entries, and tells those with
  * private/audit_events.h. One thread at a time may use a history. */
 #ifndef PL_PRIVATE_HISTORY_H
 #define PL_PRIVATE_HISTORY_H
@@ -8,7 +8,9 @@
 #include "private/audit_events.h"
 
 struct pl_audit_log;
+struct pl_build;
 struct pl_span;
+struct pl_wr;
 
 enum {
     PL_HISTORY_NAME_SIZE = 1024,
@@ -116,6 +118,20 @@ __attribute__((warn_unused_result)) pl_err pl_history_copies_add(
     struct pl_history_copies *all, const char *name, const struct pl_descriptor_info *key);
 void pl_history_copies_sort(struct pl_history_copies *all); /* prepares the list for searching */
 
+/* ---- Whether a vault that has left can have logged a part of a key's history ----------------- */
+
+/* What the entries of one key's present copies say about their origins. Zero it. */
+struct pl_history_origins {
+    size_t created, received;
+    uint8_t unmatched[PL_ID_BYTES]; /* the XOR of the vaults that were sent or received a copy */
+    bool moved;
+};
+void pl_history_origins_note(struct pl_history_origins *o, const struct pl_audit_entry *entry,
+                             const struct pl_descriptor_info *key);
+/* Whether those entries show that no other vault has ever had a copy. */
+bool pl_history_origins_are_whole(const struct pl_history_origins *o,
+                                  const struct pl_descriptor_info *key);
+
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 /* How far one copy's log was read. */
@@ -171,6 +187,7 @@ struct pl_history {
     struct pl_history_positions positions;
     struct pl_history_copies copies;
     struct pl_history_paths paths;
+    struct pl_history_team *team;   /* the rosters and holds in whole logs; NULL: none so far */
     struct pl_audit_events ready;   /* the result */
     struct pl_audit_events unnamed; /* of copies that no descriptor is known to name */
     /* What the last reading has learnt of each vault. */
@@ -183,6 +200,7 @@ struct pl_history {
     size_t vaults;
     bool whole;    /* every listed vault has */
     bool has_more; /* a follower should read again at once */
+    bool moved;    /* a source's copies may once have been at other vaults */
     bool matched;  /* an entry was selected */
 };
 void pl_history_end(struct pl_history *h);
@@ -196,11 +214,18 @@ __attribute__((warn_unused_result)) pl_err pl_history_read(struct pl_history *h)
 /* For entries from an archive: names the sources' copies, unless the reading has done that. */
 __attribute__((warn_unused_result)) pl_err pl_history_name_copies(struct pl_history *h);
 /* Adds such an entry to `named`, if it is selected. One whose copy has no name is left out unless
- * `any` is set, or it is about the whole vault. The copies must be sorted. */
+ * `any` is set, or it is about the whole vault. Rosters and holds need `any` too. The copies must
+ * be sorted. */
 __attribute__((warn_unused_result)) pl_err pl_history_add_archived(
     struct pl_audit_events *named, struct pl_history *h, const struct pl_audit_log *log,
     const struct pl_audit_entry *entry, bool any);
-/* After a reading: completes `ready` and the paths. */
+/* After a reading: completes `ready`, also with the team's changes, and the paths. */
 __attribute__((warn_unused_result)) pl_err pl_history_finish(struct pl_history *h);
+
+/* Searches the logged rosters for the profile of a retired build that its list has dropped.
+ * STAGED_NONE. Free *out in any case. */
+__attribute__((warn_unused_result)) pl_err pl_history_find_profile(struct pl_wr *out,
+                                                                   struct pl_hsm *hsm,
+                                                                   const struct pl_build *build);
 
 #endif

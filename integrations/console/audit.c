@@ -1,4 +1,4 @@
-/* The history of all keys, in the sentences of `pleiad audit read --all`. */
+/* The history of all keys and of the team, in the sentences of `pleiad audit read --all`. */
 #include "integrations/console/vaults.h"
 #include "private/history.h"
 
@@ -10,7 +10,7 @@ enum {
 };
 
 /* Routine events must not displace those that need attention, so each kind has its own limit. */
-enum kind { KIND_DOUBTFUL, KIND_READ, KIND_OTHER, KINDS };
+enum kind { KIND_DOUBTFUL, KIND_TEAM, KIND_READ, KIND_OTHER, KINDS };
 
 struct page {
     const char *key; /* "": all */
@@ -59,10 +59,11 @@ static pl_err add_event(void *arg, const struct pl_audit_sentence *s)
     const struct page *page = arg;
     if (*page->key && !is_about(s->key, page->key))
         return PL_OK;
-    json_t *event = json_pack("{sI,so,so,ss,sb,sb,sb,sb,sb}", "time", (json_int_t)s->when_s, "who",
-                              text_from(s->who), "what", text_from(s->what), "vaults", s->vaults,
-                              "proved", s->proved, "doubtful", s->doubtful, "refused", s->refused,
-                              "approved", s->approved, "only_reads", s->only_reads);
+    json_t *event =
+        json_pack("{sI,so,so,ss,sb,sb,sb,sb,sb,sb}", "time", (json_int_t)s->when_s, "who",
+                  text_from(s->who), "what", text_from(s->what), "vaults", s->vaults, "proved",
+                  s->proved, "doubtful", s->doubtful, "refused", s->refused, "approved",
+                  s->approved, "only_reads", s->only_reads, "of_team", s->of_team);
     PL_REQUIRE(json_array_append_new(page->events, event) == 0, NO_MEMORY);
     return PL_OK;
 }
@@ -71,6 +72,8 @@ static enum kind kind_of(const json_t *event)
 {
     if (json_is_true(json_object_get(event, "doubtful")))
         return KIND_DOUBTFUL;
+    if (json_is_true(json_object_get(event, "of_team")))
+        return KIND_TEAM;
     return json_is_true(json_object_get(event, "only_reads")) ? KIND_READ : KIND_OTHER;
 }
 

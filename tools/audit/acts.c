@@ -51,6 +51,8 @@ static void put_subject(struct tool_table *table, const struct pl_audit_event *e
         tool_cell(table, secret->path);
     else if (*pl_audit_field(text, event, "record"))
         tool_cellf(table, "(record %.16s)", text);
+    else if (pl_audit_is_of_team(pl_audit_field(text, event, "kind")))
+        tool_cell(table, "(team)");
     else
         tool_cell(table, event->of_vault ? "(all)" : pl_audit_field(text, event, "key"));
 }

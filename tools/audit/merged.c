@@ -113,6 +113,8 @@ static pl_err take_archived(void *arg, const struct pl_audit_log *log,
 static pl_err report_gap(void *arg, const struct pl_audit_gap *gap)
 {
     struct history *h = arg;
+    if (strcmp(gap->problem, "LEFT") == 0 && !tool_flag(h->t, "all") && !h->logs.moved)
+        return PL_OK;
     h->incomplete |= gap->error != NULL;
     return report(h, NULL, gap->vault_id, gap->problem, gap->text);
 }
@@ -300,6 +302,9 @@ int audit_merged(struct tool *t, bool follows)
         tool_note(t, "no entry that was read names %s as its caller or approver",
                   tool_text(t, "by"));
     (void)fflush(stdout);
+    if (h.logs.order.whole_logs && h.logs.whole && !h.logs.team)
+        tool_note(t, "this history lacks the team's changes; if the vaults run an earlier release, "
+                     "update them");
     if (tool_nth_if_taken(t, "archive", 0))
         tool_note(t, "the archive has only the keys that the group auditors may audit");
     else if (h.logs.whole)

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "private/builds.h"
 #include "private/cleanup.h"
+#include "private/history.h"
 #include "private/templates.h"
 #include "tools/policy_new.h"
 #include "tools/seats.h"
@@ -271,12 +272,16 @@ static int draft_promotion(struct list *l, const char *subject, const char *name
 
 static int draft_proposal(const struct pl_build **out, struct list *l, struct tool *t)
 {
+    struct pl_wr logged PL_CLEANUP(pl_wr_free) = {0};
     const int code = read_list(l, t, PL_BUILDS_AND_PROPOSALS);
     if (code >= 0)
         return code;
-    const pl_err e = pl_builds_find_promotable(out, l->builds, l->application, t->args[0]);
+    pl_err e = pl_builds_find_promotable(out, l->builds, l->application, t->args[0]);
+    if (*out && pl_err_code(e) == PL_E_STAGED_NONE)
+        e = pl_history_find_profile(&logged, l->hsm, *out);
     if (e == PL_OK)
-        return draft_promotion(l, (*out)->name, (*out)->name, (*out)->profile);
+        return draft_promotion(l, (*out)->name, (*out)->name,
+                               logged.n ? (struct pl_bytes){logged.p, logged.n} : (*out)->profile);
     const int failure = tool_use_fail(t, t->args[0], e);
     if (tool_exists(t->args[0]))
         tool_note(t, "to promote the profile in that file, give the build's name with --name");

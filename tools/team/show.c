@@ -117,7 +117,7 @@ static void print_applications(const struct pl_team *team)
     const char *application, *name;
     for (size_t i = 0; pl_team_listed_build(team, i, &application, &name); i++)
         printf("app     %s lists the build %s%s\n", application, name,
-               tool_columns() && pl_team_has_retired(team, i) ? ", which is RETIRED" : "");
+               pl_team_has_retired(team, i) ? ", which is RETIRED" : "");
 }
 
 static void tell_suspensions(const struct page *p)

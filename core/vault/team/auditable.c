@@ -81,6 +81,8 @@ bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
     pl_handle_key(key, handle);
     if (entry->kind == PL_ENTRY_SECRET && pl_span_zero(PL_ARR(handle)))
         return a->is_admin && pl_entry_about(out, entry, handle);
+    if (pl_kind_is_of_team(entry->kind))
+        return pl_entry_about(out, entry, handle);
     if (!a->handles.n || !pl_entry_about(out, entry, handle))
         return false;
     return out->of_vault || pl_map_get(&a->handles, key);

@@ -19,8 +19,9 @@ void pl_auditable_free(struct pl_auditable *a); /* NULL allowed */
 /* Takes the next entry of the log. After an error, the same entry must follow again. */
 PL_CHECKED pl_err pl_auditable_take(struct pl_auditable *a, struct pl_crypto *c,
                                     const struct pl_roster *roster, const struct pl_entry *entry);
-/* pl_entry_about() for any of these keys. An administrator also gets the changes of secrets that
- * the vault logged while it had no KV key. */
+/* pl_entry_about() for any of these keys, and for the team's rosters and holds, which are public.
+ * An administrator also gets the changes of secrets that the vault logged while it had no KV key.
+ */
 bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
                         const struct pl_entry *entry);
 /* Whether the turn is for this route. If so, it sets the SPKI hash of its caller. */
@@ -38,6 +39,14 @@ struct pl_secret_change {
 enum { PL_SECRET_CHANGE_BYTES = 32 + 1 + PL_LABEL_BYTES };
 /* history.c: false for any other entry. *out borrows from it. */
 bool pl_entry_secret(struct pl_secret_change *out, const struct pl_entry *entry);
+
+static inline bool pl_kind_is_of_team(unsigned kind)
+{
+    return kind == PL_ENTRY_ROSTER || kind == PL_ENTRY_HOLD;
+}
+/* history.c: the signed_roster or the signed hold that the vault adopted with this entry, which
+ * borrows from it. Empty for any other entry. */
+struct pl_span pl_entry_team_document(const struct pl_entry *entry);
 
 /* An entry as a key_log has it. `m` borrows from the other fields, so do not copy it. */
 enum { PL_DESCRIBED_RULE = 64, PL_DESCRIBED_NAMES = 512 }; /* as in api.def */

@@ -1,4 +1,4 @@
-// The history of all keys, with one row for each event.
+// The history of all keys and of the team, with one row for each event.
 import { api, now } from './api.js';
 import { unreadKeys } from './change.js';
 import { badge, button, date, el, empty, field, fill, heading, loading, notice, problem, select, table } from './dom.js';
@@ -13,6 +13,7 @@ const KINDS = [
   ['doubtful', 'Disputed or not proved', (event) => event.doubtful || !event.proved],
   ['denied', 'Refusals', (event) => event.refused],
   ['approved', 'With approvals', (event) => event.approved],
+  ['team', 'Changes of the team', (event) => event.of_team],
   ['all', 'Also reads of metadata', () => true],
 ];
 

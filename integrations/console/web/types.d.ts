@@ -108,7 +108,7 @@ interface Snapshot {
 
 interface AuditEvent {
   time: number; who: string; what: string; vaults: string;
-  proved: boolean; doubtful: boolean; refused: boolean; approved: boolean; only_reads: boolean;
+  proved: boolean; doubtful: boolean; refused: boolean; approved: boolean; only_reads: boolean; of_team: boolean;
 }
 interface AuditProblem { key?: string; vault_id: string; problem: string; text: string; failed: boolean }
 interface AuditLog { events: AuditEvent[]; problems: AuditProblem[]; omitted: number }

@@ -141,7 +141,7 @@ def test():
     check_machines()
     ok('the status finds no problem, and asks for no upgrade', 'no problems' in screen and 'upgrade' not in screen,
        screen)
-    ok('the maintainer continues the archive', eventually(lambda: archive_has('pleiad-audit-archive-2')),
+    ok('the maintainer continues the archive', eventually(lambda: archive_has('pleiad-audit-archive-[23]')),
        journal('keeper'))
     status, screen = attempt('Ann', 'pleiad sign --key release team.json > signature;'
                                     f'pleiad audit read --key release --archive {ARCHIVE}')

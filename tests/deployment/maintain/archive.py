@@ -348,7 +348,7 @@ def gaps(team):
     added, = {vault['vault_id'] for vault in vaults().values()} - known
     team.does('ann', 'dev', 'up', '--drop=5')
     ok('a vault that came and left without a successor is named',
-       added[:8] in team.at('cy', 'audit', 'read', '--key=ca').stderr)
+       added[:8] in team.at('cy', 'audit', 'read', '--all').stderr)
     stop(min(known))
     done = team.at('ann', 'audit', 'read', '--all', '--archive=archive')
     ok('a stopped vault brings no warning about the old KV format',

@@ -118,7 +118,7 @@ def older():
     refused('but not with another public key', check(with_public_key(hidden, described)), *CONTRADICTED)
     works('it passes without a first public key', check(write('./rotated.key', canonical(rotated))))
     refused('but not with one that no vault has signed', check(with_public_key(rotated, described)),
-            'its provenance is unknown')
+            'agent1 may not use the key')
 
 
 play({'pending': pending, 'older': older}[sys.argv[1]], end)

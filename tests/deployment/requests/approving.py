@@ -544,7 +544,7 @@ def application():
     team.does('ann', 'profile', 'retire', '--app', 'shop', '--yes', 'v1')
     shown = Typed(team, 'cy', 'team', 'show')
     ok('a terminal shows a retirement', shown.ends() == 0 and 'v1, which is RETIRED' in shown.screen, shown.screen)
-    ok("a script's line stays as it is", 'shop lists the build v1\n' in members(team), members(team))
+    ok('so does a pipe', 'shop lists the build v1, which is RETIRED\n' in members(team), members(team))
     code = ask(team, 'ann', *promote, '--name=v1')
     again = team.at('cy', 'profile', 'retire', '--app', 'shop', '--yes', 'v1')
     team.does('cy', 'team', 'add', '--group', 'rival', 'ben', *team.quorum('cy'))

@@ -6,8 +6,8 @@ from harness.reference import Reference, end, ok, play, policy, said
 
 
 def test():
-    def history(name):
-        return team.at('ann', 'audit', 'read', '--all', '--by', name)
+    def history(name, selection='--key=*'):
+        return team.at('ann', 'audit', 'read', selection, '--by', name)
 
     team = Reference()
     team.does('agent1', 'key', 'create', '--type', 'ed25519', '--name', 'orders', '--policy', policy('transit'))
@@ -15,9 +15,12 @@ def test():
     done = history('agent1')
     ok('a member is found without a warning', 'orders' in done.stdout and 'warning' not in done.stderr, said(done))
     team.does('ann', 'team', 'remove', 'agent1', *team.quorum())
+    done = history('agent1', '--all')
+    ok('the whole logs have the rosters that name a former member',
+       re.search(r'orders +agent1 \(former\)', done.stdout) and 'warning' not in done.stderr, said(done))
     done = history('agent1')
     keys = re.findall('add `--by ([0-9a-f]+)`', done.stderr)
-    ok('after the removal, one warning names its key', len(keys) == 1, said(done))
+    ok('in the logs of single keys, one warning names its key', len(keys) == 1, said(done))
     done = history(keys[0])
     ok('which finds the entries', 'orders' in done.stdout and 'warning' not in done.stderr, said(done))
 
