@@ -518,6 +518,20 @@ static bool is_presented_by_approver(const struct act *a)
     return false;
 }
 
+static void put_requester(struct pl_wr *w, const struct act *a)
+{
+    char list[FIELD];
+    const struct pl_span name =
+        principal(pl_audit_field(list, a->entry, "principals"), "requester/");
+    if (name.n) {
+        pl_wr_str(w, "; ");
+        pl_wr_bytes(w, name);
+        pl_wr_str(w, " requested this");
+    } else if (is_presented_by_approver(a)) {
+        pl_wr_str(w, "; the log does not say who requested this");
+    }
+}
+
 static void put_what(struct pl_wr *w, const struct act *a)
 {
     char buffer[FIELD];
@@ -541,8 +555,7 @@ static void put_what(struct pl_wr *w, const struct act *a)
     }
     put_transfer(w, a->entry);
     put_field(w, ", approved by ", a, has(a, "approved_by") ? "approved_by" : "approvers");
-    if (is_presented_by_approver(a))
-        pl_wr_str(w, "; the log does not say who requested this");
+    put_requester(w, a);
     put_field(w, ": ", a, "reason");
     put_field(w, "; THE COUNTER WENT BACK in the passkey of ", a, "counter_back");
 }

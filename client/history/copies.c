@@ -152,6 +152,13 @@ static void toggle(uint8_t sum[static PL_ID_BYTES], const uint8_t *vault_id)
         sum[i] ^= vault_id[i];
 }
 
+/* The creation of a split secret logs the steps open and certify of a reshare too. */
+static bool deals_again(const struct pl_audit_entry *entry)
+{
+    return entry->ceremony && strcmp(entry->ceremony, "reshare") == 0 &&
+           strcmp(entry->step, "open") != 0 && strcmp(entry->step, "certify") != 0;
+}
+
 void pl_history_origins_note(struct pl_history_origins *o, const struct pl_audit_entry *entry,
                              const struct pl_descriptor_info *key)
 {
@@ -162,8 +169,7 @@ void pl_history_origins_note(struct pl_history_origins *o, const struct pl_audit
     }
     if (entry->target)
         toggle(o->unmatched, entry->target);
-    o->moved |= entry->gone.n || strcmp(entry->kind, "RETURNED") == 0 ||
-                (entry->ceremony && strcmp(entry->ceremony, "reshare") == 0);
+    o->moved |= entry->gone.n || strcmp(entry->kind, "RETURNED") == 0 || deals_again(entry);
 }
 
 bool pl_history_origins_are_whole(const struct pl_history_origins *o,

@@ -3,6 +3,7 @@
 #include "policy/params.h"
 #include "vault/customer.h"
 #include "vault/team/application.h"
+#include "vault/team/auditable.h"
 #include "vault/data_owner.h"
 #include "vault/holds/numbered.h"
 #include "vault/records/kv_key.h"
@@ -525,24 +526,6 @@ struct pl_span pl_principal_names(char out[static PRINCIPALS_TEXT], const struct
     return pl_wr_span(&w);
 }
 
-/* A principal may be a whole group, so the members who signed follow as "team/NAME". */
-static void name_approving_members(struct pl_turn *t, const struct pl_caller *who)
-{
-    struct pl_wr w = pl_wr_fixed(t->approvers, PRINCIPALS_TEXT);
-    w.n = t->change.approvers.n;
-    for (size_t i = 0; i < who->approvals; i++) {
-        const struct pl_roster_member *member = pl_roster_by_signer(who->roster, &who->approval[i]);
-        for (size_t k = 0; member && k < i; k++)
-            if (member == pl_roster_by_signer(who->roster, &who->approval[k]))
-                member = NULL;
-        if (!member || w.cap - w.n < strlen(",team/") + strlen(member->name))
-            continue;
-        pl_wr_str(&w, w.n ? ",team/" : "team/");
-        pl_wr_str(&w, member->name);
-    }
-    t->change.approvers = pl_wr_span(&w);
-}
-
 static void name_principals(struct pl_turn *t)
 {
     uint64_t approvers = 0;
@@ -748,7 +731,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     t->facts.received = t->received;
     name_principals(t);
     name_build(t);
-    name_approving_members(t, &who);
+    pl_turn_name_members(t, &who);
     bool hidden = !t->record || (t->record->state == PL_STATE_PREPARED && !t->creator);
     t->principal = !hidden && (pl_facts_is(&t->facts) || t->creator);
     name_beneficiary(t);

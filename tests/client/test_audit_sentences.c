@@ -149,6 +149,9 @@ TEST(a_repair_completes_a_freeze)
 
 TEST(an_approver_is_not_taken_for_the_requester)
 {
+    TELLS(LOG(AT("0123", BY("ben", "DELETE", "delete", .approved_by = "ben",
+                            .principals = "owner/team,requester/cy"))),
+          "ben deleted the key k, approved by ben; cy requested this (4 vaults agree)+0\n");
     TELLS(LOG(AT("0123", BY("ben", "DELETE", "delete", .approved_by = "cy,ben"))),
           "ben deleted the key k, approved by cy,ben; the log does not say who requested this (4 "
           "vaults agree)+0\n");

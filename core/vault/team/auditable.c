@@ -96,3 +96,42 @@ bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32])
 }
 
 uint32_t pl_turn_features(const struct pl_turn *t) { return t->call.features; }
+
+/* A principal may be a whole group, so the members who signed follow as "team/NAME". */
+static void name_approving_members(struct pl_turn *t, const struct pl_caller *who)
+{
+    struct pl_wr w = pl_wr_fixed(t->approvers, PRINCIPALS_TEXT);
+    w.n = t->change.approvers.n;
+    for (size_t i = 0; i < who->approvals; i++) {
+        const struct pl_roster_member *member = pl_roster_by_signer(who->roster, &who->approval[i]);
+        for (size_t k = 0; member && k < i; k++)
+            if (member == pl_roster_by_signer(who->roster, &who->approval[k]))
+                member = NULL;
+        if (!member || w.cap - w.n < strlen(",team/") + strlen(member->name))
+            continue;
+        pl_wr_str(&w, w.n ? ",team/" : "team/");
+        pl_wr_str(&w, member->name);
+    }
+    t->change.approvers = pl_wr_span(&w);
+}
+
+/* A colleague presents the request of a member who needed their approval. */
+static void name_requester(struct pl_turn *t, const struct pl_caller *who)
+{
+    const struct pl_roster_member *member =
+        who->requests ? pl_roster_by_signer(who->roster, who->request) : NULL;
+    struct pl_wr w = pl_wr_fixed(t->principals, PRINCIPALS_TEXT);
+    w.n = t->change.principals.n;
+    if (!member || !w.n || w.cap - w.n < strlen(",requester/") + strlen(member->name) ||
+        (t->peer.has_key && member == pl_roster_by_key(who->roster, t->peer.spki_sha256)))
+        return;
+    pl_wr_str(&w, ",requester/");
+    pl_wr_str(&w, member->name);
+    t->change.principals = pl_wr_span(&w);
+}
+
+void pl_turn_name_members(struct pl_turn *t, const struct pl_caller *who)
+{
+    name_approving_members(t, who);
+    name_requester(t, who);
+}

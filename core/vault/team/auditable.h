@@ -29,6 +29,11 @@ bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32]);
 /* The features that the turn's caller has named. */
 uint32_t pl_turn_features(const struct pl_turn *t);
 
+/* Adds the members who have signed the turn's statements to its entry: approvers as "team/NAME",
+ * and among the principals, a requester who is not the caller as "requester/NAME". */
+struct pl_caller;
+void pl_turn_name_members(struct pl_turn *t, const struct pl_caller *who);
+
 /* A writer's change of a guarded record. Its SECRET entry has the handle of the KV key, or zeros,
  * the policy's name as its rule, and: 32 id, u8 removed, and the rest is the label. */
 struct pl_secret_change {

@@ -15,6 +15,8 @@ from harness.listed_app import ListedApp
 from harness.reference import Reference, b64, end, ok, play, read, said, until, works
 from harness.waiting import Typed, approve, ask
 
+REFUSALS_S = 61  # A vault logs the refusals that it has counted once a minute.
+
 
 def screen(team, *args, who='ann'):
     """Both outputs on a wide terminal, with the audit's wrapped rows joined."""
@@ -102,10 +104,12 @@ def foreign_key():
     ok('the agent is refused', agent.put('encrypt/ca', plaintext=b64(b'text'))[0] != 200)
     ok('its log names the remedy', 'agent1 may not use the key ca' in read(agent.log) and
        'pleiad key allow --key ca --to agent1' in read(agent.log), read(agent.log))
+    time.sleep(REFUSALS_S)
     text = screen(team, 'audit', 'read', '--key=ca')
     ok('the audit names the member', 'agent1 was refused' in text and 'unknown caller' not in text, text)
     for who in 'agent1', 'agent2', 'agent1':
         team.at(who, 'key', 'describe', '--key=ca')
+    time.sleep(REFUSALS_S)
     text = screen(team, 'audit', 'read', '--key=ca')
     ok("it does not blame one member for two members' requests", 'an unknown caller was refused' in text, text)
     works('the remedy is approved', approve(team, 'ben', ask(
@@ -123,7 +127,7 @@ LISTINGS = {
     'key list': ('ann', [], [FROZEN, DELETED]),
     'key describe': ('ann', ['--key=cold'], [r'frozen .* cold', r'^1 .* retired']),
     'key status': ('ann', ['--key=gone'], [' deleted ']),
-    'key access': ('ann', ['--all'], [r'cold\b.*\n.*frozen', r'gone\b.*\n.*deleted', SUSPENDED]),
+    'key access': ('ann', ['--key=cold,gone'], [r'cold\b.*\n.*frozen', r'gone\b.*\n.*deleted', SUSPENDED]),
     'kv list': ('agent1', ['secret'], [r'db +\(deleted\)']),
 }
 # A script reads these marks from the lines of `key list` and `kv get` instead.
@@ -135,9 +139,8 @@ WITHOUT_STATES = {'approval list', 'approval show', 'collateral status', 'conste
 PAGES = {
     'suspensions': lambda page: [each['member'] for each in page['suspensions']] == ['agent2'],
     'builds': lambda page: [(each['state'], each.get('by')) for each in page['builds']] == [('retired', 'cy')],
-    'overview': lambda page: 'frozen' in json.dumps(page) and 'deleted' in json.dumps(page),
-    'keys/cold': lambda page: 'frozen' in json.dumps(page),
-    'keys/gone': lambda page: 'deleted' in json.dumps(page),
+    'overview': lambda page: {(key['name'], key['verdict'], key['vaults'][0]['state']) for key in page.get('keys', ())}
+    >= {('cold', 'suspended', 'frozen'), ('gone', 'suspended', 'deleted')},
 }
 
 
@@ -172,7 +175,7 @@ def listings():
             ok(f'`{command}` marks them on {where}', not missing, missing, text)
     console = Administrator('--dir', team.folder('ben'))
     for path, is_marked in PAGES.items():
-        ok(f"so does the console's {path}", is_marked(page := console.api(path)), page)
+        ok(f"so does the console's {path}", until(lambda: is_marked(console.api(path))), console.api(path))
     team.does('ann', 'team', 'remove', 'cy', *team.quorum())
     text = team.does('ann', 'profile', 'list', '--app=shop')
     ok('a list still names who retired a build after they have left', re.search(RETIRED + ' .* cy ', text), text)

@@ -119,7 +119,7 @@ def team_rows():
             alone('team', 'suspend', 'agent2', who='ann'), lambda: 'agent2' in team.at('ann', 'team', 'show').stderr),
         'Staged a build': Row(
             alone(*stage('stage'), '--name', 'shop-v3', app.profile(3)), None,
-            alone(*stage('revoke'), 'shop-v3', who='ann'), state_of('shop-v3')),
+            lambda: state_of('shop-v3')() and team.does('ann', *stage('revoke'), 'shop-v3'), state_of('shop-v3')),
         'Promoted a build': Row(
             by_deceit(*stage('promote'), '--name', 'shop-v2', app.profile(2)), 'ROSTER .*build shop-v2',
             alone(*stage('retire'), '--yes', 'shop-v2', who='ann'), state_of('shop-v2')),
@@ -142,6 +142,7 @@ def team_rows():
 
 def key_rows():
     """The guide's other rows are about agents, and protections.py and pkcs11/rotation.py follow those."""
+    revive = 'key', 'rotate', '--key', 'versioned', '--min-version', '1'
     return {
         'Created or imported a key': Row(
             alone('key', 'create', '--type', 'ed25519', '--name', 'planted'), 'CREATE planted',
@@ -159,7 +160,7 @@ def key_rows():
         'Retired versions': Row(
             in_turn(alone('key', 'rotate', '--key', 'versioned'),
                     alone('key', 'rotate', '--key', 'versioned', '--min-version', '2')), 'ROTATE versioned',
-            with_quorum('key', 'rotate', '--key', 'versioned', '--min-version', '1'), min_version),
+            in_turn(with_quorum(*revive), alone(*revive, who='ann')), min_version),
     }
 
 
