@@ -183,6 +183,13 @@ static void put_application(struct pl_wr *w, const struct act *a, const char *pr
         pl_wr_str(w, "an application");
 }
 
+static const char *unnamed_caller(const struct act *a)
+{
+    if (is(a, "kind", "ROSTER")) /* nobody signs the first roster */
+        return "the founder";
+    return has(a, "error") ? "an unknown caller" : "the vaults";
+}
+
 /* A caller who is no member keeps their principals, so that they cannot pass for one. */
 static void put_caller(struct pl_wr *w, const struct act *a)
 {
@@ -209,10 +216,8 @@ static void put_caller(struct pl_wr *w, const struct act *a)
         (void)snprintf(text, sizeof(text), " (key %.8s)", a->entry->caller ? a->entry->caller : "");
         pl_wr_str(w, *principals ? principals : "an unknown caller");
         pl_wr_str(w, a->entry->caller ? text : "");
-    } else if (is(a, "kind", "ROSTER")) {
-        pl_wr_str(w, "the founder"); /* nobody signs the first roster */
     } else {
-        pl_wr_str(w, has(a, "error") ? "an unknown caller" : "the vaults");
+        pl_wr_str(w, unnamed_caller(a));
     }
 }
 

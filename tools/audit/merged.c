@@ -268,6 +268,24 @@ static int begin(struct history *h)
     return e == PL_OK ? -1 : tool_use_fail(t, NULL, e);
 }
 
+static void note_limits(const struct history *h)
+{
+    const struct tool *t = h->t;
+    if (h->logs.whole && !h->logs.team)
+        tool_note(t, "this history lacks the team's changes; if the vaults run an earlier release, "
+                     "update them");
+    if (tool_nth_if_taken(t, "archive", 0))
+        tool_note(t, "the archive has only the keys that the group auditors may audit");
+    else if (h->logs.whole)
+        tool_note(t, "this history lacks vaults that have left, and destroyed keys that you could "
+                     "not audit");
+    else
+        tool_note(
+            t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
+               "that have moved; a maintainer's archive or a running `pleiad audit follow` keeps "
+               "those");
+}
+
 int audit_merged(struct tool *t, bool follows)
 {
     struct history h PL_CLEANUP(history_end) = {
@@ -302,19 +320,7 @@ int audit_merged(struct tool *t, bool follows)
         tool_note(t, "no entry that was read names %s as its caller or approver",
                   tool_text(t, "by"));
     (void)fflush(stdout);
-    if (h.logs.order.whole_logs && h.logs.whole && !h.logs.team)
-        tool_note(t, "this history lacks the team's changes; if the vaults run an earlier release, "
-                     "update them");
-    if (tool_nth_if_taken(t, "archive", 0))
-        tool_note(t, "the archive has only the keys that the group auditors may audit");
-    else if (h.logs.whole)
-        tool_note(t, "this history lacks vaults that have left, and destroyed keys that you could "
-                     "not audit");
-    else
-        tool_note(
-            t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
-               "that have moved; a maintainer's archive or a running `pleiad audit follow` keeps "
-               "those");
+    note_limits(&h);
     if (!h.incomplete)
         return TOOL_DONE;
     tool_note(t, "this history is incomplete, because some logs could not be read");

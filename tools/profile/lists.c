@@ -279,7 +279,7 @@ static int draft_proposal(const struct pl_build **out, struct list *l, struct to
     pl_err e = pl_builds_find_promotable(out, l->builds, l->application, t->args[0]);
     if (*out && pl_err_code(e) == PL_E_STAGED_NONE)
         e = pl_history_find_profile(&logged, l->hsm, *out);
-    if (e == PL_OK)
+    if (*out && e == PL_OK)
         return draft_promotion(l, (*out)->name, (*out)->name,
                                logged.n ? (struct pl_bytes){logged.p, logged.n} : (*out)->profile);
     const int failure = tool_use_fail(t, t->args[0], e);

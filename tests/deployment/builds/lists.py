@@ -117,7 +117,9 @@ def retirement():
        'Remove the build shop-v1 from the list of the application shop' in shown and 'etirement' not in shown and
        app.states() == [('shop-v1', 'retired'), ('shop-v2', 'listed')], shown)
     team.restart(away)
-    refused('its name alone no longer promotes it', app.profile_command('ann', 'promote', 'shop-v1'), 'stage it again')
+    shown = works("the vaults' logs still have its profile", app.profile_command('ann', 'review', 'shop-v1'))
+    ok('whose promotion undoes the retirement', 'UNDO THE RETIREMENT of the build shop-v1' in shown, shown)
+    refused('and needs a person', app.profile_command('ann', 'promote', 'shop-v1'), 'needs a terminal')
 
     team.does('ann', 'profile', 'promote', '--app', 'shop', '--name', 'harmless', app.profile(1), '--out', 'again.json')
     refused('one administrator does not undo it', app.read(1, 'cookie'))

@@ -16,6 +16,7 @@ endforeach
 rows_program = {'c_args': test_args + ['-Wno-unused', '-Wno-unused-parameter'], 'include_directories': test_inc,
   'dependencies': client_sim_dep, 'link_with': [lib_test] + core_libs}
 test('maintain_rules', executable('test_maintain_rules', 'test_archive.c', 'test_departures.c', 'test_leaving.c',
-  'test_logs.c', 'test_requests.c', 'test_schedule.c', kwargs: rows_program), protocol: 'tap', timeout: 120)
+  'test_logs.c', 'test_requests.c', 'test_schedule.c', 'test_team.c', kwargs: rows_program), protocol: 'tap',
+  timeout: 120)
 test('maintain_passes', simulated, args: files('passes.py'), suite: ['e2e'], protocol: 'tap', timeout: 900,
   env: reference_env, depends: reference_programs)

@@ -38,7 +38,8 @@ def events():
     team = Reference()
     founding = acts(team, '--all')
     ok('the history begins with the founding, and skips no roster',
-       founding[0]['text'].startswith('roster 1: ') and not any('logs lack' in act['text'] for act in founding), founding)
+       founding[0]['text'].startswith('roster 1: ') and not any('logs lack' in act['text'] for act in founding),
+       founding)
     time.sleep(3)
     since = time.strftime('--since=%FT%TZ', time.gmtime(time.time() - 1))
     time.sleep(1)

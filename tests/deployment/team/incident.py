@@ -15,8 +15,8 @@ from harness.reference import CUSTODIANS, Reference, end, ok, play, policy, read
 from harness.waiting import approve, ask
 
 GUIDE = os.path.dirname(os.path.abspath(__file__)) + '/../../../docs/guides/incident.md'
-LOGINS = {'pleiad_logins': 2, 'agents': 'agents', 'policies': {'all': [{'paths': ['secret/*'], 'operations': ['read']}]},
-          'mounts': {}}
+LOGINS = {'pleiad_logins': 2, 'agents': 'agents', 'mounts': {},
+          'policies': {'all': [{'paths': ['secret/*'], 'operations': ['read']}]}}
 
 
 class Row(NamedTuple):
@@ -80,7 +80,7 @@ def min_version():
 
 
 def team_rows():
-    """None stands for a row that the tests of `pleiad constellation` and history.py cover."""
+    """None stands for a row that history.py and the tests of `pleiad constellation` cover."""
     def stage(*options):
         return 'profile', *options, '--app', 'shop'
     certificates = ''.join(run('gpg', '--homedir', team.folder(who) + '/gnupg', '--armor', '--export').stdout
@@ -149,8 +149,8 @@ def key_rows():
             with_quorum('key', 'delete', '--key', 'planted', '--yes'), usable('planted')),
         'Deleted a key': Row(
             by_deceit('key', 'delete', '--key', 'doomed', '--yes'), 'DELETE doomed',
-            in_turn(with_quorum('key', 'restore', '--key', 'doomed'), with_quorum('key', 'unfreeze', '--key', 'doomed')),
-            usable('doomed')),
+            in_turn(with_quorum('key', 'restore', '--key', 'doomed'),
+                    with_quorum('key', 'unfreeze', '--key', 'doomed')), usable('doomed')),
         'Frozen a key': Row(
             alone('key', 'freeze', '--key', 'warm'), 'FREEZE warm', with_quorum('key', 'unfreeze', '--key', 'warm'),
             usable('warm')),
