@@ -6,7 +6,8 @@
 static struct documents {
     struct pl_roster roster;
     struct pl_hold hold;
-    bool is_forged, lacks_quorum, lacks_signer;
+    const struct pl_roster_member *signer;
+    bool is_forged, lacks_quorum;
 } given;
 static const struct pl_roster_member cy = {.name = "cy", .admin_bit = 1};
 
@@ -15,7 +16,7 @@ static const struct pl_roster_member cy = {.name = "cy", .admin_bit = 1};
     (*(out) = &given.roster, FAILS_IF(given.is_forged, ROSTER_FORGED))
 #define pl_hold_load(out, c, text)   (*(out) = &given.hold, FAILS_IF(given.is_forged, HOLD_FORGED))
 #define pl_roster_follows(now, next) FAILS_IF(given.lacks_quorum, ROSTER_QUORUM)
-#define pl_hold_signer(hold, roster) (given.lacks_signer ? NULL : &cy)
+#define pl_hold_signer(hold, roster) given.signer
 #define pl_roster_put(roster)        (void)0
 #define pl_hold_free(hold)           (void)0
 #define pl_roster_cleanup            keep_roster
@@ -26,7 +27,7 @@ static void keep_hold(struct pl_hold **h) {}
 
 /* Whether a history keeps a genuine document of this kind after `change`. */
 #define TAKES(kind, change)                                                                        \
-    (given = (struct documents){.roster.m.serial = 2, .hold.m.serial = 1}, (void)(change),         \
+    (given = (struct documents){.roster.m.serial = 2, .hold.m.serial = 1, .signer = &cy}, (void)(change),         \
      takes(kind))
 
 static bool takes(const char *kind)
@@ -56,6 +57,6 @@ TEST(a_vault_cannot_invent_a_hold)
 {
     CHECK(TAKES("HOLD", 0));
     CHECK(!TAKES("HOLD", given.is_forged = true));
-    CHECK(!TAKES("HOLD", given.lacks_signer = true));
+    CHECK(!TAKES("HOLD", given.signer = NULL));
     CHECK(!TAKES("HOLD", given.hold.m.team[0] = 1));
 }
