@@ -183,6 +183,13 @@ static void put_application(struct pl_wr *w, const struct act *a, const char *pr
         pl_wr_str(w, "an application");
 }
 
+static const char *unnamed_caller(const struct act *a)
+{
+    if (is(a, "kind", "ROSTER")) /* nobody signs the first roster */
+        return "the founder";
+    return has(a, "error") ? "an unknown caller" : "the vaults";
+}
+
 /* A caller who is no member keeps their principals, so that they cannot pass for one. */
 static void put_caller(struct pl_wr *w, const struct act *a)
 {
@@ -210,7 +217,7 @@ static void put_caller(struct pl_wr *w, const struct act *a)
         pl_wr_str(w, *principals ? principals : "an unknown caller");
         pl_wr_str(w, a->entry->caller ? text : "");
     } else {
-        pl_wr_str(w, has(a, "error") ? "an unknown caller" : "the vaults");
+        pl_wr_str(w, unnamed_caller(a));
     }
 }
 
@@ -516,10 +523,34 @@ static bool is_presented_by_approver(const struct act *a)
     return false;
 }
 
+static void put_requester(struct pl_wr *w, const struct act *a)
+{
+    char list[FIELD];
+    const struct pl_span name =
+        principal(pl_audit_field(list, a->entry, "principals"), "requester/");
+    if (name.n) {
+        pl_wr_str(w, "; ");
+        pl_wr_bytes(w, name);
+        pl_wr_str(w, " requested this");
+    } else if (is_presented_by_approver(a)) {
+        pl_wr_str(w, "; the log does not say who requested this");
+    }
+}
+
 static void put_what(struct pl_wr *w, const struct act *a)
 {
     char buffer[FIELD];
     const char *text = pl_audit_field(buffer, a->entry, "text");
+    if (is(a, "kind", "HOLD")) {
+        pl_wr_str(w, text);
+        return;
+    }
+    if (is(a, "kind", "ROSTER")) {
+        pl_wr_str(w, "changed the team");
+        put_field(w, " with ", a, "approved_by");
+        put(w, " in ", text);
+        return;
+    }
     if (a->verb->kind) {
         put_verb(w, a);
         put(w, " ", a->subject);
@@ -529,8 +560,7 @@ static void put_what(struct pl_wr *w, const struct act *a)
     }
     put_transfer(w, a->entry);
     put_field(w, ", approved by ", a, has(a, "approved_by") ? "approved_by" : "approvers");
-    if (is_presented_by_approver(a))
-        pl_wr_str(w, "; the log does not say who requested this");
+    put_requester(w, a);
     put_field(w, ": ", a, "reason");
     put_field(w, "; THE COUNTER WENT BACK in the passkey of ", a, "counter_back");
 }
@@ -564,6 +594,7 @@ static void put_vaults(struct pl_wr *w, const struct act *a)
 static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
 {
     char what[5 * FIELD] = "", vaults[FIELD / 2] = "", key[FIELD];
+    const bool of_team = pl_audit_is_of_team(pl_audit_field(key, a->entry, "kind"));
     struct pl_wr w = pl_wr_fixed(what, sizeof(what) - 1);
     put_what(&w, a);
     w = pl_wr_fixed(vaults, sizeof(vaults) - 1);
@@ -574,6 +605,7 @@ static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
                                                    .what = what,
                                                    .vaults = vaults,
                                                    .key = pl_audit_field(key, a->entry, "key"),
+                                                   .of_team = of_team,
                                                    .steps = a->steps,
                                                    .refused = has(a, "error"),
                                                    .approved = has(a, "approvers"),

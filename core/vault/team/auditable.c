@@ -81,6 +81,8 @@ bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
     pl_handle_key(key, handle);
     if (entry->kind == PL_ENTRY_SECRET && pl_span_zero(PL_ARR(handle)))
         return a->is_admin && pl_entry_about(out, entry, handle);
+    if (pl_kind_is_of_team(entry->kind))
+        return pl_entry_about(out, entry, handle);
     if (!a->handles.n || !pl_entry_about(out, entry, handle))
         return false;
     return out->of_vault || pl_map_get(&a->handles, key);
@@ -94,3 +96,42 @@ bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32])
 }
 
 uint32_t pl_turn_features(const struct pl_turn *t) { return t->call.features; }
+
+/* A principal may be a whole group, so the members who signed follow as "team/NAME". */
+static void name_approving_members(struct pl_turn *t, const struct pl_caller *who)
+{
+    struct pl_wr w = pl_wr_fixed(t->approvers, PRINCIPALS_TEXT);
+    w.n = t->change.approvers.n;
+    for (size_t i = 0; i < who->approvals; i++) {
+        const struct pl_roster_member *member = pl_roster_by_signer(who->roster, &who->approval[i]);
+        for (size_t k = 0; member && k < i; k++)
+            if (member == pl_roster_by_signer(who->roster, &who->approval[k]))
+                member = NULL;
+        if (!member || w.cap - w.n < strlen(",team/") + strlen(member->name))
+            continue;
+        pl_wr_str(&w, w.n ? ",team/" : "team/");
+        pl_wr_str(&w, member->name);
+    }
+    t->change.approvers = pl_wr_span(&w);
+}
+
+/* A colleague presents the request of a member who needed their approval. */
+static void name_requester(struct pl_turn *t, const struct pl_caller *who)
+{
+    const struct pl_roster_member *member =
+        who->requests ? pl_roster_by_signer(who->roster, who->request) : NULL;
+    struct pl_wr w = pl_wr_fixed(t->principals, PRINCIPALS_TEXT);
+    w.n = t->change.principals.n;
+    if (!member || !w.n || w.cap - w.n < strlen(",requester/") + strlen(member->name) ||
+        (t->peer.has_key && member == pl_roster_by_key(who->roster, t->peer.spki_sha256)))
+        return;
+    pl_wr_str(&w, ",requester/");
+    pl_wr_str(&w, member->name);
+    t->change.principals = pl_wr_span(&w);
+}
+
+void pl_turn_name_members(struct pl_turn *t, const struct pl_caller *who)
+{
+    name_approving_members(t, who);
+    name_requester(t, who);
+}
