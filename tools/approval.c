@@ -389,7 +389,7 @@ static int show(struct tool *t)
         e = print_one(t, a, t->args[0]);
     if (e == PL_OK && !t->json) {
         providers_show(stdout, t, a);
-        e = tool_approval_show_policy(stdout, a);
+        e = tool_approval_shows_details(stdout) ? tool_approval_show_policy(stdout, a) : PL_OK;
     }
     return e == PL_OK ? TOOL_DONE : tool_use_fail(t, t->args[0], e);
 }
@@ -638,6 +638,7 @@ static const struct tool_opt sign_opts[] = {
     {0},
 };
 
+static const struct tool_opt show_opts[] = {TOOL_DETAILS_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt verify_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt export_opts[] = {
     TOOL_ANCHOR_OPT,
@@ -690,7 +691,7 @@ const struct tool_cmd tool_approval[] = {
      .args = "FILE|FOLDER",
      .min_args = 1,
      .max_args = 1,
-     .opts = verify_opts,
+     .opts = show_opts,
      .example = "pleiad approval show ask.json",
      .run = show},
     {.verb = "verify",

@@ -14,14 +14,19 @@ enum { TOOL_APPROVAL_JSON = 16 << 20 };
      .help = "also show the signed text, the vaults and the unchanged policy"}
 
 PL_CHECKED pl_err tool_approval_summarise(FILE *out, const struct pl_summary_spec *spec);
-/* Prints the summary, then the signed text and the vaults. */
+/* Whether this is a standard output that is no terminal. Its text stays the same in all releases.
+ */
+bool tool_approval_is_for_scripts(const FILE *out);
+/* Prints the summary, and as details the signed text and the vaults. */
 void tool_approval_show(FILE *out, struct pl_approval *a);
 /* Prints the signed text, with each change of policy on a line of its own. */
 void tool_approval_show_display(FILE *out, const struct pl_approval *a);
 /* Whether this command shows details: it was given --details, or does not take that flag. */
 bool tool_approval_wants_details(const struct tool *t);
-/* Has tool_approval_show_many() add the details from now on, if this command shows them. */
+/* Has the output leave out the details from now on, unless this command shows them. */
 void tool_approval_choose_details(const struct tool *t);
+/* Whether this stream gets the details, which scripts always do. */
+bool tool_approval_shows_details(const FILE *out);
 /* Prints the summary of n > 0 requests for keys. They have passed pl_team_check() unless `team` is
  * NULL. retired[i] says that request i acts only on retired shares. */
 PL_CHECKED pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request,

@@ -1,5 +1,5 @@
 /* How a roster changes the applications' lists of builds. A new build is always shown whole. */
-#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_page.h"
 #include "client/base/common.h"
 #include "policy/team/builds.h"
 #include "vault/team/policy_voucher.h"
@@ -59,26 +59,37 @@ static void compare(struct pl_wr *w, const struct pl_listed_build *b, const stru
                         (const char *)fewest.p);
 }
 
-static void tell_build(struct pl_wr *w, const struct pl_listed_build *b,
-                       const struct pl_roster *was)
+static void tell_build(const struct page *p, const struct pl_listed_build *b)
 {
+    const struct pl_listed_build *list;
+    struct pl_wr *w = p->w;
+    const bool is_first = !pl_roster_builds(&list, p->was, b->id.application);
+    pl_note_aim(p, is_first ? PL_AIM_APPLICATION : PL_AIM_BUILD, b->id.application);
     pl_display_line(w, "Let the build %s use ALL keys, disks and secrets of the application %s:",
                     b->id.name, b->id.application);
-    pl_display_paths(w, (struct pl_span){0}, b->profile, NULL);
-    compare(w, b, was);
+    if (pl_is_plain(p))
+        pl_display_profile(w, b->profile, 2);
+    else
+        pl_display_paths(w, (struct pl_span){0}, b->profile, NULL);
+    compare(w, b, p->was);
     pl_display_line(w, "  Its profile has the digest %s.", pl_hex32(b->id.sha256).text);
 }
 
-void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
-                             const struct pl_roster *is)
+void pl_display_applications(const struct page *p)
 {
+    const struct pl_roster *was = p->was, *is = p->is;
+    struct pl_wr *w = p->w;
     if (pl_roster_trusts_one_voucher(was) && !pl_roster_trusts_one_voucher(is) && !is->strict)
         pl_display_line(w, "Let no single vault vouch for an application. This cannot be undone.");
     for (size_t i = 0; i < is->listed.n; i++)
         if (!has_entry(was, &is->listed.at[i]))
-            tell_build(w, &is->listed.at[i], was);
-    for (size_t i = 0; i < was->listed.n; i++)
-        if (!has_entry(is, &was->listed.at[i]))
-            pl_display_line(w, "Remove the build %s from the list of the application %s.",
-                            was->listed.at[i].id.name, was->listed.at[i].id.application);
+            tell_build(p, &is->listed.at[i]);
+    for (size_t i = 0; i < was->listed.n; i++) {
+        const struct pl_build_id *gone = &was->listed.at[i].id;
+        if (has_entry(is, &was->listed.at[i]))
+            continue;
+        pl_display_line(w, "Remove the build %s from the list of the application %s.", gone->name,
+                        gone->application);
+        pl_note_aim(p, PL_AIM_DROP_BUILD, gone->application);
+    }
 }

@@ -2,7 +2,8 @@
  * lines below it are the whole structural difference. */
 #include "attest/tpm/personal.h"
 #include "client/approvals/enrolment.h"
-#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_page.h"
+#include "client/base/common.h"
 #include "policy/team/roster.h"
 
 #include <stdio.h>
@@ -106,23 +107,79 @@ static const char *heading(struct pl_spans all_before, struct pl_spans all_after
                : "Accept a present build on other TERMS, which decide where it may run";
 }
 
-static void tell(struct pl_wr *w, const char *title, struct pl_span was, struct pl_span is)
+/* Whether each configuration that the profile accepts is one of the two rosters', or was accepted.
+ */
+static bool has_usual_configs(const struct page *p, struct pl_span was, struct pl_span is)
 {
-    const struct pl_span tee = pl_json_member(is.n ? is : was, "tee");
-    pl_display_line(w, "%s (%.*s):", title, (int)tee.n, (const char *)tee.p);
-    pl_display_paths(w, was, is, NULL);
+    const struct pl_span roots = pl_json_member(is, "config_root");
+    if (!pl_span_starts(roots, "["))
+        return false;
+    PL_EACH_ELEMENT(root, roots)
+        if (!pl_span_contains(root.value, pl_hex32(p->is->m.config).text) &&
+            !pl_span_contains(root.value, pl_hex32(p->was->m.config).text) &&
+            !pl_json_array_has(pl_json_member(was, "config_root"), root.value))
+            return false;
+    return true;
 }
 
-void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is)
+static enum pl_aim aim_of(const struct page *p, struct pl_span was, struct pl_span is)
 {
+    if (is.n && !has_programs(p->was->m.vault_profiles, is))
+        return PL_AIM_VAULT_BUILD;
+    return was.n && !has_programs(p->is->m.vault_profiles, was) ? PL_AIM_DROP_VAULT_BUILD
+                                                                : PL_AIM_VAULT_TERMS;
+}
+
+/* A profile that only follows the roster's configuration, or spells out the default that memory is
+ * encrypted, needs no mention. */
+static void tell_plainly(const struct page *p, const char *title, struct pl_span was,
+                         struct pl_span is)
+{
+    const char *usual[3] = {NULL};
+    const size_t before = p->w->n;
+    size_t n = 0;
+    if (!is.n || has_usual_configs(p, was, is))
+        usual[n++] = "/config_root";
+    if (pl_span_is(pl_json_member(is, "memory"), "\"encrypted\""))
+        usual[n++] = "+/memory";
+    pl_display_line(p->w, "%s, on ", title);
+    pl_display_value(p->w, pl_json_member(is.n ? is : was, "tee"));
+    pl_wr_u8(p->w, ':');
+    const size_t headed = p->w->n;
+    if (is.n) {
+        pl_display_changes(p->w, was, is, usual, NULL);
+    } else {
+        pl_display_line(p->w, "    It was measured as ");
+        pl_display_value(p->w, pl_json_member(was, "measurements"));
+    }
+    if (p->w->n == headed)
+        p->w->n = before;
+    pl_note_aim_since(p, before, aim_of(p, was, is));
+}
+
+static void tell(const struct page *p, struct pl_span was, struct pl_span is)
+{
+    const char *title = heading(p->was->m.vault_profiles, p->is->m.vault_profiles, was, is);
+    const struct pl_span tee = pl_json_member(is.n ? is : was, "tee");
+    if (pl_is_plain(p)) {
+        tell_plainly(p, title, was, is);
+        return;
+    }
+    pl_display_line(p->w, "%s (%.*s):", title, (int)tee.n, (const char *)tee.p);
+    pl_display_paths(p->w, was, is, NULL);
+}
+
+void pl_display_builds(const struct page *p)
+{
+    const struct pl_spans was = p->was->m.vault_profiles, is = p->is->m.vault_profiles;
     struct pl_span former[PL_ROSTER_BUILDS] = {0};
     const struct pl_span none = {0};
     const unsigned taken = pair(former, was, is);
-    pl_display_enrolment(w, was, is);
+    pl_display_enrolment(p->w, was, is);
     for (size_t k = 0; k < was.n; k++)
         if (!(taken >> k & 1))
-            tell(w, heading(was, is, was.v[k], none), was.v[k], none);
+            tell(p, was.v[k], none);
     for (size_t i = 0; i < is.n; i++)
         if (!pl_span_eq(former[i], is.v[i]))
-            tell(w, heading(was, is, former[i], is.v[i]), former[i], is.v[i]);
+            tell(p, former[i], is.v[i]);
 }

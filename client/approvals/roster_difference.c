@@ -1,9 +1,9 @@
 /* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
  * every other difference between the two documents is printed as it is. */
-#include "client/approvals/roster_display.h"
-#include "client/approvals/roster_request.h"
+#include "client/approvals/roster_page.h"
 #include "client/approvals/summary_policy.h"
 #include "client/records/kinds/followers.h"
+#include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "policy/team/annex.h"
 #include "policy/backup/backup.h"
@@ -14,14 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-struct page {
-    struct pl_wr *w;
-    struct pl_crypto *c;
-    const struct pl_roster_request *request;
-    const struct pl_roster *was, *is;
-    bool brief;                     /* approved policies are summarised */
-    struct pl_overseers *overseers; /* only in the summary of a whole roster; see tell_whole() */
-};
+enum { PLAIN_BYTES = 64 << 20 };
 
 static struct pl_hex32 digest_of(const struct page *p, struct pl_span bytes)
 {
@@ -34,15 +27,6 @@ static struct pl_hex32 digest_of_entry(const struct page *p, enum pl_api_msg kin
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     p->w->bad |= pl_api_write(kind, &text, entry) != PL_OK;
     return digest_of(p, pl_wr_span(&text));
-}
-
-/* An id is abbreviated only if a roster lists that vault, whose whole id its signers then see. */
-static struct pl_hex32 vault_name(const struct page *p, const uint8_t id[static 32])
-{
-    struct pl_hex32 h = pl_hex32(id);
-    if (pl_roster_vault(p->was, id) || pl_roster_vault(p->is, id))
-        h.text[16] = '\0';
-    return h;
 }
 
 /* ---- People ---------------------------------------------------------------------------------- */
@@ -58,14 +42,49 @@ static const char *role_text(const struct pl_roster *r, const char *name)
                                          : "a user";
 }
 
+/* Whether the plain summary calls this member a new agent. */
+static bool is_new_agent(const struct page *p, struct pl_span name)
+{
+    const struct pl_roster_member *who = pl_roster_named(p->is, name);
+    return pl_is_plain(p) && who && who->role == PL_API_ROLE_CREATOR &&
+           !pl_roster_named(p->was, name) && pl_roster_is_agent(p->is, who);
+}
+
+static void note_member(const struct page *p, const struct pl_api_team_member *was,
+                        const struct pl_api_team_member *is)
+{
+    if (is->role == PL_API_ROLE_ADMIN && (!was || was->role != is->role))
+        pl_note_aim(p, PL_AIM_ADMIN, is->name);
+    else if (!was)
+        pl_note_aim(p, is_new_agent(p, pl_span_str(is->name)) ? PL_AIM_AGENT : PL_AIM_MEMBER,
+                    is->name);
+    else if (strcmp(role_text(p->was, is->name), role_text(p->is, is->name)) != 0)
+        pl_note_aim(p, PL_AIM_ROLE, is->name);
+    if (was && !pl_span_eq(was->key, is->key))
+        pl_note_aim(p, PL_AIM_KEY, is->name);
+}
+
+static void tell_newcomer(const struct page *p, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(p->is, pl_span_str(name));
+    const char *role = role_text(p->is, name);
+    if (is_new_agent(p, pl_span_str(name)))
+        role = pl_roster_in_group(p->is, who, PL_LIT(PL_GROUP_AGENTS))
+                   ? "an agent that shares ALL keys and secrets of the other agents"
+                   : "an agent that creates keys of its own";
+    if (pl_member_maintains(who))
+        pl_display_line(p->w, "Add %s as %s.", name, role);
+    else
+        pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.", name,
+                        role);
+}
+
 static void tell_member(const struct page *p, const struct pl_api_team_member *is)
 {
     const struct pl_api_team_member *was = pl_roster_entry(p->was, is->name);
-    if (!was && pl_member_maintains(pl_roster_named(p->is, pl_span_str(is->name))))
-        pl_display_line(p->w, "Add %s as %s.", is->name, role_text(p->is, is->name));
-    else if (!was)
-        pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.",
-                        is->name, role_text(p->is, is->name));
+    note_member(p, was, is);
+    if (!was)
+        tell_newcomer(p, is->name);
     else if (strcmp(role_text(p->was, is->name), role_text(p->is, is->name)) != 0)
         pl_display_line(p->w, "Make %s %s instead of %s.", is->name, role_text(p->is, is->name),
                         role_text(p->was, is->name));
@@ -82,6 +101,7 @@ static void tell_passkeys(const struct page *p, const struct pl_roster *of,
         const struct pl_api_team_passkey *k = &of->m.passkeys.v[i];
         if (pl_roster_has_passkey(other, k))
             continue;
+        pl_note_aim(p, of == p->is ? PL_AIM_PASSKEY : PL_AIM_DROP_PASSKEY, k->member);
         pl_display_line(p->w, "%s %s's passkey %.16s for %s, at", verb, k->member,
                         digest_of(p, k->public_key).text, k->rp_id);
         for (size_t n = 0; n < k->origins.n; n++) {
@@ -94,42 +114,97 @@ static void tell_passkeys(const struct page *p, const struct pl_roster *of,
     }
 }
 
+/* Whether another line of the plain summary implies that this member joins or leaves the group. */
+static bool is_implied(const struct page *p, const char *group, struct pl_span name, bool adds)
+{
+    const struct pl_roster_member *who = pl_roster_named(p->is, name);
+    if (!pl_is_plain(p))
+        return false;
+    if (!adds)
+        return !who;
+    if (strcmp(group, PL_GROUP_MAINTAINERS) == 0)
+        return pl_member_maintains(who) && !pl_member_maintains(pl_roster_named(p->was, name));
+    return is_new_agent(p, name) && pl_roster_in_group(p->is, who, PL_LIT(PL_GROUP_AGENTS)) &&
+           (strcmp(group, PL_GROUP_AGENTS) == 0 || strcmp(group, "agents") == 0);
+}
+
+static void tell_group_itself(const struct page *p, const char *name, bool adds)
+{
+    if (strcmp(name, PL_GROUP_AWAITING) != 0) {
+        pl_display_line(p->w, "%s the group %s.", adds ? "Add" : "Remove", name);
+        pl_note_aim(p, PL_AIM_GROUP, name);
+    } else if (adds) {
+        pl_display_line(p->w, "Have agents and creators WAIT until the quorum confirms a restore.");
+        pl_note_aim(p, PL_AIM_BEGIN_RESTORE, NULL);
+    } else {
+        pl_display_line(p->w,
+                        "End the wait for a restore, so that every missing name counts as unused.");
+        if (!pl_roster_request_confirms(p->request, false))
+            pl_note_aim(p, PL_AIM_END_WAIT, NULL);
+    }
+}
+
+/* Whether this is the group of a restore's report, which pl_display_report() explains. The plain
+ * summary also requires that a new one has only those members who must follow a restore. */
+static bool is_reports_group(const struct page *p, const struct pl_roster *of,
+                             const struct pl_api_team_group *group)
+{
+    if (!p->brief || group != pl_restore_group(of))
+        return false;
+    for (size_t i = 0; pl_is_plain(p) && of == p->is && i < of->m.members.n; i++)
+        if (pl_roster_in_group(of, &of->member[i], pl_span_str(group->name)) &&
+            !pl_member_must_follow(of, i))
+            return false;
+    return true;
+}
+
+static void tell_group(const struct page *p, const struct pl_api_team_group *group,
+                       const struct pl_roster *other, bool adds)
+{
+    const struct pl_span name = pl_span_str(group->name);
+    bool all_are_implied = group->members.n > 0;
+    for (size_t i = 0; i < group->members.n; i++)
+        all_are_implied &= adds && is_implied(p, group->name, group->members.v[i], adds);
+    if (!pl_roster_has_group(other, name) && !all_are_implied)
+        tell_group_itself(p, group->name, adds);
+    for (size_t i = 0; i < group->members.n; i++) {
+        const struct pl_span who = group->members.v[i];
+        if (pl_roster_in_group(other, pl_roster_named(other, who), name) ||
+            is_implied(p, group->name, who, adds))
+            continue;
+        pl_display_line(p->w, adds ? "Add %.*s to the group %s." : "Remove %.*s from the group %s.",
+                        (int)who.n, (const char *)who.p, group->name);
+        pl_note_aim(p, PL_AIM_GROUP, group->name);
+    }
+}
+
 static void tell_groups(const struct page *p, const struct pl_roster *of,
                         const struct pl_roster *other, bool adds)
 {
     for (size_t g = 0; g < of->m.groups.n; g++) {
         const struct pl_api_team_group *group = &of->m.groups.v[g];
-        const struct pl_span name = pl_span_str(group->name);
-        if (p->brief && group == pl_restore_group(of) && !pl_roster_has_group(other, name))
-            continue; /* tell_losses() explains it */
-        if (!pl_roster_has_group(other, name) && pl_span_is(name, PL_GROUP_AWAITING))
-            pl_display_line(
-                p->w,
-                adds ? "Have agents and creators WAIT until the quorum confirms a restore."
-                     : "End the wait for a restore, so that every missing name counts as unused.");
-        else if (!pl_roster_has_group(other, name))
-            pl_display_line(p->w, "%s the group %s.", adds ? "Add" : "Remove", group->name);
-        for (size_t i = 0; i < group->members.n; i++) {
-            const struct pl_span who = group->members.v[i];
-            if (!pl_roster_in_group(other, pl_roster_named(other, who), name))
-                pl_display_line(p->w, "%s %.*s %s the group %s.", adds ? "Add" : "Remove",
-                                (int)who.n, (const char *)who.p, adds ? "to" : "from", group->name);
-        }
+        if (pl_roster_has_group(other, pl_span_str(group->name)) || !is_reports_group(p, of, group))
+            tell_group(p, group, other, adds);
     }
 }
 
 static void tell_people(const struct page *p)
 {
-    for (size_t i = 0; i < p->was->m.members.n; i++)
-        if (!pl_roster_entry(p->is, p->was->member[i].name))
-            pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
-                            role_text(p->was, p->was->member[i].name));
+    for (size_t i = 0; i < p->was->m.members.n; i++) {
+        const char *name = p->was->member[i].name;
+        if (pl_roster_entry(p->is, name))
+            continue;
+        pl_display_line(p->w, "Remove %s, %s.", name, role_text(p->was, name));
+        pl_note_aim(p, PL_AIM_DROP_MEMBER, name);
+    }
     for (size_t i = 0; i < p->is->m.members.n; i++)
         tell_member(p, &p->is->m.members.v[i]);
     tell_passkeys(p, p->was, p->is, "Withdraw");
     tell_passkeys(p, p->is, p->was, "Accept");
     tell_groups(p, p->was, p->is, false);
     tell_groups(p, p->is, p->was, true);
+    if (p->was->m.quorum != p->is->m.quorum)
+        pl_note_aim(p, PL_AIM_QUORUM, NULL);
     if (!p->was->m.quorum)
         pl_display_line(p->w, "Require a QUORUM of %u of the administrators.",
                         (unsigned)p->is->m.quorum);
@@ -184,6 +259,7 @@ static void tell_custodian(const struct page *p, const struct pl_api_team_custod
 static void tell_custodians(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
+    const size_t before = p->w->n;
     for (size_t i = 0; i < was->custodians.n; i++)
         if (!pl_roster_custodian(is, was->custodians.v[i].fingerprint))
             pl_display_line(
@@ -197,151 +273,10 @@ static void tell_custodians(const struct page *p)
             p->w,
             "Let any %u of the %zu custodians together open the vaults and read the team's keys.",
             (unsigned)is->custodian_quorum, is->custodians.n);
-}
-
-/* ---- Vaults ---------------------------------------------------------------------------------- */
-
-static void tell_vaults(const struct page *p)
-{
-    for (size_t i = 0; i < p->was->m.vaults.n; i++) {
-        const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
-        if (!pl_roster_vault(p->is, v->vault_id))
-            pl_display_line(p->w, "Remove the vault %.16s at %s.", pl_hex32(v->vault_id).text,
-                            v->endpoint);
-    }
-    for (size_t i = 0; i < p->is->m.vaults.n; i++) {
-        const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
-        const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);
-        if (!was)
-            pl_display_line(p->w, "Add the vault %s at %s.", pl_hex32(v->vault_id).text,
-                            v->endpoint);
-        else if (strcmp(was->endpoint, v->endpoint) != 0)
-            pl_display_line(p->w, "Move the vault %.16s to %s.", pl_hex32(v->vault_id).text,
-                            v->endpoint);
-    }
-}
-
-static void tell_lost(const struct page *p)
-{
-    for (size_t i = 0; i < p->is->m.lost.n; i++)
-        if (!pl_roster_has_lost(p->was, p->is->m.lost.v[i].p))
-            pl_display_line(p->w,
-                            "Declare the vault %s LOST, with any change that only it knows of.",
-                            vault_name(p, p->is->m.lost.v[i].p).text);
-    size_t lost = 0;
-    for (size_t i = 0; i < p->was->m.vaults.n; i++)
-        lost += pl_roster_has_lost(p->is, p->was->m.vaults.v[i].vault_id);
-    if (2 * lost > p->was->m.vaults.n && p->was->m.custodians.n && !pl_roster_awaits_restore(p->is))
-        pl_display_line(
-            p->w, "WARNING: agents and creators will NOT WAIT for the restore, because this roster "
-                  "lacks the group " PL_GROUP_AWAITING ", for which a team with 64 groups has no "
-                  "room. They could give the names of lost keys and secrets to new ones, so stop "
-                  "them until the restore is confirmed.");
-}
-
-static void tell_successors(const struct page *p, const struct pl_roster *of,
-                            const struct pl_roster *other, const char *verb)
-{
-    for (size_t i = 0; i < of->m.successors.n; i++) {
-        const struct pl_api_succession *s = &of->m.successors.v[i];
-        if (!pl_roster_succeeds(other, s->from, s->to))
-            pl_display_line(p->w, "%s the vault %s take the place of %s.", verb,
-                            vault_name(p, s->to).text, vault_name(p, s->from).text);
-    }
-}
-
-/* A vault takes a whole backup's entry only with that backup's date. */
-static void tell_restored(const struct page *p)
-{
-    bool any = false;
-    for (size_t i = 0; i < p->is->m.restored.n; i++) {
-        const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
-        if (pl_roster_has_restore(p->was, is))
-            continue;
-        if (pl_restore_is_listed(is))
-            pl_display_line(p->w,
-                            "UNFREEZE the single items that the vault %s has taken from backups "
-                            "before entry %llu of its log.",
-                            vault_name(p, is->vault_id).text, (unsigned long long)is->log_size);
-        else
-            pl_display_line(
-                p->w,
-                "UNFREEZE the team's keys that the vault %s has restored from a backup of "
-                "%s, at entry %llu.",
-                vault_name(p, is->vault_id).text, pl_date(is->date).text,
-                (unsigned long long)is->log_size);
-        any = true;
-    }
-    if (p->request->returning.n) {
-        pl_wr_u8(p->w, '\n');
-        pl_wr_bytes(p->w, pl_wr_span(&p->request->returning));
-    } else if (pl_roster_request_confirms(p->request, true)) {
-        pl_display_line(p->w, "    In an administrator's folder, `pleiad approve` asks the vaults "
-                              "which items those are.");
-    }
-    if (any)
-        pl_display_line(p->w,
-                        "    This undoes each later suspension, retirement, freeze, deletion and "
-                        "change of policy that the requester and the signers have not seen.");
-}
-
-static pl_err tell_losses(const struct page *p)
-{
-    const struct pl_span report = pl_losses_among(p->request->m.policies);
-    const struct pl_api_team_group *group = pl_restore_group(p->is),
-                                   *was = pl_restore_group(p->was);
-    const bool is_covered = group && (!was || strcmp(group->name, was->name) != 0);
-    if (is_covered && !pl_restore_group_covers(group, p->c, report))
-        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
-                              "its report of losses is missing, or is not the one that the roster "
-                              "names; do not sign it");
-    if (!report.n) {
-        if (pl_roster_awaits_restore(p->was) && !pl_roster_awaits_restore(p->is))
-            pl_display_line(p->w, "The request has NO REPORT of what was lost.");
-        return PL_OK;
-    }
-    if (is_covered)
-        pl_display_line(p->w,
-                        "The group %s stands for the following report, and its members are to "
-                        "follow the restore.",
-                        group->name);
-    else
-        pl_display_line(p->w, "The signatures DO NOT COVER the following report.");
-    pl_display_line(p->w, "The requester reports:");
-    PL_REQUIRE(pl_display_losses(p->w, report, SIZE_MAX) == PL_OK, APPROVAL_FILE);
-    return PL_OK;
+    pl_note_aim_since(p, before, PL_AIM_CUSTODIANS);
 }
 
 /* ---- Documents ------------------------------------------------------------------------------- */
-
-static bool same_config(const struct pl_roster *a, const struct pl_roster *b)
-{
-    return a->m.has_config == b->m.has_config && memcmp(a->m.config, b->m.config, 32) == 0;
-}
-
-static pl_err tell_config(const struct page *p)
-{
-    if (same_config(p->was, p->is))
-        return PL_OK;
-    const struct pl_span was = pl_roster_request_config(p->request, p->c, p->was);
-    const struct pl_span is = pl_roster_request_config(p->request, p->c, p->is);
-    if (!is.n && !same_config(p->request->current, p->is))
-        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
-                              "it lacks the configuration that it authorises");
-    pl_display_line(p->w, "Give the vaults the configuration %s, %s",
-                    pl_hex32(p->is->m.config).text,
-                    was.n  ? "which differs in:"
-                    : is.n ? "with:"
-                           : "which this request LACKS.");
-    pl_display_paths(p->w, was, is, NULL);
-    const struct pl_span survivors = pl_json_member(is, "survivors");
-    if (survivors.n > strlen("[]") && !pl_span_eq(survivors, pl_json_member(was, "survivors")))
-        pl_display_line(
-            p->w,
-            "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
-            "they run from older copies, freezes and deletions since then are undone.");
-    return PL_OK;
-}
 
 static bool has_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
@@ -359,6 +294,10 @@ static size_t count_kept(const struct pl_roster *r, const struct pl_roster *othe
 
 static pl_err tell_policy_text(const struct page *p, const struct pl_policy *policy)
 {
+    if (pl_is_plain(p)) {
+        pl_spell_out_policy(p->w, policy);
+        return PL_OK;
+    }
     if (p->brief) {
         pl_summarise_policy(p->w, policy, p->is);
         return PL_OK;
@@ -384,7 +323,11 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         if (memcmp(digests->p + i * PL_SHA256_BYTES, one->sha256, PL_SHA256_BYTES) != 0)
             continue;
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
-        if (p->overseers && pl_condense_policy(p->w, p->overseers, one->name, policy, p->is))
+        if (pl_display_standard_policy(p, one->name, policy))
+            return PL_OK;
+        pl_note_aim(p, PL_AIM_ODD_POLICY, one->name);
+        if (p->overseers && !pl_is_plain(p) &&
+            pl_condense_policy(p->w, p->overseers, one->name, policy, p->is))
             return PL_OK;
         pl_display_line(
             p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
@@ -399,6 +342,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     if (!has_policy(p->request->current, one))
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it lacks the policy %s, which it approves",
                               one->name);
+    pl_note_aim(p, PL_AIM_POLICY, one->name);
     pl_display_line(
         p->w,
         "Let keys be created under the policy %s, of which the roster keeps only the digest %s.",
@@ -414,6 +358,7 @@ bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_pol
 /* A name can have several policies, one for each step of an application's upgrade. */
 static void tell_withdrawal(const struct page *p, const struct pl_api_team_policy *one)
 {
+    pl_note_aim(p, PL_AIM_DROP_POLICY, one->name);
     if (count_kept(p->was, p->was, one->name) == 1)
         pl_display_line(p->w, "Withdraw the approval of the policy %s.", one->name);
     else
@@ -495,6 +440,16 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
     pl_jw_close(&j, '}');
 }
 
+static void tell_part(const struct page *p,
+                      void (*write)(struct pl_wr *w, const struct pl_roster *was,
+                                    const struct pl_roster *is),
+                      enum pl_aim aim)
+{
+    const size_t before = p->w->n;
+    write(p->w, p->was, p->is);
+    pl_note_aim_since(p, before, aim);
+}
+
 static void tell_annex(const struct page *p)
 {
     /* pl_display_holds(), pl_display_rules(), pl_display_customers(), pl_display_applications(),
@@ -522,15 +477,20 @@ static void tell_annex(const struct page *p)
               "name with its key, and refuse old parcels. This cannot be undone. It adds the "
               "annex:");
     const size_t headed = p->w->n;
-    tell_paths(p, put_logins, NULL);
+    if (!pl_is_plain(p))
+        tell_paths(p, put_logins, NULL);
     pl_display_paths(p->w, p->overseers ? PL_LIT(PL_ANNEX_EMPTY) : p->was->annex, p->is->annex,
                      told + !tells_holds);
     if (p->w->n == headed)
         p->w->n = before;
+    const bool is_first = !pl_roster_has_annex(p->was) && !p->overseers;
+    pl_note_aim_since(p, before, is_first ? PL_AIM_RULES : PL_AIM_OTHER);
     if (!p->overseers)
-        pl_display_rules(p->w, p->was, p->is);
-    pl_display_customers(p->w, p->was, p->is);
-    pl_display_applications(p->w, p->was, p->is);
+        tell_part(p, pl_display_rules, PL_AIM_RULES);
+    tell_part(p, pl_display_customers, PL_AIM_CUSTOMERS);
+    pl_display_applications(p);
+    if (pl_is_plain(p))
+        tell_part(p, pl_display_login_changes, PL_AIM_LOGINS);
     pl_display_logins(p->w, p->was, p->is);
 }
 
@@ -547,6 +507,7 @@ static void tell_p256(const struct page *p)
 static void tell_settings(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
+    const size_t before = p->w->n;
     if (strcmp(p->overseers ? p->request->current->m.name : was->name, is->name) != 0)
         pl_display_line(p->w, *was->name ? "Rename the team to %s." : "Name the team %s.",
                         is->name);
@@ -569,15 +530,19 @@ static void tell_settings(const struct page *p)
     if (is->has_adopted && !pl_span_eq(was->adopted, is->adopted))
         pl_display_line(p->w, "Accept the descriptors of the owner %s.",
                         digest_of(p, is->adopted).text);
+    pl_note_aim_since(p, before, PL_AIM_SETTINGS);
 }
 
 static void tell_descent(const struct page *p)
 {
     const struct pl_api_roster *is = &p->is->m;
-    for (size_t i = 0; i < is->previous.n; i++)
-        if (!pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
-            pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
-                            pl_hex32(is->previous.v[i].p).text);
+    for (size_t i = 0; i < is->previous.n; i++) {
+        if (pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
+            continue;
+        pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
+                        pl_hex32(is->previous.v[i].p).text);
+        pl_note_aim(p, PL_AIM_RIVAL, NULL);
+    }
     if (is->new_basis && pl_roster_same_admins(p->was, p->is))
         pl_display_line(
             p->w, "Have the vaults renew their secrets now, as after a change of administrators.");
@@ -594,7 +559,7 @@ static const char *const explained[] = {
     "/passkeys[]", "/quorum",
     /* tell_custodians() */
     "/custodians[]", "/custodian_quorum",
-    /* tell_vaults(), tell_lost(), tell_successors() and tell_restored() */
+    /* pl_display_constellation() */
     "/vaults[]/endpoint", "/vaults[]/vault_id", "+/lost[]", "/successors[]/from",
     "/successors[]/to", "+/restored[]",
     /* These are compared path by path, or shown in full. */
@@ -614,19 +579,16 @@ static void tell_rest(const struct page *p)
         tell_order_of_policies(p);
     if (p->w->n == headed)
         p->w->n = before;
+    pl_note_aim_since(p, before, PL_AIM_OTHER);
 }
 
 static pl_err tell_all(const struct page *p)
 {
     tell_people(p);
     tell_custodians(p);
-    tell_vaults(p);
-    tell_lost(p);
-    tell_successors(p, p->was, p->is, "No longer let");
-    tell_successors(p, p->is, p->was, "Let");
-    tell_restored(p);
-    pl_display_builds(p->w, p->was->m.vault_profiles, p->is->m.vault_profiles);
-    PL_TRY(tell_config(p));
+    pl_display_constellation(p);
+    pl_display_builds(p);
+    PL_TRY(pl_display_config_change(p));
     PL_TRY(tell_policies(p));
     tell_annex(p);
     pl_display_issuers(p->w, p->was, p->is);
@@ -648,9 +610,7 @@ static void tell_whole_team(const struct page *p)
         pl_display_line(p->w, "Have agents and creators WAIT until the quorum confirms a restore.");
     tell_custodians(p);
     pl_display_vaults(p->w, p->is);
-    tell_lost(p);
-    tell_successors(p, p->is, p->was, "Let");
-    tell_restored(p);
+    pl_display_vault_history(p);
 }
 
 /* The counterpart of tell_all() for a summary of the whole roster. It omits the protections that
@@ -664,12 +624,11 @@ static pl_err tell_whole(struct page whole)
     whole.overseers = &overseers;
     tell_whole_team(p);
     for (size_t i = 0; i < p->is->m.vault_profiles.n; i++)
-        pl_display_build(p->w, p->is, p->is->m.vault_profiles.v[i],
-                         has_new_tpms ? p->is->m.vaults.n : 0);
+        pl_display_build(p, p->is->m.vault_profiles.v[i], has_new_tpms ? p->is->m.vaults.n : 0);
     if (config.n)
-        pl_display_config(p->w, p->c, p->is, config);
+        pl_display_config(p, config);
     else
-        PL_TRY(tell_config(p));
+        PL_TRY(pl_display_config_change(p));
     PL_TRY(tell_policies(p));
     pl_summarise_overseers(p->w, &overseers);
     if (pl_roster_has_annex(p->is))
@@ -698,28 +657,41 @@ bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roste
     return next->m.quorum > now->m.quorum || is_founding(now, next);
 }
 
+static void tell_heading(const struct page *p, bool founds)
+{
+    const struct pl_date date = pl_date(p->is->m.date);
+    if (founds)
+        pl_note_aim(p, PL_AIM_FOUND, NULL);
+    if (pl_is_plain(p))
+        return;
+    if (founds)
+        pl_display_line(p->w,
+                        "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
+                        p->is->m.name, pl_hex32(p->was->team).text, date.text);
+    else
+        pl_display_line(p->w, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
+                        (unsigned long long)p->was->m.serial, p->was->m.name,
+                        pl_hex32(p->was->team).text, date.text);
+}
+
 static pl_err tell_request(struct page change, bool with_whole)
 {
     static const struct pl_roster nothing = {.m.name = ""};
     const struct pl_roster_request *r = change.request;
     struct pl_wr *out = change.w;
+    struct pl_aims earlier = {0}; /* what was decided before is not this request's aim */
     struct page whole = change;
     whole.was = &nothing;
-    const struct pl_date date = pl_date(r->next->m.date);
     const bool founds = change.brief && is_founding(r->current, r->next);
-    if (founds)
-        pl_display_line(out, "Found the team %s (%.16s) with this WHOLE roster, as proposed at %s:",
-                        r->next->m.name, pl_hex32(r->current->team).text, date.text);
-    else
-        pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
-                        (unsigned long long)r->current->m.serial, r->current->m.name,
-                        pl_hex32(r->current->team).text, date.text);
+    if (pl_is_plain(&change) && !founds)
+        whole.aims = &earlier;
+    tell_heading(&change, founds);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
-    PL_TRY(pl_display_holds(out, change.c, r));
+    PL_TRY(pl_display_holds(&change));
     pl_display_providers(out, r);
     if (!founds || r->next->m.previous.n > 1)
         tell_descent(&change);
-    PL_TRY(tell_losses(&change));
+    PL_TRY(pl_display_report(&change));
     if (with_whole && !founds)
         pl_display_line(
             out, "Your signature also accepts all that was decided before. This is the WHOLE "
@@ -729,36 +701,58 @@ static pl_err tell_request(struct page change, bool with_whole)
     return pl_wr_end(out);
 }
 
+static struct page page_for(struct pl_wr *out, struct pl_crypto *c,
+                            const struct pl_roster_request *r)
+{
+    return (struct page){.w = out, .c = c, .request = r, .was = r->current, .is = r->next};
+}
+
 pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                             const struct pl_roster_request *r)
 {
-    return tell_request((struct page){out, c, r, r->current, r->next, false, NULL},
-                        pl_roster_is_shown_whole(r->current, r->next));
+    return tell_request(page_for(out, c, r), pl_roster_is_shown_whole(r->current, r->next));
+}
+
+static pl_err summarise(struct page p, bool is_for_admin)
+{
+    const bool is_new_to_all = p.is->m.quorum > p.was->m.quorum || is_founding(p.was, p.is);
+    p.brief = true;
+    return tell_request(p, is_for_admin ? is_new_to_all : pl_roster_is_shown_whole(p.was, p.is));
 }
 
 pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster_request *r,
                          bool is_for_admin)
 {
-    const bool is_new_to_all =
-        r->next->m.quorum > r->current->m.quorum || is_founding(r->current, r->next);
-    return tell_request((struct page){out, c, r, r->current, r->next, true, NULL},
-                        is_for_admin ? is_new_to_all
-                                     : pl_roster_is_shown_whole(r->current, r->next));
+    return summarise(page_for(out, c, r), is_for_admin);
+}
+
+pl_err pl_roster_intention(struct pl_wr *out, struct pl_crypto *c,
+                           const struct pl_roster_request *r, bool is_for_admin)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PLAIN_BYTES);
+    struct pl_aims aims = {0};
+    struct page p = page_for(&body, c, r);
+    p.aims = &aims;
+    PL_TRY(summarise(p, is_for_admin));
+    pl_put_aims(out, &aims);
+    pl_wr_str(out, body.n ? "\n" : "");
+    pl_wr_bytes(out, pl_wr_span(&body));
+    return pl_wr_end(out);
 }
 
 pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster *was,
                          const struct pl_roster *is)
 {
     static const struct pl_roster_request none;
-    const struct page p = {out, c, &none, was, is, true, NULL};
+    const struct page p = {.w = out, .c = c, .request = &none, .was = was, .is = is, .brief = true};
     pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
                     (unsigned long long)was->m.serial, pl_hex32(was->sha256).text,
                     (unsigned long long)is->m.serial, pl_hex32(is->sha256).text);
     tell_people(&p);
     tell_custodians(&p);
-    tell_vaults(&p);
-    pl_display_builds(out, was->m.vault_profiles, is->m.vault_profiles);
-    if (!same_config(was, is))
+    pl_display_vault_changes(&p);
+    pl_display_builds(&p);
+    if (!pl_roster_same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
     for (size_t i = 0; i < was->approved.n; i++)
         if (pl_is_unapproved_in(is, &was->approved.v[i]))

@@ -4,6 +4,10 @@
 
 #include "api/api.h"
 
+struct pl_crypto;
+struct pl_roster;
+struct pl_roster_request;
+
 /* ---- roster_paths.c -------------------------------------------------------------------------- */
 
 /* Appends text with every byte but printable ASCII escaped, so that it can neither begin a line nor
@@ -24,6 +28,32 @@ __attribute__((format(printf, 2, 3))) void pl_display_line(struct pl_wr *w, cons
 void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
                       const char *const *explained);
 
+/* Appends a name, in quotes unless it is one plain word. */
+void pl_display_word(struct pl_wr *w, struct pl_span name);
+/* Appends every field and element of a JSON value in words, as in "keys a, b; ttl 20m". */
+void pl_display_value(struct pl_wr *w, struct pl_span value);
+/* Writes all of a profile, with a line of its own for each unusual field. */
+void pl_display_profile(struct pl_wr *w, struct pl_span profile, int indent);
+
+/* A place in a document: the names of the fields and the identities of the elements that lead
+ * there. An element without an identity has an empty step. */
+struct pl_json_place {
+    struct pl_span at[PL_JSON_DEPTH_MAX + 1];
+    size_t n;
+};
+enum pl_manner { PL_TELL_WHOLE, PL_TELL_PARTS, PL_TELL_NOTHING };
+/* How to speak of one kind of document. */
+struct pl_wording {
+    /* Decides about a value that is added. */
+    enum pl_manner (*manner)(const struct pl_json_place *place, struct pl_span value);
+    /* Appends a phrase for the first steps, such as "the role x", and returns their number. */
+    size_t (*subject)(struct pl_wr *w, const struct pl_json_place *place);
+    bool is_flush; /* the lines have no heading, and are not indented */
+};
+/* pl_display_paths() with a sentence for each difference. `wording` may be NULL. */
+void pl_display_changes(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                        const char *const *explained, const struct pl_wording *wording);
+
 /* ---- roster_losses.c ------------------------------------------------------------------------- */
 
 /* The loss report among a request's documents; empty if there is none. */
@@ -31,21 +61,6 @@ struct pl_span pl_losses_among(struct pl_spans documents);
 /* Writes a report with at most so many items. JSON_*. */
 PL_CHECKED pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items);
 void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item);
-
-/* ---- roster_holds.c -------------------------------------------------------------------------- */
-
-/* Writes which holds the request ends. APPROVAL_FILE if it lacks the lists that show that. */
-struct pl_crypto;
-struct pl_roster_request;
-PL_CHECKED pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c,
-                                   const struct pl_roster_request *r);
-
-/* ---- roster_applications.c ------------------------------------------------------------------- */
-
-/* Writes every difference between two rosters' lists of builds. */
-struct pl_roster;
-void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
-                             const struct pl_roster *is);
 
 /* ---- roster_customers.c ---------------------------------------------------------------------- */
 
@@ -56,13 +71,11 @@ void pl_display_customers(struct pl_wr *w, const struct pl_roster *was, const st
 /* Writes which rules the next roster turns on. */
 void pl_display_rules(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
 
-/* ---- roster_builds.c ------------------------------------------------------------------------- */
-
-/* Writes every difference between two rosters' vault profiles. Their order has no effect. */
-void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is);
-
 /* ---- roster_logins.c ------------------------------------------------------------------------- */
 
+/* Writes every difference between the logins in words. */
+void pl_display_login_changes(struct pl_wr *w, const struct pl_roster *was,
+                              const struct pl_roster *is);
 /* The first warns of what changed logins allow, and the second names who newly issues tokens. */
 void pl_display_logins(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
 void pl_display_issuers(struct pl_wr *w, const struct pl_roster *was, const struct pl_roster *is);
@@ -74,11 +87,6 @@ struct pl_hex32 pl_display_digest(struct pl_wr *w, struct pl_crypto *c, struct p
 void pl_display_member(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r, size_t i,
                        const char *role);
 void pl_display_vaults(struct pl_wr *w, const struct pl_roster *r);
-/* If the profile has `new_tpms` TPMs, which the signer's command checks, it only counts them. */
-void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span profile,
-                      size_t new_tpms);
-void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
-                       struct pl_span config);
 
 /* ---- providers.c ----------------------------------------------------------------------------- */
 

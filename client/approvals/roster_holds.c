@@ -1,12 +1,12 @@
 /* What a roster does to the holds in force. The signer learns that from the vaults' signed lists in
  * the request, so the requester cannot hide a hold that ends. */
-#include "client/approvals/roster_display.h"
-#include "client/approvals/roster_request.h"
+#include "client/approvals/roster_page.h"
 #include "client/holds/holds.h"
 
 #include <string.h>
 
 struct telling {
+    const struct page *page;
     struct pl_wr *w;
     const struct pl_roster *now, *next;
     struct pl_hold_list list[PL_VAULTS_MAX];
@@ -127,14 +127,18 @@ static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
 /* A credential that moves to another name is resumed with it, so a leaver is shown too. */
 static void tell_members(const struct telling *t)
 {
-    if (t->resumes_all)
+    if (t->resumes_all) {
         pl_display_line(t->w, "RESUME the use of all keys and secrets, which is suspended.");
+        pl_note_aim(t->page, PL_AIM_RESUME_ALL, NULL);
+    }
     for (size_t i = 0; i < t->now->m.members.n; i++) {
         const char *name = t->now->member[i].name;
-        if (t->resumes[i] && pl_roster_named(t->next, pl_span_str(name)))
+        if (t->resumes[i] && pl_roster_named(t->next, pl_span_str(name))) {
             pl_display_line(t->w, "RESUME %s, who is suspended.", name);
-        else if (t->resumes[i])
+            pl_note_aim(t->page, PL_AIM_RESUME, name);
+        } else if (t->resumes[i]) {
             pl_display_line(t->w, "End the suspension of %s, who leaves the team.", name);
+        }
     }
 }
 
@@ -175,6 +179,7 @@ static void tell_keys(const struct telling *t)
         tell_silent_leaver(t, t->now->m.vaults.v[i].vault_id);
     if (!lagging)
         return;
+    pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
     pl_display_line(t->w,
                     "END %zu hold%s on keys. A copy that has missed a freeze, a deletion or a "
                     "narrowing then SERVES AS IT IS:",
@@ -252,11 +257,13 @@ static void tell_unseen(const struct telling *t)
     const size_t ended = count_unlisted(t, was->kept, is->kept, none) +
                          count_unlisted(t, is->lifted, was->lifted, was->kept);
     const size_t added = count_unlisted(t, is->kept, was->kept, none);
-    if (ended)
+    if (ended) {
+        pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
         pl_display_line(t->w,
                         "END %zu hold%s that too few vaults have described. That may resume a "
                         "member, thaw keys, or give a retired build its keys back.",
                         ended, plural(ended));
+    }
     if (added)
         pl_display_line(
             t->w,
@@ -305,10 +312,13 @@ static void tell_signers(const struct telling *t)
     }
 }
 
-pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster_request *r)
+pl_err pl_display_holds(const struct page *p)
 {
+    const struct pl_roster_request *r = p->request;
+    struct pl_crypto *c = p->c;
     const size_t bytes = (size_t)PL_VAULTS_MAX * PL_HOLD_ITEMS * PL_HOLD_ID;
-    struct telling t PL_CLEANUP(telling_free) = {.w = w,
+    struct telling t PL_CLEANUP(telling_free) = {.page = p,
+                                                 .w = p->w,
                                                  .now = r->current,
                                                  .next = r->next,
                                                  .listed = pl_wr_heap(bytes),
@@ -337,7 +347,9 @@ pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c, const struct pl_ro
     }
     tell_members(&t);
     tell_keys(&t);
+    const size_t before = p->w->n;
     tell_retirements(&t, c, r->m.policies);
+    pl_note_aim_since(p, before, PL_AIM_END_HOLDS);
     tell_unseen(&t);
     tell_signers(&t);
     return PL_OK;

@@ -11,6 +11,62 @@ struct logins {
     const struct pl_roster *was, *is;
 };
 
+static bool step_is(const struct pl_json_place *place, size_t i, const char *name)
+{
+    return i < place->n && pl_span_is(place->at[i], name);
+}
+
+/* Each role, policy and setting of a mount gets a line. The present version needs none. */
+static enum pl_manner manner_of(const struct pl_json_place *place, struct pl_span value)
+{
+    const bool is_in_mounts = step_is(place, 1, "mounts");
+    switch (place->n) {
+    case 1:
+        return PL_TELL_PARTS;
+    case 2:
+        if (step_is(place, 1, "pleiad_logins") && pl_span_is(value, "2"))
+            return PL_TELL_NOTHING;
+        return is_in_mounts || step_is(place, 1, "policies") ? PL_TELL_PARTS : PL_TELL_WHOLE;
+    case 3:
+        return is_in_mounts ? PL_TELL_PARTS : PL_TELL_WHOLE;
+    case 4:
+        return is_in_mounts && step_is(place, 3, "roles") ? PL_TELL_PARTS : PL_TELL_WHOLE;
+    default:
+        return PL_TELL_WHOLE;
+    }
+}
+
+static void put_noun(struct pl_wr *w, const char *noun, struct pl_span name, const char *after)
+{
+    pl_wr_str(w, noun);
+    pl_display_word(w, name);
+    pl_wr_str(w, after);
+}
+
+static size_t put_subject(struct pl_wr *w, const struct pl_json_place *place)
+{
+    const bool is_mount = place->n > 2 && step_is(place, 1, "mounts");
+    const bool is_policy = place->n > 2 && step_is(place, 1, "policies");
+    const bool is_role = is_mount && place->n > 4 && step_is(place, 3, "roles");
+    if (place->n == 0)
+        return 0;
+    if (is_role)
+        put_noun(w, "the role ", place->at[4], " at ");
+    if (is_mount || is_policy)
+        put_noun(w, is_mount ? "the mount " : "the policy ", place->at[2], " of ");
+    put_noun(w, "the logins ", place->at[0], "");
+    if (is_role)
+        return 5;
+    return is_mount || is_policy ? 3 : 1;
+}
+
+void pl_display_login_changes(struct pl_wr *w, const struct pl_roster *was,
+                              const struct pl_roster *is)
+{
+    static const struct pl_wording wording = {manner_of, put_subject, .is_flush = true};
+    pl_display_changes(w, pl_roster_logins(was), pl_roster_logins(is), NULL, &wording);
+}
+
 /* The group whose members issue the tokens of a logins document. */
 static struct pl_span agents_of(struct pl_span document)
 {

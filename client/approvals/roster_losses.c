@@ -1,6 +1,7 @@
 /* Showing a loss report to a person. */
 #include "client/approvals/approval.h"
-#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_page.h"
+#include "client/records/kinds/followers.h"
 #include "client/records/kinds/losses.h"
 
 #include <string.h>
@@ -85,4 +86,33 @@ struct pl_span pl_losses_among(struct pl_spans documents)
 struct pl_bytes pl_approval_losses(const struct pl_approval *request)
 {
     return pl_bytes_of(pl_losses_among(request->content->roster.m.policies));
+}
+
+pl_err pl_display_report(const struct page *p)
+{
+    const struct pl_span report = pl_losses_among(p->request->m.policies);
+    const struct pl_api_team_group *group = pl_restore_group(p->is),
+                                   *was = pl_restore_group(p->was);
+    const bool is_covered = group && (!was || strcmp(group->name, was->name) != 0);
+    if (is_covered && !pl_restore_group_covers(group, p->c, report))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "its report of losses is missing, or is not the one that the roster "
+                              "names; do not sign it");
+    if (!report.n) {
+        if (pl_roster_awaits_restore(p->was) && !pl_roster_awaits_restore(p->is))
+            pl_display_line(p->w, "The request has NO REPORT of what was lost.");
+        return PL_OK;
+    }
+    if (is_covered && pl_is_plain(p))
+        pl_display_line(p->w, "The signatures cover the following report.");
+    else if (is_covered)
+        pl_display_line(p->w,
+                        "The group %s stands for the following report, and its members are to "
+                        "follow the restore.",
+                        group->name);
+    else
+        pl_display_line(p->w, "The signatures DO NOT COVER the following report.");
+    pl_display_line(p->w, "The requester reports:");
+    PL_REQUIRE(pl_display_losses(p->w, report, SIZE_MAX) == PL_OK, APPROVAL_FILE);
+    return PL_OK;
 }

@@ -105,12 +105,110 @@ static bool split(struct children *out, struct pl_span text, bool is_object)
     return pl_json_end(&j) == PL_OK;
 }
 
+/* ---- Values in words ------------------------------------------------------------------------- */
+
+static bool consists_of(struct pl_span text, const char *characters)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (!text.p[i] || !strchr(characters, text.p[i]))
+            return false;
+    return true;
+}
+
+/* Whether the text, without quotes, could be taken neither for several values nor for no string. */
+static bool is_plain_word(struct pl_span text)
+{
+    const bool is_number = text.n < 20 && consists_of(text, "0123456789-");
+    return !is_number && !pl_span_is(text, "true") && !pl_span_is(text, "false") &&
+           !pl_span_is(text, "null") && !pl_span_is(text, "none") &&
+           consists_of(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                             "._:/*+@=-");
+}
+
+void pl_display_word(struct pl_wr *w, struct pl_span name)
+{
+    const char *quote = is_plain_word(name) ? "" : "\"";
+    pl_wr_str(w, quote);
+    pl_display_text(w, name);
+    pl_wr_str(w, quote);
+}
+
+/* NOLINTBEGIN(misc-no-recursion): the parser limits a document to PL_JSON_DEPTH_MAX levels */
+static void put_value(struct pl_wr *w, struct pl_span value, bool is_inside);
+
+static void put_children(struct pl_wr *w, const struct children *all, bool is_object)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (i > 0)
+            pl_wr_str(w, is_object ? "; " : ", ");
+        if (is_object) {
+            pl_display_word(w, all->id[i]);
+            pl_wr_u8(w, ' ');
+        }
+        put_value(w, all->value[i], !is_object || first_byte(all->value[i]) == '{');
+    }
+    pl_wr_str(w, all->n ? "" : "none");
+}
+
+/* A container that is inside another one gets parentheses. */
+static void put_value(struct pl_wr *w, struct pl_span value, bool is_inside)
+{
+    const bool is_object = first_byte(value) == '{';
+    struct children all PL_CLEANUP(children_free) = children_for(value);
+    if (first_byte(value) == '"') {
+        pl_display_word(w, pl_span_sub(value, 1, value.n - 2));
+    } else if ((is_object || first_byte(value) == '[') && split(&all, value, is_object)) {
+        pl_wr_str(w, is_inside ? "(" : "");
+        put_children(w, &all, is_object);
+        pl_wr_str(w, is_inside ? ")" : "");
+    } else {
+        pl_display_text(w, value);
+    }
+}
+/* NOLINTEND(misc-no-recursion) */
+
+void pl_display_value(struct pl_wr *w, struct pl_span value) { put_value(w, value, false); }
+
+void pl_display_profile(struct pl_wr *w, struct pl_span profile, int indent)
+{
+    static const char *const usual[][2] = {{"tee", "TEE "},
+                                           {"measurements", "; measured as "},
+                                           {"min_svn", "; lowest security version "},
+                                           {"platforms", "; machines "},
+                                           {"tcb", "; firmware "}};
+    const size_t count = sizeof(usual) / sizeof(*usual);
+    struct children all PL_CLEANUP(children_free) = children_for(profile);
+    pl_display_line(w, "%*s", indent, "");
+    if (!split(&all, profile, true)) {
+        pl_display_text(w, profile);
+        return;
+    }
+    for (size_t k = 0; k < count; k++) {
+        const size_t i = find(&all, pl_span_str(usual[k][0]));
+        if (i == all.n)
+            continue;
+        pl_wr_str(w, usual[k][1]);
+        pl_display_value(w, all.value[i]);
+        all.value[i].n = 0;
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        if (!all.value[i].n)
+            continue;
+        pl_display_line(w, "%*sIt ALSO has ", indent, "");
+        pl_display_word(w, all.id[i]);
+        pl_wr_str(w, ": ");
+        pl_display_value(w, all.value[i]);
+    }
+}
+
 /* ---- Comparing ------------------------------------------------------------------------------- */
 
 struct walk {
     struct pl_wr *w;
     const char *const *explained;
-    struct pl_wr path, pattern; /* with the identities of elements, and with "[]" for them */
+    struct pl_wr path, pattern;       /* with the identities of elements, and with "[]" for them */
+    const struct pl_wording *wording; /* NULL: it prints paths and JSON */
+    struct pl_json_place place;
 };
 
 enum coverage { UNEXPLAINED, PARTLY_EXPLAINED, EXPLAINED };
@@ -139,6 +237,42 @@ static void print(const struct walk *k, char sign, struct pl_span value)
     pl_display_text(k->w, pl_wr_span(&k->path));
     pl_wr_u8(k->w, ' ');
     pl_display_text(k->w, value);
+}
+
+/* Appends the place, and returns whether the wording's subject has named all of it. */
+static bool put_place(const struct walk *k)
+{
+    const struct pl_json_place *place = &k->place;
+    const size_t start = k->w->n;
+    const size_t named = k->wording->subject ? k->wording->subject(k->w, place) : 0;
+    for (size_t i = named; i < place->n; i++) {
+        if (!place->at[i].n)
+            continue;
+        if (k->w->n > start)
+            pl_wr_str(k->w, i == named ? ", under " : " ");
+        if (first_byte(place->at[i]) == '"')
+            pl_display_value(k->w, place->at[i]);
+        else
+            pl_display_word(k->w, place->at[i]);
+    }
+    return named && named == place->n;
+}
+
+static void say(const struct walk *k, struct pl_span was, struct pl_span is)
+{
+    const bool is_element = k->place.n && !k->place.at[k->place.n - 1].n;
+    const char *verb = is_element ? "Add to" : "Set";
+    if (!is.n)
+        verb = is_element ? "Remove from" : "Remove";
+    pl_display_line(k->w, "%s%s ", k->wording->is_flush ? "" : "    ", verb);
+    if (put_place(k) && !is.n)
+        return;
+    pl_wr_str(k->w, ": ");
+    pl_display_value(k->w, is.n ? is : was);
+    if (was.n && is.n) {
+        pl_wr_str(k->w, ", instead of ");
+        pl_display_value(k->w, was);
+    }
 }
 
 static void compare_order(const struct walk *k, const struct children *was,
@@ -170,10 +304,14 @@ static void compare_child(struct walk *k, bool is_member, struct pl_span id, str
     if (is_member)
         pl_wr_bytes(&k->pattern, id);
     pl_wr_str(&k->path, is_member ? "/" : "[");
-    if (is_member || !pl_span_eq(id, is.n ? is : was))
+    const bool is_named = is_member || !pl_span_eq(id, is.n ? is : was);
+    if (is_named)
         pl_wr_bytes(&k->path, id);
     pl_wr_str(&k->path, is_member ? "" : "]");
+    PL_ASSERT(k->place.n <= PL_JSON_DEPTH_MAX);
+    k->place.at[k->place.n++] = is_named ? id : (struct pl_span){0};
     compare(k, was, is);
+    k->place.n--;
     k->path.n = path;
     k->pattern.n = pattern;
 }
@@ -216,6 +354,16 @@ static bool print_members(struct walk *k, struct pl_span was, struct pl_span is)
     return fits;
 }
 
+static void compare_in_words(struct walk *k, struct pl_span was, struct pl_span is, bool descends)
+{
+    const enum pl_manner manner =
+        k->wording->manner && !was.n ? k->wording->manner(&k->place, is) : PL_TELL_WHOLE;
+    if (manner == PL_TELL_NOTHING)
+        return;
+    if (!(descends || manner == PL_TELL_PARTS) || !compare_children(k, was, is))
+        say(k, was, is);
+}
+
 static void compare(struct walk *k, struct pl_span was, struct pl_span is)
 {
     const enum coverage covered = coverage(k, was, is);
@@ -223,6 +371,10 @@ static void compare(struct walk *k, struct pl_span was, struct pl_span is)
         (covered == PARTLY_EXPLAINED && !was.n && pl_span_is(is, "[]")))
         return;
     const bool descends = (was.n && is.n) || covered == PARTLY_EXPLAINED || k->path.n == 0;
+    if (k->wording) {
+        compare_in_words(k, was, is, descends);
+        return;
+    }
     if (descends ? compare_children(k, was, is) : print_members(k, was, is))
         return;
     print(k, '-', was);
@@ -230,12 +382,27 @@ static void compare(struct walk *k, struct pl_span was, struct pl_span is)
 }
 /* NOLINTEND(misc-no-recursion) */
 
-void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
-                      const char *const *explained)
+static void walk(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                 const char *const *explained, const struct pl_wording *wording)
 {
-    struct walk k = {w, explained, pl_wr_heap(PATH_BYTES), pl_wr_heap(PATH_BYTES)};
+    struct walk k = {.w = w, .explained = explained, .wording = wording};
+    k.path = pl_wr_heap(PATH_BYTES);
+    k.pattern = pl_wr_heap(PATH_BYTES);
     compare(&k, was, is);
     w->bad |= k.path.bad || k.pattern.bad;
     pl_wr_free(&k.path);
     pl_wr_free(&k.pattern);
+}
+
+void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                      const char *const *explained)
+{
+    walk(w, was, is, explained, NULL);
+}
+
+void pl_display_changes(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                        const char *const *explained, const struct pl_wording *wording)
+{
+    static const struct pl_wording general;
+    walk(w, was, is, explained, wording ? wording : &general);
 }

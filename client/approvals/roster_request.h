@@ -47,6 +47,10 @@ PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
  * the rest of it, and is not shown it again merely because another one joins. */
 PL_CHECKED pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c,
                                     const struct pl_roster_request *r, bool is_for_admin);
+/* The summary for people. It completes a sentence that ends with "asks", by saying what the request
+ * intends, and has a line for each change below that. See roster_page.h. */
+PL_CHECKED pl_err pl_roster_intention(struct pl_wr *out, struct pl_crypto *c,
+                                      const struct pl_roster_request *r, bool is_for_admin);
 /* The difference between the newest rosters of two histories, without their configurations and the
  * texts of their policies. */
 PL_CHECKED pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c,

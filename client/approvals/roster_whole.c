@@ -1,8 +1,7 @@
 /* A whole roster in few lines, for the summary of a founding or for a new administrator. Values
  * that grant nothing are left out, and every other field is shown as it is. */
 #include "attest/tpm/personal.h"
-#include "client/approvals/roster_display.h"
-#include "client/approvals/roster_request.h"
+#include "client/approvals/roster_page.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,8 +55,10 @@ struct usual {
 };
 
 /* Appends the object's other fields. The list ends with a zeroed entry. */
-static void put_fields(struct pl_wr *w, struct pl_span object, const struct usual *usual)
+static void put_fields(const struct page *p, struct pl_span object, const struct usual *usual)
 {
+    struct pl_wr *w = p->w;
+    const char *before = " ";
     char name[PL_JSON_KEY_BYTES + 1];
     struct pl_span value;
     struct pl_json j;
@@ -70,10 +71,18 @@ static void put_fields(struct pl_wr *w, struct pl_span object, const struct usua
             u++;
         if (u->name && (!u->value || pl_span_is(value, u->value)))
             continue;
-        pl_wr_u8(w, ' ');
+        pl_wr_str(w, before);
         pl_display_text(w, pl_span_str(name));
-        pl_wr_u8(w, '=');
-        pl_display_text(w, value);
+        if (!pl_is_plain(p)) {
+            pl_wr_u8(w, '=');
+            pl_display_text(w, value);
+            continue;
+        }
+        const bool is_object = pl_span_starts(value, "{");
+        pl_wr_str(w, is_object ? " (" : " ");
+        pl_display_value(w, value);
+        pl_wr_str(w, is_object ? ")" : "");
+        before = "; ";
     }
     w->bad |= pl_json_end(&j) != PL_OK;
 }
@@ -87,9 +96,10 @@ static size_t count_items(struct pl_span array)
 }
 
 /* The signer's command compares each new TPM with its host, so their number is enough. */
-void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span profile,
-                      size_t new_tpms)
+void pl_display_build(const struct page *p, struct pl_span profile, size_t new_tpms)
 {
+    const struct pl_roster *r = p->is;
+    struct pl_wr *w = p->w;
     char config[HEX_SIZE + 4], count[HEX_SIZE];
     (void)snprintf(config, sizeof(config), "[\"%s\"]", pl_hex32(r->m.config).text);
     const size_t platforms = count_items(pl_json_member(profile, "platforms"));
@@ -103,7 +113,7 @@ void pl_display_build(struct pl_wr *w, const struct pl_roster *r, struct pl_span
     }
     pl_wr_u8(w, ':');
     pl_display_line(w, "   ");
-    put_fields(w, profile, usual);
+    put_fields(p, profile, usual);
 }
 
 static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
@@ -116,7 +126,7 @@ static bool is_witness(struct pl_span entry, const struct pl_api_team_vault *v)
     return is_named && pl_span_is(pl_json_member(entry, "url"), text);
 }
 
-static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
+bool pl_vaults_are_witnesses(const struct pl_roster *r, struct pl_span list)
 {
     uint64_t found = 0;
     PL_EACH_ELEMENT(entry, list)
@@ -126,8 +136,9 @@ static bool are_witnesses(const struct pl_roster *r, struct pl_span list)
 }
 
 /* A certificate appears as its digest. */
-static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots)
+static void put_roots(const struct page *p, struct pl_span roots)
 {
+    struct pl_wr *w = p->w;
     uint8_t der[CERTIFICATE_BYTES];
     struct pl_span digits;
     struct pl_json cert;
@@ -141,18 +152,19 @@ static void put_roots(struct pl_wr *w, struct pl_crypto *c, struct pl_span roots
         pl_wr_str(w, is_first ? " " : "; and ");
         is_first = false;
         if (is_read)
-            pl_wr_bytes(w, pl_span(pl_display_digest(w, c, pl_span(der, n)).text, SHORT_DIGITS));
-        put_fields(w, root.value, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
+            pl_wr_bytes(w, pl_span(pl_display_digest(w, p->c, pl_span(der, n)).text, SHORT_DIGITS));
+        put_fields(p, root.value, (const struct usual[]){{is_read ? "cert" : NULL, NULL}, {0}});
     }
 }
 
-void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster *r,
-                       struct pl_span config)
+void pl_display_config(const struct page *p, struct pl_span config)
 {
+    const struct pl_roster *r = p->is;
+    struct pl_wr *w = p->w;
     char authority[HEX_SIZE + 16];
     (void)snprintf(authority, sizeof(authority), "{\"team\":\"%s\"}", pl_hex32(r->team).text);
     const struct pl_span witnesses = pl_json_member(config, "witnesses");
-    const bool is_mutual = are_witnesses(r, pl_json_member(witnesses, "list"));
+    const bool is_mutual = pl_vaults_are_witnesses(r, pl_json_member(witnesses, "list"));
     const struct usual usual[] = {{"authority", authority},
                                   {"create", "{\"allow\":[]}"},
                                   {"labels", "[]"},
@@ -164,10 +176,10 @@ void pl_display_config(struct pl_wr *w, struct pl_crypto *c, const struct pl_ros
                                   {is_mutual ? "witnesses" : NULL, NULL},
                                   {0}};
     pl_display_line(w, "Configure the vaults with");
-    put_fields(w, config, usual);
+    put_fields(p, config, usual);
     if (is_mutual) {
         pl_wr_str(w, ", and as each other's witnesses with");
-        put_fields(w, witnesses, (const struct usual[]){{"list", NULL}, {0}});
+        put_fields(p, witnesses, (const struct usual[]){{"list", NULL}, {0}});
     }
-    put_roots(w, c, pl_json_member(config, "roots"));
+    put_roots(p, pl_json_member(config, "roots"));
 }

@@ -17,7 +17,7 @@ enum { TEXT_MAX = 64 << 20, LABEL_COLUMNS = 11, LINE_COLUMNS = 100, LONG_LIST = 
 
 struct row {
     const struct pl_approval *request;
-    bool retired;
+    bool retired, for_scripts;
     size_t index;       /* in the caller's list */
     uint8_t digest[32]; /* of its paragraph */
 };
@@ -85,6 +85,19 @@ static void put_gift(struct pl_wr *w, const struct pl_approval *a)
     if (mark == PL_GIVEN_OTHER)
         pl_display_line(w, "  WARNING: an application would then take it for a secret of ANOTHER "
                            "NAME, which this request does not show.");
+}
+
+/* Whether the request gives the secret its standard policy at every vault. */
+static bool is_standard_gift(const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    if (added_mark(a) != PL_GIVEN_THIS)
+        return false;
+    for (size_t i = 0; i < f->vaults; i++)
+        if (!f->at[i].next ||
+            !pl_given_is_standard(a->crypto, a->team, f->at[i].next, a->content->info.key))
+            return false;
+    return true;
 }
 
 static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t vault)
@@ -207,7 +220,7 @@ static void put_claims_and_signatures(struct pl_wr *w, const struct pl_approval_
 
 /* Only the roster in force names the first signer, since the new one could give a stranger any
  * name. */
-static void put_roster_heading(struct pl_wr *w, const struct pl_approval *a)
+static void put_first_signer(struct pl_wr *w, const struct pl_approval *a)
 {
     const struct pl_roster_request *r = &a->content->roster;
     const bool is_signed = a->content->info.signatures > 0;
@@ -218,7 +231,6 @@ static void put_roster_heading(struct pl_wr *w, const struct pl_approval *a)
         put_client(w, a->content->signature[0].authenticator);
     else
         pl_wr_str(w, "Somebody who has NOT SIGNED the request");
-    pl_wr_str(w, " asks to change the team's roster.");
 }
 
 static bool has_seen_the_rest(const struct pl_approval *a, const uint8_t *reader)
@@ -227,8 +239,62 @@ static bool has_seen_the_rest(const struct pl_approval *a, const uint8_t *reader
     return who && who->admin_bit;
 }
 
+static void put_intention(struct pl_wr *w, const struct pl_approval *a, const uint8_t *reader)
+{
+    put_first_signer(w, a);
+    pl_wr_str(w, " asks");
+    w->bad |= pl_roster_intention(w, a->crypto, &a->content->roster,
+                                  has_seen_the_rest(a, reader)) != PL_OK;
+}
+
+/* The first line of the summary. */
+static void put_roster_heading(struct pl_wr *w, const struct row *row)
+{
+    const size_t start = w->n;
+    if (row->for_scripts) {
+        put_first_signer(w, row->request);
+        pl_wr_str(w, " asks to change the team's roster.");
+        return;
+    }
+    put_intention(w, row->request, NULL);
+    const uint8_t *end = w->bad ? NULL : memchr(w->p + start, '\n', w->n - start);
+    if (end)
+        w->n = (size_t)(end - w->p);
+}
+
+/* A signer whom neither roster knows is named by their key. */
+static void put_roster_signers(struct pl_wr *w, const struct pl_approval_content *c)
+{
+    for (size_t i = 0; i < c->info.signatures; i++) {
+        const struct pl_approval_signature *s = &c->signature[i];
+        const char *slash = strchr(s->principal, '/');
+        pl_wr_str(w, i ? ", " : "; signed so far by ");
+        if (slash)
+            pl_display_text(w, pl_span_str(slash + 1));
+        else
+            pl_wr_all(w, (const char *const[]){"the ", s->form, " ",
+                                               pl_short_id_of(s->authenticator).text, NULL});
+        pl_wr_str(w, s->error == PL_OK ? "" : " (NOT PROVED)");
+    }
+}
+
 static void put_roster(struct pl_wr *w, const struct pl_approval *a, const uint8_t *reader)
 {
+    const struct pl_roster_request *r = &a->content->roster;
+    put_intention(w, a, reader);
+    pl_roster_warnings(w, a, reader);
+    put_claim(w, "reason", a->content->info.reason);
+    pl_display_line(w, "roster     %llu of the team %s (%.16s), proposed at %s",
+                    (unsigned long long)r->next->m.serial, r->current->m.name,
+                    pl_hex32(r->current->team).text, pl_date(r->next->m.date).text);
+    put_roster_signers(w, a->content);
+    pl_display_line(w, "code       %s", a->content->info.code);
+}
+
+static void put_roster_for_scripts(struct pl_wr *w, const struct row *row, const uint8_t *reader)
+{
+    const struct pl_approval *a = row->request;
+    put_roster_heading(w, row);
     w->bad |=
         pl_roster_summary(w, a->crypto, &a->content->roster, has_seen_the_rest(a, reader)) != PL_OK;
     pl_roster_warnings(w, a, reader);
@@ -240,7 +306,8 @@ pl_err pl_roster_change_summary(struct pl_hsm_result **out, const struct pl_appr
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     *out = NULL;
-    PL_TRY(pl_roster_summary(&w, request->crypto, &request->content->roster, true));
+    pl_wr_str(&w, "You ask");
+    PL_TRY(pl_roster_intention(&w, request->crypto, &request->content->roster, true));
     return pl_result_of(out, &w, 0);
 }
 
@@ -257,7 +324,7 @@ static void put_heading(struct pl_wr *w, struct group g)
     const struct pl_approval *a = g.row->request;
     const char *verb = acts[a->content->file.statement.op].verb, *plural = g.n == 1 ? "" : "s";
     if (a->content->roster.next) {
-        put_roster_heading(w, a);
+        put_roster_heading(w, g.row);
         return;
     }
     put_requester(w, a);
@@ -314,15 +381,20 @@ static void put_names(struct pl_wr *w, struct group g)
                                             : " as named by the requester; NOT VERIFIED");
 }
 
-static void put_body(struct pl_wr *w, const struct pl_approval *a)
+static void put_body(struct pl_wr *w, const struct row *row)
 {
+    const struct pl_approval *a = row->request;
     const enum pl_op op = a->content->file.statement.op;
     if (!acts[op].verb)
         pl_display_line(w, "  %s", a->content->info.display);
     if (acts[op].effect)
         pl_display_line(w, "  %s", acts[op].effect);
     put_gift(w, a);
-    put_effects(w, a);
+    if (!row->for_scripts && is_standard_gift(a))
+        pl_display_line(w, "  Only that application's listed builds could then read it, under the "
+                           "standard policy for a given secret.");
+    else
+        put_effects(w, a);
     put_parameters(w, a->content);
     put_claims_and_signatures(w, a->content);
 }
@@ -330,14 +402,17 @@ static void put_body(struct pl_wr *w, const struct pl_approval *a)
 static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summary_spec *spec)
 {
     int64_t expires_s = 0;
-    put_heading(w, g);
     if (g.row->request->content->roster.next) {
-        put_roster(w, g.row->request, spec->reader);
+        if (spec->for_scripts)
+            put_roster_for_scripts(w, g.row, spec->reader);
+        else
+            put_roster(w, g.row->request, spec->reader);
         return;
     }
+    put_heading(w, g);
     if (!is_gift(g))
         put_names(w, g);
-    put_body(w, g.row->request);
+    put_body(w, g.row);
     for (const struct row *row = g.row; row < g.row + g.n; row++)
         expires_s = info_of(row)->expires_s > expires_s ? info_of(row)->expires_s : expires_s;
     pl_display_line(w, "expires    %s", pl_date(expires_s).text);
@@ -359,7 +434,7 @@ static pl_err digest_paragraph(struct row *row)
     if (a->content->roster.next)
         pl_wr_be64(&w, row->index); /* it shares its paragraph with no other */
     else
-        put_body(&w, a);
+        put_body(&w, row);
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(a->crypto, row->digest, pl_wr_span(&w));
 }
@@ -402,8 +477,10 @@ pl_err pl_approvals_summary(struct pl_hsm_result **out, const struct pl_summary_
     *out = NULL;
     PL_REQUIRE(row && group, NO_MEMORY);
     for (size_t i = 0; i < spec->requests; i++) {
-        row[i] = (struct row){
-            .request = spec->request[i], .retired = spec->retired && spec->retired[i], .index = i};
+        row[i] = (struct row){.request = spec->request[i],
+                              .retired = spec->retired && spec->retired[i],
+                              .for_scripts = spec->for_scripts,
+                              .index = i};
         PL_TRY(digest_paragraph(&row[i]));
     }
     const size_t groups = divide(group, row, spec->requests);

@@ -52,6 +52,12 @@ static void put_principal(const struct rights *r, size_t i)
     }
 }
 
+void pl_put_principal(struct pl_wr *w, const struct pl_policy *p, size_t i,
+                      const struct pl_roster *roster)
+{
+    put_principal(&(struct rights){.w = w, .p = p, .roster = roster}, i);
+}
+
 static void put_subject(const struct rights *r, uint64_t who)
 {
     pl_display_line(r->w, "  ");
@@ -437,19 +443,25 @@ static void put_folded(struct pl_wr *w, struct pl_span text)
     }
 }
 
-void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+void pl_spell_out_policy(struct pl_wr *w, const struct pl_policy *p)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    if (pl_policy_render(&text, p) == PL_OK)
+        put_folded(w, pl_wr_span(&text));
+    else
+        w->bad = true;
+}
+
+void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+{
     const struct rights rights = {.w = w, .p = p, .roster = roster};
     if (stays_in_team(p, roster)) {
         put_rules(&rights, UINT64_MAX, "");
         put_acts(&rights);
         pl_display_line(w,
                         "  The team owns those keys, and only its quorum can widen their policy.");
-    } else if (pl_policy_render(&text, p) == PL_OK) {
-        put_folded(w, pl_wr_span(&text));
     } else {
-        w->bad = true;
+        pl_spell_out_policy(w, p);
     }
 }
 

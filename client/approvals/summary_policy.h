@@ -10,7 +10,12 @@ void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct 
 /* The rights that the rules newly give, then every other difference in the signed words. */
 void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
                          const struct pl_roster *roster);
-/* A policy that this roster approves. */
+/* Appends the name of principal i, which for a member or group of the team is the roster's. */
+void pl_put_principal(struct pl_wr *w, const struct pl_policy *p, size_t i,
+                      const struct pl_roster *roster);
+/* Every sentence of a policy. */
+void pl_spell_out_policy(struct pl_wr *w, const struct pl_policy *p);
+/* For scripts: a policy that this roster approves. */
 void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p,
                          const struct pl_roster *roster);
 

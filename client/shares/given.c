@@ -5,6 +5,7 @@
 #include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 #include "platform/failure.h"
+#include "policy/change.h"
 #include "policy/team/builds.h"
 
 #include <stdio.h>
@@ -43,7 +44,21 @@ pl_err pl_given_policy(struct pl_wr *out, const struct pl_anchor *anchor, const 
     struct mark mark;
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(mark_of(&mark, c, stored));
-    return pl_team_policy_for_builds(out, c, anchor, mark.application, mark.principal);
+    return pl_team_policy_for_builds(out, c, pl_anchor_roster(anchor), mark.application,
+                                     mark.principal);
+}
+
+bool pl_given_is_standard(struct pl_crypto *c, const struct pl_roster *r, const struct pl_policy *p,
+                          const char *stored)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    uint8_t standard[PL_SHA256_BYTES], actual[PL_SHA256_BYTES];
+    struct mark mark;
+    return r && mark_of(&mark, c, stored) == PL_OK &&
+           pl_team_policy_for_builds(&text, c, r, mark.application, mark.principal) == PL_OK &&
+           pl_policy_common(c, standard, pl_wr_span(&text)) == PL_OK &&
+           pl_policy_common(c, actual, pl_policy_text(p)) == PL_OK &&
+           memcmp(standard, actual, sizeof(actual)) == 0;
 }
 
 static bool admits_list(const struct pl_policy *p, const struct pl_principal *who,

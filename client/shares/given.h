@@ -15,6 +15,9 @@ enum pl_given_mark { PL_GIVEN_UNMARKED = 0, PL_GIVEN_THIS, PL_GIVEN_OTHER };
 /* Appends the policy of the given secret with this stored name. */
 PL_CHECKED pl_err pl_given_policy(struct pl_wr *out, const struct pl_anchor *anchor,
                                   const char *stored);
+/* Whether the policy is exactly that one, apart from its salt. `r` may be NULL. */
+bool pl_given_is_standard(struct pl_crypto *c, const struct pl_roster *r, const struct pl_policy *p,
+                          const char *stored);
 /* Whether the policy is that of the given secret with this stored name, or that of another one. */
 enum pl_given_mark pl_given_mark(struct pl_crypto *c, const struct pl_policy *p,
                                  const char *stored);

@@ -93,7 +93,7 @@ PL_CHECKED pl_err pl_team_policy_allowing(struct pl_wr *out, const struct pl_anc
 /* Appends the team's default for a secret that only the application's listed builds may read, as
  * apps/PRINCIPAL. */
 PL_CHECKED pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c,
-                                            const struct pl_anchor *a, const char *application,
+                                            const struct pl_roster *r, const char *application,
                                             const char *principal);
 /* Appends a template with the team's id where it has zeros, and with the team in place of an owner
  * whose key is zeros. */

@@ -119,12 +119,13 @@ static pl_err explain_caller(const struct pl_anchor *a, const struct pl_app *app
                           member->name, member->maintains ? PL_ROLE_MAINTAINER : "user");
 }
 
-static pl_err write_default(struct pl_wr *out, const struct pl_anchor *a, const struct user *u,
+static pl_err write_default(struct pl_wr *out, const struct pl_roster *r, const struct user *u,
                             uint64_t ops)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    PL_TRY(put_default(&w, u, ops, pl_roster_has_group(pl_anchor_roster(a), PL_LIT("auditors"))));
-    return pl_team_fill(out, pl_wr_span(&w), a->owner_sha256);
+    PL_REQUIRE(r, TEAM_MEMBER);
+    PL_TRY(put_default(&w, u, ops, pl_roster_has_group(r, PL_LIT("auditors"))));
+    return pl_team_fill(out, pl_wr_span(&w), r->team);
 }
 
 /* A creator who is no administrator makes the key's first replicas. */
@@ -136,10 +137,10 @@ pl_err pl_team_policy_allowing(struct pl_wr *out, const struct pl_anchor *a,
         return explain_caller(a, app);
     const struct user u = {
         .group = "clients", .name = creator->name, .replicates = !creator->admin_bit};
-    return write_default(out, a, &u, ops);
+    return write_default(out, pl_anchor_roster(a), &u, ops);
 }
 
-pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c, const struct pl_anchor *a,
+pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster *r,
                                  const char *application, const char *principal)
 {
     struct pl_wr reference PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_REFERENCE_BYTES);
@@ -148,7 +149,7 @@ pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c, const s
                            .name = principal,
                            .application = application,
                            .reference = pl_wr_span(&reference)};
-    return write_default(out, a, &u, PL_OP_BIT(PL_OP_EXPORT));
+    return write_default(out, r, &u, PL_OP_BIT(PL_OP_EXPORT));
 }
 
 pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,

@@ -1,6 +1,7 @@
 #include "tools/approval_show.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "tools/cli/screen.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"
 
@@ -44,17 +45,20 @@ static void show_signed(FILE *out, const struct pl_approval *a)
     }
 }
 
-/* The summary of most rosters has their whole display, which is then not repeated. */
+bool tool_approval_is_for_scripts(const FILE *out) { return out == stdout && !tool_columns(); }
+
+/* A summary that contains a roster's whole display is not followed by it again. */
 void tool_approval_show(FILE *out, struct pl_approval *a)
 {
     struct pl_hsm_result *summary PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_approval_info *info = pl_approval_about(a);
-    const pl_err e =
-        pl_approvals_summary(&summary, &(struct pl_summary_spec){.request = &a, .requests = 1});
+    const struct pl_summary_spec spec = {
+        .request = &a, .requests = 1, .for_scripts = tool_approval_is_for_scripts(out)};
+    const pl_err e = pl_approvals_summary(&summary, &spec);
     const char *text =
         e == PL_OK ? pl_hsm_result_bytes(summary, NULL) : "The request could NOT be summarised.\n";
     (void)fputs(text, out);
-    if (info->targets || !strstr(text, info->display))
+    if (tool_approval_shows_details(out) && (info->targets || !strstr(text, info->display)))
         show_signed(out, a);
 }
 

@@ -11,7 +11,7 @@
 
 enum { TEXT_MAX = 16 << 20 };
 
-static bool shows_details;
+static bool shows_details = true;
 
 struct row {
     const struct pl_approval *request;
@@ -196,12 +196,20 @@ void tool_approval_choose_details(const struct tool *t)
     shows_details = tool_approval_wants_details(t);
 }
 
+bool tool_approval_shows_details(const FILE *out)
+{
+    return shows_details || tool_approval_is_for_scripts(out);
+}
+
 pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, const bool *retired,
                                size_t n, const struct pl_team *team)
 {
-    const struct pl_summary_spec spec = {.request = request, .requests = n, .retired = retired};
+    const struct pl_summary_spec spec = {.request = request,
+                                         .requests = n,
+                                         .retired = retired,
+                                         .for_scripts = tool_approval_is_for_scripts(out)};
     PL_TRY(tool_approval_summarise(out, &spec));
-    if (!shows_details)
+    if (!tool_approval_shows_details(out))
         return PL_OK;
     (void)fprintf(out, "\n%s\n", "In full:");
     return show_details(out, request, retired, n, team);

@@ -4,6 +4,8 @@
 #include "tools/approve/approve.h"
 #include "tools/custodian/custodian.h"
 
+#include <string.h>
+
 static void show_parts(const struct pl_waiting_info *info)
 {
     char code[sizeof(info->code)];
@@ -15,11 +17,20 @@ static void show_parts(const struct pl_waiting_info *info)
         (void)fputs(".\nTo leave one out, first run `pleiad approve --decline CODE`.\n", stderr);
 }
 
+/* The summary of a single item has ended with its code, which is usually the request's. */
+static void show_origin(const struct pl_waiting_info *info, const struct pl_approval *single)
+{
+    const bool has_code = single && strcmp(pl_approval_about(single)->code, info->code) == 0;
+    char date[PL_TIME_LEN + 1];
+    pl_time_format(date, info->date_s);
+    (void)fprintf(stderr, "request    %s%smade%s%s at %s\n", has_code ? "" : info->code,
+                  has_code ? "" : ", ", *info->requester ? " by " : "", info->requester, date);
+}
+
 int approve_present(const struct review *v, const struct pl_waiting *w)
 {
     const struct pl_waiting_info *info = pl_waiting_about(v->w);
     struct pl_approval *roster = pl_waiting_roster(w);
-    char date[PL_TIME_LEN + 1];
     size_t n;
     struct pl_approval *const *item = pl_waiting_items(w, &n);
     const size_t keys = n - (roster != NULL);
@@ -28,15 +39,13 @@ int approve_present(const struct review *v, const struct pl_waiting *w)
         roster ? tool_custodians_verify(t, roster) : -1; /* this may start the command again */
     if (code >= 0)
         return code;
-    pl_time_format(date, info->date_s);
-    (void)fprintf(stderr, "Request %s, made%s%s at %s:\n", info->code,
-                  *info->requester ? " by " : "", info->requester, date);
-    show_parts(info);
     if (keys == 1)
         code = tool_approval_present(t, item[0], v->subject);
     else if (keys)
         code = tool_present_keys(t, item, keys, v->subject);
     if (code < 0 && roster)
         code = tool_approval_present(t, roster, v->subject);
+    show_origin(info, n == 1 ? item[0] : NULL);
+    show_parts(info);
     return code;
 }

@@ -139,7 +139,8 @@ static pl_err show_parts(struct changes *c, uint32_t set)
             continue;
         PL_TRY(pl_roster_change_summary(&text, pl_waiting_roster(c->at[i])));
         const char *lines = pl_hsm_result_bytes(text, &n);
-        (void)fprintf(stderr, "You also sign a joint request that includes your request %s:\n%.*s",
+        (void)fprintf(stderr,
+                      "You also sign a joint request that includes your request %s:\n%.*s\n",
                       pl_waiting_about(c->at[i])->code, (int)n, lines);
     }
     c->shown |= set;

@@ -1,4 +1,6 @@
 /* pleiad constellation recover. */
+#include "private/cleanup.h"
+#include "private/summary.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
@@ -78,13 +80,12 @@ static void show_roster(const struct recovery *r)
             info->signers);
     if (info->in_force)
         return;
-    const char *reason = pl_approval_about(r->request)->reason;
-    if (reason && *reason) {
-        fputs("reason     (not signed) ", stderr);
-        tool_put(stderr, reason);
-        fputc('\n', stderr);
-    }
-    fprintf(stderr, "%s\n", pl_approval_about(r->request)->display);
+    struct pl_hsm_result *summary PL_CLEANUP(pl_result_cleanup) = NULL;
+    const struct pl_summary_spec spec = {.request = &r->request, .requests = 1};
+    if (pl_approvals_summary(&summary, &spec) == PL_OK)
+        fputs(pl_hsm_result_bytes(summary, NULL), stderr);
+    else
+        fprintf(stderr, "%s\n", pl_approval_about(r->request)->display);
 }
 
 int tool_custodian_show_roster(struct tool *t, const struct tool_custodian *c)

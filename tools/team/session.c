@@ -451,7 +451,7 @@ static pl_err show_request(struct pl_approval **out, const struct tool *t, struc
     PL_TRY(pl_team_request(team->team, reason, out));
     if (!*out)
         return PL_OK;
-    if (tool_is_brief(t))
+    if (!t->verbose)
         PL_TRY(pl_roster_change_summary(&summary, *out));
     fprintf(stderr, "%s\n%s%s",
             summary ? (const char *)pl_hsm_result_bytes(summary, NULL)

@@ -4,7 +4,7 @@ import { planView } from './change.js';
 import { back, badge, button, card, dialog, download, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
 import { summaryCard } from './summary.js';
 import { approve, hex, usable } from './webauthn.js';
-import { beneficiary, count, isReshare, keyName, progress, requestTitle, short, STATES } from './words.js';
+import { beneficiary, count, hasIntention, isReshare, keyName, progress, requestTitle, short, STATES } from './words.js';
 
 /** @type {Record<string, string>} */
 const ENDINGS = {
@@ -187,7 +187,8 @@ export async function requestPage(view, id) {
     const waiting = record.state === 'waiting';
     fill(view.root, view.session && back('#/inbox', 'Inbox'), heading([requestTitle(record), ' ', badge(tone, word)]),
       !waiting && notice(tone, ENDINGS[record.state], ' ', record.note), verdict(record),
-      el('div', 'columns', el('div', 'stack', summaryCard(record.text, detailed(summary)), details(record), batch(summary), change(record)),
+      el('div', 'columns', el('div', 'stack', summaryCard(record.text, [...detailed(summary), hasIntention(record) ? 'title' : '']),
+        details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && (!record.own || isRoster(summary)) && el('p', 'faint', 'Approve only if the requester sees the same code.')),

@@ -60,17 +60,30 @@ function outline(lines) {
  * A value may be what a key would sign, so it stays as it is.
  * @param {[string, string]} row @returns {[string, Child]}
  */
-const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1), label === 'expires' ? withDates(value) : value];
+const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1), ['expires', 'roster'].includes(label) ? withDates(value) : value];
+
+/**
+ * The sentence with the request's intention, which is its title. A request for several changes lists them at its end.
+ * @param {string} text
+ */
+export function intention(text) {
+  const [, recap] = text.split('\nIn short:\n');
+  return (recap ? recap.trim().split('\n').join(' ') : parse(text).title).replace(/\.$/, '');
+}
 
 /**
  * The page shows the code and the signatures beside the button, so the card leaves those of a single request out.
- * @param {string | undefined} text @param {string[]} [elsewhere] further labels whose values the page shows
+ * @param {string | undefined} text @param {string[]} [elsewhere] further labels whose values the page shows,
+ *   and "title" if its heading is the intention
  */
 export function summaryCard(text, elsewhere = []) {
   return text && text.trim().split(/\n\n+/).map((paragraph, _, all) => {
     const { title, introduction, rows, changes } = parse(paragraph);
     const shown = rows.filter(([label]) => !['code', ...elsewhere].includes(label) && (label !== 'approved' || all.length > 1));
-    return el('section', 'card summary', el('h2', 'title', withCode(title)), introduction && el('p', 'faint', withCode(withDates(introduction))),
+    const isHeading = all.length === 1 && elsewhere.includes('title');
+    if (isHeading && changes.length + shown.length === 0) return null;
+    return el('section', 'card summary', el('h2', 'title', isHeading ? 'What this does' : withCode(title)),
+      introduction && el('p', 'faint', withCode(withDates(introduction))),
       changes.length > 0 && outline(changes), shown.length > 0 && facts(shown.map(fact)));
   });
 }
@@ -80,7 +93,7 @@ export function summaryCard(text, elsewhere = []) {
  * @param {string} text @param {string} [heading] in place of the first
  */
 export function preview(text, heading) {
-  const { title, changes } = parse(text), main = changes.filter((line) => depth(line) <= depth(changes[0]));
-  return [el('strong', '', heading || title.replace(/\.$/, '')),
+  const { changes } = parse(text), main = changes.filter((line) => depth(line) <= depth(changes[0]));
+  return [el('strong', '', heading || intention(text)),
     main.length > 0 && el('p', '', main[0].trim().replace(/:$/, '.'), main.length > 1 && el('span', 'faint', ` (and ${main.length - 1} more)`))];
 }

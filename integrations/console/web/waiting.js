@@ -4,15 +4,16 @@ import { promotionCards } from './builds.js';
 import { planView } from './change.js';
 import { back, badge, button, card, date, dialog, el, facts, fill, follow, heading, icon, notice, problem, relative } from './dom.js';
 import { signers } from './request.js';
-import { preview, summaryCard } from './summary.js';
+import { intention, preview, summaryCard } from './summary.js';
 import { approve, usable } from './webauthn.js';
 import { count, operation, sentence, STATES } from './words.js';
 
 const TAPS_FEW = 5;
 
 /** @param {WaitingCard} request */
-function title({ code, op, keys }) {
+function title({ code, op, keys, text }) {
   if (!code) return 'An unverified request';
+  if (text) return intention(text);
   return keys ? `${operation(op)} ${count(keys, 'key')}` : operation(op);
 }
 
@@ -108,7 +109,7 @@ export async function waitingPage(view, id) {
     }
     fill(view.root, back('#/inbox', 'Inbox'), heading([title(request), ' ', stateBadge(request)]), outcome(request),
       request.code && el('div', 'columns',
-        el('div', 'stack', summaryCard(request.text), builds,
+        el('div', 'stack', summaryCard(request.text, ['title']), builds,
           request.parts.length > 0 && card('Parts', el('p', '', 'To leave a change out, open and decline it: ',
             request.parts.map((part, i) => [i > 0 && ', ', el('a', { href: `#/waiting/${part}` }, `part ${i + 1}`)]), '.')),
           card('Request', facts([['Made by', request.requester], ['Made on', [date(request.date), ' (', relative(request.date), ')']]]), exact)),

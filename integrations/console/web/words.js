@@ -1,4 +1,5 @@
 // How operations and states read on the pages.
+import { intention } from './summary.js';
 
 /** @type {Map<string, string>} */
 const OPERATIONS = new Map(Object.entries({
@@ -52,9 +53,17 @@ const verb = (summary) => (isReshare(summary) ? 'Reshare' : operation(summary.op
 /** @param {string} clause */
 export const sentence = (clause) => clause && `${clause.charAt(0).toUpperCase()}${clause.slice(1).replace(/\.$/, '')}.`;
 
+/**
+ * Whether the signer's summary begins with a sentence that names both a member and what they ask for. Otherwise that
+ * sentence has the digest of a key, or no name.
+ * @param {InboxRecord} record
+ */
+export const hasIntention = ({ text, summary, key_known: known }) =>
+  Boolean(text) && (summary.op === 'roster' || (Boolean(summary.requester_member) && known === true));
+
 /** @param {InboxRecord} record */
-export const requestTitle = (record) =>
-  `${verb(record.summary)} \u201c${keyName(record)}\u201d${record.key_known ? '' : ' (claimed)'}`;
+export const requestTitle = (record) => (hasIntention(record) ? intention(record.text || '')
+  : `${verb(record.summary)} \u201c${keyName(record)}\u201d${record.key_known ? '' : ' (claimed)'}`);
 
 /**
  * The only client that can use the approval, as the vaults' policy names it. Anyone can make a request for any client.

@@ -68,6 +68,8 @@ foreach name : ['many_keys', 'one_key', 'rosters']
   test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
+test('intentions', simulated, args: files('intentions.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 foreach name : ['sealed', 'unlockable']
   test('unextractable_' + name, simulated, args: [files('unextractable.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
