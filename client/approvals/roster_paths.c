@@ -239,33 +239,42 @@ static void print(const struct walk *k, char sign, struct pl_span value)
     pl_display_text(k->w, value);
 }
 
-/* Appends the place, and returns whether the wording's subject has named all of it. */
-static bool put_place(const struct walk *k)
+/* Appends the steps from `first` on, each after a space. */
+static void put_steps(struct pl_wr *w, const struct pl_json_place *place, size_t first)
 {
-    const struct pl_json_place *place = &k->place;
-    const size_t start = k->w->n;
-    const size_t named = k->wording->subject ? k->wording->subject(k->w, place) : 0;
-    for (size_t i = named; i < place->n; i++) {
+    for (size_t i = first; i < place->n; i++) {
         if (!place->at[i].n)
             continue;
-        if (k->w->n > start)
-            pl_wr_str(k->w, i == named ? ", under " : " ");
+        pl_wr_u8(w, ' ');
         if (first_byte(place->at[i]) == '"')
-            pl_display_value(k->w, place->at[i]);
+            pl_display_value(w, place->at[i]);
         else
-            pl_display_word(k->w, place->at[i]);
+            pl_display_word(w, place->at[i]);
     }
-    return named && named == place->n;
 }
 
+static const char *verb_for(const struct walk *k, bool is_subject, struct pl_span is)
+{
+    if (k->place.n && !k->place.at[k->place.n - 1].n)
+        return is.n ? "Add to" : "Remove from";
+    if (!is.n)
+        return "Remove";
+    return is_subject ? "Add" : "Set";
+}
+
+/* "Set ttl of the role x: 20m, instead of 1h". A subject that is removed needs no value. */
 static void say(const struct walk *k, struct pl_span was, struct pl_span is)
 {
-    const bool is_element = k->place.n && !k->place.at[k->place.n - 1].n;
-    const char *verb = is_element ? "Add to" : "Set";
-    if (!is.n)
-        verb = is_element ? "Remove from" : "Remove";
-    pl_display_line(k->w, "%s%s ", k->wording->is_flush ? "" : "    ", verb);
-    if (put_place(k) && !is.n)
+    struct pl_wr subject PL_CLEANUP(pl_wr_free) = pl_wr_heap(PATH_BYTES);
+    const size_t named = k->wording->subject ? k->wording->subject(&subject, &k->place) : 0;
+    const bool is_subject = named && named == k->place.n;
+    k->w->bad |= subject.bad;
+    pl_display_line(k->w, "%s%s", k->wording->is_flush ? "" : "    ", verb_for(k, is_subject, is));
+    put_steps(k->w, &k->place, named);
+    if (named)
+        pl_wr_str(k->w, is_subject ? " " : " of ");
+    pl_wr_bytes(k->w, pl_wr_span(&subject));
+    if (is_subject && !is.n)
         return;
     pl_wr_str(k->w, ": ");
     pl_display_value(k->w, is.n ? is : was);

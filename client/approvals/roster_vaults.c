@@ -191,6 +191,31 @@ static bool witnesses_follow_vaults(const struct page *p, struct pl_span was, st
     return true;
 }
 
+static bool is_log_of(struct pl_span witnesses, struct pl_span log)
+{
+    PL_EACH_ELEMENT(entry, witnesses)
+        if (pl_span_eq(pl_json_member(entry.value, "log"), log))
+            return true;
+    return false;
+}
+
+/* Whether the retired logs stay, and only those of witnesses that leave are added to them. */
+static bool retires_only_leavers(struct pl_span was, struct pl_span is)
+{
+    const struct pl_span before = pl_json_member(was, "retired");
+    const struct pl_span after = pl_json_member(is, "retired");
+    PL_EACH_ELEMENT(log, before)
+        if (!pl_json_array_has(after, log.value))
+            return false;
+    PL_EACH_ELEMENT(log, after) {
+        const bool leaves =
+            is_log_of(witnesses_of(was), log.value) && !is_log_of(witnesses_of(is), log.value);
+        if (!leaves && !pl_json_array_has(before, log.value))
+            return false;
+    }
+    return pl_span_starts(after, "[");
+}
+
 static bool has_next_serial(struct pl_span was, struct pl_span is)
 {
     uint64_t before, after;
@@ -203,7 +228,7 @@ static void tell_config_plainly(const struct page *p, struct pl_span was, struct
 {
     const struct pl_span replaces = pl_json_member(is, "replaces");
     const struct pl_span survivors = pl_json_member(is, "survivors");
-    const char *usual[5] = {NULL};
+    const char *usual[6] = {NULL};
     size_t n = 0;
     if (has_next_serial(was, is))
         usual[n++] = "/serial";
@@ -214,6 +239,8 @@ static void tell_config_plainly(const struct page *p, struct pl_span was, struct
     if (!pl_span_eq(witnesses_of(was), witnesses_of(is)) &&
         witnesses_follow_vaults(p, witnesses_of(was), witnesses_of(is))) {
         usual[n++] = "/witnesses/list";
+        if (retires_only_leavers(was, is))
+            usual[n++] = "/retired";
         pl_display_line(p->w, "Keep the team's vaults as each other's witnesses.");
     }
     const size_t before = p->w->n;

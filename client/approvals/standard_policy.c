@@ -27,12 +27,12 @@ static const struct kind {
     const char *name, *uses, *words;
     bool is_typed, signs, is_for_agents, is_unlisted;
 } kinds[] = {
-    {"disk and secret", "\"export\"", "create secrets and disk keys, and read them",
+    {"disk or secret", "\"export\"", "create and read secrets and disk keys",
      .is_typed = false},
     {"kv", "\"export\"", "write, read and destroy KV secrets", .is_for_agents = true,
      .is_unlisted = true},
     {"transit", "\"sign\",\"verify\",\"wrap\",\"unwrap\",\"mac\",\"mac_verify\",\"rotate\"",
-     "create, use, rotate and destroy keys, but not export them", .is_typed = true,
+     "create, use, rotate and destroy keys", .is_typed = true,
      .is_for_agents = true},
     {"signing", "\"sign\"", "create signing keys and sign with them", .is_typed = true,
      .signs = true},
@@ -345,6 +345,20 @@ static void tell_use(const struct page *p, const struct match *m, uint64_t set)
     }
 }
 
+static void tell_differences(const struct page *p, const struct pl_policy *standard,
+                             const struct pl_policy *policy)
+{
+    static const char *const unsigned_salt[] = {"/salt", NULL};
+    if (pl_policy_change(standard, policy, NULL, NULL).narrows) {
+        pl_display_line(p->w, "That policy only restricts the standard one:");
+        pl_display_changes(p->w, pl_policy_text(standard), pl_policy_text(policy), unsigned_salt,
+                           NULL);
+        return;
+    }
+    pl_display_line(p->w, "WARNING: that policy differs from the standard one as follows.");
+    pl_summarise_change(p->w, standard, policy, p->is);
+}
+
 bool pl_display_standard_policy(const struct page *p, const char *name,
                                 const struct pl_policy *policy)
 {
@@ -368,8 +382,7 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
     PUT(p->w, ".");
     tell_definitions(p, standard, set | managers);
     if (m.differences) {
-        pl_display_line(p->w, "WARNING: that policy differs from the standard one as follows.");
-        pl_summarise_change(p->w, standard, policy, p->is);
+        tell_differences(p, standard, policy);
         pl_note_aim(p, PL_AIM_ODD_POLICY, name);
     } else if (!is_for_newcomer(p, &m, set | managers)) {
         pl_note_aim(p, PL_AIM_POLICY, name);

@@ -57,8 +57,9 @@ def the_guide():
        not re.search(r'0\.3\.0|parcel|annex|vouch', summary), summary)
     ok('which name every widening', all(word in summary for word in (
         'keeper-audit as a user, group auditors', 'QUORUM of 2', 'any 2 of the 3 custodians', 'pcr_digest',
-        'host_readable', 'root certificate', 'transit.shop, let shop create', 'export', 'DELETE', 'host4',
-        'write and DESTROY its KV secrets')), summary)
+        'host_readable', 'root certificate', 'host4',
+        'Let shop create, use, rotate and destroy keys, under the standard transit policy, named transit.shop',
+        'Let shop write, read and destroy KV secrets, under the standard kv policy')), summary)
     shown = re.findall(r'key (\w{40,64})', ' '.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
     ok("the signer has seen every sender's fingerprints", len(shown) == 9 and all(one in approval for one in shown),
        shown, approval)

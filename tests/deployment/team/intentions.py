@@ -19,9 +19,10 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from harness.constellation import vaults
-from harness.desks import annex_entry, b64u, canonical, digest
-from harness.reference import CUSTODIANS, HOME, PLEIAD, Reference, end, ok, path, play, read, write
+from harness.agents import free_port
+from harness.constellation import holders, vaults
+from harness.desks import annex_entry, b64u, canonical, digest, unb64u
+from harness.reference import CUSTODIANS, HOME, PLEIAD, Host, Reference, end, ok, path, play, read, write
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..')
 DUMP = os.path.abspath(sys.argv[2]) if sys.argv[1:2] == ['--dump'] else None
@@ -135,6 +136,7 @@ def returning(edit):
     forgery = Forgery(edited(lambda roster: None))
     former = Forgery(forgery.write())
     former.request, former.roster = forgery.request, forgery.request['current']['roster']
+    forgery.entry('policies', 'pleiad.annex').update(former.entry('policies', 'pleiad.annex'))
     edit(former)
     forgery.request['current']['proofs'] = []
     forgery.request['policies'] = [each for each in forgery.request['policies'] if 'key_list' not in each]
@@ -194,20 +196,17 @@ def people():
     passkey = {'kind': 'passkey', 'credential_id': b64u(bytes(18)), 'rp_id': 'example.org',
                'origins': ['https://example.org'],
                'public_key': b64u(bytes.fromhex('a4010103272006215820' '58' + '66' * 31))}
-    team.does('bank', 'join', write('customer.json', team.does('ann', 'team', 'invite', '--customer')),
-              '--no-passphrase', '--out', 'bank.json')
     for name, command, intention, *widening in [
         ('member', ('add', 'dan=' + dan), 'add the member dan'),
         ('administrator', ('add', '--role=admin', 'dan=' + dan), 'make dan an ADMINISTRATOR'),
         ('maintainer', ('add', reply('keeper', '--role=maintainer')),
-         'add the members keeper and keeper-audit and to change the group auditors'),
+         'add the members keeper-audit and keeper and to change the group auditors'),
         ('shared-agent', ('agents', 'dan=' + dan), 'add the agent dan'),
         ('agent', ('add', '--own-keys', reply('shop', '--role=agent')), 'add the agent shop', exports('transit.shop')),
         ('role', ('add', '--role=user', 'agent1'), 'change the role of agent1'),
         ('new-key', ('add', 'cy=' + dan), 'replace the key of cy'),
         ('group', ('add', '--group=builders', 'agent1'), 'change the group builders', CREATOR),
         ('leaver', ('remove', 'cy'), 'remove the member cy', CREATOR),
-        ('customer', ('add', 'bank.json'), "change the team's customers"),
         ('settings', ('set', '--replicas=2'), "change the team's settings"),
         ('quorum', ('set', '--quorum=1'), 'change the QUORUM'),
         ('withdrawal', ('remove', '--policy', 'signing'), 'withdraw the policy signing'),
@@ -216,6 +215,9 @@ def people():
     request = ask('team', 'add', '--passkey', write('passkey.json', json.dumps(passkey)), 'agent1')
     check('passkey', request, 'accept a passkey for agent1')
     apply(request)
+    forgery = Forgery(edited(lambda roster: None))  # The command needs sealed vaults.
+    forgery.edit_annex(lambda annex: annex.update(customers=[{'key': OTHER_ID, 'name': 'bank'}]))
+    check('customer', forgery.write(), "change the team's customers")
     check('no-passkey', edited(lambda roster: roster['passkeys'].clear()), 'withdraw a passkey of agent1')
 
 
@@ -236,7 +238,9 @@ def applications():
     forgery.edit_annex(lambda annex: annex['applications']['mailer'].pop('v1'))
     check('unlisting', forgery.write(), 'unlist a build of mailer')
     team.does('ann', 'profile', 'retire', '--app', 'mailer', '--yes', 'v2')
-    check('return-of-build', ask(*promote, 'v2', 'v2.profile'), 'END earlier restrictions')
+    request = ask(*promote, 'v2', 'v2.profile')
+    check('return-of-build', request, 'END earlier restrictions')
+    apply(request)
 
 
 def policies():
@@ -251,17 +255,16 @@ def policies():
         ('data-owners', 'encryption', '--data-owner', '--app=notes=v1.profile'),
     ]:
         request = ask('team', 'add', '--policy', write(name + '.policy', team.does('ann', 'policy', 'new', *options)), 'p')
-        check('policy-' + name, request, 'approve the policy p', admins_use('p'))
+        check('policy-' + name, request, 'approve the policy p', exports('p') if name == 'data-owners' else admins_use('p'))
     document = json.loads(read('signing.policy'))
     document['quotas'] = [{'id': 'daily', 'ops': ['sign'], 'max': 10, 'per': '1d', 'by': 'key'}]
     check('changed-policy', ask('team', 'add', '--policy', write('quota.json', json.dumps(document)), 'p'),
-          'approve the NON-STANDARD policy p', exports('p'), standard=False)
+          'approve the NON-STANDARD policy p', exports('p'))
     for rule in document['operations']:
         rule['id'] += '-2'
-    check('other-policy', ask('team', 'add', '--policy', write('other.json', json.dumps(document)), 'p'),
-          'approve the NON-STANDARD policy p',
-          in_policy('p', 'unfrozen by clients/agent1', lambda policy: policy['mutability'].update(
-              thaw={'by': ['clients/*']})), lines=40, standard=False)
+    text = shown('other-policy', ask('team', 'add', '--policy', write('other.json', json.dumps(document)), 'p'))
+    ok('a policy that resembles no standard one is shown in full',
+       'NON-STANDARD' in text and all(words in text for words in ('[use-2]', 'quota is 10', 'may be unfrozen')), text)
 
 
 def logins():
@@ -289,11 +292,12 @@ def suspensions():
         apply(request)
 
 
+def spares():
+    return re.findall(r'\(spare\) +\w+ +(\S+) +running', team.does('ann', 'dev', 'status'))
+
+
 def constellation():
-    listed = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults']
-    first = listed[0]['vault_id']
-    spare, = (vault['endpoint'] for vault in vaults().values()
-              if vault['endpoint'] not in [each['endpoint'] for each in listed])
+    first, (spare,) = next(iter(vaults())), spares()
     build = json.loads(read(HOME + '/vaults.profile'))
     build['measurements']['mrenclave'] = ['cd' * 32]
     write('next.profile', json.dumps(build))
@@ -329,11 +333,13 @@ def constellation():
 
 
 def founding():
-    """Another team would begin on the empty vaults."""
-    hosts = ','.join(vault['endpoint'] for vault in vaults().values())
-    team.does('founder', 'team', 'init', 'ann', '--no-passphrase', '--hosts', hosts, '--invite=founding.json',
+    """Only the request of this second team is made."""
+    hosts = [f'127.0.0.1:{free_port()}' for _ in range(4)]
+    team.does('founder', 'team', 'init', 'ann', '--no-passphrase', '--hosts', ','.join(hosts), '--invite=founding.json',
               *(f'--admin={who}={team.folder(who)}/identity.pem.pub' for who in ('ben', 'cy')))
     shutil.copytree(HOME + '/authority', 'founder/authority')
+    for number, endpoint in enumerate(hosts, 21):
+        Host(number, endpoint, admin_folder='founder')
     team.does('second', 'join', 'founding.json', '--identity', team.folder('ben') + '/identity.pem')
     replies = [reply(who, '--role=' + role, invitation='founding.json')
                for who, role in (('store', 'agent'), ('warden', 'maintainer'))]
@@ -346,10 +352,9 @@ def founding():
 def restore():
     def lead():
         team.does('ann', 'restore', 'backups', '--yes')
-        return write(team.new_name('request'), canonical(find_roster_request(json.loads(read('restore.json')))))
+        return write(team.new_name('request'), unb64u(json.loads(read('restore.json'))['request']).decode())
     team.does('maintainer', 'constellation', 'backup', 'backups')
     team.does('ann', 'dev', 'lose', *(str(vault['number']) for vault in vaults().values()))
-    founding()
     check('restore', lead(), 'begin a restore and to replace 4 vaults', NO_WITNESSES, lines=30)
     team.does('ben', 'approve', 'restore.json', '--yes')
     for custodian in CUSTODIANS[:2]:
@@ -358,14 +363,8 @@ def restore():
     check('confirmation', request, 'confirm a restore', FOLLOWER, lines=30)
     forgery = Forgery(request)
     del forgery.roster['restored']
+    forgery.roster['groups'] = [each for each in forgery.roster['groups'] if not each['name'].startswith('pleiad.r.')]
     check('no-restore', forgery.write(), 'stop waiting for a restore', lines=30)
-
-
-def find_roster_request(value):
-    if isinstance(value, dict) and value.get('typ') == 'pleiad-roster-request-1':
-        return value
-    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return next(filter(None, map(find_roster_request, parts)), None)
 
 
 # ---- Requests for keys
@@ -380,17 +379,40 @@ def check_key(op, request, intention, widened, words, standard=True):
     ok(f'{op}: a further widening is named', words in widened and words not in text, widened)
 
 
-def check_operation(op, kind, intention, *options, command=None):
+def check_operation(op, kind, intention, *options, command=None, standard=True):
     """The widened request acts on a more valuable key than the one that it names."""
-    command = command or ('approval', 'request', '--op', op)
-    request, other = (ask(*command, '--key', key, *options) for key in (kind, 'valuable-' + kind))
+    command = command or (lambda key: ('approval', 'request', '--op', op.replace('_', '-')))
+    request, other = (ask(*command(key), '--key', key, *options) for key in (kind, 'valuable-' + kind))
     other, = glob.glob(other + '/*') or [other]
     check_key(op, request, f'{intention} the key {kind}', write(other, json.dumps(
-        {**json.loads(read(other)), 'name': kind})), 'valuable-' + kind)
+        {**json.loads(read(other)), 'name': kind})), 'valuable-' + kind, standard)
+
+
+def write_blob():
+    with open('blob', 'wb') as file:
+        file.write(os.fsencode(team.does('ann', 'wrap', '--key=aes256_gcm', input='text')))
+    return 'blob'
+
+
+def lacking(key):
+    return min(set(vaults()) - set(holders(key)))
+
+
+def builds_of_keys():
+    policy = write('built.json', team.does('ann', 'policy', 'new', 'signing', '--app=job=v1.profile', '--client=ann'))
+    team.does('ann', 'team', 'add', '--policy', policy, 'built', *team.quorum())
+    for name in 'built', 'valuable-built':
+        team.does('ann', 'key', 'create', '--type=ed25519', '--replicas=3', '--name', name, '--policy', policy)
+        team.does('ann', 'profile', 'stage', '--key', name, '--name=v2', 'v2.profile')
+    check_operation('promote', 'built', 'admit a new build to', '--profile=v2', standard=False)
+    check_operation('retire', 'built', 'retire a build of', '--profile=job-v1', standard=False)
+    check_operation('replicate', 'built', 'replicate', command=lambda key: ('key', 'replicate', '--to', lacking(key)))
+    check_operation('hand_over', 'built', 'hand over', command=lambda key: (
+        'key', 'hand-over', '--from', min(holders(key)), '--to', lacking(key)))
 
 
 def keys():
-    for kind in 'ed25519', 'aes256_gcm', 'hmac_sha256', 'x25519':
+    for kind in 'ed25519', 'aes256_gcm', 'hmac_sha256', 'x25519', 'bip32_seed':
         for name in kind, 'valuable-' + kind:
             team.does('ann', 'key', 'create', '--type', kind, '--name', name, '--replicas=3')
     data = write('data', 'text')
@@ -401,20 +423,38 @@ def keys():
     check_operation('sign', 'ed25519', 'sign with', data)
     check_operation('wrap', 'aes256_gcm', 'encrypt with', data)
     check_operation('mac', 'hmac_sha256', 'compute a MAC with', data)
+    for op, kind, intention, *options in [
+        ('verify', 'ed25519', 'verify a signature with', data, '--signature', write('signature', 'x' * 85 + 'A')),
+        ('unwrap', 'aes256_gcm', 'decrypt with', write_blob()),
+        ('mac_verify', 'hmac_sha256', 'verify a MAC with', data, '--tag', OTHER_ID),
+        ('derive', 'bip32_seed', 'derive a key from', '--path=m/0'),
+        ('agree', 'x25519', 'agree on a secret with', write('peer', team.does('ann', 'key', 'public', '--key=x25519'))),
+    ]:
+        check_operation(op, kind, intention, *options)
+    builds_of_keys()
     allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op=sign'
     check_key('update_policy', ask(*allow), 'change the policy of the key ed25519', ask(*allow, '--op=rotate'), 'rotate')
     gift()
 
 
 def gift():
-    request = ask('key', 'split', '--application=mailer', '--name=password', input='secret')
-    file, = glob.glob(request + '/*') or [request]
-    document = json.loads(read(file))['document']
-    document = document.get('policy', document)
-    document['operations'][0]['to'].append('managers/admins')
-    widened = ask('policy', 'set', '--key=mailer/password', write('gift.json', json.dumps(document)))
-    check_key('gift', request, 'give the application mailer the secret password', widened,
-              'the group admins (now ann, ben, cy) could then export')
+    """Only the team's records can carry this request."""
+    for name in 'password', 'token':
+        team.at('ann', 'key', 'split', '--application=mailer', '--name', name, input='secret')
+        if name == 'password':
+            request, = json.loads(team.does('ben', 'approve', '--json'))
+            text = team.at('ben', 'approve', request['id'], '--yes').stderr
+    if DUMP:
+        write(DUMP + '/key-gift.txt', text)
+    is_short('gift', text, 'give the application mailer the secret password', 12)
+    ok('gift: it has no JSON or inner name', not re.search(JSON_OR_INNER_NAME, text), text)
+    policy = json.loads(team.does('ann', 'policy', 'show', '--key=mailer/password', '--json'))[0]['policy']
+    policy['operations'][0]['to'].append('managers/admins')
+    mark = 'given-' + hashlib.sha256(b'pleiad given secret 1\0app.mailer..token').hexdigest()[:24]
+    widened = shown('key-gift.widened', ask('policy', 'set', '--key=mailer/token',
+                                            write('gift.json', re.sub(r'given-\w+', mark, json.dumps(policy)))))
+    ok('gift: a further widening is named', widened.startswith('ann asks to give') and 'standard' not in widened and
+       re.search(r'the group admins \(now ann, ben, cy\).* could then export', widened), widened)
 
 
 def check_coverage():
@@ -422,7 +462,7 @@ def check_coverage():
     untested = [name for name, clause in clauses
                 if not any(re.search(re.escape(clause).replace('@', r'\S+'), title) for title in titles)]
     ok('every aim of a roster has a request', clauses and not untested, *untested)
-    verbs = {op.lower() for op in re.findall(r'\[PL_OP_(\w+)\] = \{', read(ROOT + '/client/approvals/summary.c'))}
+    verbs = {op.lower() for op in re.findall(r'\[PL_OP_(\w+)\] = \{"', read(ROOT + '/client/approvals/summary.c'))}
     ok('so has every operation on a key', verbs and verbs <= operations, *verbs - operations)
 
 
@@ -431,12 +471,8 @@ def test():
     if DUMP:
         os.makedirs(DUMP, exist_ok=True)
     team = Reference('--spare', '1')
-    for requests in people, applications, policies, logins, suspensions, keys, constellation, restore:
-        try:
-            requests()
-        except Exception:
-            import traceback
-            ok('TEMP ' + requests.__name__, False, traceback.format_exc())
+    for requests in people, applications, policies, logins, suspensions, keys, constellation, restore, founding:
+        requests()
     check_coverage()
 
 

@@ -107,7 +107,7 @@ def hostile_text():
 def rosters():
     dan = team.join('dan')
     request = ask('team', 'add', 'dan=' + dan, '--reason', 'x\nRemove cy')
-    reads('a new member', shown(request), "ann asks to change the team's roster.", 'Add dan as a user',
+    reads('a new member', shown(request), 'ann asks to add the member dan.', 'Add dan as a user',
           'the requester claims: x?Remove cy')
     unsigned = json.loads(read(request))
     unsigned['next']['proofs'] = []
@@ -126,12 +126,18 @@ def rosters():
     reads('a resumption', shown(ask('team', 'resume', 'agent1')), 'RESUME agent1')
 
     reads("a policy of the team's own", shown(ask('team', 'add', 'more', '--policy', policy('transit'))),
-          'the group agents (now agent1, agent2) could then', 'only its quorum can widen',
-          'could then DELETE and destroy', lines=14)
-    request = ask('team', 'add', 'more', '--policy', policy('signing'))
+          'Let the group agents (now agent1, agent2) create, use, rotate and destroy keys, under the standard transit')
+    reads('which scripts still get spelt out', team.does('ben', 'approval', 'show', ask(
+        'team', 'add', 'more', '--policy', policy('transit'))).split('approved   key')[0],
+          "ann asks to change the team's roster.", 'the group agents (now agent1, agent2) could then',
+          'only its quorum can widen', 'could then DELETE and destroy', lines=14)
+    document = json.loads(read(policy('signing')))
+    for rule in document['operations']:
+        rule['id'] += '-own'
+    request = ask('team', 'add', 'more', '--policy', write('own.json', json.dumps(document)))
     text, whole = shown(request), shown(request, '--details')
     sentences = re.findall(r'(?m)^\d+\. (`[^`]*`|.*)', whole)
-    ok('a policy for an application keeps every sentence', len(sentences) > 20 and all(s in text for s in sentences)
+    ok('a policy that is not standard keeps every sentence', len(sentences) > 20 and all(s in text for s in sentences)
        and text.count('may be changed by') == 1, text, whole)
 
 
