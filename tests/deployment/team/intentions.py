@@ -83,15 +83,17 @@ def config_root(config):
 
 # ---- Widenings
 
-AUDITOR = Widening('Add agent2 to the group auditors', lambda f: f.entry('groups', 'auditors')['members'].append('agent2'))
-CREATOR = Widening('Make maintainer-audit a creator', lambda f: f.entry('members', 'maintainer-audit').update(role='creator'))
+AUDITOR = Widening('Add agent2 to the group auditors',
+                   lambda f: f.entry('groups', 'auditors')['members'].append('agent2'))
+CREATOR = Widening('Make maintainer-audit a creator',
+                   lambda f: f.entry('members', 'maintainer-audit').update(role='creator'))
 DEBUG_VAULT = Widening('debug: true', lambda f: f.roster['vault_profiles'][-1].update(debug=True))
 OTHER_CONFIG = Widening(OTHER_ID, lambda f: f.roster['vault_profiles'][-1]['config_root'].append(OTHER_ID))
 NO_WITNESSES = Widening('witnesses w: 0', lambda f: f.edit_config(lambda config: config['witnesses'].update(w=0)))
 OTHER_WITNESS = Widening('evil.example', lambda f: f.edit_config(
     lambda config: config['witnesses']['list'][0].update(url='https://evil.example/witness')))
 FOLLOWER = Widening('Add maintainer-audit to the group', lambda f: next(
-    group for group in f.roster['groups'] if group['name'].startswith('pleiad.r.'))['members'].append('maintainer-audit'))
+    each for each in f.roster['groups'] if each['name'].startswith('pleiad.r.'))['members'].append('maintainer-audit'))
 
 
 def in_policy(name, words, edit):
@@ -254,8 +256,9 @@ def policies():
         ('programs', 'disk', '--app=installer=v1.profile', '--app=machine=v2.profile'),
         ('data-owners', 'encryption', '--data-owner', '--app=notes=v1.profile'),
     ]:
-        request = ask('team', 'add', '--policy', write(name + '.policy', team.does('ann', 'policy', 'new', *options)), 'p')
-        check('policy-' + name, request, 'approve the policy p', exports('p') if name == 'data-owners' else admins_use('p'))
+        file = write(name + '.policy', team.does('ann', 'policy', 'new', *options))
+        check('policy-' + name, ask('team', 'add', '--policy', file, 'p'), 'approve the policy p',
+              exports('p') if name == 'data-owners' else admins_use('p'))
     document = json.loads(read('signing.policy'))
     document['quotas'] = [{'id': 'daily', 'ops': ['sign'], 'max': 10, 'per': '1d', 'by': 'key'}]
     check('changed-policy', ask('team', 'add', '--policy', write('quota.json', json.dumps(document)), 'p'),
@@ -403,7 +406,7 @@ def builds_of_keys():
     team.does('ann', 'team', 'add', '--policy', policy, 'built', *team.quorum())
     for name in 'built', 'valuable-built':
         team.does('ann', 'key', 'create', '--type=ed25519', '--replicas=3', '--name', name, '--policy', policy)
-        team.does('ann', 'profile', 'stage', '--key', name, '--name=v2', 'v2.profile')
+        team.does('ann', 'profile', 'stage', '--key', name, '--app=job', '--name=v2', 'v2.profile')
     check_operation('promote', 'built', 'admit a new build to', '--profile=v2', standard=False)
     check_operation('retire', 'built', 'retire a build of', '--profile=job-v1', standard=False)
     check_operation('replicate', 'built', 'replicate', command=lambda key: ('key', 'replicate', '--to', lacking(key)))
@@ -433,7 +436,8 @@ def keys():
         check_operation(op, kind, intention, *options)
     builds_of_keys()
     allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op=sign'
-    check_key('update_policy', ask(*allow), 'change the policy of the key ed25519', ask(*allow, '--op=rotate'), 'rotate')
+    check_key('update_policy', ask(*allow), 'change the policy of the key ed25519', ask(*allow, '--op=rotate'),
+              'rotate')
     gift()
 
 

@@ -49,6 +49,7 @@ await step('Ben registers a passkey', async () => {
 await step('a tap adds a member, whose reason stays text', async () => {
   await ask('member', 'team', 'add', 'dora=dora/identity.pem.pub', '--reason', '<b>Joins</b> in May');
   await see(ben, '<b>Joins</b> in May');
+  await ben.getByRole('heading', { level: 1, name: 'ann asks to add the member dora' }).waitFor();
   await approve();
   assert.match(pleiad('team', 'show'), /dora/);
 });
