@@ -435,9 +435,9 @@ def keys():
     ]:
         check_operation(op, kind, intention, *options)
     builds_of_keys()
-    allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op=sign'
-    check_key('update_policy', ask(*allow), 'change the policy of the key ed25519', ask(*allow, '--op=rotate'),
-              'rotate')
+    allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op'
+    check_key('update_policy', ask(*allow, 'sign'), 'change the policy of the key ed25519',
+              ask(*allow, 'sign,rotate'), 'rotate')
     gift()
 
 
