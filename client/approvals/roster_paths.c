@@ -179,7 +179,7 @@ void pl_display_profile(struct pl_wr *w, struct pl_span profile, int indent)
     const size_t count = sizeof(usual) / sizeof(*usual);
     struct children all PL_CLEANUP(children_free) = children_for(profile);
     pl_display_line(w, "%*s", indent, "");
-    if (!split(&all, profile, true)) {
+    if (!all.value || !split(&all, profile, true)) {
         pl_display_text(w, profile);
         return;
     }

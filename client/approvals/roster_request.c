@@ -1,8 +1,6 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_request.h"
 #include "policy/team/annex.h"
-#include "policy/backup/backup.h"
-#include "policy/config.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,16 +23,6 @@ void pl_roster_request_free(struct pl_roster_request *r)
     pl_parsed_free(&r->memory);
 }
 
-bool pl_roster_request_confirms(const struct pl_roster_request *r, bool listed)
-{
-    for (size_t i = 0; r->next && i < r->next->m.restored.n; i++) {
-        const struct pl_api_team_restore *entry = &r->next->m.restored.v[i];
-        if (pl_restore_is_listed(entry) == listed && !pl_roster_has_restore(r->current, entry))
-            return true;
-    }
-    return false;
-}
-
 static unsigned lacking(const struct pl_roster_request *r, const struct pl_roster *of)
 {
     const unsigned have = (unsigned)__builtin_popcount(pl_roster_signers(r->next, of));
@@ -54,24 +42,6 @@ static void list_unsigned(struct pl_wr *w, const struct pl_roster_request *r,
         pl_wr_str(w, w->n ? ", " : "");
         pl_wr_str(w, who->name);
     }
-}
-
-bool pl_roster_names_config(const struct pl_roster *r, struct pl_crypto *c, struct pl_span config)
-{
-    uint8_t root[32];
-    return r->m.has_config && config.n && pl_config_root(c, root, config) == PL_OK &&
-           memcmp(root, r->m.config, sizeof(root)) == 0;
-}
-
-struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struct pl_crypto *c,
-                                        const struct pl_roster *of)
-{
-    for (size_t i = 0; i <= r->m.configs.n; i++) {
-        const struct pl_span text = i < r->m.configs.n ? r->m.configs.v[i] : pl_wr_span(&r->config);
-        if (pl_roster_names_config(of, c, text))
-            return text;
-    }
-    return (struct pl_span){0};
 }
 
 /* The reader of the logins relies on their being canonical, and on no key being repeated. */

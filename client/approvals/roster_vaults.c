@@ -2,6 +2,7 @@
 #include "client/approvals/roster_page.h"
 #include "client/base/common.h"
 #include "policy/backup/backup.h"
+#include "policy/config.h"
 
 #include <string.h>
 
@@ -115,6 +116,16 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
     }
 }
 
+bool pl_roster_request_confirms(const struct pl_roster_request *r, bool listed)
+{
+    for (size_t i = 0; r->next && i < r->next->m.restored.n; i++) {
+        const struct pl_api_team_restore *entry = &r->next->m.restored.v[i];
+        if (pl_restore_is_listed(entry) == listed && !pl_roster_has_restore(r->current, entry))
+            return true;
+    }
+    return false;
+}
+
 /* A vault takes a whole backup's entry only with that backup's date. */
 static void tell_restored(const struct page *p)
 {
@@ -170,6 +181,24 @@ void pl_display_constellation(const struct page *p)
 }
 
 /* ---- The configuration ----------------------------------------------------------------------- */
+
+bool pl_roster_names_config(const struct pl_roster *r, struct pl_crypto *c, struct pl_span config)
+{
+    uint8_t root[32];
+    return r->m.has_config && config.n && pl_config_root(c, root, config) == PL_OK &&
+           memcmp(root, r->m.config, sizeof(root)) == 0;
+}
+
+struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struct pl_crypto *c,
+                                        const struct pl_roster *of)
+{
+    for (size_t i = 0; i <= r->m.configs.n; i++) {
+        const struct pl_span text = i < r->m.configs.n ? r->m.configs.v[i] : pl_wr_span(&r->config);
+        if (pl_roster_names_config(of, c, text))
+            return text;
+    }
+    return (struct pl_span){0};
+}
 
 static struct pl_span witnesses_of(struct pl_span config)
 {

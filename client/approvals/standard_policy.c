@@ -27,13 +27,11 @@ static const struct kind {
     const char *name, *uses, *words;
     bool is_typed, signs, is_for_agents, is_unlisted;
 } kinds[] = {
-    {"disk or secret", "\"export\"", "create and read secrets and disk keys",
-     .is_typed = false},
+    {"disk or secret", "\"export\"", "create and read secrets and disk keys", .is_typed = false},
     {"kv", "\"export\"", "write, read and destroy KV secrets", .is_for_agents = true,
      .is_unlisted = true},
     {"transit", "\"sign\",\"verify\",\"wrap\",\"unwrap\",\"mac\",\"mac_verify\",\"rotate\"",
-     "create, use, rotate and destroy keys", .is_typed = true,
-     .is_for_agents = true},
+     "create, use, rotate and destroy keys", .is_typed = true, .is_for_agents = true},
     {"signing", "\"sign\"", "create signing keys and sign with them", .is_typed = true,
      .signs = true},
     {"encryption", "\"wrap\",\"unwrap\"", "create keys, and encrypt and decrypt with them",
@@ -107,6 +105,7 @@ static bool has_auditors(const struct draft *d)
     return pl_json_member(group_of(d->actual, PL_GROUP_AUDITORS), "auditors").n > 0;
 }
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): macros are parts of the literals */
 static void put_rules(const struct draft *d)
 {
     const char *list = d->kind->is_unlisted ? "" : "\"list\",";
@@ -123,7 +122,7 @@ static void put_rules(const struct draft *d)
         users(d), "]},{\"id\":\"inspect\",\"allow\":[\"describe\",", list,
         "\"read_policy\",\"audit\"],\"to\":[" OWNER,
         if_group(d, PL_GROUP_MANAGERS, ",\"managers/*\""),
-        has_auditors(d) ? ",\"auditors/*\"" : "," ADMINS, "]}]");
+        has_auditors(d) ? ",\"auditors/*\"" : ",\"auditors/admins\"", "]}]");
 }
 
 static void put_mutability(const struct draft *d)
@@ -138,7 +137,7 @@ static void put_mutability(const struct draft *d)
     }
     PUT(d->w, "\"lifecycle_acts\":{\"by\":[" OWNER, agents ? "," : "", agents ? users(d) : "", "]");
     put_approvals(d, ",", "");
-    PUT(d->w, "},\"transfer\":{\"by\":[" ADMINS,
+    PUT(d->w, "},\"transfer\":{\"by\":[", ADMINS,
         agents && d->kind->is_typed ? ",\"clients/*\"" : "",
         "]},\"narrow\":{\"by\":[" OWNER "," ADMINS,
         if_group(d, PL_GROUP_MANAGERS, ",\"managers/*\""), "]}}");
@@ -190,6 +189,7 @@ static void put_standard(const struct draft *d)
         put_teams_policy(d);
     PUT(d->w, "}");
 }
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 /* ---- Comparing ------------------------------------------------------------------------------- */
 

@@ -100,9 +100,13 @@ static bool is_standard_gift(const struct pl_approval *a)
     return true;
 }
 
-static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t vault)
+static void put_effect_at(struct pl_wr *w, const struct row *row, size_t vault)
 {
+    const struct pl_approval *a = row->request;
     const struct pl_approval_seat *at = &a->content->file.at[vault];
+    const bool is_promotion = at->next && at->act.op == PL_OP_PROMOTE;
+    if (is_promotion && !row->for_scripts && pl_summarise_promotion(w, at->policy, at->next))
+        return;
     if (at->next)
         pl_summarise_change(w, at->policy, at->next, a->team);
     else if (at->act.op == PL_OP_UNFREEZE)
@@ -110,15 +114,15 @@ static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t v
 }
 
 /* The vaults' policies may differ where the signed display is silent, so each one is read. */
-static void put_effects(struct pl_wr *w, const struct pl_approval *a)
+static void put_effects(struct pl_wr *w, const struct row *row)
 {
-    const struct pl_approval_file *f = &a->content->file;
+    const struct pl_approval_file *f = &row->request->content->file;
     struct pl_wr text[PL_STATEMENT_TARGETS] = {0};
     size_t first[PL_STATEMENT_TARGETS] = {0}; /* the first vault with the same effect */
     bool differ = false;
     for (size_t i = 0; i < f->vaults; i++) {
         text[i] = pl_wr_heap(TEXT_MAX);
-        put_effect_at(&text[i], a, i);
+        put_effect_at(&text[i], row, i);
         w->bad |= text[i].bad;
         while (!pl_span_eq(pl_wr_span(&text[first[i]]), pl_wr_span(&text[i])))
             first[i]++;
@@ -394,7 +398,7 @@ static void put_body(struct pl_wr *w, const struct row *row)
         pl_display_line(w, "  Only that application's listed builds could then read it, under the "
                            "standard policy for a given secret.");
     else
-        put_effects(w, a);
+        put_effects(w, row);
     put_parameters(w, a->content);
     put_claims_and_signatures(w, a->content);
 }

@@ -376,6 +376,69 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
     pl_policy_change(was, is, put_losses, w);
 }
 
+/* ---- A promotion ----------------------------------------------------------------------------- */
+
+struct promotion {
+    const struct pl_policy *is;
+    struct pl_span profile;
+    size_t build;         /* its index in the new policy */
+    uint64_t application; /* the principal that gains it */
+    bool does_more;
+};
+
+/* Whether the new list is the old one with exactly one more element. */
+static bool has_one_more(struct pl_span was, struct pl_span is)
+{
+    size_t added = 0;
+    PL_EACH_ELEMENT(name, was)
+        if (!pl_json_array_has(is, name.value))
+            return false;
+    PL_EACH_ELEMENT(name, is)
+        added += !pl_json_array_has(was, name.value);
+    return added == 1;
+}
+
+static void note_promotion(void *arg, const struct pl_difference *d)
+{
+    struct promotion *m = arg;
+    const uint64_t who = principal_at(m->is, d->pointer);
+    for (size_t i = 0; !d->was.n && !m->profile.n && i < pl_policy_profiles(m->is); i++) {
+        const char *rest = below(d->pointer, "/profiles/", pl_policy_profile_name(m->is, i));
+        if (rest && !*rest && !pl_profile_is_reference(m->is, i)) {
+            m->profile = pl_json_member(pl_json_member(pl_policy_text(m->is), "profiles"),
+                                        pl_policy_profile_name(m->is, i));
+            m->build = i;
+            return;
+        }
+    }
+    const bool lists_one_more = who && strcmp(strrchr(d->pointer, '/'), "/profiles") == 0 &&
+                                d->was.n && has_one_more(d->was, d->is);
+    m->does_more |= !lists_one_more || m->application;
+    m->application = who;
+}
+
+bool pl_summarise_promotion(struct pl_wr *w, const struct pl_policy *was,
+                            const struct pl_policy *is)
+{
+    struct promotion m = {.is = is};
+    uint64_t deciders = pl_policy_approvers(is);
+    for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++)
+        deciders |= pl_policy_guard_by(is, g);
+    pl_policy_change(was, is, note_promotion, &m);
+    if (m.does_more || !m.profile.n || !m.application || m.application & deciders)
+        return false;
+    const struct pl_principal *app =
+        pl_policy_principal(is, (size_t)__builtin_ctzll(m.application));
+    if (app->group != PL_GROUP_APPS || !(app->profiles & BIT(m.build)))
+        return false;
+    pl_display_line(w, "  The build %s could then do all that the application %s may: ",
+                    pl_policy_profile_name(is, m.build), app->name);
+    pl_put_operations(w, pl_allowed_to(is, m.application));
+    pl_wr_u8(w, '.');
+    pl_display_profile(w, m.profile, 4);
+    return true;
+}
+
 /* ---- A whole policy -------------------------------------------------------------------------- */
 
 static bool has_only_teams_vaults(const struct pl_policy *p, const struct pl_roster *roster)

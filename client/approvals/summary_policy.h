@@ -10,6 +10,10 @@ void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct 
 /* The rights that the rules newly give, then every other difference in the signed words. */
 void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
                          const struct pl_roster *roster);
+/* The same in two lines if the change only gives one application a new build. Otherwise it writes
+ * nothing, and returns false. */
+bool pl_summarise_promotion(struct pl_wr *w, const struct pl_policy *was,
+                            const struct pl_policy *is);
 /* Appends the name of principal i, which for a member or group of the team is the roster's. */
 void pl_put_principal(struct pl_wr *w, const struct pl_policy *p, size_t i,
                       const struct pl_roster *roster);

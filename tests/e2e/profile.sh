@@ -187,7 +187,8 @@ ok "alone the owner may not promote it" run 1 "$PLEIAD" profile promote --yes --
 ok "he asks" run 0 at guarded approval request --op promote --profile billing-v2 --minutes 50 --out ask
 ok "which needs a profile" run 2 at guarded approval request --op promote
 ok "one agrees" run 0 agree ask ann one
-ok "having read which build" says "It WIDENS /profiles/billing-v2.*$(sed 's/.*"mrenclave":\["\([0-9a-f]*\)"\].*/\1/' v2.profile)"
+ok "having read which build" says "The build billing-v2 could then do all that the application"
+ok "and its measurement" says "measured as mrenclave $(sed 's/.*"mrenclave":\["\([0-9a-f]*\)"\].*/\1/' v2.profile)"
 ok "which is too few" run 1 at guarded profile promote --yes --seen "$seen" --approval one "$waiting"
 ok "which is explained" run 0 at guarded policy explain --approval one
 ok "with how many came" prints 'received: 1'

@@ -67,7 +67,7 @@ const fact = ([label, value]) => [label.charAt(0).toUpperCase() + label.slice(1)
  * @param {string} text
  */
 export function intention(text) {
-  const [, recap] = text.split('\nIn short:\n');
+  const [, recap] = text.split(/^In short:$/m);
   return (recap ? recap.trim().split('\n').join(' ') : parse(text).title).replace(/\.$/, '');
 }
 

@@ -161,7 +161,7 @@ def shown(name, request, who='ben'):
 def is_short(name, text, intention, lines):
     """`pleiad approve` adds one line."""
     ids = [each[:16] for each in re.findall(r'\b[0-9a-f]{16,64}\b', text)]
-    ok(f'{name}: it begins with its intention', 
+    ok(f'{name}: it begins with its intention',
        re.match(rf'(ann|The client with key \w+) asks to {re.escape(intention)}\.\n', text), text)
     ok(f'{name}: it has at most {lines} lines, and no id twice', text.count('\n') < lines and len(ids) == len(set(ids)),
        text)
@@ -407,7 +407,7 @@ def builds_of_keys():
     for name in 'built', 'valuable-built':
         team.does('ann', 'key', 'create', '--type=ed25519', '--replicas=3', '--name', name, '--policy', policy)
         team.does('ann', 'profile', 'stage', '--key', name, '--app=job', '--name=v2', 'v2.profile')
-    check_operation('promote', 'built', 'admit a new build to', '--profile=v2', standard=False)
+    check_operation('promote', 'built', 'admit a new build to', '--profile=v2')
     check_operation('retire', 'built', 'retire a build of', '--profile=job-v1', standard=False)
     check_operation('replicate', 'built', 'replicate', command=lambda key: ('key', 'replicate', '--to', lacking(key)))
     check_operation('hand_over', 'built', 'hand over', command=lambda key: (
@@ -443,20 +443,19 @@ def keys():
 
 def gift():
     """Only the team's records can carry this request."""
-    for name in 'password', 'token':
-        team.at('ann', 'key', 'split', '--application=mailer', '--name', name, input='secret')
-        if name == 'password':
-            request, = json.loads(team.does('ben', 'approve', '--json'))
-            text = team.at('ben', 'approve', request['id'], '--yes').stderr
+    team.at('ann', 'key', 'split', '--application=mailer', '--name=password', input='secret')
+    request, = json.loads(team.does('ben', 'approve', '--json'))
+    text = team.at('ben', 'approve', request['id'], '--yes').stderr
     if DUMP:
         write(DUMP + '/key-gift.txt', text)
     is_short('gift', text, 'give the application mailer the secret password', 12)
     ok('gift: it has no JSON or inner name', not re.search(JSON_OR_INNER_NAME, text), text)
     policy = json.loads(team.does('ann', 'policy', 'show', '--key=mailer/password', '--json'))[0]['policy']
+    change = 'policy', 'set', '--key=mailer/password'
+    undoing = *change, write('ungiven.json', re.sub(r'given-\w+', 'reader', json.dumps(policy)))
+    team.does('ann', *undoing, '--yes', *team.approval('ann', *undoing))
     policy['operations'][0]['to'].append('managers/admins')
-    mark = 'given-' + hashlib.sha256(b'pleiad given secret 1\0app.mailer..token').hexdigest()[:24]
-    widened = shown('key-gift.widened', ask('policy', 'set', '--key=mailer/token',
-                                            write('gift.json', re.sub(r'given-\w+', mark, json.dumps(policy)))))
+    widened = shown('key-gift.widened', ask(*change, write('gift.json', json.dumps(policy))))
     ok('gift: a further widening is named', widened.startswith('ann asks to give') and 'standard' not in widened and
        re.search(r'the group admins \(now ann, ben, cy\).* could then export', widened), widened)
 
