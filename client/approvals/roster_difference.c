@@ -9,7 +9,6 @@
 #include "policy/backup/backup.h"
 #include "policy/team/builds.h"
 #include "policy/change.h"
-#include "policy/extraction.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -332,11 +331,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         pl_display_line(
             p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
         PL_TRY(tell_policy_text(p, policy));
-        if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
-            pl_display_line(
-                p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
-                      "its clients write and destroy them. Their KV key is an exception to the "
-                      "rules above: nobody exports it, and only its owner deletes it.");
+        pl_display_kv_rights(p, policy);
         return PL_OK;
     }
     if (!has_policy(p->request->current, one))

@@ -89,5 +89,7 @@ bool pl_vaults_are_witnesses(const struct pl_roster *r, struct pl_span list);
  * It writes nothing and returns false for a policy that resembles none. */
 bool pl_display_standard_policy(const struct page *p, const char *name,
                                 const struct pl_policy *policy);
+/* Says what the clients of a policy could do to KV secrets, if it lets anybody export. */
+void pl_display_kv_rights(const struct page *p, const struct pl_policy *policy);
 
 #endif

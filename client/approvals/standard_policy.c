@@ -10,6 +10,7 @@
 #include "client/base/common.h"
 #include "client/vault_list/agents.h"
 #include "policy/change.h"
+#include "policy/extraction.h"
 #include "policy/rights.h"
 #include "policy/team/builds.h"
 
@@ -25,11 +26,11 @@ enum { DIFFERENCES_MAX = 5 };
 
 static const struct kind {
     const char *name, *uses, *words;
-    bool is_typed, signs, is_for_agents, is_unlisted;
+    bool is_typed, signs, is_for_agents, is_kv;
 } kinds[] = {
     {"disk or secret", "\"export\"", "create and read secrets and disk keys", .is_typed = false},
     {"kv", "\"export\"", "write, read and destroy KV secrets", .is_for_agents = true,
-     .is_unlisted = true},
+     .is_kv = true},
     {"transit", "\"sign\",\"verify\",\"wrap\",\"unwrap\",\"mac\",\"mac_verify\",\"rotate\"",
      "create, use, rotate and destroy keys", .is_typed = true, .is_for_agents = true},
     {"signing", "\"sign\"", "create signing keys and sign with them", .is_typed = true,
@@ -108,7 +109,7 @@ static bool has_auditors(const struct draft *d)
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): macros are parts of the literals */
 static void put_rules(const struct draft *d)
 {
-    const char *list = d->kind->is_unlisted ? "" : "\"list\",";
+    const char *list = d->kind->is_kv ? "" : "\"list\",";
     PUT(d->w, ",\"operations\":[{\"id\":\"use\",\"allow\":[", d->kind->uses, "],\"to\":[", users(d),
         "]");
     put_approvals(d, ",\"when\":{", "}");
@@ -359,6 +360,15 @@ static void tell_differences(const struct page *p, const struct pl_policy *stand
     pl_summarise_change(p->w, standard, policy, p->is);
 }
 
+void pl_display_kv_rights(const struct page *p, const struct pl_policy *policy)
+{
+    if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
+        pl_display_line(
+            p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
+                  "its clients write and destroy them. Their KV key is an exception to the "
+                  "rules above: nobody exports it, and only its owner deletes it.");
+}
+
 bool pl_display_standard_policy(const struct page *p, const char *name,
                                 const struct pl_policy *policy)
 {
@@ -380,6 +390,8 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
         pl_display_word(p->w, pl_span_str(name));
     }
     PUT(p->w, ".");
+    if (m.kind->is_kv)
+        PUT(p->w, " Nobody exports their KV key, and only its owner deletes it.");
     tell_definitions(p, standard, set | managers);
     if (m.differences) {
         tell_differences(p, standard, policy);
@@ -387,5 +399,7 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
     } else if (!is_for_newcomer(p, &m, set | managers)) {
         pl_note_aim(p, PL_AIM_POLICY, name);
     }
+    if (!m.kind->is_kv)
+        pl_display_kv_rights(p, policy);
     return true;
 }

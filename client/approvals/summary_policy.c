@@ -5,6 +5,7 @@
 #include "client/approvals/roster_display.h"
 #include "platform/input/input.h"
 #include "policy/change.h"
+#include "policy/team/builds.h"
 
 #include <stdio.h>
 #include <string.h>

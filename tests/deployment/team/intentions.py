@@ -451,11 +451,11 @@ def gift():
     is_short('gift', text, 'give the application mailer the secret password', 12)
     ok('gift: it has no JSON or inner name', not re.search(JSON_OR_INNER_NAME, text), text)
     policy = json.loads(team.does('ann', 'policy', 'show', '--key=mailer/password', '--json'))[0]['policy']
-    change = 'policy', 'set', '--key=mailer/password'
-    undoing = *change, write('ungiven.json', re.sub(r'given-\w+', 'reader', json.dumps(policy)))
-    team.does('ann', *undoing, '--yes', *team.approval('ann', *undoing))
     policy['operations'][0]['to'].append('managers/admins')
-    widened = shown('key-gift.widened', ask(*change, write('gift.json', json.dumps(policy))))
+    team.does('ann', 'key', 'split', '--name=app.mailer..token', input='secret')
+    mark = 'given-' + hashlib.sha256(b'pleiad given secret 1\0app.mailer..token').hexdigest()[:24]
+    file = write('gift.json', re.sub(r'given-\w+', mark, json.dumps(policy)))
+    widened = shown('key-gift.widened', ask('policy', 'set', '--key=app.mailer..token', file))
     ok('gift: a further widening is named', widened.startswith('ann asks to give') and 'standard' not in widened and
        re.search(r'the group admins \(now ann, ben, cy\).* could then export', widened), widened)
 
