@@ -430,11 +430,12 @@ bool pl_summarise_promotion(struct pl_wr *w, const struct pl_policy *was,
         return false;
     const struct pl_principal *app =
         pl_policy_principal(is, (size_t)__builtin_ctzll(m.application));
-    if (app->group != PL_GROUP_APPS || !(app->profiles & BIT(m.build)))
+    const uint64_t ops = pl_allowed_to(is, m.application);
+    if (app->group != PL_GROUP_APPS || !(app->profiles & BIT(m.build)) || !ops)
         return false;
     pl_display_line(w, "  The build %s could then do all that the application %s may: ",
                     pl_policy_profile_name(is, m.build), app->name);
-    pl_put_operations(w, pl_allowed_to(is, m.application));
+    pl_put_operations(w, ops);
     pl_wr_u8(w, '.');
     pl_display_profile(w, m.profile, 4);
     return true;

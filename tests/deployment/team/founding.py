@@ -9,7 +9,7 @@ from harness.agents import must
 
 INIT = 'team', 'init', 'ann', '--no-passphrase'
 BEN, CY = '--admin=ben=ben.pem.pub', '--admin=cy=cy.pem.pub'
-WITNESSES = "as each other's witnesses with f=0 w=2"
+WITNESSES = "as each other's witnesses with f 0; w 2"
 
 
 class Founders(Reference):

@@ -87,8 +87,7 @@ def one_key():
     profile = write('v2', team.does('ann', 'sim', 'measure', '--as', 'v2', '--', PLEIAD))
     team.does('ann', 'profile', 'stage', '--key', 'a', '--app', *app['principals']['apps'], '--name', 'v2', profile)
     reads('a new build', shown(ask('profile', 'promote', '--key', 'a', 'v2')), 'ann asks to admit a new build',
-          'The build v2 could then do all that the application billing may: sign',
-          *json.loads(read(profile))['measurements']['mrenclave'])
+          'It WIDENS /profiles/v2.', *json.loads(read(profile))['measurements']['mrenclave'])
     reads('an operation without plain words has the signed ones', shown(ask('profile', 'revoke', '--key', 'a', 'v2')),
           'ann asks for `revoke` on the key a.', 'Pleiad approval 1: revoke', '\nproposal  ')
     hostile_text()
