@@ -88,7 +88,7 @@ await step('her passkey asks for the promotion of the other, which gives no acce
   await see(ann, 'Let the build shop-v2 use ALL keys');
   await click(ann, 'Approve with passkey');
   await see(ann, '1 of 2 approvals');
-  assert.match(await ann.locator('.summary').innerText(), /^ann\b/);
+  assert.match(await ann.locator('h1').innerText(), /^ann\b/);
   await look(ann, 'upgrade-request');
   await openUpgrades(ann);
   await see(ann, 'Waits for approval');
