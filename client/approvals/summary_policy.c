@@ -5,6 +5,7 @@
 #include "client/approvals/roster_display.h"
 #include "platform/input/input.h"
 #include "policy/change.h"
+#include "policy/team/builds.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -50,6 +51,12 @@ static void put_principal(const struct rights *r, size_t i)
         pl_wr_str(r->w, pl_roster_named(r->roster, name) ? "" : "whoever later joins the team as ");
         pl_display_text(r->w, name);
     }
+}
+
+void pl_put_principal(struct pl_wr *w, const struct pl_policy *p, size_t i,
+                      const struct pl_roster *roster)
+{
+    put_principal(&(struct rights){.w = w, .p = p, .roster = roster}, i);
 }
 
 static void put_subject(const struct rights *r, uint64_t who)
@@ -370,6 +377,70 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
     pl_policy_change(was, is, put_losses, w);
 }
 
+/* ---- A promotion ----------------------------------------------------------------------------- */
+
+struct promotion {
+    const struct pl_policy *is;
+    struct pl_span profile;
+    size_t build;         /* its index in the new policy */
+    uint64_t application; /* the principal that gains it */
+    bool does_more;
+};
+
+/* Whether the new list is the old one with exactly one more element. */
+static bool has_one_more(struct pl_span was, struct pl_span is)
+{
+    size_t added = 0;
+    PL_EACH_ELEMENT(name, was)
+        if (!pl_json_array_has(is, name.value))
+            return false;
+    PL_EACH_ELEMENT(name, is)
+        added += !pl_json_array_has(was, name.value);
+    return added == 1;
+}
+
+static void note_promotion(void *arg, const struct pl_difference *d)
+{
+    struct promotion *m = arg;
+    const uint64_t who = principal_at(m->is, d->pointer);
+    for (size_t i = 0; !d->was.n && !m->profile.n && i < pl_policy_profiles(m->is); i++) {
+        const char *rest = below(d->pointer, "/profiles/", pl_policy_profile_name(m->is, i));
+        if (rest && !*rest && !pl_profile_is_reference(m->is, i)) {
+            m->profile = pl_json_member(pl_json_member(pl_policy_text(m->is), "profiles"),
+                                        pl_policy_profile_name(m->is, i));
+            m->build = i;
+            return;
+        }
+    }
+    const bool lists_one_more = who && strcmp(strrchr(d->pointer, '/'), "/profiles") == 0 &&
+                                d->was.n && has_one_more(d->was, d->is);
+    m->does_more |= !lists_one_more || m->application;
+    m->application = who;
+}
+
+bool pl_summarise_promotion(struct pl_wr *w, const struct pl_policy *was,
+                            const struct pl_policy *is)
+{
+    struct promotion m = {.is = is};
+    uint64_t deciders = pl_policy_approvers(is);
+    for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++)
+        deciders |= pl_policy_guard_by(is, g);
+    pl_policy_change(was, is, note_promotion, &m);
+    if (m.does_more || !m.profile.n || !m.application || m.application & deciders)
+        return false;
+    const struct pl_principal *app =
+        pl_policy_principal(is, (size_t)__builtin_ctzll(m.application));
+    const uint64_t ops = pl_allowed_to(is, m.application);
+    if (app->group != PL_GROUP_APPS || !(app->profiles & BIT(m.build)) || !ops)
+        return false;
+    pl_display_line(w, "  The build %s could then do all that the application %s may: ",
+                    pl_policy_profile_name(is, m.build), app->name);
+    pl_put_operations(w, ops);
+    pl_wr_u8(w, '.');
+    pl_display_profile(w, m.profile, 4);
+    return true;
+}
+
 /* ---- A whole policy -------------------------------------------------------------------------- */
 
 static bool has_only_teams_vaults(const struct pl_policy *p, const struct pl_roster *roster)
@@ -437,19 +508,25 @@ static void put_folded(struct pl_wr *w, struct pl_span text)
     }
 }
 
-void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+void pl_spell_out_policy(struct pl_wr *w, const struct pl_policy *p)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    if (pl_policy_render(&text, p) == PL_OK)
+        put_folded(w, pl_wr_span(&text));
+    else
+        w->bad = true;
+}
+
+void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+{
     const struct rights rights = {.w = w, .p = p, .roster = roster};
     if (stays_in_team(p, roster)) {
         put_rules(&rights, UINT64_MAX, "");
         put_acts(&rights);
         pl_display_line(w,
                         "  The team owns those keys, and only its quorum can widen their policy.");
-    } else if (pl_policy_render(&text, p) == PL_OK) {
-        put_folded(w, pl_wr_span(&text));
     } else {
-        w->bad = true;
+        pl_spell_out_policy(w, p);
     }
 }
 
