@@ -1,8 +1,11 @@
 /* pleiad key: the table of its verbs, and splitting and recovering a secret. */
+#include "platform/failure.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "private/customers.h"
 #include "private/splits.h"
+#include "tools/cli/asking.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
@@ -227,6 +230,37 @@ static bool has_newer_shares(struct tool *t, struct tool_seats *j, struct pl_rec
     return true;
 }
 
+struct recovery {
+    struct tool *t;
+    struct tool_seats *j;
+    struct pl_recover_order *order;
+    struct pl_secret *secret;
+};
+
+static pl_err try_recovery(void *arg, const struct pl_bytes *approval)
+{
+    const struct recovery *r = arg;
+    struct tool_job *job = &r->j->j;
+    if (approval) {
+        r->order->approval = approval;
+        r->order->approvals = 1;
+    }
+    const pl_err e = pl_recover(job->app, r->order, r->secret, &job->report);
+    const struct pl_failure failure = *pl_failure_last();
+    if (e != PL_OK && has_newer_shares(r->t, r->j, r->order))
+        return pl_recover(job->app, r->order, r->secret, &job->report);
+    (void)pl_failure_restore(&failure);
+    return e;
+}
+
+static pl_err request_recovery(struct pl_approval **out, void *arg)
+{
+    const struct recovery *r = arg;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    PL_TRY(pl_admin_attach(&admin, r->j->j.app, r->order, NULL));
+    return pl_admin_request(admin, &PL_REQUEST_SPEC(.op = "export"), out);
+}
+
 static int recover(struct tool *t)
 {
     static struct pl_place places[TOOL_IDS_MAX];
@@ -254,10 +288,12 @@ static int recover(struct tool *t)
     pl_err e = registry ? tool_ids_descriptor(&listed, j.j.app, pl_wr_span(&j.descriptor)) : PL_OK;
     if (e == PL_OK && registry)
         tool_places_newer(t, j.j.app, &j.j.h, &listed, places, &o.places);
-    if (e == PL_OK)
-        e = pl_recover(j.j.app, &o, &secret, &j.j.report);
-    if (e != PL_OK && has_newer_shares(t, &j, &o))
-        e = pl_recover(j.j.app, &o, &secret, &j.j.report);
+    const struct tool_attempt use = {.run = try_recovery,
+                                     .request = request_recovery,
+                                     .arg = &(struct recovery){t, &j, &o, &secret}};
+    code = e == PL_OK ? tool_attempt_use(&e, t, &use) : -1;
+    if (code >= 0)
+        return code;
     if (e == PL_OK)
         e = tool_out_bytes(pl_span(secret.p, secret.n), true);
     else if (pl_err_code(e) == PL_E_RECOVER_FEW) /* only this message needs the threshold */
@@ -348,6 +384,7 @@ static const struct tool_opt recover_opts[] = {
     TOOL_IDENTITY_OPT,
     TOOL_TOKEN_OPT,
     TOOL_APPROVAL_OPT,
+    TOOL_WAIT_OPT,
     TOOL_REPORT_OPT,
     TOOL_HOME_OPT,
     {0},

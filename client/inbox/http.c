@@ -1,13 +1,15 @@
 #include "client/inbox/http.h"
 #include "platform/http.h"
 #include "platform/input/input.h"
+#include "platform/name.h"
+#include "private/webhook.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { TIMEOUT_S = 10, TOKEN_MAX = 256, FROM_MAX = 100 };
+enum { TIMEOUT_S = 10, TOKEN_MAX = 256, FROM_MAX = 100, WEBHOOK_MAX = 64 * 1024 };
 
 struct pl_inbox_http {
     char base[PL_INBOX_URL_SIZE], token[TOKEN_MAX + 32],
@@ -131,4 +133,70 @@ pl_err pl_http_get(struct pl_wr *out, const char *url, struct pl_span ca_pem)
                               out->bad ? "the document is too large" : pl_http_detail(h.http));
     return pl_hsm_explain(call.status == 200 ? PL_OK : PL_FAIL(NET_CONNECT), "%s: HTTP status %ld",
                           url, call.status);
+}
+
+/* ---- Webhooks -------------------------------------------------------------------------------- */
+
+pl_err pl_webhook_read(struct pl_wr *out, const char *path)
+{
+    struct pl_inbox_http h = {0};
+    PL_TRY(pl_hsm_explain(pl_input_read_token(out, path, WEBHOOK_MAX - 1), "%s", path));
+    bool plain = true;
+    for (size_t i = 0; i < out->n; i++)
+        plain &= out->p[i] > ' ' && out->p[i] <= '~';
+    pl_wr_u8(out, 0);
+    if (pl_wr_end(out) != PL_OK || !plain || set_base(&h, (const char *)out->p) != PL_OK ||
+        (strncmp(h.base, "https://", 8) != 0 && !is_local(h.base)))
+        return pl_hsm_explain(PL_FAIL(NET_ADDRESS),
+                              "%s must have only the webhook's URL, which begins with https://",
+                              path);
+    return PL_OK;
+}
+
+/* Both services show a code span as it is, apart from the characters that are replaced here by
+ * their full-width forms. Slack reads <...> and &...; there too, and makes links of URLs. */
+void pl_webhook_quote(struct pl_wr *message, const char *text)
+{
+    struct pl_wr safe PL_CLEANUP(pl_wr_free) = pl_wr_heap(WEBHOOK_MAX);
+    pl_put_safe_text(&safe, text);
+    message->bad |= safe.bad;
+    pl_wr_u8(message, '`');
+    for (size_t i = 0; i < safe.n; i++) {
+        const uint8_t c = safe.p[i];
+        const bool begins_url = c == ':' && i + 1 < safe.n && safe.p[i + 1] == '/';
+        const unsigned wide = 0xfee0U + c;
+        const uint8_t utf8[] = {0xef, (uint8_t)(0x80 | (wide >> 6 & 0x3f)),
+                                (uint8_t)(0x80 | (wide & 0x3f))};
+        pl_wr_bytes(message, strchr("`<>&@", c) || begins_url ? PL_ARR(utf8) : pl_span(&c, 1));
+    }
+    pl_wr_u8(message, '`');
+}
+
+/* libcurl's words for an error may have the host, so they are left out. */
+pl_err pl_webhook_send(const char *url, struct pl_span message)
+{
+    struct pl_inbox_http h PL_CLEANUP(close_client) = {0};
+    struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(WEBHOOK_MAX);
+    struct pl_wr answer PL_CLEANUP(pl_wr_free) = pl_wr_heap(WEBHOOK_MAX);
+    struct pl_jw j = pl_jw(&json);
+    pl_jw_open(&j, '{');
+    pl_jw_put_text(&j, "parse", "none");
+    pl_jw_key(&j, "text");
+    pl_jw_str(&j, message);
+    pl_jw_put_bool(&j, "unfurl_links", false);
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&json));
+    PL_TRY(set_base(&h, url));
+    PL_TRY(open_client(&h, NULL, (struct pl_span){0}));
+    struct pl_http_call call = {.url = url, .json = pl_wr_span(&json), .body = &answer};
+    const pl_err e = pl_http_send(h.http, &call);
+    if (call.status / 100 == 2)
+        return PL_OK;
+    if (call.status)
+        return pl_hsm_explain(PL_FAIL(NET_CONNECT), "the webhook answers with HTTP status %ld",
+                              call.status);
+    return pl_hsm_explain(PL_FAIL(NET_CONNECT), "the webhook's server %s",
+                          pl_err_code(e) == PL_E_FETCH_UNREACHABLE
+                              ? "does not answer"
+                              : "has no trusted certificate, or does not speak HTTP");
 }

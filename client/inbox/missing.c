@@ -5,6 +5,7 @@
 #include "client/approvals/approval.h"
 #include "policy/transfer.h"
 #include "private/rights.h"
+#include "private/uses.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -158,20 +159,28 @@ static bool mentions_approvals(struct pl_span condition)
     return pl_span_contains(condition, "\"approvals\":");
 }
 
-/* A rule that asks for no approvals is skipped: if it applied, there would be no request. */
-static size_t missing_to_use(const struct pl_approval *a, struct pl_span policy, const char *op)
+/* Whether approvals could let the requester use the key under this rule. A rule that asks for none
+ * is skipped: if it applied, there would be no request. */
+static bool needs_approvals(const struct pl_approval *a, struct pl_span policy, struct pl_span rule)
 {
     char requester[2 * NAME_SIZE];
-    const bool known = find_requester(requester, a, policy);
+    const struct pl_span to = pl_json_member(rule, "to");
+    if (!lists(pl_json_member(rule, "allow"), pl_approval_about(a)->op))
+        return false;
+    if (needs_quorum(a, to))
+        return true;
+    return mentions_approvals(pl_json_member(rule, "when")) &&
+           (!find_requester(requester, a, policy) || covers(to, requester));
+}
+
+static size_t missing_to_use(const struct pl_approval *a, struct pl_span policy)
+{
     size_t least = SIZE_MAX;
     PL_EACH_ELEMENT(rule, pl_json_member(policy, "operations")) {
-        const struct pl_span when = pl_json_member(rule.value, "when");
-        const struct pl_span to = pl_json_member(rule.value, "to");
-        const bool applies =
-            needs_quorum(a, to) || (mentions_approvals(when) && (!known || covers(to, requester)));
-        if (!applies || !lists(pl_json_member(rule.value, "allow"), op))
+        if (!needs_approvals(a, policy, rule.value))
             continue;
-        const size_t missing = larger(missing_for(a, when), missing_admins(a, to));
+        const size_t missing = larger(missing_for(a, pl_json_member(rule.value, "when")),
+                                      missing_admins(a, pl_json_member(rule.value, "to")));
         least = missing < least ? missing : least;
     }
     return least == SIZE_MAX ? 0 : least;
@@ -218,7 +227,7 @@ static size_t missing_by_policy(const struct pl_approval *a)
         if (strcmp(op, guards[i].op) == 0)
             return missing_at_guard(
                 a, pl_json_member(pl_json_member(policy, "mutability"), guards[i].guard));
-    return missing_to_use(a, policy, op);
+    return missing_to_use(a, policy);
 }
 
 size_t pl_approval_missing(const struct pl_approval *request)
@@ -237,4 +246,116 @@ bool pl_approval_is_uncounted(const struct pl_approval *request)
         if (pl_policy_principal(p, i)->kind == PL_KIND_TEAM)
             return true;
     return false;
+}
+
+/* ---- Who can approve a use ------------------------------------------------------------------- */
+
+/* A member of the team, or else a principal of the policy who is none. */
+struct person {
+    const struct pl_roster_member *member;
+    const struct pl_principal *principal;
+};
+
+static const struct pl_roster_member *member_behind(const struct pl_approval *a,
+                                                    const struct pl_principal *who)
+{
+    const bool has_key = who->kind == PL_KIND_KEY || who->kind == PL_KIND_PASSKEY;
+    return has_key ? pl_roster_by_credential(a->team, who->spki_sha256) : NULL;
+}
+
+static bool is_among(const struct pl_approval *a, struct pl_span approvals, struct person person)
+{
+    const struct pl_policy *p = a->content->file.at[0].policy;
+    const struct pl_span of = pl_json_member(approvals, "of");
+    if (!person.member)
+        return covers(of, pl_principal_ref(person.principal).text);
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        if (member_behind(a, who) == person.member && covers(of, pl_principal_ref(who).text))
+            return true;
+    }
+    return covers_team(a, of, person.member);
+}
+
+static bool is_asked(const struct pl_approval *a, /* NOLINT(misc-no-recursion) */
+                     struct pl_span condition, struct person person)
+{
+    const struct pl_span approvals = pl_json_member(condition, "approvals");
+    const bool is_requester = person.member && person.member == requesting_member(a);
+    bool asked = is_among(a, approvals, person) &&
+                 (!is_requester || pl_span_is(pl_json_member(approvals, "self"), "true"));
+    PL_EACH_ELEMENT(part, pl_json_member(condition, "all"))
+        asked |= is_asked(a, part.value, person);
+    PL_EACH_ELEMENT(part, pl_json_member(condition, "any"))
+        asked |= is_asked(a, part.value, person);
+    return asked;
+}
+
+static bool has_approved(const struct pl_approval *a, struct person person)
+{
+    const struct pl_approval_signature *s;
+    for (size_t i = 0; (s = pl_approval_signature_at(a, i)); i++)
+        if (person.member ? signing_member(a, i) == person.member
+                          : strcmp(s->principal, pl_principal_ref(person.principal).text) == 0)
+            return true;
+    return false;
+}
+
+static bool awaits(const struct pl_approval *a, struct person person)
+{
+    const struct pl_span policy = pl_span_of(pl_approval_target_at(a, 0)->policy);
+    const bool is_other_admin =
+        person.member && person.member->admin_bit && person.member != requesting_member(a);
+    bool asked = false;
+    PL_EACH_ELEMENT(rule, pl_json_member(policy, "operations"))
+        if (needs_approvals(a, policy, rule.value))
+            asked |= is_asked(a, pl_json_member(rule.value, "when"), person) ||
+                     (is_other_admin && needs_quorum(a, pl_json_member(rule.value, "to")));
+    return asked && !has_approved(a, person);
+}
+
+bool pl_approval_awaits(const struct pl_approval *request, const char *member)
+{
+    const struct person person = {.member = pl_roster_named(request->team, pl_span_str(member))};
+    return person.member && awaits(request, person);
+}
+
+/* The name of person i, counting the members and then the principals; NULL unless awaited. */
+static const char *awaited_name(const struct pl_approval *a, size_t i, size_t members)
+{
+    if (i < members) {
+        const struct person person = {.member = &a->team->member[i]};
+        return awaits(a, person) ? person.member->name : NULL;
+    }
+    const struct pl_principal *who =
+        pl_policy_principal(a->content->file.at[0].policy, i - members);
+    if (pl_is_of_team(who) || member_behind(a, who))
+        return NULL;
+    return awaits(a, (struct person){.principal = who}) ? who->name : NULL;
+}
+
+const char *pl_approval_approvers(char out[static PL_APPROVERS_SIZE],
+                                  const struct pl_approval *request)
+{
+    const struct pl_policy *p = request->content->file.at[0].policy;
+    const size_t members = request->team ? request->team->m.members.n : 0;
+    const size_t people = p ? members + pl_policy_principals(p) : 0;
+    struct pl_wr w = pl_wr_fixed(out, PL_APPROVERS_SIZE);
+    const char *last = "";
+    for (size_t i = 0; i < people; i++) {
+        const char *name = awaited_name(request, i, members);
+        if (!name)
+            continue;
+        pl_wr_str(&w, w.n ? ", " : "");
+        pl_wr_str(&w, last);
+        last = name;
+        if (w.n > PL_APPROVERS_SIZE - 3 * NAME_SIZE) {
+            last = "others";
+            break;
+        }
+    }
+    pl_wr_str(&w, w.n ? " or " : "");
+    pl_wr_str(&w, last);
+    out[w.n] = '\0';
+    return out;
 }

@@ -1,6 +1,7 @@
 /* Signing and verifying a message that arrives in pieces, in the raw, DER, SSH and JWS formats. */
 #include "client/base/ssh.h"
 #include "client/keys/keys.h"
+#include "private/uses.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -330,6 +331,12 @@ pl_err pl_hsm_message_call(struct pl_hsm_message *m, struct pl_hsm_call *out)
                                 .proof = {m->signature, m->verify ? m->signature_n : 0},
                                 .options = &m->options};
     return PL_OK;
+}
+
+void pl_hsm_message_present(struct pl_hsm_message *m, const struct pl_bytes *approval)
+{
+    m->options.approval = approval;
+    m->options.approvals = 1;
 }
 
 /* ---- Output ---------------------------------------------------------------------------------- */

@@ -96,6 +96,7 @@ static pl_err read_items(struct pl_waiting *w)
     PL_TRY(pl_waiting_describe(&found, w));
     for (size_t i = 0; i < found.keys; i++)
         PL_REQUIRE(is_requested_by(w->item[i], w->manifest.signer), APPROVAL_FILE);
+    PL_REQUIRE(!w->info.is_use || !pl_waiting_is_portable(w), APPROVAL_FILE);
     PL_REQUIRE(memcmp(found.id, w->info.id, sizeof(found.id)) == 0 && found.keys == w->info.keys &&
                    (found.serial == w->info.serial || w->info.has_lost_roster) &&
                    found.lapses_s == w->info.lapses_s && strcmp(found.op, w->info.op) == 0,

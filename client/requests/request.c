@@ -1,6 +1,7 @@
 /* Making a waiting request, and what its items say. */
 #include "client/requests/request.h"
 #include "client/admin/overtaken.h"
+#include "client/approval.h"
 #include "client/store/store.h"
 #include "client/identity/signing_key.h"
 #include "client/team/team.h"
@@ -12,6 +13,7 @@
 #include <string.h>
 
 enum { RENEWABLE_S = 7 * 86400 }; /* for so long, a colleague can take over an expired request */
+enum { USE_LIFE_MIN_S = 60 };
 
 pl_err pl_waiting_new(struct pl_waiting **out)
 {
@@ -274,8 +276,20 @@ static bool is_same_item(const struct pl_approval *a, const struct pl_approval *
            pl_span_eq(pl_span_of(x->document), pl_span_of(y->document)) && has_same_targets(a, b);
 }
 
+/* Each request for a use chooses one of the key's replicas, which all have the same handle. */
+static bool is_same_use(const struct pl_approval *a, const struct pl_approval *b)
+{
+    const struct pl_approval_target *x = pl_approval_target_at(a, 0);
+    const struct pl_approval_target *y = pl_approval_target_at(b, 0);
+    return op_of(a) == op_of(b) && memcmp(x->handle, y->handle, sizeof(x->handle)) == 0 &&
+           pl_span_eq(pl_span_of(pl_approval_about(a)->document),
+                      pl_span_of(pl_approval_about(b)->document));
+}
+
 bool pl_waiting_is_same(const struct pl_waiting *a, const struct pl_waiting *b)
 {
+    if (a->info.is_use || b->info.is_use)
+        return a->info.is_use && b->info.is_use && is_same_use(a->item[0], b->item[0]);
     for (size_t i = 0; a->items == b->items && i < a->items; i++)
         if (!is_same_item(a->item[i], b->item[i]))
             return false;
@@ -327,21 +341,44 @@ pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl
     return w->info.error;
 }
 
-static pl_err renew_item(struct pl_waiting *next, const struct pl_waiting *old, size_t i,
-                         struct pl_hsm *hsm, const struct pl_signing_key *key)
+/* The age of an approval counts from the date of its request, and includes the vault's clock error.
+ */
+static int64_t life_of_use(const struct pl_approval *item)
+{
+    const int64_t fresh_s = pl_policy_lifecycle(item->content->file.at[0].policy)->fresh_s;
+    if (!fresh_s)
+        return PL_STATEMENT_LIFE_MAX_S;
+    if (fresh_s > INT64_C(2) * PL_CLOCK_SKEW_S)
+        return fresh_s - PL_CLOCK_SKEW_S;
+    return fresh_s / 2 > USE_LIFE_MIN_S ? fresh_s / 2 : USE_LIFE_MIN_S;
+}
+
+/* Appends the same item with new dates. */
+static pl_err renew_item(struct pl_waiting *next, const struct pl_approval *old, uint8_t plan,
+                         struct pl_hsm *hsm, const uint8_t *requester)
 {
     char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
     struct pl_approval *item PL_CLEANUP(pl_approval_cleanup) = NULL;
-    const struct pl_approval_info *info = pl_approval_about(old->item[i]);
-    const struct pl_bytes like = pl_approval_bytes(old->item[i]);
+    const struct pl_approval_info *info = pl_approval_about(old);
+    const struct pl_bytes like = pl_approval_bytes(old);
+    const int64_t life_s = next->info.is_use ? life_of_use(old) : PL_STATEMENT_LIFE_MAX_S;
     const struct pl_approval_order order = {.op = info->op,
-                                            .requester = pl_signing_key_sha256(key),
-                                            .life_s = PL_STATEMENT_LIFE_MAX_S,
+                                            .requester = requester,
+                                            .life_s = life_s,
                                             .document = info->document.p,
                                             .document_bytes = info->document.n};
     PL_TRY(pl_hsm_unlock(hsm, pl_approval_renew(&json, pl_hsm_lock(hsm), like.p, like.n, &order)));
     PL_TRY(pl_approval_open_claimed(&item, json, info->reason, info->file_name));
-    return pl_waiting_append(next, pl_span_of(pl_approval_bytes(item)), old->plan[i]);
+    return pl_waiting_append(next, pl_span_of(pl_approval_bytes(item)), plan);
+}
+
+pl_err pl_waiting_add_use(struct pl_waiting **out, struct pl_hsm *hsm,
+                          const struct pl_approval *item)
+{
+    pl_hsm_enter();
+    PL_TRY(pl_waiting_new(out));
+    (*out)->info.is_use = true;
+    return renew_item(*out, item, 0, hsm, pl_approval_about(item)->requester);
 }
 
 pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, struct pl_hsm *hsm,
@@ -350,8 +387,9 @@ pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, s
     const struct pl_approval *roster = pl_waiting_roster(old);
     pl_hsm_enter();
     PL_TRY(pl_waiting_new(out));
+    (*out)->info.is_use = old->info.is_use;
     for (size_t i = 0; i < count_keys(old); i++)
-        PL_TRY(renew_item(*out, old, i, hsm, key));
+        PL_TRY(renew_item(*out, old->item[i], old->plan[i], hsm, pl_signing_key_sha256(key)));
     PL_TRY(roster ? pl_waiting_append(*out, pl_span_of(pl_approval_bytes(roster)), 0) : PL_OK);
     (*out)->manifest.has_descriptor = old->manifest.has_descriptor;
     memcpy((*out)->manifest.descriptor_sha256, old->manifest.descriptor_sha256, PL_SHA256_BYTES);

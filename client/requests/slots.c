@@ -215,12 +215,19 @@ pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *h
 
 /* ---- Writing --------------------------------------------------------------------------------- */
 
+static pl_err write_record(struct records *r, const struct pl_waiting *w, struct pl_span contents)
+{
+    if (w->info.is_use)
+        return pl_request_record_share(&r->reg, &r->cell, contents);
+    return pl_request_record_write(&r->reg, &r->cell, contents);
+}
+
 /* Replaces the head that was read into r->cell. */
 static pl_err write_head(struct records *r, const struct pl_waiting *w, bool complete)
 {
     struct pl_wr head PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     PL_TRY(pl_waiting_head(&head, w, complete));
-    return pl_request_record_write(&r->reg, &r->cell, pl_wr_span(&head));
+    return write_record(r, w, pl_wr_span(&head));
 }
 
 static bool is_overtaken(pl_err e) { return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY; }
@@ -339,7 +346,7 @@ static pl_err write_parts(struct records *r, const struct pl_waiting *w)
                                 left < PL_REQUEST_PART_BYTES ? left : PL_REQUEST_PART_BYTES));
         PL_TRY(pl_wr_end(&contents));
         PL_TRY(read_record(&r->reg, &r->cell, w->slot, part));
-        PL_TRY(pl_request_record_write(&r->reg, &r->cell, pl_wr_span(&contents)));
+        PL_TRY(write_record(r, w, pl_wr_span(&contents)));
     }
     return PL_OK;
 }
@@ -376,7 +383,10 @@ pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm)
     PL_TRY(pl_register_open(&r.reg, hsm, 0));
     if (!r.reg.by.creator)
         return pl_hsm_explain(PL_FAIL(RECORD_DENIED),
-                              "only administrators and creators can write the team's records");
+                              "only administrators and creators can write the team's records%s",
+                              w->info.is_use ? ", so ask for that role with `pleiad team add --role "
+                                               "creator NAME`"
+                                             : "");
     PL_TRY(read_heads(&all, &r.reg));
     for (size_t slot = 0; slot < PL_WAITING_SLOTS; slot++)
         rank[slot] = rank_of(all, slot, &r.reg);

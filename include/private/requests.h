@@ -47,6 +47,7 @@ struct pl_waiting_info {
     bool in_force;          /* its roster is the present one, so the change is only unfinished */
     bool has_lost_roster;   /* that only ended holds, and was overtaken; `serial` is then 0 */
     int64_t last_written_s; /* as the last writer claims */
+    bool is_use;            /* its only item is the use of a key; see pl_waiting_add_use() */
     bool vouched;           /* in a pl_waiting_list: that writer was an administrator */
     /* A joint request makes the changes of these requests of the same member, in one roster. */
     uint8_t part[PL_WAITING_PARTS][32];
@@ -71,6 +72,11 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
  * LIST_LONG. */
 pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
                       const struct pl_admin *planned, bool reserved);
+/* Makes the request for one use of a key, with new dates that suit the `fresh_for` of the key's
+ * policy. Any creator can replace its records, so a job can remove it after an administrator has
+ * signed, and a console can store a signature. Close *out in any case. */
+pl_err pl_waiting_add_use(struct pl_waiting **out, struct pl_hsm *hsm,
+                          const struct pl_approval *item);
 /* Before sealing: names `part` among the requests whose changes the roster of `joint` makes. */
 void pl_waiting_join(struct pl_waiting *joint, const struct pl_waiting *part);
 /* An unsigned request for the next roster, with the changes of these requests for this or earlier

@@ -3,6 +3,7 @@
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/summary.h"
+#include "private/uses.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -96,6 +97,8 @@ json_t *request_summary(const struct console *c, const struct pl_approval *reque
     json_t *summary = json_of(result);
     json_object_set_new(summary, "missing", json_integer((json_int_t)pl_approval_missing(request)));
     json_object_set_new(summary, "needed", json_integer((json_int_t)count_needed(c, request)));
+    char names[PL_APPROVERS_SIZE];
+    json_object_set_new(summary, "approvers", json_string(pl_approval_approvers(names, request)));
     json_object_set_new(summary, "requester_name",
                         principal_with(policy, text_of(summary, "requester")));
     json_object_set_new(summary, "requester_member",

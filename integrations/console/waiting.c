@@ -3,6 +3,7 @@
  *
  *   id, code, requester, date, op, keys   what the requester has signed; see pleiad-approve(1)
  *   parts           the ids of the requester's other requests that it combines
+ *   approvers       only for a use: who can still approve it, in words
  *   state, note     waiting, done, refused, declined, withdrawn, or closed if it has left the
  * records for an unknown reason; and what keeps it from being approved here signable        whether
  * the page offers a passkey text, missing   the signer's summary, and the most signatures that an
@@ -12,6 +13,7 @@
  * console made its change closed          when it left the records otherwise */
 #include "integrations/console/waiting.h"
 #include "private/cleanup.h"
+#include "private/uses.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -121,9 +123,12 @@ static void add_item(json_t *card, const struct pl_approval *item, size_t missin
 static void set_items(json_t *card, const struct review *v)
 {
     const struct pl_waiting *w = v->w;
+    char names[PL_APPROVERS_SIZE];
     size_t n;
     struct pl_approval *const *item = pl_waiting_items(w, &n);
     json_object_set_new(card, "missing", json_integer((json_int_t)pl_waiting_missing(w)));
+    if (pl_waiting_about(w)->is_use)
+        json_object_set_new(card, "approvers", json_string(pl_approval_approvers(names, item[0])));
     json_object_set_new(card, "items", json_array());
     json_object_set_new(card, "details", json_array());
     for (size_t i = 0; pl_waiting_about(w)->keys <= REVIEW_KEYS_MAX && i < n; i++)

@@ -4,6 +4,7 @@
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "private/holds.h"
+#include "private/uses.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
@@ -133,11 +134,15 @@ static void say_what_is_left(const struct review *v, const struct pl_waiting *w)
 {
     const struct pl_waiting_info *info = pl_waiting_about(w);
     const size_t missing = pl_waiting_missing(w);
+    char whom[TOOL_AWAITED_SIZE];
     if (!missing)
         tool_note(v->r->t,
                   "request %s is approved; %s's command now carries it out, or does so "
                   "when it is repeated",
                   info->code, info->requester);
+    else if (info->is_use)
+        tool_note(v->r->t, "request %s from %s waits for %s", info->code, info->requester,
+                  tool_request_awaited(whom, w));
     else
         tool_note(v->r->t, "request %s waits for %zu more approval%s%s%s", info->code, missing,
                   missing == 1 ? "" : "s", v->path ? "; pass on " : "", v->path ? v->path : "");
@@ -388,6 +393,34 @@ static bool has_expired(const struct pl_waiting *w)
     return pl_waiting_valid_until(w) - time(NULL) < TOOL_REQUEST_MARGIN_S;
 }
 
+/* Whether a use needs this member's signature. With `self`, a policy counts the requester's too. */
+static bool awaits_member(const struct review *v)
+{
+    size_t n;
+    return pl_waiting_about(v->w)->is_use && pl_waiting_missing(v->w) &&
+           pl_approval_awaits(pl_waiting_items(v->w, &n)[0], tool_requests_member(v->r));
+}
+
+/* Without an argument, the command passes over a use to which this member can add nothing. Jobs
+ * leave such requests all the time, so one that has expired is no failure. */
+static bool passes_over_use(const struct review *v)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    if (!info->is_use)
+        return false;
+    const pl_err e = pl_waiting_load(v->w, v->r->keys.hsm, v->r->team);
+    if (pl_err_code(e) == PL_E_STATEMENT_EXPIRED || (e == PL_OK && has_expired(v->w))) {
+        tool_note(v->r->t, "request %s from %s has expired", info->code, info->requester);
+        if (e != PL_OK)
+            discard(v);
+        return true;
+    }
+    if (e != PL_OK || awaits_member(v))
+        return false;
+    say_what_is_left(v, v->w);
+    return true;
+}
+
 static int review(const struct review *v)
 {
     struct tool_requests *r = v->r;
@@ -416,7 +449,7 @@ static int review(const struct review *v)
                                                 "repeat the command",
                                                 info->requester));
     }
-    return has_signed ? complete_or_pass_on(v) : sign_and_pass_on(v);
+    return has_signed && !awaits_member(v) ? complete_or_pass_on(v) : sign_and_pass_on(v);
 }
 
 static int decline(const struct review *v)
@@ -566,7 +599,7 @@ static int approve_each(struct tool_requests *r, const struct pl_waiting_list *a
         joined |= parts;
         (void)fflush(stdout);
         (void)fputs(shown++ ? "\n" : "", stderr);
-        const int code = review(&v);
+        const int code = passes_over_use(&v) ? TOOL_DONE : review(&v);
         worst = code > worst ? code : worst;
     }
     if (!all->n)

@@ -1,1 +1,1 @@
-tool_sources += files('attend.c', 'command.c', 'complete.c', 'present.c')
+tool_sources += files('announce.c', 'attend.c', 'command.c', 'complete.c', 'present.c')

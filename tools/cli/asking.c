@@ -1,7 +1,11 @@
 #include "tools/cli/asking.h"
+#include "platform/failure.h"
 #include "platform/platform.h"
 #include "pleiad/restore.h"
+#include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/uses.h"
+#include "tools/console/send.h"
 
 #include <poll.h>
 #include <string.h>
@@ -14,7 +18,8 @@ enum {
     PROMPT_MS = 15 * 60 * 1000,
     EXAMINE_MS = 20 * 1000, /* the first time; the vaults log it, so it gets ever rarer */
     RENEW_S = 2 * TOOL_REQUEST_MARGIN_S,
-    WAIT_HOURS = 12, /* after which a forgotten command no longer renews its consent */
+    RENEW_USE_S = TOOL_REQUEST_MARGIN_S + 20, /* a use has only minutes, so it needs them all */
+    WAIT_S = 12 * 3600, /* after which a forgotten command no longer renews its consent */
 };
 
 void tool_asking_end(struct tool_asking *a)
@@ -59,7 +64,8 @@ static pl_err post(struct tool_asking *a, struct tool *t)
 {
     struct pl_waiting *earlier PL_CLEANUP(pl_waiting_cleanup) = NULL;
     struct tool_requests *r = &a->session;
-    PL_TRY(tool_requests_begin(r, t));
+    if (!r->t)
+        PL_TRY(tool_requests_begin(r, t));
     PL_TRY(tool_requests_key(r));
     PL_TRY(pl_waiting_check(a->request, r->team));
     /* Colleagues find the keys in the same way, so one that is not found here cannot wait. */
@@ -85,9 +91,8 @@ static bool is_approved(const struct pl_waiting *w)
     return !pl_waiting_is_portable(w) && !pl_waiting_missing(w);
 }
 
-void tool_ask(struct tool_asking *a, struct tool *t)
+static void note_outcome(struct tool_asking *a, const struct tool *t, pl_err e)
 {
-    const pl_err e = post(a, t);
     a->state = e != PL_OK ? TOOL_UNASKED : is_approved(a->request) ? TOOL_APPROVED : TOOL_ASKED;
     a->may_pass = pl_err_is_outage(e);
     if (e != PL_OK)
@@ -95,25 +100,30 @@ void tool_ask(struct tool_asking *a, struct tool *t)
                   *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e), pl_error_name(e));
 }
 
+void tool_ask(struct tool_asking *a, struct tool *t) { note_outcome(a, t, post(a, t)); }
+
+static void tell(const struct tool_asking *a, const char *then)
+{
+    char whom[TOOL_AWAITED_SIZE];
+    const struct pl_waiting *w = a->request;
+    const size_t missing = pl_waiting_missing(w);
+    if (missing)
+        tool_note(a->session.t, "request %s waits until %s run%s `pleiad approve`%s",
+                  pl_waiting_about(w)->code, tool_request_awaited(whom, w), missing > 1 ? "" : "s",
+                  then);
+    else
+        tool_note(a->session.t, "the quorum has signed request %s; `pleiad approve` completes it",
+                  pl_waiting_about(w)->code);
+}
+
 void tool_asking_tell(const struct tool_asking *a)
 {
-    const struct pl_waiting *w = a->request;
-    const struct tool *t = a->session.t;
-    const size_t missing = pl_waiting_missing(w);
-    const char *who = NULL;
-    if (!pl_waiting_about(w)->keys)
-        (void)pl_team_missing(pl_waiting_roster(w), &who);
-    if (!missing)
-        tool_note(t, "the quorum has signed request %s; `pleiad approve` completes it",
-                  pl_waiting_about(w)->code);
-    else
-        tool_note(
-            t, "nothing has changed yet: request %s waits until %zu %s%s%s run%s `pleiad approve`",
-            pl_waiting_about(w)->code, missing, who ? "more of " : "colleague", who ? who : "",
-            !who && missing > 1 ? "s" : "", missing > 1 ? "" : "s");
-    if (!pl_waiting_is_portable(w) && !tool_is_typed(t))
-        tool_note(t, "only you can carry this out, so repeat the command within the hour, once "
-                     "they have approved");
+    const int64_t left_s = pl_waiting_valid_until(a->request) - time(NULL) - TOOL_REQUEST_MARGIN_S;
+    char then[80] = "";
+    if (!pl_waiting_is_portable(a->request))
+        (void)snprintf(then, sizeof(then), "; then repeat this command, within %d minutes from now",
+                       (int)((left_s + 30) / 60));
+    tell(a, then);
 }
 
 void tool_asking_save(const struct tool_asking *a)
@@ -184,8 +194,9 @@ static pl_err renew(struct tool_asking *a)
 static pl_err keep_valid(struct tool_asking *a)
 {
     const int64_t left_s = pl_waiting_valid_until(a->request) - time(NULL);
+    const int64_t renew_s = pl_waiting_about(a->request)->is_use ? RENEW_USE_S : RENEW_S;
     if (!tool_nth_if_taken(a->session.t, "minutes", 0))
-        return left_s < RENEW_S ? renew(a) : PL_OK;
+        return left_s < renew_s ? renew(a) : PL_OK;
     return left_s > TOOL_REQUEST_MARGIN_S
                ? PL_OK
                : pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED), "nobody has approved it in time");
@@ -210,21 +221,24 @@ static pl_err poll_once(struct tool_asking *a, bool examines)
 int tool_asking_wait(struct tool_asking *a)
 {
     const struct tool *t = a->session.t;
-    const int64_t until_s = time(NULL) + (int64_t)WAIT_HOURS * 3600;
+    const int64_t until_s = time(NULL) + (a->wait_s ? a->wait_s : WAIT_S);
     const int64_t began_ms = pl_clock_mono_ms();
     int64_t examine_ms = EXAMINE_MS;
     char subject[32];
     (void)fflush(stdout);
-    tool_asking_tell(a);
-    tool_note(t, "waiting for that; if you press Ctrl-C, the request stays%s",
-              pl_waiting_about(a->request)->keys ? ", and your signature lasts for an hour" : "");
+    tell(a, "");
+    if (tool_is_typed(t))
+        tool_note(t, "waiting for that; if you press Ctrl-C, the request stays%s",
+                  pl_waiting_about(a->request)->keys && !pl_waiting_about(a->request)->is_use
+                      ? ", and your signature lasts for an hour"
+                      : "");
     while (a->state == TOOL_ASKED) {
         const int64_t waited_ms = pl_clock_mono_ms() - began_ms;
         const bool examines = waited_ms >= examine_ms;
         examine_ms = examines ? 2 * waited_ms : examine_ms;
         (void)poll(NULL, 0, waited_ms < PROMPT_MS ? POLL_MS : SLOW_POLL_MS);
         if (time(NULL) > until_s) {
-            tool_note(t, "nobody has approved it in %d hours, so this command ends", WAIT_HOURS);
+            tool_note(t, "the request was not approved in time, so this command ends");
             return TOOL_REFUSED;
         }
         const pl_err e = poll_once(a, examines);
@@ -237,4 +251,59 @@ int tool_asking_wait(struct tool_asking *a)
         return code;
     }
     return -1;
+}
+
+/* ---- Uses ------------------------------------------------------------------------------------ */
+
+int64_t tool_use_wait_s(const struct tool *t)
+{
+    const uint64_t unless_given = tool_is_typed(t) ? WAIT_S : 0;
+    return (int64_t)(tool_takes(t, "wait") ? tool_number(t, "wait", unless_given) : unless_given);
+}
+
+static pl_err post_use(struct tool_asking *a, struct tool *t, const struct tool_attempt *use)
+{
+    struct pl_approval *item PL_CLEANUP(pl_approval_cleanup) = NULL;
+    if (use->obstacle)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_OP), "%s", use->obstacle);
+    PL_TRY(use->request(&item, use->arg));
+    PL_TRY(tool_claim_request(item, t));
+    PL_TRY(tool_requests_begin(&a->session, t));
+    PL_TRY(pl_waiting_add_use(&a->request, a->session.keys.hsm, item));
+    return post(a, t);
+}
+
+/* After an outage the request stays, so that a repeated command can try its approvals. */
+static pl_err run_approved(struct tool_asking *a, const struct tool_attempt *use)
+{
+    size_t n;
+    const struct pl_bytes approval = pl_approval_bytes(pl_waiting_items(a->request, &n)[0]);
+    const pl_err e = use->run(use->arg, &approval);
+    const struct pl_failure result = *pl_failure_last();
+    if (e == PL_OK || tool_exit_for(e) == TOOL_REFUSED)
+        tool_asking_close(a);
+    (void)pl_failure_restore(&result);
+    return e;
+}
+
+int tool_attempt_use(pl_err *out_error, struct tool *t, const struct tool_attempt *use)
+{
+    struct tool_asking a PL_CLEANUP(tool_asking_end) = {.wait_s = tool_use_wait_s(t)};
+    *out_error = use->run(use->arg, NULL);
+    const struct pl_failure denial = *pl_failure_last();
+    if (*out_error == PL_OK || !denial.diagnosis.approvable || !tool_may_ask(t))
+        return -1;
+    note_outcome(&a, t, post_use(&a, t, use));
+    if (a.state == TOOL_UNASKED) {
+        (void)pl_failure_restore(&denial);
+        return -1;
+    }
+    if (a.state == TOOL_ASKED && !a.wait_s) {
+        tool_asking_tell(&a);
+        return TOOL_REFUSED;
+    }
+    const int code = a.state == TOOL_ASKED ? tool_asking_wait(&a) : -1;
+    if (code < 0)
+        *out_error = run_approved(&a, use);
+    return code;
 }

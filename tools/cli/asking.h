@@ -18,7 +18,8 @@ struct tool_asking {
     struct tool_requests session;
     struct pl_waiting *request;
     enum tool_asked state;
-    bool may_pass; /* the cause for which it could not be posted */
+    bool may_pass;  /* the cause for which it could not be posted */
+    int64_t wait_s; /* the limit of tool_asking_wait(); 0: twelve hours */
 };
 void tool_asking_end(struct tool_asking *a);
 
@@ -43,5 +44,20 @@ void tool_asking_save(const struct tool_asking *a);
 int tool_asking_wait(struct tool_asking *a);
 /* Removes the request after its requester has used the approvals. */
 void tool_asking_close(struct tool_asking *a);
+
+/* One use of a key, which may need approvals. */
+struct tool_attempt {
+    /* Calls the vaults. `approval` is NULL for the first call, and is valid only during the call. */
+    pl_err (*run)(void *arg, const struct pl_bytes *approval);
+    pl_err (*request)(struct pl_approval **out, void *arg);
+    void *arg;
+    const char *obstacle; /* why its request must not wait in the records; NULL: it may */
+};
+/* Runs the use. If it lacks only approvals, this asks for them, waits for tool_use_wait_s(), and
+ * runs it again. Returns the exit code if the request still waits or has failed. Otherwise returns
+ * -1, and the caller reports *out_error, which is the result of the last run. */
+int tool_attempt_use(pl_err *out_error, struct tool *t, const struct tool_attempt *use);
+/* For how long the command waits for the approval of its use; 0: it does not. */
+int64_t tool_use_wait_s(const struct tool *t);
 
 #endif

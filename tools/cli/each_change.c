@@ -437,6 +437,7 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
     code = tool_run_ask_for_list(&r, e);
     if (code >= 0)
         return code;
+    e->t->request_waits = r.asking.state == TOOL_ASKED;
     code = tool_each_finish(e, change->list.done);
     (void)fflush(stdout);
     advise(&r, e, code);
@@ -528,6 +529,30 @@ static int send_one(struct tool_run *r, struct tool_changing *k, struct tool_app
     return -1;
 }
 
+static bool has_changed_any_vault(const struct tool_changing *k)
+{
+    const struct pl_report *report = k->admin ? pl_admin_report(k->admin) : NULL;
+    for (size_t i = 0; report && i < report->vaults; i++)
+        if (!report->vault[i].why)
+            return true;
+    return false;
+}
+
+/* A denial that has led to a request is no failure, so only those who ask for the vaults' answers
+ * get them. */
+static int print_one(const struct tool_run *r, const struct tool_changing *k)
+{
+    struct tool *t = k->each->t;
+    const bool wants_answers = t->json || t->verbose || tool_use_option(t, "report");
+    t->request_waits = r->asking.state == TOOL_ASKED;
+    const bool is_quiet = t->request_waits && !wants_answers && !has_changed_any_vault(k);
+    const int code = is_quiet ? TOOL_REFUSED : r->change->one.print(k);
+    (void)fflush(stdout);
+    if (t->request_waits)
+        tool_run_say_next(r, t);
+    return code;
+}
+
 /* The handle stays open during the prompt, so it applies the plan that was shown. */
 static int change_one(struct tool_each *e, const struct tool_change *c, bool as_owner)
 {
@@ -552,13 +577,8 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
         return tool_request_save(e->t, k.subject, k.error, text);
     }
     code = send_one(&r, &k, &approvals);
-    if (code < 0) {
-        e->t->request_waits = r.asking.state == TOOL_ASKED;
-        code = c->one.print(&k);
-        (void)fflush(stdout);
-        if (r.asking.state == TOOL_ASKED)
-            tool_run_say_next(&r, e->t);
-    }
+    if (code < 0)
+        code = print_one(&r, &k);
     tell_warning(&k);
     touch_descriptor(&k);
     return tool_run_exit(&r, code);

@@ -7,6 +7,7 @@
 #include "pleiad/changes.h"
 #include "pleiad/mounts.h"
 #include "pleiad/team.h"
+#include "tools/cli/screen.h"
 #include "tools/cli/tracked.h"
 
 #include <fnmatch.h>
@@ -579,9 +580,11 @@ int tool_each_finish(const struct tool_each *e, const char *done)
         return tool_fail(e->t, "standard output", printed);
     tool_each_show(e, TOOL_KEY_SKIPPED);
     tool_each_show(e, TOOL_KEY_FAILED);
-    if (!e->t->json && requested)
+    const bool only_waits = e->t->request_waits && requested == e->keys && tool_is_brief(e->t);
+    const bool sums_up = !e->t->json && !only_waits;
+    if (sums_up && requested)
         printf("%zu waiting for approval, ", requested);
-    if (!e->t->json)
+    if (sums_up)
         printf("%zu %s, %zu already done, %zu not concerned, %zu failed\n", acted, done, already,
                e->keys - acted - already - failed - requested, failed);
     if (e->incomplete)

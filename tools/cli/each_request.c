@@ -143,8 +143,8 @@ void tool_run_say_next(const struct tool_run *r, const struct tool *t)
     if (r->asking.state == TOOL_ASKED)
         tool_asking_tell(&r->asking);
     if (r->asking.state == TOOL_ASKED && *r->requests)
-        tool_note(t, "you can also pass it on as a file, as follows");
-    if (*r->requests)
+        tool_note(t, "a copy of it is in %s", r->requests);
+    else if (*r->requests)
         say_how_to_sign(r, t);
     if (r->partial)
         tool_note(

@@ -3,6 +3,7 @@
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "private/explain.h"
+#include "private/uses.h"
 #include "tools/cli/tracked.h"
 #include "tools/client.h"
 
@@ -334,5 +335,26 @@ const char *tool_request_subject(char out[static 96], const struct pl_waiting_in
                    strcmp(info->op, "update_policy") == 0 ? "a change of policy" : info->op,
                    info->keys, info->keys == 1 ? "" : "s",
                    info->serial ? ", and a change of the team" : "");
+    return out;
+}
+
+const char *tool_request_awaited(char out[static TOOL_AWAITED_SIZE], const struct pl_waiting *w)
+{
+    char approvers[PL_APPROVERS_SIZE] = "";
+    const size_t missing = pl_waiting_missing(w);
+    const char *admins = NULL;
+    size_t n;
+    if (!pl_waiting_about(w)->keys)
+        (void)pl_team_missing(pl_waiting_roster(w), &admins);
+    if (pl_waiting_about(w)->is_use)
+        (void)pl_approval_approvers(approvers, pl_waiting_items(w, &n)[0]);
+    if (admins)
+        (void)snprintf(out, TOOL_AWAITED_SIZE, "%zu more of %s", missing, admins);
+    else if (!*approvers)
+        (void)snprintf(out, TOOL_AWAITED_SIZE, "%zu colleague%s", missing, missing > 1 ? "s" : "");
+    else if (missing > 1)
+        (void)snprintf(out, TOOL_AWAITED_SIZE, "%zu of %s", missing, approvers);
+    else
+        (void)snprintf(out, TOOL_AWAITED_SIZE, "%s", approvers);
     return out;
 }

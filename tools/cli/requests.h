@@ -56,5 +56,8 @@ int tool_request_fail(const struct tool *t, const char *subject, pl_err e);
 bool tool_request_is_void(pl_err e);
 /* "a change of the team" or "unfreeze, for 20 keys". */
 const char *tool_request_subject(char out[static 96], const struct pl_waiting_info *info);
+enum { TOOL_AWAITED_SIZE = 1024 };
+/* Who must still sign a loaded request: "ben or cy", "2 of ann, ben or cy", or "1 colleague". */
+const char *tool_request_awaited(char out[static TOOL_AWAITED_SIZE], const struct pl_waiting *w);
 
 #endif

@@ -75,14 +75,19 @@ pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t, struct pl_a
 }
 
 /* A request to sign a file names it, unless its name is no text. */
-pl_err tool_open_request(struct pl_approval **out, const struct tool *t, const char *text)
+pl_err tool_claim_request(struct pl_approval *request, const struct tool *t)
 {
-    const char *name = tool_text(t, "file-name");
-    PL_TRY(pl_approval_open(out, text, strlen(text)));
-    if (!name && t->n_args && strcmp(pl_approval_about(*out)->op, "sign") == 0 &&
+    const char *name = tool_nth_if_taken(t, "file-name", 0);
+    if (!name && t->n_args && strcmp(pl_approval_about(request)->op, "sign") == 0 &&
         strcmp(t->args[0], "-") != 0 && pl_utf8_ok(pl_span_str(t->args[0])))
         name = strrchr(t->args[0], '/') ? strrchr(t->args[0], '/') + 1 : t->args[0];
-    return pl_approval_set_claims(*out, tool_text(t, "reason"), name);
+    return pl_approval_set_claims(request, tool_nth_if_taken(t, "reason", 0), name);
+}
+
+pl_err tool_open_request(struct pl_approval **out, const struct tool *t, const char *text)
+{
+    PL_TRY(pl_approval_open(out, text, strlen(text)));
+    return tool_claim_request(*out, t);
 }
 
 int tool_deliver_request(const struct tool *t, const char *text)

@@ -17,7 +17,9 @@ PL_CHECKED pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t,
 /* As tool_deliver(), with the claims of TOOL_CLAIM_OPTS. With --to it first posts the request and
  * waits for its signatures. */
 int tool_deliver_request(const struct tool *t, const char *text);
-/* Opens a new request, and gives it the claims of TOOL_CLAIM_OPTS. Close *out in any case. */
+/* Gives a new request the claims of TOOL_CLAIM_OPTS, which the command need not have. */
+PL_CHECKED pl_err tool_claim_request(struct pl_approval *request, const struct tool *t);
+/* Opens a new request, and does the same. Close *out in any case. */
 PL_CHECKED pl_err tool_open_request(struct pl_approval **out, const struct tool *t,
                                     const char *text);
 

@@ -193,9 +193,12 @@ int tool_key_export(struct tool *t)
         code = tool_use_begin(t, &u);
     if (code < 0)
         code = tool_use_prepare(t, &u, PL_HSM_EXPORT);
+    pl_err e = PL_OK;
+    if (code < 0)
+        code = tool_use_run(&e, t, &u);
     if (code >= 0)
         return code;
-    const pl_err e = tool_note_unsearched(t, pl_hsm_run(u.key, &u.call, &u.result));
+    e = tool_note_unsearched(t, e);
     return e == PL_OK ? tool_use_print(t, &u, "private_key", TOOL_OUT_BYTES)
                       : tool_use_fail(t, u.subject, e);
 }

@@ -1,6 +1,7 @@
 /* The command line and the loop of pleiad maintain. */
 #include "daemons/common/daemon.h"
 #include "pleiad/team.h"
+#include "private/webhook.h"
 #include "tools/maintain/maintain.h"
 
 #include <poll.h>
@@ -55,6 +56,20 @@ static const char *find_conflict(const struct tool *t)
     return NULL;
 }
 
+/* Somebody may have given the URL instead of its file, and no message must repeat that. */
+static int check_webhook(const struct tool *t)
+{
+    struct pl_wr url PL_CLEANUP(pl_wr_free) = {0};
+    const char *path = tool_text(t, "webhook");
+    if (path && !tool_exists(path))
+        return tool_usage(t, "--webhook takes an existing file that has the URL, because other "
+                             "users can read a command line");
+    const pl_err e = path ? pl_webhook_read(&url, path) : PL_OK;
+    if (e == PL_OK)
+        return -1;
+    return tool_usage(t, "--webhook: %s", pl_error_message(e, pl_hsm_detail()));
+}
+
 static int maintain(struct tool *t)
 {
     struct maintainer m PL_CLEANUP(maintainer_end) = {
@@ -70,7 +85,9 @@ static int maintain(struct tool *t)
         return tool_usage(t, "--backup needs a folder, and %s is a file", m.folder);
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_fail(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER));
-    const int code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
+    int code = check_webhook(t);
+    if (code < 0)
+        code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
     if (code >= 0)
         return code;
     pl_notify("READY=1");
@@ -116,6 +133,10 @@ static const struct tool_opt maintain_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "write metrics for Prometheus to this file after each pass"},
+    {.name = "webhook",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "post each new request to the Slack or Mattermost webhook whose URL is in this file"},
     {.name = "interval",
      .arg = TOOL_NUMBER,
      .meta = "SECONDS",

@@ -1,5 +1,5 @@
-/* pleiad maintain. Only the backups and the archive outlive the process, so it may be killed at any
- * time. */
+/* pleiad maintain. Only the backups, the archive and the list of announced requests outlive the
+ * process, so it may be killed at any time. */
 #ifndef PL_TOOLS_MAINTAIN_MAINTAIN_H
 #define PL_TOOLS_MAINTAIN_MAINTAIN_H
 
@@ -24,6 +24,7 @@ enum step {
     STEP_REQUESTS,
     STEP_ARCHIVE,
     STEP_REPLACED,
+    STEP_WEBHOOK,
     STEPS,
 };
 
@@ -78,7 +79,7 @@ struct maintainer {
     struct pl_changes now;
     struct pl_key_changes keys; /* of the vaults in `now` */
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
-    struct chore repair, backup, verify, inventory, requests;
+    struct chore repair, backup, verify, inventory, requests, webhook;
     struct watch { /* the thread that repairs during a backup */
         pthread_t thread;
         int ended; /* an eventfd, which is written once the backup has ended; -1: no thread */

@@ -137,6 +137,18 @@ static bool attend_requests(struct maintainer *m)
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
+static bool announce_requests(struct maintainer *m)
+{
+    const pl_err e = tool_announce_requests(m->t, m->use.hsm);
+    return maintain_outcome(m, STEP_WEBHOOK, e, pl_hsm_detail());
+}
+
+static void attend_webhook(struct maintainer *m)
+{
+    m->webhook.wanted = tool_text(m->t, "webhook") != NULL;
+    (void)attend(m, &m->webhook, 0, announce_requests);
+}
+
 /* ---- Watching the vaults --------------------------------------------------------------------- */
 
 /* What has failed before may succeed now. */
@@ -203,8 +215,8 @@ static bool attend_repair(struct maintainer *m)
 
 /* ---- Repairs beside a backup ----------------------------------------------------------------- */
 
-/* Of the maintainer's state, this thread changes only what belongs to the repair. The next pass
- * therefore still finds every change, and takes its backup and inventory. */
+/* Of the maintainer's state, this thread changes only what belongs to the repair and the webhook.
+ * The next pass therefore still finds every change, and takes its backup and inventory. */
 static void *watch_vaults(void *arg)
 {
     struct maintainer *m = arg;
@@ -216,6 +228,7 @@ static void *watch_vaults(void *arg)
             m->repair = (struct chore){.wanted = true};
         before = now;
         (void)attend_repair(m);
+        attend_webhook(m);
     }
     return NULL;
 }
@@ -284,6 +297,8 @@ static void attend_archive(struct maintainer *m)
 void maintain_pass(struct maintainer *m)
 {
     const bool answers = ask_vaults(m);
+    if (answers && !m->now.awaiting_restore)
+        attend_webhook(m);
     if (answers && !m->now.awaiting_restore && look_after(m))
         m->inventory = (struct chore){.wanted = true};
     if (answers && m->archive.folder)

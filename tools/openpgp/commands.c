@@ -245,8 +245,10 @@ int tool_openpgp(struct tool *t)
         code = tool_use_begin(t, &u);
     if (code < 0)
         code = tool_use_prepare(t, &u, PL_HSM_SIGN);
+    pl_err e = PL_OK;
+    if (code < 0)
+        code = tool_use_run(&e, t, &u);
     if (code >= 0)
         return code;
-    const pl_err e = pl_hsm_run(u.key, &u.call, &u.result);
     return e == PL_OK ? print(t, &u, how) : tool_use_fail(t, u.subject, e);
 }

@@ -257,6 +257,31 @@ static bool name_team_change(char out[static 96], const struct tool_requests *r,
     return true;
 }
 
+/* Says in a further row who can approve a use. */
+static void print_approvers(const struct tool_requests *r, const struct pl_waiting_list *all,
+                            const struct pl_waiting_info *info)
+{
+    char whom[TOOL_AWAITED_SIZE];
+    for (struct pl_waiting *const *w = all->at; w < all->at + all->n; w++) {
+        if (memcmp(pl_waiting_about(*w)->id, info->id, sizeof(info->id)) != 0 ||
+            pl_waiting_load(*w, r->keys.hsm, r->team) != PL_OK)
+            continue;
+        if (pl_waiting_missing(*w))
+            tool_line_end(begin_row(""), "  %s can approve it", tool_request_awaited(whom, *w));
+        else
+            tool_line_end(begin_row(""), "  it is approved, and not yet used");
+    }
+}
+
+static bool has_waiting_use(const struct pl_health *h)
+{
+    const struct pl_waiting_info *request;
+    for (size_t i = 0; (request = pl_inventory_request(h, i)); i++)
+        if (request->is_use)
+            return true;
+    return false;
+}
+
 static void print_requests(struct tool *t, const struct pl_health *h)
 {
     const struct pl_waiting_info *request;
@@ -264,15 +289,18 @@ static void print_requests(struct tool *t, const struct pl_health *h)
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     char subject[96];
     size_t n = 0;
-    if (tool_columns() && pl_inventory_request(h, 0) && tool_requests_begin(&r, t) == PL_OK)
+    const bool needs_items = tool_columns() ? pl_inventory_request(h, 0) != NULL : has_waiting_use(h);
+    if (needs_items && tool_requests_begin(&r, t) == PL_OK)
         (void)!pl_waiting_list(&all, r.keys.hsm); /* without it, the changes have no names */
     for (; (request = pl_inventory_request(h, n)); n++) {
         const bool is_named =
-            !request->keys && !request->in_force && name_team_change(subject, &r, &all, request);
+            tool_columns() && !request->keys && !request->in_force && name_team_change(subject, &r, &all, request);
         tool_line_end(begin_row(n ? "" : "Requests"), "%s from %s: %s%s", request->code,
                       request->requester,
                       is_named ? subject : tool_request_subject(subject, request),
                       request->in_force ? ", which is approved but unfinished" : "");
+        if (request->is_use)
+            print_approvers(&r, &all, request);
     }
     if (n)
         printf("%-10s%s for `pleiad approve`.\n", "", n == 1 ? "It waits" : "They wait");

@@ -18,11 +18,12 @@ static int begin(struct tool *t, struct tool_use *u, enum pl_hsm_op op, enum too
 static int produce(struct tool *t, enum pl_hsm_op op, const char *field, enum tool_output how)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    const int code = begin(t, &u, op, how);
+    pl_err e = PL_OK;
+    int code = begin(t, &u, op, how);
+    if (code < 0)
+        code = tool_use_run(&e, t, &u);
     if (code >= 0)
         return code;
-    const pl_err e = u.message ? pl_hsm_message_finish(u.message, &u.result)
-                               : pl_hsm_run(u.key, &u.call, &u.result);
     return e == PL_OK ? tool_use_print(t, &u, field, how) : tool_use_fail(t, u.subject, e);
 }
 
@@ -52,11 +53,12 @@ static int refuse_mismatch(struct tool *t, struct tool_use *u, pl_err e, const c
 static int check(struct tool *t, enum pl_hsm_op op, const char *what)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    const int code = begin(t, &u, op, TOOL_OUT_NOTHING);
+    pl_err e = PL_OK;
+    int code = begin(t, &u, op, TOOL_OUT_NOTHING);
+    if (code < 0)
+        code = tool_use_run(&e, t, &u);
     if (code >= 0)
         return code;
-    const pl_err e = u.message ? pl_hsm_message_finish(u.message, &u.result)
-                               : pl_hsm_verify_any(u.key, &u.call, &u.result);
     if (pl_err_code(e) == PL_E_SIGNATURE || pl_err_code(e) == PL_E_MAC_MISMATCH)
         return refuse_mismatch(t, &u, e, what);
     if (e != PL_OK)
@@ -159,7 +161,8 @@ static const struct tool_opt verify_opts[] = {
     TOOL_USE_OPTS,
     {0}};
 static const struct tool_opt wrap_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES), TOOL_USE_OPTS, {0}};
+    TOOL_KEY_OPT(true), TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES),
+    TOOL_APPROVAL_OPT,  TOOL_CALLER_OPTS, {0}};
 static const struct tool_opt unwrap_opts[] = {
     TOOL_KEY_OPT(true),   TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES ",pkcs1"),
     TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS,    {0}};

@@ -1,1 +1,1 @@
-tool_sources += files('commands.c', 'input.c', 'session.c', 'types.c')
+tool_sources += files('asking.c', 'commands.c', 'input.c', 'session.c', 'types.c')

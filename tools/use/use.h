@@ -35,6 +35,8 @@ int tool_use_open_key(struct tool *t, struct tool_use *u, const char *given);
 int tool_use_begin(struct tool *t, struct tool_use *u);
 /* Reads the input and sets u->call. */
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
+/* Runs u->call into u->result, as tool_attempt_use() does. */
+int tool_use_run(pl_err *out_error, struct tool *t, struct tool_use *u);
 /* Unless u->options name a version, makes them name the pinned one; see private/pinned.h. */
 void tool_use_pin_version(struct tool_use *u);
 void tool_use_end(struct tool_use *u); /* leaves it zeroed */
@@ -98,7 +100,10 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
     tool_key_export_opts[];
 
 /* clang-format off */
-#define TOOL_USE_OPTS TOOL_APPROVAL_OPT, TOOL_CALLER_OPTS
+#define TOOL_WAIT_OPT \
+    {.name = "wait", .arg = TOOL_NUMBER, .meta = "SECONDS", .max = 43200, \
+     .help = "how long to wait if colleagues must approve (default: only at a terminal)"}
+#define TOOL_USE_OPTS TOOL_APPROVAL_OPT, TOOL_WAIT_OPT, TOOL_CALLER_OPTS
 #define TOOL_KEY_SPEC_OPTS \
     {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .required = true, \
      .help = "its name: letters, digits, dots, hyphens and underscores"}, \

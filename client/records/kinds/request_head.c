@@ -131,6 +131,8 @@ void pl_request_manifest_write(struct pl_wr *out, const struct pl_waiting_info *
     pl_jw_put_u64(&j, "serial", info->serial);
     pl_jw_put_hex(&j, "team", pl_span(team, 32));
     pl_jw_put_text(&j, "typ", PL_MANIFEST_TYP);
+    if (info->is_use)
+        pl_jw_put_bool(&j, "use", true);
     pl_jw_close(&j, '}');
 }
 
@@ -179,6 +181,7 @@ static bool read_members(struct pl_waiting_info *info, struct pl_request_manifes
     m->marks = pl_json_member(text, "marks");
     m->has_descriptor = read_hex(m->descriptor_sha256, text, "descriptor_sha256");
     info->keys = (size_t)keys;
+    info->is_use = keys == 1 && !info->serial && pl_span_is(pl_json_member(text, "use"), "true");
     read_parts(info, text);
     pl_request_code(info->code, info->id);
     return valid && !info->op[strspn(info->op, "abcdefghijklmnopqrstuvwxyz0123456789_")];
@@ -285,6 +288,8 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info)
     pl_jw_put_bool(j, "roster", info->serial != 0);
     pl_jw_put_bool(j, "in_force", info->in_force);
     pl_jw_put_i64(j, "time", info->date_s);
+    if (info->is_use)
+        pl_jw_put_bool(j, "use", true);
     if (!info->parts)
         return;
     pl_jw_put_open(j, "joins", '[');

@@ -26,7 +26,7 @@ interface Change { action: string; profile?: string; passkey?: string; group?: s
 interface Summary extends Plan {
   op: string; name: string; code: string; display: string; challenge: string; signs?: string;
   requester: string; requester_name: string | null; needed: number; missing: number;
-  requester_member?: string; reason?: string; file_name?: string;
+  requester_member?: string; approvers?: string; reason?: string; file_name?: string;
   approvals: { form: string; error: string; principal?: string; sub?: string; authenticator: string }[];
   passkeys: { principal: string; credential_id: string; rp_id: string; origins: string[] }[];
   vaults: { vault_id: string }[];
@@ -41,7 +41,7 @@ interface WaitingItem extends Challenge, Pick<Summary, 'op' | 'name' | 'missing'
 interface WaitingCard {
   id: string; code: string; requester: string; date: number; op: string; keys: number; parts: string[];
   state: 'waiting' | 'done' | 'refused' | 'declined' | 'withdrawn' | 'closed'; note: string;
-  signable: boolean; text?: string; missing?: number; items?: WaitingItem[];
+  signable: boolean; approvers?: string; text?: string; missing?: number; items?: WaitingItem[];
 }
 interface Inbox { requests: InboxRecord[]; team?: { cards: WaitingCard[]; error?: string } }
 

@@ -115,6 +115,7 @@ export async function waitingPage(view, id) {
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', request.code),
             request.signable && el('p', 'faint', 'Approve only if the requester sees the same code.')),
+          request.state === 'waiting' && !!request.missing && request.approvers && el('p', '', `${request.approvers} can approve this.`),
           request.signable ? [errors, signing(request, errors, () => refresh())] : request.items && request.items.slice(-1).map(signers),
           ['waiting', 'refused'].includes(request.state) && button('Decline', '', () => decline(request, () => refresh())))));
   };

@@ -156,6 +156,8 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define tool_key_digest(out, key)          (*(out) = 1, PL_OK)
 #define tool_proc_finish(argv, ms)         (world.upload_limit_ms = (ms), world.upload_status)
 #define tool_attend_requests(t, keys, ...) (world.read_keys = (keys), perform(STEP_REQUESTS))
+#define tool_announce_requests(...)        perform(STEP_WEBHOOK)
+#define pl_webhook_read(...)               PL_OK
 #define pl_team_is_folder(folder)          true
 #define pl_hsm_open(...)                   PL_OK
 #define pl_hsm_vault_at(hsm, i)            place_at(i)

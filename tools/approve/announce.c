@@ -1,0 +1,101 @@
+/* Telling a chat of each new waiting request. The file `announced` in the maintainer's folder has
+ * the ids of those that the chat knows of, so that a restart repeats no message. */
+#include "platform/platform.h"
+#include "private/explain.h"
+#include "private/uses.h"
+#include "private/webhook.h"
+#include "tools/approve/approve.h"
+#include "tools/approve/attend.h"
+
+#include <string.h>
+
+enum { MESSAGE_BYTES = 16 * 1024, IDS_BYTES = 64 * 1024, SUBJECT_SIZE = 1024 };
+
+/* Who asks for what. It may have the requester's text. */
+static const char *subject_of(char out[static SUBJECT_SIZE], const struct pl_waiting *w)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(w);
+    char kind[96];
+    size_t n;
+    const char *key = pl_approval_about(pl_waiting_items(w, &n)[0])->key;
+    (void)snprintf(out, SUBJECT_SIZE, "%s asks: %s%s%s", info->requester,
+                   tool_request_subject(kind, info), info->keys == 1 ? ", named " : "",
+                   info->keys == 1 ? TOOL_KEY_SHOWN(key) : "");
+    return out;
+}
+
+static void put_line(struct pl_wr *message, const char *label, const char *text)
+{
+    if (!*text)
+        return;
+    pl_wr_u8(message, '\n');
+    pl_wr_str(message, label);
+    pl_webhook_quote(message, text);
+}
+
+static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w)
+{
+    char subject[SUBJECT_SIZE], approvers[PL_APPROVERS_SIZE];
+    size_t n;
+    const struct pl_approval *first = pl_waiting_items(w, &n)[0];
+    pl_wr_str(out, "Request ");
+    pl_wr_str(out, pl_waiting_about(w)->code);
+    pl_wr_str(out, " waits for `pleiad approve`.");
+    put_line(out, "", subject_of(subject, w));
+    put_line(out, "File, as claimed: ", pl_approval_about(first)->file_name);
+    put_line(out, "Reason, as claimed: ", pl_approval_about(first)->reason);
+    put_line(out, "Who can approve: ", pl_approval_approvers(approvers, first));
+    return pl_wr_end(out);
+}
+
+/* A request that is forged, or is gone meanwhile, needs no message. */
+static pl_err announce(struct tool_requests *r, struct tool *t, struct pl_waiting *w)
+{
+    struct pl_wr url PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr message PL_CLEANUP(pl_wr_free) = pl_wr_heap(MESSAGE_BYTES);
+    if (!r->t)
+        PL_TRY(tool_requests_begin(r, t));
+    const pl_err loaded = pl_waiting_load(w, r->keys.hsm, r->team);
+    if (loaded != PL_OK)
+        return pl_err_may_pass(loaded) ? loaded : PL_OK;
+    PL_TRY(write_message(&message, w));
+    PL_TRY(pl_webhook_read(&url, tool_text(t, "webhook")));
+    return pl_webhook_send((const char *)url.p, pl_wr_span(&message));
+}
+
+/* A joint request adds nothing to its parts. */
+static bool needs_people(const struct pl_waiting_info *info)
+{
+    return info->error == PL_OK && !info->parts && !info->in_force;
+}
+
+pl_err tool_announce_requests(struct tool *t, struct pl_hsm *hsm)
+{
+    struct tool_requests r PL_CLEANUP(tool_requests_end) = {.is_maintainer = true};
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    struct pl_wr before PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr known PL_CLEANUP(pl_wr_free) = pl_wr_heap(IDS_BYTES);
+    char path[PATH_MAX], id[2 * PL_SHA256_BYTES + 1];
+    pl_err e = PL_OK;
+    (void)snprintf(path, sizeof(path), "%s/announced", tool_home_name(t));
+    PL_TRY(pl_waiting_list(&all, hsm));
+    if (tool_exists(path))
+        PL_TRY(tool_read(&before, path, IDS_BYTES));
+    for (size_t i = 0; i < all.n; i++) {
+        if (!needs_people(pl_waiting_about(all.at[i])))
+            continue;
+        pl_hex(id, PL_ARR(pl_waiting_about(all.at[i])->id));
+        const bool is_new = !pl_span_contains(pl_wr_span(&before), id);
+        if (is_new && e == PL_OK)
+            e = announce(&r, t, all.at[i]);
+        if (is_new && e != PL_OK)
+            continue;
+        pl_wr_str(&known, id);
+        pl_wr_u8(&known, '\n');
+    }
+    PL_TRY(pl_wr_end(&known));
+    if (!pl_span_eq(pl_wr_span(&known), pl_wr_span(&before)))
+        PL_TRY(pl_hsm_explain(pl_file_write(path, pl_wr_span(&known), 0600, PL_FILE_REPLACE), "%s",
+                              path));
+    return e;
+}
