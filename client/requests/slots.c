@@ -384,9 +384,10 @@ pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm)
     if (!r.reg.by.creator)
         return pl_hsm_explain(PL_FAIL(RECORD_DENIED),
                               "only administrators and creators can write the team's records%s",
-                              w->info.is_use ? ", so ask for that role with `pleiad team add --role "
-                                               "creator NAME`"
-                                             : "");
+                              w->info.is_use
+                                  ? ", so ask for that role with `pleiad team add --role "
+                                    "creator NAME`"
+                                  : "");
     PL_TRY(read_heads(&all, &r.reg));
     for (size_t slot = 0; slot < PL_WAITING_SLOTS; slot++)
         rank[slot] = rank_of(all, slot, &r.reg);

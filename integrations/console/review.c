@@ -129,7 +129,8 @@ static pl_err check_request(const struct review *v)
     if (info->keys > REVIEW_KEYS_MAX)
         return leave_to_terminal(v,
                                  "it has too many keys for a passkey, which takes a tap for each");
-    if (!pl_waiting_is_portable(v->w) && !(info->is_use ? writes_records(v) : writes_all_records(v)))
+    if (!pl_waiting_is_portable(v->w) &&
+        !(info->is_use ? writes_records(v) : writes_all_records(v)))
         return leave_to_terminal(v, "only its requester can carry it out, and this console cannot "
                                     "write your approval into the team's records");
     if (needs_record(v) && !writes_all_records(v))
@@ -230,7 +231,8 @@ static pl_err store(const struct review *v)
 {
     bool gone = false;
     const pl_err e = pl_waiting_store(&gone, v->w, v->handle->hsm);
-    if (pl_err_code(e) == PL_E_RECORD_DENIED && !writes_all_records(v) && pl_waiting_is_portable(v->w))
+    if (pl_err_code(e) == PL_E_RECORD_DENIED && !writes_all_records(v) &&
+        pl_waiting_is_portable(v->w))
         return PL_OK; /* the console keeps the signature anyway */
     PL_TRY(e);
     return gone ? pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),

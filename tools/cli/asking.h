@@ -47,11 +47,13 @@ void tool_asking_close(struct tool_asking *a);
 
 /* One use of a key, which may need approvals. */
 struct tool_attempt {
-    /* Calls the vaults. `approval` is NULL for the first call, and is valid only during the call. */
+    /* Calls the vaults. `approval` is NULL for the first call, and is valid only during the call.
+     */
     pl_err (*run)(void *arg, const struct pl_bytes *approval);
     pl_err (*request)(struct pl_approval **out, void *arg);
     void *arg;
-    const char *obstacle; /* why its request must not wait in the records; NULL: it may */
+    const struct pl_report *report; /* of the vaults, if `run` writes one */
+    const char *obstacle;           /* why its request must not wait in the records; NULL: it may */
 };
 /* Runs the use. If it lacks only approvals, this asks for them, waits for tool_use_wait_s(), and
  * runs it again. Returns the exit code if the request still waits or has failed. Otherwise returns

@@ -289,12 +289,13 @@ static void print_requests(struct tool *t, const struct pl_health *h)
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     char subject[96];
     size_t n = 0;
-    const bool needs_items = tool_columns() ? pl_inventory_request(h, 0) != NULL : has_waiting_use(h);
+    const bool needs_items =
+        tool_columns() ? pl_inventory_request(h, 0) != NULL : has_waiting_use(h);
     if (needs_items && tool_requests_begin(&r, t) == PL_OK)
         (void)!pl_waiting_list(&all, r.keys.hsm); /* without it, the changes have no names */
     for (; (request = pl_inventory_request(h, n)); n++) {
-        const bool is_named =
-            tool_columns() && !request->keys && !request->in_force && name_team_change(subject, &r, &all, request);
+        const bool is_named = tool_columns() && !request->keys && !request->in_force &&
+                              name_team_change(subject, &r, &all, request);
         tool_line_end(begin_row(n ? "" : "Requests"), "%s from %s: %s%s", request->code,
                       request->requester,
                       is_named ? subject : tool_request_subject(subject, request),

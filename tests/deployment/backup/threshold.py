@@ -51,7 +51,8 @@ def survivor_ahead(custodians, keys):
     keys.forget_rotation()
     for name in keys.names:
         refused('a repair gives up no share that is newer', ann('repair', '--key', name), 'newer share', '--force')
-        refused('nor does one administrator', ann('key', 'reshare', '--key', name, '--force'), 'takes 2 administrators')
+        refused('nor does one administrator', ann('key', 'reshare', '--key', name, '--force', '-v'),
+                'takes 2 administrators')
         done = reshare_by_quorum(name, '--force')
         ok('the quorum does', done.returncode == 0, said(done))
     keys.rotate()

@@ -7,6 +7,14 @@ foreach name : ['scripts', 'two_commands', 'three', 'requesters_turn',
   test('approving_' + name, simulated, args: [files('approving.py'), name], env: reference_env,
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
+foreach name : ['states', 'keys', 'roster', 'uses']
+  test('asking_' + name, simulated, args: [files('commands.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
+foreach name : ['repeating', 'waits', 'outage', 'webhook']
+  test('uses_' + name, simulated, args: [files('uses.py'), name], env: reference_env,
+    depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
 test('pasted', simulated, args: [files('pasted.py')], env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 

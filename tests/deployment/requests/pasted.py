@@ -49,8 +49,8 @@ def files(team):
 def ids(team):
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     team.does('ann', 'key', 'freeze', '--key', 'release')
-    done = team.at('ann', 'key', 'unfreeze', '--key', 'release')
-    refused('a script learns why its request waits', done, 'takes 2 administrators', 'waits until')
+    done = team.at('ann', 'key', 'unfreeze', '--key', 'release', '--verbose')
+    refused('--verbose says why a request waits', done, 'takes 2 administrators', 'waits until')
     ok('and is not advised to make another', 'approval request' not in done.stderr, said(done))
     code, = waiting(team)
     refused('a code with dashes is found', team.at('ben', 'approve', code.replace('-', '\u2013') + '\r'),

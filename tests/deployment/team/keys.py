@@ -43,7 +43,7 @@ def groups():
     policy['principals']['clients']['jobs'] = {'kind': 'team', 'group': 'jobs', 'team': ZEROS}
     policy['operations'].append({'id': 'jobs', 'to': ['clients/jobs'], 'allow': ['sign']})
     setting = ('policy', 'set', '--yes', '--key', 'release', policy_file(policy))
-    refused('a wider policy needs the quorum', at('ann', *setting), 'takes 2 administrators')
+    refused('a wider policy needs the quorum', at('ann', *setting, '-v'), 'takes 2 administrators')
     done = at('ben', 'drill', '--key', 'release')
     ok('and the refusal leaves nothing unfinished', 'unfinished' not in said(done) and 'DEGRADED' not in said(done),
        said(done))
@@ -56,7 +56,7 @@ def groups():
     does('cy', 'policy', 'set', '--yes', '--key', KEYS + 'release.key', policy_file(policy))
     ok('one administrator takes a right away', not signs('dev', 'release'))
     does('cy', 'key', 'freeze', '--key', KEYS + 'release.key')
-    refused('or freezes a key, but does not unfreeze it', at('ann', 'key', 'unfreeze', '--key', 'release'),
+    refused('or freezes a key, but does not unfreeze it', at('ann', 'key', 'unfreeze', '--key', 'release', '-v'),
             'takes 2 administrators')
     pleiad('key', 'unfreeze', '--key', 'release', *approved('unfreeze', 'release'))
     ok('the quorum does', signs('ann', 'release'))
@@ -180,7 +180,7 @@ def shares():
     pleiad('key', 'split', '--name', 'secret', '-k', '2', '-n', '3', input='the secret')
     source, spare = holders('secret')[0], next(v for v in vaults() if v not in holders('secret'))
     moving = ('key', 'hand-over', '--key', 'secret', '--from', source, '--to', spare)
-    refused('one administrator cannot choose where a share goes', at('ann', *moving), 'takes 2 administrators')
+    refused('one administrator cannot choose where a share goes', at('ann', *moving, '-v'), 'takes 2 administrators')
     at('ann', *moving, '--abort')
     ok('the secret is unharmed', pleiad('key', 'recover', '--key', 'secret') == 'the secret')
 

@@ -125,10 +125,10 @@ def one_administrator():
     policy = policy_of('model')
     policy['operations'][0]['to'].append('managers/admins')
     refused('nor give himself a right', at('ben', 'policy', 'set', '--yes', '--key', '.pleiad/keys/model.key',
-                                           policy_file(policy)), 'takes 2 administrators')
+                                           policy_file(policy), '-v'), 'takes 2 administrators')
     refused('nor take the leaver\'s name', at('ben', 'team', 'add', 'cy=cy/identity.pem.pub'), '1 more of ann')
     refused('nor add a vault', at('ann', 'dev', 'up', '--add', '1'), 'ROSTER_QUORUM')
-    refused('nor delete a key', at('ben', 'key', 'delete', *key), 'takes 2 administrators')
+    refused('nor delete a key', at('ben', 'key', 'delete', *key, '-v'), 'takes 2 administrators')
 
 
 def test():

@@ -61,7 +61,8 @@ def reshares(ours, theirs, agent):
                                 ('drop a member', name, '-n', '3', '--replace', before[0]),
                                 ('exchange a member', name, '--replace', before[0]),
                                 ('exchange one of an encryption key', ours.data, '--replace', holders(ours.data)[0])]:
-        refused(f'one administrator cannot {what}', reshare(key, *options), 'takes 2 administrators', '--request')
+        refused(f'one administrator cannot {what}', reshare(key, *options, '-v'), 'takes 2 administrators',
+                '--request')
     ours.is_healthy('and the refusals leave nothing unfinished')
     for key in ours.names:
         leaving = holders(key)[0]
@@ -133,7 +134,7 @@ def forcing(keys):
     absent = holders(keys.signer)[:2]
     options = '--force', '-n', '2', '--replace', absent[0], '--replace', absent[1]
     with paused(absent):
-        refused('one administrator forces no reshare', reshare(keys.signer, *options), 'takes 2 administrators')
+        refused('one administrator forces no reshare', reshare(keys.signer, *options, '-v'), 'takes 2 administrators')
     ok('and the key is unharmed', keys.signs())
     with paused(absent):
         done = reshare_by_quorum(keys.signer, *options)

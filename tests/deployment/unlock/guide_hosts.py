@@ -43,7 +43,7 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     done = shell('set +e\n' * awaits_quorum + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
-    if ('nothing has changed yet' not in done.stderr) if awaits_quorum else done.returncode:
+    if ('waits until' not in done.stderr) if awaits_quorum else done.returncode:
         logs = '\n'.join(line[:240] for host in HOSTS[:4] for line in journal(host).splitlines()[-6:])
         raise RuntimeError(block + done.stdout + done.stderr + logs)
     return block, done

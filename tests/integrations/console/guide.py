@@ -2,10 +2,12 @@
 """The first steps of docs/guides/console.md, on the reference deployment and with a passkey in software. TAP."""
 import hashlib
 import json
+import subprocess
 from pathlib import Path
 
 from harness.consoles import ok, play, pleiad
 from harness.console_user import Administrator, must, until
+from harness.reference import PLEIAD
 from harness.waiting import CODE, id_in
 from harness.passkeys import Passkey
 from roster import ask, ends
@@ -31,14 +33,60 @@ def check_guide():
     approve(browser, ben, 'key', 'unfreeze', '--key', 'orders')
     ok(pleiad('sign', '--key', 'orders', '--json', 'ben.json').returncode == 0, 'the key works again')
 
+    check_release(browser, ben)
+    check_shared_console()
+    check_principal(browser, ben)
+
+
+def join(name, *options):
+    must('join', 'invitation.json', '--dir', name, '--no-passphrase')
+    must('team', 'add', f'{name}={name}/identity.pem.pub', '--role', 'creator', *options,
+         '--sign-with', 'home/cy/identity.pem')
+
+
+def sign_release(browser, passkey, key):
+    job = subprocess.Popen([PLEIAD, 'sign', '--key', key, '--dir', 'ci', '--wait', '3600', '--json', 'app.bin'],
+                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    code = CODE.search(job.stderr.readline())[1]
+    listed = until(lambda: [card for card in browser.api('requests')['team']['cards'] if card['code'] == code])
+    path = 'waiting/' + listed[0]['id']
+    card = browser.api(path)
+    ok(hashlib.sha256(b'version 1.0\n').hexdigest() in json.dumps(card) and card.get('approvers') == 'ben or cy',
+       "the job's card has the file's digest and the approvers", card)
+    answer = browser.api(path + '/approve', passkey.sign(card['items'][0]['challenge']))
+    ok(answer.get('missing') == 0, "Ben's passkey approves it", answer)
+    signature, errors = job.communicate(timeout=120)
+    ok(job.returncode == 0 and 'signature' in signature, 'and the waiting job signs', errors)
+    ok(json.loads(must('approve', '--json')) == [], 'which removes its request')
+
+
+def check_release(browser, ben):
+    must('team', 'invite', '--out', 'invitation.json')
+    join('ci')
+    must('policy', 'new', 'signing', '--client', 'ci', '--approver', 'ben', '--approver', 'cy', '--approvals', '1',
+         '--out', 'release.json')
+    must('key', 'create', '--type', 'p256', '--name', 'firmware', '--policy', 'release.json')
+    Path('app.bin').write_text('version 1.0\n')
+    sign_release(browser, ben, 'firmware')
+
+
+def check_shared_console():
+    join('server', '--group', 'auditors')
+    shared = Administrator('--dir', 'server')
+    ben = Passkey(shared, 'ben')
+    must('team', 'add', 'ben', '--passkey', 'ben.json', '--sign-with', 'home/cy/identity.pem')
+    sign_release(shared, ben, 'firmware')
+    shared.console.stop()
+
+
+def check_principal(browser, ben):
     alice = Passkey(browser, 'alice')
     must('policy', 'new', 'signing', '--client', 'ann', '--approver', 'alice.json', '--out', 'policy.json')
     approve(browser, ben, 'team', 'add', 'release', '--policy', 'policy.json')
     must('key', 'create', '--type', 'p256', '--name', 'release', '--policy', 'policy.json')
-    Path('app.bin').write_text('version 1.0\n')
     sign = 'sign', '--key', 'release', '--json', 'app.bin'
     alone = pleiad(*sign)
-    ok(alone.returncode == 1 and 'approval' in alone.stderr, 'Ann cannot sign alone', alone.stderr)
+    ok(alone.returncode == 1 and 'until alice runs' in alone.stderr, 'Ann cannot sign alone', alone.stderr)
     command, request = ask(browser, 'approval', 'request', '--op', 'sign', '--key', 'release',
                            '--out', 'approved.json', 'app.bin')
     shown = json.dumps(browser.api(f'requests/{request}')['summary'])
