@@ -19,7 +19,8 @@ def one_key():
     before = policy_of('a')
     done = access('allow', 'ci', '--key', 'a', '--reason', 'new\njob \x1b[2J')
     request = next((name for name in os.listdir() if name.startswith('allow-')), '')
-    refused('one administrator gets a request, and the next steps', done, 'approval sign ' + request, '--approval')
+    refused('one administrator gets a request, and the next steps', done, 'runs `pleiad approve`',
+            'a copy of it is in ' + request)
     ok('and nothing changes', policy_of('a') == before and not signs('ci', 'a'))
     shown = pleiad('approval', 'show', request)
     ok('the reason is a claim, and stays text', 'the requester claims: new?job ?[2J' in shown, shown)

@@ -46,7 +46,7 @@ class Team(Reference):
         return [piece['text'] for piece in self.status()['advice'] if words in piece['text']]
 
     def refuses(self, what, act, who, *command):
-        done = self.at(who, *command)
+        done = self.at(who, *command, '--verbose')
         ok(f'{what} is refused, with the way to ask the quorum', done.returncode == 1 and '[DENIED]' not in said(done)
            and f"only the team's quorum may {act}" in said(done) and '--out' in said(done), said(done))
 

@@ -113,7 +113,7 @@ def erasing(team, agent):
                  '--out', 'destruction.signed')
     ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS) + 1)
     for who in 'cy', 'agent1':
-        team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire)
+        team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire, '--verbose')
     team.does('ann', *retire, *team.approval('ann', *retire))
     team.refuses('a kept copy no longer opens', 'RETIRED', 'agent1', 'unwrap', *key, input=kept)
     ok('the secrets do', is_intact(agent))
@@ -170,7 +170,7 @@ def other_policies(team):
     team.does('agent1', *create, policy('kv'))
     done = json.loads(team.does('agent2', 'kv', 'migrate', 'other', '--policy', 'second.json', '--json'))
     ok('a key of another policy under the expected name is passed over', done['key'] == name + '2', done)
-    team.refuses('a writer cannot delete the key', 'DENIED', 'agent2', 'key', 'delete', '--key', done['key'])
+    team.refuses('a writer cannot delete the key', 'DENIED', 'agent2', 'key', 'delete', '--key', done['key'], '-v')
 
 
 def claimed_mount(team):
