@@ -192,7 +192,8 @@ export async function requestPage(view, id) {
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && (!record.own || isRoster(summary)) && el('p', 'faint', 'Approve only if the requester sees the same code.')),
           el('div', '', el('h2', '', progress(summary)), signers(summary),
-            waiting && summary.requester_member && el('p', 'faint', `${summary.approvers || 'Others'} must approve this for ${summary.requester_member}.`)),
+            waiting && summary.requester_member &&
+              el('p', 'faint', `${summary.approvers || 'Others'} must approve this for ${summary.requester_member}.`)),
           errors, waiting && buttons(view, record, errors, () => refresh()))));
   };
   const refresh = await follow(view, load, draw, (record) => (['waiting', 'partial'].includes(record.state) ? 1000 : 60000));
