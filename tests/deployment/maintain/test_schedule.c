@@ -9,6 +9,7 @@
 #include "private/cleanup.h"
 #include "private/requests.h"
 #include "private/owners.h"
+#include "private/webhook.h"
 #include "tools/approve/attend.h"
 #include "tools/audit/archived.h"
 #include "tools/cli/maintained.h"

@@ -23,7 +23,7 @@ def advice(team):
 def destroys(team):
     team.does('agent2', 'key', 'create', '--type', 'aes256_gcm', '--name', 'cards', '--policy', policy('transit'))
     team.does('agent1', 'key', 'delete', '--key', 'cards')
-    return team.at('agent1', 'key', 'destroy', '--key', 'cards', '--yes')
+    return team.at('agent1', 'key', 'destroy', '--key', 'cards', '--yes', '--verbose')
 
 
 def new_team():
