@@ -70,7 +70,7 @@ def store_deleted_key(c):
 
 
 def check_strict_rules(f):
-    done = f.run("key", "destroy", "--key", "cards", "--yes", "--dir", AGENT_HOME)
+    done = f.run("key", "destroy", "--key", "cards", "--yes", "--verbose", "--dir", AGENT_HOME)
     ok("the strict rules keep an agent from destroying a key", "before its seven days are over" in printed(done), done)
 
 

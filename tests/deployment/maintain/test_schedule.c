@@ -149,6 +149,7 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define tool_json(...)                     0
 #define tool_put(...)                      ((void)0)
 #define tool_usage(...)                    TOOL_USAGE
+#define tool_exists(path)                  true
 #define tool_fail(...)                     TOOL_REFUSED
 #define tool_use_connect(...)              (-1)
 #define tool_use_end(use)                  ((void)0)
