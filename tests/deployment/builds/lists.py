@@ -238,7 +238,7 @@ def guards():
         del document['principals']['apps']['shop'], document['profiles']['shop']
 
     refused('one administrator cannot narrow that key out of the retirement',
-            team.at('cy', 'policy', 'set', '--key', 'shop-signing/release', '--yes',
+            team.at('cy', 'policy', 'set', '--key', 'shop-signing/release', '--yes', '--verbose',
                     edited(app, 'escape.json', leaves_application)), 'would get the key back')
     shown = app.promote(3)
     refused('and the next roster keeps the hold for that key', app.sign(1, 'release'), 'retired')
