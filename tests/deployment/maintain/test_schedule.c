@@ -9,6 +9,7 @@
 #include "private/cleanup.h"
 #include "private/requests.h"
 #include "private/owners.h"
+#include "private/webhook.h"
 #include "tools/approve/attend.h"
 #include "tools/audit/archived.h"
 #include "tools/cli/maintained.h"
@@ -148,6 +149,7 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define tool_json(...)                     0
 #define tool_put(...)                      ((void)0)
 #define tool_usage(...)                    TOOL_USAGE
+#define tool_exists(path)                  true
 #define tool_fail(...)                     TOOL_REFUSED
 #define tool_use_connect(...)              (-1)
 #define tool_use_end(use)                  ((void)0)
@@ -156,6 +158,8 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define tool_key_digest(out, key)          (*(out) = 1, PL_OK)
 #define tool_proc_finish(argv, ms)         (world.upload_limit_ms = (ms), world.upload_status)
 #define tool_attend_requests(t, keys, ...) (world.read_keys = (keys), perform(STEP_REQUESTS))
+#define tool_announce_requests(...)        perform(STEP_WEBHOOK)
+#define pl_webhook_read(...)               PL_OK
 #define pl_team_is_folder(folder)          true
 #define pl_hsm_open(...)                   PL_OK
 #define pl_hsm_vault_at(hsm, i)            place_at(i)
