@@ -742,6 +742,7 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     const struct page p = {.w = out, .c = c, .request = &none, .was = was, .is = is, .brief = true};
     tell_people(&p);
     tell_custodians(&p);
+    pl_display_vault_changes(&p);
     pl_display_vault_history(&p);
     pl_display_builds(&p);
     if (!pl_roster_same_config(was, is))
@@ -758,6 +759,8 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
                              "file with the rest of one is missing.");
     if (was->annex.n && is->annex.n && pl_annex_is_complete(was) && pl_annex_is_complete(is))
         tell_annex(&p);
+    else if (was->annex.n && is->annex.n)
+        pl_display_applications(&p);
     tell_settings(&p);
     return pl_wr_end(out);
 }

@@ -52,8 +52,7 @@ void pl_put_aims(struct pl_wr *w, const struct pl_aims *aims);
 /* Writes which vaults come, go, are lost and succeed others, and what they have restored. */
 void pl_display_constellation(const struct page *p);
 /* The parts of that for a comparison of two histories, and for a whole roster. */
-/* The vaults that come and go, are lost or are restored, without what the request says of them. */
-void pl_display_vault_history(const struct page *p);
+void pl_display_vault_changes(const struct page *p);
 void pl_display_vault_history(const struct page *p);
 /* Fails with APPROVAL_FILE if the request lacks the configuration. */
 PL_CHECKED pl_err pl_display_config_change(const struct page *p);

@@ -58,7 +58,7 @@ static void tell_replacements(const struct page *p)
 
 /* ---- Other changes of the vaults ------------------------------------------------------------- */
 
-static void tell_changes(const struct page *p)
+void pl_display_vault_changes(const struct page *p)
 {
     for (size_t i = 0; i < p->was->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
@@ -176,7 +176,7 @@ void pl_display_vault_history(const struct page *p)
 void pl_display_constellation(const struct page *p)
 {
     tell_replacements(p);
-    tell_changes(p);
+    pl_display_vault_changes(p);
     pl_display_vault_history(p);
 }
 
@@ -315,11 +315,4 @@ pl_err pl_display_config_change(const struct page *p)
             "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
             "they run from older copies, freezes and deletions since then are undone.");
     return PL_OK;
-}
-
-void pl_display_vault_history(const struct page *p)
-{
-    tell_changes(p);
-    tell_lost(p);
-    tell_restored(p);
 }

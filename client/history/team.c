@@ -345,8 +345,6 @@ static pl_err list_changes(struct pl_wr *w, const struct pl_history *h, const st
                         "have made the following changes.",
                         (unsigned long long)was->m.serial);
     PL_TRY(pl_roster_compare(w, h->team->crypto, was, is));
-    if (was->annex.n && is->annex.n && !(pl_annex_is_complete(was) && pl_annex_is_complete(is)))
-        pl_display_applications(w, was, is);
     list_ended_holds(w, h, was, is);
     if (!w->n)
         pl_display_line(w, "Change nothing that the audit can describe.");

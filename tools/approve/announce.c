@@ -1,7 +1,9 @@
 /* Telling a chat of each new waiting request. The file `announced` in the maintainer's folder has
  * the ids of those that the chat knows of, so that a restart repeats no message. */
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/summary.h"
 #include "private/uses.h"
 #include "private/webhook.h"
 #include "tools/approve/approve.h"
@@ -11,17 +13,16 @@
 
 enum { MESSAGE_BYTES = 16 * 1024, IDS_BYTES = 64 * 1024, SUBJECT_SIZE = 1024 };
 
-/* Who asks for what. It may have the requester's text. */
-static const char *subject_of(char out[static SUBJECT_SIZE], const struct pl_waiting *w)
+/* The first sentence of the summary. It has names that users have chosen. */
+static pl_err intention_of(char out[static SUBJECT_SIZE], const struct pl_waiting *w)
 {
-    const struct pl_waiting_info *info = pl_waiting_about(w);
-    char kind[96];
-    size_t n;
-    const char *key = pl_approval_about(pl_waiting_items(w, &n)[0])->key;
-    (void)snprintf(out, SUBJECT_SIZE, "%s asks: %s%s%s", info->requester,
-                   tool_request_subject(kind, info), info->keys == 1 ? ", named " : "",
-                   info->keys == 1 ? TOOL_KEY_SHOWN(key) : "");
-    return out;
+    struct pl_hsm_result *summary PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_summary_spec spec = {0};
+    spec.request = pl_waiting_items(w, &spec.requests);
+    PL_TRY(pl_approvals_summary(&summary, &spec));
+    const char *text = pl_hsm_result_bytes(summary, NULL);
+    (void)snprintf(out, SUBJECT_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
+    return PL_OK;
 }
 
 static void put_line(struct pl_wr *message, const char *label, const char *text)
@@ -41,7 +42,8 @@ static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w)
     pl_wr_str(out, "Request ");
     pl_wr_str(out, pl_waiting_about(w)->code);
     pl_wr_str(out, " waits for `pleiad approve`.");
-    put_line(out, "", subject_of(subject, w));
+    PL_TRY(intention_of(subject, w));
+    put_line(out, "", subject);
     put_line(out, "File, as claimed: ", pl_approval_about(first)->file_name);
     put_line(out, "Reason, as claimed: ", pl_approval_about(first)->reason);
     put_line(out, "Who can approve: ", pl_approval_approvers(approvers, first));

@@ -7,6 +7,7 @@ The vaults are those of $WITNESS_VAULT, which write down all that they receive a
 """
 import base64
 import contextlib
+import glob
 import itertools
 import json
 import os
@@ -96,13 +97,19 @@ def forms(raw):
 
 
 def linked_by_one(team, name):
-    """Describes each vault that knows two shares of a split, or the terms that come with its k and n."""
+    """Describes each vault that knows two shares of a split, or the terms that come with its k and n.
+
+    A hold on one share is public, but has only the start of its handle, and does not say whose share that is."""
+    files = glob.glob(team.folder('ann') + '/holds/*.jsonl')
+    tags = (decode(json.loads(read(file))['statement'].get('keys', '')) for file in files)
+    held = {tag for tag in tags if len(tag) == TAG_BYTES}
     found = []
     for host in vault_host.hosts:
         view = recorded_at(host.record)
 
         def knows(text):
-            return any(form in view[part] for form in forms(decode(text)[:TAG_BYTES]) for part in PARTS)
+            start, rest = decode(text)[:TAG_BYTES], decode(text)[TAG_BYTES:]
+            return any(form in view[part] for form in forms(rest if start in held else start) for part in PARTS)
 
         for split in (split for split in team.splits.values() if split['name'] == name):
             known = [field for field in ('link_secret', 'split_id', 'key_id') if knows(split[field])]
@@ -128,7 +135,7 @@ def linked_by_two(views, others):
 
 
 def life(team):
-    """The search of two vaults leaves out approvals and restarts, which all vaults see alike. That of one does not."""
+    """The search of two vaults leaves out approvals, holds and restarts, which all vaults see alike."""
     def split(name):
         return during(team, lambda: team.create(name, '-n', '3', *['--unlinkable'] * (name != 'ordinary')))
 
@@ -145,8 +152,8 @@ def life(team):
         works(f'the quorum lets Ben read {name}', team.by_quorum('key', *right.split(), '--key', name))
         return run('ann', name, 'key dis' + right)
 
-    def freeze(name):
-        with team.without_holder(name):
+    def freeze(name, outage=contextlib.nullcontext):
+        with outage(name):
             views = run('ann', name, 'key freeze')
         team.at('ann', 'repair', '--key', name)
         works(f'{name} is unfrozen', team.by_quorum('key', 'unfreeze', '--key', name))
@@ -177,6 +184,7 @@ def life(team):
            len(common))
         if step in (split, freeze):
             ok("they have something of an ordinary secret's", linked_by_two(step('ordinary'), others))
+    freeze('hidden', team.without_holder)
     ok('one vault knows the other shares of that one', linked_by_one(team, 'ordinary'))
     ok('the secret has got new shares', team.descriptor('hidden')['generation'] == 1)
     none_is_told('so far')
