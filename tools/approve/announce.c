@@ -1,6 +1,7 @@
 /* Telling a chat of each new waiting request. The file `announced` in the maintainer's folder has
  * the ids of those that the chat knows of, so that a restart repeats no message. */
 #include "platform/platform.h"
+#include "pleiad/access.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "private/summary.h"
@@ -14,11 +15,20 @@
 enum { MESSAGE_BYTES = 16 * 1024, IDS_BYTES = 64 * 1024, SUBJECT_SIZE = 1024 };
 
 /* The first sentence of the summary. It has names that users have chosen. */
-static pl_err intention_of(char out[static SUBJECT_SIZE], const struct pl_waiting *w)
+static pl_err intention_of(char out[static SUBJECT_SIZE], const struct pl_waiting *w,
+                           struct pl_hsm *hsm)
 {
     struct pl_hsm_result *summary PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_summary_spec spec = {0};
     spec.request = pl_waiting_items(w, &spec.requests);
+    for (size_t i = 0; i < spec.requests; i++) {
+        if (spec.request[i] == pl_waiting_roster(w))
+            continue;
+        /* After any other error, the summary says that the key's name is not verified. */
+        const pl_err e = pl_approval_resolve_key(spec.request[i], hsm);
+        if (pl_err_may_pass(e))
+            return e;
+    }
     PL_TRY(pl_approvals_summary(&summary, &spec));
     const char *text = pl_hsm_result_bytes(summary, NULL);
     (void)snprintf(out, SUBJECT_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
@@ -34,7 +44,7 @@ static void put_line(struct pl_wr *message, const char *label, const char *text)
     pl_webhook_quote(message, text);
 }
 
-static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w)
+static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w, struct pl_hsm *hsm)
 {
     char subject[SUBJECT_SIZE], approvers[PL_APPROVERS_SIZE];
     size_t n;
@@ -42,7 +52,7 @@ static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w)
     pl_wr_str(out, "Request ");
     pl_wr_str(out, pl_waiting_about(w)->code);
     pl_wr_str(out, " waits for `pleiad approve`.");
-    PL_TRY(intention_of(subject, w));
+    PL_TRY(intention_of(subject, w, hsm));
     put_line(out, "", subject);
     put_line(out, "File, as claimed: ", pl_approval_about(first)->file_name);
     put_line(out, "Reason, as claimed: ", pl_approval_about(first)->reason);
@@ -60,7 +70,7 @@ static pl_err announce(struct tool_requests *r, struct tool *t, struct pl_waitin
     const pl_err loaded = pl_waiting_load(w, r->keys.hsm, r->team);
     if (loaded != PL_OK)
         return pl_err_may_pass(loaded) ? loaded : PL_OK;
-    PL_TRY(write_message(&message, w));
+    PL_TRY(write_message(&message, w, r->keys.hsm));
     PL_TRY(pl_webhook_read(&url, tool_text(t, "webhook")));
     return pl_webhook_send((const char *)url.p, pl_wr_span(&message));
 }

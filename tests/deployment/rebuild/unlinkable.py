@@ -152,9 +152,11 @@ def life(team):
         works(f'the quorum lets Ben read {name}', team.by_quorum('key', *right.split(), '--key', name))
         return run('ann', name, 'key dis' + right)
 
-    def freeze(name, outage=contextlib.nullcontext):
-        with outage(name):
-            views = run('ann', name, 'key freeze')
+    def freeze(name):
+        views = run('ann', name, 'key freeze')
+        works(f'{name} is unfrozen after a freeze at every vault', team.by_quorum('key', 'unfreeze', '--key', name))
+        with team.without_holder(name):
+            works(f'{name} is frozen without one vault', team.at('ann', 'key', 'freeze', '--key', name))
         team.at('ann', 'repair', '--key', name)
         works(f'{name} is unfrozen', team.by_quorum('key', 'unfreeze', '--key', name))
         return views
@@ -184,7 +186,6 @@ def life(team):
            len(common))
         if step in (split, freeze):
             ok("they have something of an ordinary secret's", linked_by_two(step('ordinary'), others))
-    freeze('hidden', team.without_holder)
     ok('one vault knows the other shares of that one', linked_by_one(team, 'ordinary'))
     ok('the secret has got new shares', team.descriptor('hidden')['generation'] == 1)
     none_is_told('so far')
