@@ -33,7 +33,7 @@ class Witnessed(Team, WithVaults):
     """Cy makes the secrets, and nobody else may read them."""
 
     def set_up(self):
-        self.splits = {}
+        self.splits, self.held = {}, set()
         os.environ['PL_RECORD'] = os.path.abspath('founding')
         super().set_up(WITNESS)
 
@@ -55,6 +55,12 @@ class Witnessed(Team, WithVaults):
         file = json.loads(read(f'{self.folder("cy")}/keys/{name}.key'))
         self.splits[file['descriptor']['split_id']] = file['descriptor']
         return {**file['descriptor'], 'vaults': file.get('vaults', file['descriptor']['vaults'])}
+
+    def note_holds(self):
+        """Remembers the holds that name a single share, for linked_by_one()."""
+        for file in (file for who in self.admins for file in glob.glob(self.folder(who) + '/holds/*.jsonl')):
+            tags = decode(json.loads(read(file))['statement'].get('keys', ''))
+            self.held |= {tags} if len(tags) == TAG_BYTES else set()
 
     def holders(self, name):
         return [vault['vault_id'] for vault in self.descriptor(name)['vaults']]
@@ -100,16 +106,13 @@ def linked_by_one(team, name):
     """Describes each vault that knows two shares of a split, or the terms that come with its k and n.
 
     A hold on one share is public, but has only the start of its handle, and does not say whose share that is."""
-    files = glob.glob(team.folder('ann') + '/holds/*.jsonl')
-    tags = (decode(json.loads(read(file))['statement'].get('keys', '')) for file in files)
-    held = {tag for tag in tags if len(tag) == TAG_BYTES}
     found = []
     for host in vault_host.hosts:
         view = recorded_at(host.record)
 
         def knows(text):
             start, rest = decode(text)[:TAG_BYTES], decode(text)[TAG_BYTES:]
-            return any(form in view[part] for form in forms(rest if start in held else start) for part in PARTS)
+            return any(form in view[part] for form in forms(rest if start in team.held else start) for part in PARTS)
 
         for split in (split for split in team.splits.values() if split['name'] == name):
             known = [field for field in ('link_secret', 'split_id', 'key_id') if knows(split[field])]
@@ -153,13 +156,17 @@ def life(team):
         return run('ann', name, 'key dis' + right)
 
     def freeze(name):
+        team.descriptor(name)
         views = run('ann', name, 'key freeze')
-        works(f'{name} is unfrozen after a freeze at every vault', team.by_quorum('key', 'unfreeze', '--key', name))
-        with team.without_holder(name):
-            works(f'{name} is frozen without one vault', team.at('ann', 'key', 'freeze', '--key', name))
-        team.at('ann', 'repair', '--key', name)
         works(f'{name} is unfrozen', team.by_quorum('key', 'unfreeze', '--key', name))
         return views
+
+    def freeze_in_outage(name):
+        with team.without_holder(name):
+            works('it is frozen without one vault', team.at('ann', 'key', 'freeze', '--key', name))
+        team.note_holds()
+        team.at('ann', 'repair', '--key', name)
+        works('and unfrozen', team.by_quorum('key', 'unfreeze', '--key', name))
 
     def reshare(name):
         team.descriptor(name)
@@ -186,6 +193,8 @@ def life(team):
            len(common))
         if step in (split, freeze):
             ok("they have something of an ordinary secret's", linked_by_two(step('ordinary'), others))
+        if step is freeze:
+            freeze_in_outage('hidden')
     ok('one vault knows the other shares of that one', linked_by_one(team, 'ordinary'))
     ok('the secret has got new shares', team.descriptor('hidden')['generation'] == 1)
     none_is_told('so far')
@@ -205,6 +214,7 @@ def life(team):
     by_everybody('after a restore')
     with team.without_holder('hidden'):
         team.by_quorum('key', 'delete', '--key', 'hidden')
+    team.note_holds()
     ok('it is deleted', not team.recovers('hidden'))
     none_is_told('in the end')
 
