@@ -66,6 +66,10 @@ def repeating():
     ok('and removes its request', waiting(team) == [other], waiting(team))
     ok('a second signature needs new approvals', ask(team, 'ci', *SIGN, 'app.bin') != code)
 
+    team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'nightly', '--policy', 'policy.json')
+    codes = [ask(team, 'ci', 'sign', '--key', key, 'app.bin') for key in ('release', 'nightly')]
+    ok('each key keeps its own request for the same input', set(codes) <= set(waiting(team)), codes, waiting(team))
+
     before = waiting(team)
     refused('a user learns which role it lacks', team.at('job', *SIGN, 'app.bin'), '--role creator', '[DENIED]')
     refused('an OpenPGP signature cannot be repeated without its time',
