@@ -90,7 +90,7 @@ static int zsh(struct tool *t)
            "_pleiad_names() {\n"
            "    local dir=${(Q)opt_args[--dir]/#\\~/$HOME}\n"
            "    compadd -- ${(f)\"$(pleiad completion names $1 ${dir:+--dir=$dir} 2> /dev/null)\"} "
-           "||\n        { [[ $1 == keys ]] && _files }\n}\n"
+           "||\n        { [[ $1 == (keys|principals) ]] && _files }\n}\n"
            "case \"$CURRENT $words[2] $words[3]\" in\n'2 '*) items=(");
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
         zsh_item(n->name, n->summary);

@@ -735,6 +735,29 @@ pl_err pl_roster_intention(struct pl_wr *out, struct pl_crypto *c,
     return pl_wr_end(out);
 }
 
+static bool has_same_field(const struct page *p, const char *name)
+{
+    return pl_span_eq(pl_json_member(p->was->annex, name), pl_json_member(p->is->annex, name));
+}
+
+/* What cannot be shown must at least be mentioned. */
+static void tell_incomplete_annex(const struct page *p)
+{
+    if (!p->was->annex_sha256 || !p->is->annex_sha256 ||
+        memcmp(p->was->annex_sha256, p->is->annex_sha256, PL_SHA256_BYTES) == 0)
+        return;
+    if (!p->was->annex.n || !p->is->annex.n) {
+        pl_display_line(p->w, "Possibly change the applications' builds or the workloads' logins; "
+                              "that part of the roster is missing, so check `pleiad team show`.");
+        return;
+    }
+    pl_display_applications(p);
+    if (!has_same_field(p, PL_ANNEX_LOGINS) ||
+        !has_same_field(p, pl_supplement_member(PL_PART_LOGINS)))
+        pl_display_line(p->w, "Change the workloads' logins; the details are missing, so check "
+                              "`pleiad team show`.");
+}
+
 pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster *was,
                          const struct pl_roster *is)
 {
@@ -759,8 +782,8 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
                              "file with the rest of one is missing.");
     if (was->annex.n && is->annex.n && pl_annex_is_complete(was) && pl_annex_is_complete(is))
         tell_annex(&p);
-    else if (was->annex.n && is->annex.n)
-        pl_display_applications(&p);
+    else
+        tell_incomplete_annex(&p);
     tell_settings(&p);
     return pl_wr_end(out);
 }

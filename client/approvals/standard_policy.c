@@ -396,7 +396,8 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
     if (m.differences) {
         tell_differences(p, standard, policy);
         pl_note_aim(p, PL_AIM_ODD_POLICY, name);
-    } else if (!is_for_newcomer(p, &m, set | managers)) {
+    } else if (pl_approved_count(p->was->approved, name) ||
+               !is_for_newcomer(p, &m, set | managers)) {
         pl_note_aim(p, PL_AIM_POLICY, name);
     }
     if (!m.kind->is_kv)

@@ -182,8 +182,9 @@ static pl_err take_roster(struct document **out, struct pl_history *h, struct pl
         const struct pl_roster_member *was = basis ? pl_roster_signer(r, i, basis) : NULL;
         add_signer(*out, was && was->admin_bit ? was : pl_roster_signer(r, i, r));
     }
-    if ((*out)->roster)
-        return PL_OK;
+    if ((*out)
+            ->roster) /* the signatures also verify for a copy whose vault has left out the annex */
+        return unless_invalid(pl_annex_offer((*out)->roster, h->team->crypto, r->annex));
     (*out)->roster = r;
     r = NULL;
     return learn_keys(h->team, (*out)->roster);
@@ -272,17 +273,24 @@ pl_err pl_history_team_add(struct pl_history *h, const struct pl_audit_log *log,
 
 /* ---- Events ---------------------------------------------------------------------------------- */
 
-/* When the first vault of that time logged it. A vault that joined later has logged it only then,
- * so without any other, the date is the one that was signed. */
+/* The median of the times at which the vaults of that time logged it, so that one of them cannot
+ * move an act out of the reader's period. A vault that joined later has logged it only then, so
+ * without any other, the date is the one that was signed. */
 static int64_t time_of(const struct pl_history *h, const struct document *d)
 {
     const struct pl_roster *then = d->roster ? d->roster : roster_at(h, d->hold->m.serial, NULL);
-    int64_t first_s = 0;
-    for (const struct logged *at = d->at; at < d->at + d->vaults; at++)
-        if (at->when_s && pl_roster_vault(then, at->vault_id) && (!first_s || at->when_s < first_s))
-            first_s = at->when_s;
-    if (first_s)
-        return first_s;
+    int64_t sorted_s[PL_VAULTS_MAX];
+    size_t n = 0;
+    for (const struct logged *at = d->at; at < d->at + d->vaults; at++) {
+        if (!at->when_s || !pl_roster_vault(then, at->vault_id))
+            continue;
+        size_t i = n++;
+        for (; i && sorted_s[i - 1] > at->when_s; i--)
+            sorted_s[i] = sorted_s[i - 1];
+        sorted_s[i] = at->when_s;
+    }
+    if (n)
+        return sorted_s[n / 2];
     return d->roster ? d->roster->m.date : d->hold->m.date;
 }
 

@@ -141,6 +141,9 @@ pl_err pl_webhook_read(struct pl_wr *out, const char *path)
 {
     struct pl_inbox_http h = {0};
     PL_TRY(pl_hsm_explain(pl_input_read_token(out, path, WEBHOOK_MAX - 1), "%s", path));
+    const char *remedy = pl_input_damage(pl_wr_span(out)).remedy;
+    if (remedy)
+        return pl_hsm_explain(PL_FAIL(NET_ADDRESS), "%s: %s", path, remedy);
     bool plain = true;
     for (size_t i = 0; i < out->n; i++)
         plain &= out->p[i] > ' ' && out->p[i] <= '~';

@@ -75,7 +75,7 @@ cat cy.pub ci.ssh > both.ssh
 cut -c1-60 cy.pub > cut.ssh
 ok "two keys in one file" fails 1 'both.pub.*several public keys' signing --approver both.pub
 ok "two OpenSSH keys in one file" fails 1 'both.ssh.*several public keys' signing --approver both.ssh
-ok "a truncated OpenSSH key" fails 1 'cut.ssh.*must be ssh-ed25519' signing --approver cut.ssh
+ok "a truncated OpenSSH key" fails 1 'cut.ssh.*incomplete or damaged' signing --approver cut.ssh
 sed -E 's/("min_svn": ?[0-9]+)/\1.5/' web.profile > fraction.profile
 ok "a fraction is located in its file" fails 1 'fraction.profile:1:[0-9]+' disk --app fraction.profile
 ok "a placeholder measurement" fails 1 'zero.profile.*POLICY_PLACEHOLDER' disk --app zero.profile

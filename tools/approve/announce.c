@@ -60,8 +60,9 @@ static pl_err write_message(struct pl_wr *out, const struct pl_waiting *w, struc
     return pl_wr_end(out);
 }
 
-/* A request that is forged, or is gone meanwhile, needs no message. */
-static pl_err announce(struct tool_requests *r, struct tool *t, struct pl_waiting *w)
+/* A request that is forged, or is gone meanwhile, gets no message. */
+static pl_err announce(bool *out_sent, struct tool_requests *r, struct tool *t,
+                       struct pl_waiting *w)
 {
     struct pl_wr url PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr message PL_CLEANUP(pl_wr_free) = pl_wr_heap(MESSAGE_BYTES);
@@ -72,13 +73,20 @@ static pl_err announce(struct tool_requests *r, struct tool *t, struct pl_waitin
         return pl_err_may_pass(loaded) ? loaded : PL_OK;
     PL_TRY(write_message(&message, w, r->keys.hsm));
     PL_TRY(pl_webhook_read(&url, tool_text(t, "webhook")));
-    return pl_webhook_send((const char *)url.p, pl_wr_span(&message));
+    PL_TRY(pl_webhook_send((const char *)url.p, pl_wr_span(&message)));
+    *out_sent = true;
+    return PL_OK;
 }
 
-/* A joint request adds nothing to its parts. */
-static bool needs_people(const struct pl_waiting_info *info)
+/* A joint request adds nothing to its parts, provided that they wait too. */
+static bool needs_people(const struct pl_waiting_list *all, const struct pl_waiting_info *info)
 {
-    return info->error == PL_OK && !info->parts && !info->in_force;
+    size_t parts = 0;
+    for (size_t i = 0; info->parts && i < all->n; i++) {
+        const struct pl_waiting_info *other = pl_waiting_about(all->at[i]);
+        parts += !other->parts && pl_waiting_joins(info, other);
+    }
+    return info->error == PL_OK && !info->in_force && (!info->parts || parts < info->parts);
 }
 
 pl_err tool_announce_requests(struct tool *t, struct pl_hsm *hsm)
@@ -94,13 +102,13 @@ pl_err tool_announce_requests(struct tool *t, struct pl_hsm *hsm)
     if (tool_exists(path))
         PL_TRY(tool_read(&before, path, IDS_BYTES));
     for (size_t i = 0; i < all.n; i++) {
-        if (!needs_people(pl_waiting_about(all.at[i])))
+        if (!needs_people(&all, pl_waiting_about(all.at[i])))
             continue;
         pl_hex(id, PL_ARR(pl_waiting_about(all.at[i])->id));
-        const bool is_new = !pl_span_contains(pl_wr_span(&before), id);
-        if (is_new && e == PL_OK)
-            e = announce(&r, t, all.at[i]);
-        if (is_new && e != PL_OK)
+        bool is_sent = pl_span_contains(pl_wr_span(&before), id);
+        if (!is_sent && e == PL_OK)
+            e = announce(&is_sent, &r, t, all.at[i]);
+        if (!is_sent)
             continue;
         pl_wr_str(&known, id);
         pl_wr_u8(&known, '\n');

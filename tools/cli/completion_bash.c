@@ -63,7 +63,7 @@ void tool_completion_bash(void)
            "    while IFS= read -r name; do\n"
            "        [[ $name != \"$cur\"* ]] || COMPREPLY+=(\"$name\")\n"
            "    done < <(pleiad completion names \"$1\" \"${dir[@]}\" 2> /dev/null)\n"
-           "    [[ ${#COMPREPLY[@]} != 0 || $1 != keys ]] ||\n"
+           "    [[ ${#COMPREPLY[@]} != 0 || ($1 != keys && $1 != principals) ]] ||\n"
            "        COMPREPLY=($(compgen -f -- \"$cur\"))\n}\n"
            "_pleiad()\n{\n"
            "    local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]}\n"

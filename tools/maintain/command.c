@@ -67,7 +67,9 @@ static int check_webhook(const struct tool *t)
     const pl_err e = path ? pl_webhook_read(&url, path) : PL_OK;
     if (e == PL_OK)
         return -1;
-    return tool_usage(t, "--webhook: %s", pl_error_message(e, pl_hsm_detail()));
+    return tool_usage(t, "--webhook: %s",
+                      pl_err_code(e) == PL_E_NET_ADDRESS ? pl_hsm_detail()
+                                                         : pl_error_message(e, pl_hsm_detail()));
 }
 
 static int maintain(struct tool *t)

@@ -35,7 +35,7 @@ static const char *find_obstacle(const struct tool *t, const struct tool_use *u)
 {
     const bool is_dated_now =
         tool_is_openpgp(t) && tool_takes(t, "signed-at") && !tool_text(t, "signed-at");
-    if (u->call.op == PL_HSM_WRAP)
+    if (u->call.op == PL_HSM_WRAP || u->call.op == PL_HSM_MAC || u->call.op == PL_HSM_MAC_VERIFY)
         return "every member could test guesses of the plaintext against its digest; send a file "
                "from `pleiad approval request` instead";
     if (is_dated_now && !tool_use_wait_s(t))

@@ -81,6 +81,13 @@ def repeating():
               '--policy', write('kek.json', json.dumps(policy)))
     refused("a plaintext's digest stays out of the records", team.at('ci', 'wrap', '--key', 'kek', input='1234'),
             'guesses of the plaintext', '[DENIED]')
+    policy['operations'] = [{**rule, 'allow': ['mac', 'mac_verify']} if rule['id'] == 'use' else rule
+                            for rule in policy['operations']]
+    team.does('ann', 'key', 'create', '--type', 'hmac_sha256', '--name', 'pins',
+              '--policy', write('pins.json', json.dumps(policy)))
+    for command in ['mac'], ['mac-verify', '--tag', 'ab' * 32]:
+        refused(f'so does that of the input of {command[0]}', team.at('ci', *command, '--key', 'pins', input='1234'),
+                'guesses of the plaintext', '[DENIED]')
     ok('none of them leaves a request', waiting(team) == before)
 
 
@@ -154,6 +161,9 @@ def webhook():
                        ('another scheme', write('ftp', url.replace('http', 'ftp'))),
                        ('http to another address', write('plain', url.replace('127.0.0.1', '127.0.0.2')))]:
         ok(f'{what} is a usage error', maintain(file).returncode == 2)
+
+    for words, text in ('fence', f'```\n{url}\n```\n'), ('quoted', f'> {url}\n'), ('no-break', f'{url}\u00a0\n'):
+        ok(f'a pasted URL is named: {words}', words in maintain(write('pasted', text)).stderr)
 
     use = ask(team, 'ci', *SIGN, write('<!here> @all `*x*.bin', 'the contents of a release'))
     Chat.status = 500

@@ -160,6 +160,10 @@ def dnssec(team):
     ok('the public file is named', done.returncode == 1 and '.private' in done.stderr, said(done))
 
 
+def armor(label):
+    return f'-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n'
+
+
 def formats():
     team = Reference()
     dnssec(team)
@@ -207,8 +211,8 @@ def formats():
     for words, start in (('JCEKS', b'\xce\xce\xce\xce\0\0\0\2'), ('.snk', b'\7\2\0\0\0\x24\0\0RSA2'),
                          ('Dropbear', b'\0\0\0\x0bssh-ed25519'), ('Dropbear', b'\0\0\0\x13ecdsa-sha2-nistp256'),
                          ('pk12util', b'SQLite format 3\0'), ('gpg-agent', 'Created: 1\nKey: (private-key (ecc'),
-                         ('cosign', '-----BEGIN ENCRYPTED SIGSTORE PRIVATE KEY-----\n'),
-                         ('TPM', '-----BEGIN TSS2 PRIVATE KEY-----\n'), ('age -d', 'age-encryption.org/v1\n'),
+                         ('cosign', armor('ENCRYPTED SIGSTORE PRIVATE KEY')),
+                         ('TPM', armor('TSS2 PRIVATE KEY')), ('age -d', 'age-encryption.org/v1\n'),
                          ('minisign', 'untrusted comment: key\n'), ('.NET', '<RSAKeyValue><Modulus>'),
                          ('Ethereum', '{"crypto": {"kdfparams": '), ('Tink', '{"primaryKeyId": 1'),
                          ('TSIG', 'key "a" {\n\talgorithm hmac-sha256;\n'), ('not hmac_sha256', zone)):

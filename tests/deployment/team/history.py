@@ -12,7 +12,7 @@ import time
 from harness import consoles
 from harness.console_user import Administrator
 from harness.listed_app import ListedApp
-from harness.reference import Reference, b64, end, ok, play, read, said, until, works
+from harness.reference import Reference, b64, end, ok, play, read, said, until, works, write
 from harness.waiting import Typed, approve, ask
 
 REFUSALS_S = 61  # A vault logs the refusals that it has counted once a minute.
@@ -78,6 +78,18 @@ def events():
        sum('Add the vault' in act['text'] for act in later) == 1, told(later))
     team.does('ann', 'dev', 'down')
     ok('the archive alone has them', told(acts(team, '--all', since, '--archive=archive')) == told(found))
+
+
+def large_logins():
+    team = Reference()
+    roles = {f'role-{n}': {'role_id': f'role-{n}-' + 'x' * 40, 'policies': ['shop']} for n in range(300)}
+    for path in 'secret/shop/*', 'secret/*':
+        document = {'pleiad_logins': 2, 'agents': 'agents', 'mounts': {'approle': {'type': 'approle', 'roles': roles}},
+                    'policies': {'shop': [{'paths': [path], 'operations': ['read']}]}}
+        team.does('cy', 'team', 'add', '--logins', write('logins.json', json.dumps(document)), 'main',
+                  *team.quorum('cy'))
+    found = [act['text'] for act in acts(team, '--all', '--by=cy') if "the workloads' logins" in act['text']]
+    ok('both changes of logins that fit no log entry are acts', len(found) == 2, acts(team, '--all', '--by=cy'))
 
 
 def later_keys():

@@ -65,7 +65,7 @@ OTHER_OPTIONS = {
                                 'program restart socket uki measured',
     'secret bytes, of which each one counts': 'key-file new-key-file passphrase-file pin-file env-file environment',
     'another program owns the format': 'events grub-config runtime-log jwks',
-    'a bearer token': 'token token-file to-token console-token listen-token',
+    'a bearer token, or a URL that is one': 'webhook token token-file to-token console-token listen-token',
     'PEM, as for --dev-root and --identity': 'ca-file console-ca to-ca tls-ca tls-cert tls-client-ca tls-key root '
                                              'issuer add-auditor sign recovery',
     "one of Pleiad's documents, as for --policy": 'approval build bundle config file grant keymaker-profile kv-policy '

@@ -67,7 +67,8 @@ def completion():
     for line, names in [('sign --key r', ['release']), ('key restore ', ['release']), ('sign --key scr', ['script']),
                         ('team remove a', ['ann', 'agent1', 'agent2']), ('team suspend b', ['ben']),
                         ('audit read --by c', ['cy']), ('key allow --to ag', ['agent1', 'agent2', 'agents']),
-                        ('team add --group ag', ['agents']), ('profile list --app ', ['shop'])]:
+                        ('team add --group ag', ['agents']), ('policy new signing --approver b', ['ben']),
+                        ('profile list --app ', ['shop'])]:
         ok(f'`pleiad {line}` completes while no vault runs', offered(line) == names, offered(line))
     ok('a missing folder has no names', offered('team remove a', 'none') == [])
     for words in '--dir ', '--dir = ':
