@@ -136,6 +136,8 @@ class Drawing:
         fields = {'on': node, 'for': self.between(100, 2000) if dice.random() < 0.3 else self.between(2000, 40000)}
         if kind == 'reset' or (kind in ('kill', 'power-cut') and node not in VAULTS):
             fields['for'] = self.between(1, 300)
+        if kind == 'reset' and is_sure:  # It begins after a send, and must last until the next one.
+            fields['for'] = 300
         if kind == 'latency':
             fields['by'] = self.between(5, 1500)
         if kind == 'clock-skew':

@@ -77,7 +77,8 @@ def imports():
     refused('an unknown subkey that signs is named', f'{first[-16:].lower()}, (unsupported)',
             *command('ed25519', 'no', 'signs'))
     export('--armor', '--export-secret-keys')
-    refused('half a file is refused', 'damaged', *command('ed25519', 'no', write('half', contents('export')[:400])))
+    refused('half a file is refused', 'incomplete',
+            *command('ed25519', 'no', write('half', contents('export')[:400])))
     refused('and a certificate', 'without a secret key', *command('ed25519', 'no', export('--export')))
     subkey = generate('--quick-add-key', first, 'rsa2048', 'sign')
     refused('two signing keys are named', f'{first[-16:]}, {subkey[-16:]}'.lower(),

@@ -82,7 +82,8 @@ def events():
 
 def large_logins():
     team = Reference()
-    roles = {f'role-{n}': {'role_id': f'role-{n}-' + 'x' * 40, 'policies': ['shop']} for n in range(300)}
+    roles = {f'role-{n}': {'role_id': f'role-{n}-' + 'x' * 40, 'policies': ['shop'], 'secret_ids': []}
+             for n in range(700)}
     for path in 'secret/shop/*', 'secret/*':
         document = {'pleiad_logins': 2, 'agents': 'agents', 'mounts': {'approle': {'type': 'approle', 'roles': roles}},
                     'policies': {'shop': [{'paths': [path], 'operations': ['read']}]}}
