@@ -378,7 +378,8 @@ class From040(Upgrade):
         self.phase.change(team.approve, colleague, team.ask(*asking))
         ok('and then no longer does', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
         refused('an agent can no longer destroy a key',
-                team.at('agent1', 'key', 'destroy', '--key', 'dropped', '--yes', '-v'), 'before its seven days are over')
+                team.at('agent1', 'key', 'destroy', '--key', 'dropped', '--yes', '-v'),
+                'before its seven days are over')
 
     def finish(self):
         self.follow(6)

@@ -100,7 +100,7 @@ def changes(key):
 def approvals():
     policy = write('guarded.json', pleiad('policy', 'new', 'signing', '--client=ann', '--approver=ben'))
     key = Key(team, 'guarded', '--policy', policy)
-    refused('a guarded key does not sign without an approval', key.sign(), 'approval')
+    refused('a guarded key does not sign without an approval', key.sign(), 'waits until ben')
     approval = key.approval()
     refused('or for another message', key.call('sign', *approval, input='another'), 'STATEMENT_PARAMS')
     ok('it signs the approved one', key.signs(*approval))
