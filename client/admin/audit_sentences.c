@@ -183,10 +183,13 @@ static void put_application(struct pl_wr *w, const struct act *a, const char *pr
         pl_wr_str(w, "an application");
 }
 
+/* Whether a change of the team was made in a roster that is missing. */
+static bool is_in_gap(const struct act *a) { return pl_span_starts(raw(a, "text"), "\"between "); }
+
 static const char *unnamed_caller(const struct act *a)
 {
     if (is(a, "kind", "ROSTER")) /* nobody signs the first roster */
-        return "the founder";
+        return is_in_gap(a) ? "somebody" : "the founder";
     return has(a, "error") ? "an unknown caller" : "the vaults";
 }
 
@@ -548,7 +551,7 @@ static void put_what(struct pl_wr *w, const struct act *a)
     if (is(a, "kind", "ROSTER")) {
         pl_wr_str(w, "changed the team");
         put_field(w, " with ", a, "approved_by");
-        put(w, " in ", text);
+        put(w, is_in_gap(a) ? " " : " in ", text);
         return;
     }
     if (a->verb->kind) {
@@ -598,7 +601,10 @@ static pl_err tell(const struct act *a, const struct pl_audit_wording *order)
     struct pl_wr w = pl_wr_fixed(what, sizeof(what) - 1);
     put_what(&w, a);
     w = pl_wr_fixed(vaults, sizeof(vaults) - 1);
-    put_vaults(&w, a);
+    if (of_team && pl_span_zero(PL_ARR(a->entry->vault_id)))
+        pl_wr_str(&w, "from the folder");
+    else
+        put_vaults(&w, a);
     return order->each(order->arg,
                        &(struct pl_audit_sentence){.when_s = a->entry->act_s,
                                                    .who = a->who,

@@ -736,7 +736,7 @@ pl_err pl_roster_intention(struct pl_wr *out, struct pl_crypto *c,
 }
 
 pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster *was,
-                         const struct pl_roster *is)
+                         const struct pl_roster *is, bool is_plain)
 {
     static const struct pl_roster_request none;
     const struct page p = {.w = out, .c = c, .request = &none, .was = was, .is = is, .brief = true};
@@ -744,7 +744,9 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     tell_custodians(&p);
     pl_display_vault_changes(&p);
     pl_display_vault_history(&p);
-    pl_display_builds(&p);
+    struct page builds = p;
+    builds.aims = is_plain ? &(struct pl_aims){0} : NULL;
+    pl_display_builds(&builds);
     if (!pl_roster_same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
     for (size_t i = 0; i < was->approved.n; i++)

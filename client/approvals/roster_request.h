@@ -52,9 +52,10 @@ PL_CHECKED pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c,
 PL_CHECKED pl_err pl_roster_intention(struct pl_wr *out, struct pl_crypto *c,
                                       const struct pl_roster_request *r, bool is_for_admin);
 /* The difference between any two rosters, without their holds, their configurations and the texts
- * of their policies. */
+ * of their policies. If `is_plain`, the vaults' builds are worded as in pl_roster_intention(). */
 PL_CHECKED pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c,
-                                    const struct pl_roster *was, const struct pl_roster *is);
+                                    const struct pl_roster *was, const struct pl_roster *is,
+                                    bool is_plain);
 /* Whether the signers see all of `next`: it has a new administrator or a higher quorum, or is the
  * first with vaults of a team that was founded with a quorum. */
 bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roster *next);

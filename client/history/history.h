@@ -45,7 +45,8 @@ PL_CHECKED pl_err pl_history_team_add(struct pl_history *h, const struct pl_audi
  * until the next roster is added. */
 struct pl_audit_entry pl_history_team_name(const struct pl_history *h,
                                            const struct pl_audit_entry *entry);
-/* Adds an act to `ready` for each hold, and for each change that a roster has made. */
+/* Adds an act to `ready` for each hold, and for each change that a roster has made. The folder
+ * supplies rosters that the logs lack. A change whose roster is still missing has no member. */
 PL_CHECKED pl_err pl_history_team_tell(struct pl_history *h);
 void pl_history_team_free(struct pl_history_team *team); /* NULL is allowed */
 

@@ -1,5 +1,6 @@
-/* The team's part of a history: the rosters and holds that the vaults have logged. A vault could
- * log anything, so each one counts only if the administrators of its time have signed it. */
+/* The team's part of a history: the rosters and holds that the vaults have logged, and the rosters
+ * of the folder. A vault could log anything, so each one counts only if the administrators of its
+ * time have signed it. */
 #include "client/admin/audit.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
@@ -27,7 +28,7 @@ struct document {
         int64_t when_s;
         bool proved;
     } at[PL_VAULTS_MAX];
-    size_t vaults;
+    size_t vaults; /* 0: only the folder has it */
 };
 
 struct pl_history_team {
@@ -286,9 +287,10 @@ static int64_t time_of(const struct pl_history *h, const struct document *d)
     return d->roster ? d->roster->m.date : d->hold->m.date;
 }
 
-/* Adds one act, which has an event for each vault that has logged the document. */
+/* Adds one act, which has an event for each vault that has logged the document. Anybody may be the
+ * author of an act that is not `by_signers`, so only its time can leave it out. */
 static pl_err add_act(struct pl_history *h, const struct document *d, const char *op,
-                      const char *text)
+                      const char *text, bool by_signers)
 {
     struct approvers names;
     struct pl_descriptor_info no_key = {0};
@@ -297,13 +299,14 @@ static pl_err add_act(struct pl_history *h, const struct document *d, const char
                                    .text = text,
                                    .when_s = time_of(h, d),
                                    .of_vault = true};
-    name_signers(&entry, &names, h, d);
-    if (!pl_history_selects(h, &entry))
+    if (by_signers)
+        name_signers(&entry, &names, h, d);
+    if (by_signers ? !pl_history_selects(h, &entry) : entry.when_s < h->order.since_s)
         return PL_OK;
-    h->matched = true;
-    for (const struct logged *at = d->at; at < d->at + d->vaults; at++) {
+    h->matched |= by_signers;
+    for (const struct logged *at = d->at; at < d->at + (d->vaults ? d->vaults : 1); at++) {
         entry.index = at->index;
-        entry.receipt = at->proved ? "" : NULL;
+        entry.receipt = at->proved || !d->vaults ? "" : NULL;
         memcpy(no_key.vault->place.vault_id, at->vault_id, PL_ID_BYTES);
         PL_REQUIRE(h->ready.n < h->order.events_max, AUDIT_LONG);
         PL_TRY(pl_audit_events_add(&h->ready, &entry, NULL, &no_key));
@@ -311,13 +314,31 @@ static pl_err add_act(struct pl_history *h, const struct document *d, const char
     return PL_OK;
 }
 
+/* If the hold's own roster is missing, a later one may name the member whom it suspends. */
+static const char *name_subject(char out[static PL_HOLD_TEXT_SIZE], const struct pl_history *h,
+                                const struct pl_hold *hold)
+{
+    const struct pl_roster *then = roster_at(h, hold->m.serial, NULL);
+    const struct pl_roster *best = pl_hold_member(hold, then) ? then : NULL;
+    for (size_t i = 0; i < h->team->documents; i++) {
+        const struct pl_roster *r = h->team->document[i].roster;
+        if (r && r->m.serial >= hold->m.serial && (!best || r->m.serial < best->m.serial) &&
+            pl_hold_member(hold, r))
+            best = r;
+    }
+    if (!best && hold->m.subject == PL_API_HOLD_MEMBER)
+        return "suspended a member whom no known roster names";
+    pl_hold_name_subject(out, hold, best ? best : then);
+    return out;
+}
+
 static pl_err tell_hold(struct pl_history *h, const struct document *d)
 {
     char text[PL_HOLD_TEXT_SIZE];
     const enum pl_api_hold_subject subject = d->hold->m.subject;
     const char *op = subject == PL_API_HOLD_BUILD ? "retire_build" : "suspend";
-    pl_hold_name_subject(text, d->hold, roster_at(h, d->hold->m.serial, NULL));
-    return add_act(h, d, pl_subject_is_keys(subject) ? "hold_keys" : op, text);
+    return add_act(h, d, pl_subject_is_keys(subject) ? "hold_keys" : op,
+                   name_subject(text, h, d->hold), true);
 }
 
 static void list_ended_holds(struct pl_wr *w, const struct pl_history *h,
@@ -326,40 +347,35 @@ static void list_ended_holds(struct pl_wr *w, const struct pl_history *h,
     char text[PL_HOLD_TEXT_SIZE];
     for (size_t i = 0; pl_roster_takes_holds(is) && i < h->team->documents; i++) {
         const struct pl_hold *hold = h->team->document[i].hold;
-        if (hold && hold->m.serial <= was->m.serial && pl_hold_check(hold, was) == PL_OK &&
-            pl_hold_check(hold, is) != PL_OK)
-            pl_display_line(w, "End this restriction: %s.",
-                            pl_hold_describe(text, hold, roster_at(h, hold->m.serial, NULL)));
+        if (hold && hold->m.serial < is->m.serial && pl_hold_check(hold, is) != PL_OK &&
+            (hold->m.serial > was->m.serial || pl_hold_check(hold, was) == PL_OK))
+            pl_display_line(w, "End this restriction: %s %s at %s.", h->team->document[i].signer[0],
+                            name_subject(text, h, hold), pl_date(hold->m.date).text);
     }
 }
 
 /* Appends a line for each change, whose details follow on indented lines. */
-static pl_err list_changes(struct pl_wr *w, const struct pl_history *h, const struct pl_roster *is)
+static pl_err list_changes(struct pl_wr *w, const struct pl_history *h, const struct pl_roster *was,
+                           const struct pl_roster *is)
 {
-    static const struct pl_roster nothing = {.m.name = ""};
-    const struct pl_roster *before = roster_at(h, is->m.serial - 1, is);
-    const struct pl_roster *was = before ? before : &nothing;
-    if (was->m.serial + 1 < is->m.serial)
-        pl_display_line(w,
-                        "The logs lack the rosters between %llu and this one, whose signers may "
-                        "have made the following changes.",
-                        (unsigned long long)was->m.serial);
-    PL_TRY(pl_roster_compare(w, h->team->crypto, was, is));
+    PL_TRY(pl_roster_compare(w, h->team->crypto, was, is, true));
     list_ended_holds(w, h, was, is);
     if (!w->n)
-        pl_display_line(w, "Change nothing that the audit can describe.");
+        pl_display_line(w, pl_span_eq(pl_json_member(was->statement, "vault_profiles"),
+                                      pl_json_member(is->statement, "vault_profiles"))
+                               ? "Change nothing that the audit can describe."
+                               : "Adjust the accepted builds to the vaults' configuration.");
     pl_wr_u8(w, '\0');
     return pl_wr_end(w);
 }
 
 /* Removes the first change from *lines. It keeps the start of the details that a colon announces.
  */
-static void next_change(char out[static PL_AUDIT_FIELD_SIZE], const char **lines, uint64_t serial)
+static void next_change(char out[static PL_AUDIT_FIELD_SIZE], const char **lines, const char *where)
 {
     size_t n = strcspn(*lines, "\n");
     const bool has_details = n && (*lines)[n - 1] == ':';
-    (void)snprintf(out, PL_AUDIT_FIELD_SIZE, "roster %llu: %.*s", (unsigned long long)serial,
-                   (int)n, *lines);
+    (void)snprintf(out, PL_AUDIT_FIELD_SIZE, "%s: %.*s", where, (int)n, *lines);
     for (*lines += n; strncmp(*lines, "\n ", 2) == 0; *lines += n) {
         const size_t at = strlen(out);
         *lines += 1 + strspn(*lines + 1, " ");
@@ -372,20 +388,60 @@ static void next_change(char out[static PL_AUDIT_FIELD_SIZE], const char **lines
     *lines += **lines == '\n';
 }
 
+static bool is_next(const struct pl_roster *was, const struct pl_roster *is)
+{
+    for (size_t i = 0; i < is->m.previous.n; i++)
+        if (pl_span_eq(is->m.previous.v[i], PL_ARR(was->sha256)))
+            return true;
+    return !is->m.previous.n;
+}
+
+/* After a gap, any of the missing rosters may have made a change, so none has known authors. */
 static pl_err tell_roster(struct pl_history *h, const struct document *d)
 {
+    static const struct pl_roster nothing = {.m.name = ""};
+    const struct pl_roster *before = roster_at(h, d->roster->m.serial - 1, d->roster);
+    const struct pl_roster *was = before ? before : &nothing;
+    const unsigned long long from = was->m.serial, to = d->roster->m.serial;
+    const bool is_known = is_next(was, d->roster);
     struct pl_wr changes PL_CLEANUP(pl_wr_free) = pl_wr_heap(CHANGES_BYTES);
-    char text[PL_AUDIT_FIELD_SIZE];
-    PL_TRY(list_changes(&changes, h, d->roster));
+    char text[PL_AUDIT_FIELD_SIZE], where[96];
+    (void)snprintf(where, sizeof(where), "roster %llu", to);
+    if (!is_known) {
+        (void)snprintf(text, sizeof(text), "%s: Sign this roster, whose own changes are unknown.",
+                       where);
+        PL_TRY(add_act(h, d, "change_team", text, true));
+        (void)snprintf(where, sizeof(where), "between rosters %llu and %llu, authors unknown", from,
+                       to);
+        pl_display_line(&changes, "The rosters in between are missing, and so is any change that "
+                                  "one of them undid.");
+    }
+    PL_TRY(list_changes(&changes, h, was, d->roster));
     for (const char *lines = (const char *)changes.p; *lines;) {
-        next_change(text, &lines, d->roster->m.serial);
-        PL_TRY(add_act(h, d, "change_team", text));
+        next_change(text, &lines, where);
+        PL_TRY(add_act(h, d, "change_team", text, is_known));
+    }
+    return PL_OK;
+}
+
+/* The folder keeps the first roster, the newest, and each that changed the administrators. */
+static pl_err take_chain(struct pl_history *h)
+{
+    const struct pl_chain *chain = &h->hsm->anchor->list->chain;
+    const struct pl_document_sources folder = {h->hsm->app, pl_hsm_sources(h->hsm).folder,
+                                               .vaults = &(struct pl_api_roster){0}};
+    for (size_t i = 0; i < chain->n; i++) {
+        struct document *d = NULL;
+        PL_TRY(take_roster(&d, h, chain->roster[i]->text));
+        if (d)
+            PL_TRY(unless_invalid(pl_annex_complete(d->roster, folder, PL_PART_ANNEX)));
     }
     return PL_OK;
 }
 
 pl_err pl_history_team_tell(struct pl_history *h)
 {
+    PL_TRY(h->team ? take_chain(h) : PL_OK);
     for (size_t i = 0; h->team && i < h->team->documents; i++) {
         const struct document *d = &h->team->document[i];
         if (d->roster)

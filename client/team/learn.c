@@ -325,7 +325,7 @@ pl_err pl_team_state_compare(struct pl_wr *out, const struct pl_team_state *own,
     pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
                     (unsigned long long)was->m.serial, pl_hex32(was->sha256).text,
                     (unsigned long long)is->m.serial, pl_hex32(is->sha256).text);
-    PL_TRY(pl_roster_compare(out, own->crypto, was, is));
+    PL_TRY(pl_roster_compare(out, own->crypto, was, is, false));
     if (pl_roster_has_annex(was) &&
         (!pl_roster_has_annex(is) || memcmp(was->annex_sha256, is->annex_sha256, 32) != 0))
         pl_display_line(out,

@@ -20,8 +20,8 @@ struct pl_audit_event {
     char *caller;      /* may be NULL; a caller outside a team has another key at each vault */
     uint8_t *transfer; /* the ids of a transfer's target and of the vaults that it declared gone */
     size_t transfer_ids;
-    uint8_t vault_id[32];
-    size_t vault; /* its position in the descriptor */
+    uint8_t vault_id[32]; /* zeros: no log has this roster, which comes from the folder */
+    size_t vault;         /* its position in the descriptor */
     uint64_t index;
     int64_t when_s;
     unsigned needed, holders; /* the key's threshold and vaults; holders is 0 if they are unknown */

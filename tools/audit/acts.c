@@ -1,5 +1,6 @@
 #include "tools/audit/acts.h"
 #include "tools/audit.h"
+#include "tools/audit/filter.h"
 #include "tools/audit_key.h"
 #include "tools/cli/screen.h"
 
@@ -12,6 +13,11 @@ void audit_put_text(struct pl_jw *j, const char *name, const char *text)
     if (!text)
         return;
     pl_jw_put_text(j, name, text);
+}
+
+static bool is_logged(const struct pl_audit_event *event)
+{
+    return !event->of_vault || !pl_span_zero(PL_ARR(event->vault_id));
 }
 
 /* `secret` is NULL unless the act has changed a KV secret whose path is known. */
@@ -27,7 +33,7 @@ static pl_err print_line(const struct tool *t, const struct pl_audit_event *even
     if (event->act_s)
         pl_jw_put_time(&j, "time", event->act_s);
     pl_jw_put_open(&j, "vaults", '[');
-    for (const struct pl_audit_event *e = event; e < event + n; e++) {
+    for (const struct pl_audit_event *e = event; e < event + n && is_logged(e); e++) {
         pl_jw_open(&j, '{');
         audit_put_text(&j, "caller", e->caller);
         pl_jw_key(&j, "index");
@@ -75,7 +81,24 @@ static void put_caller(struct tool_table *table, const struct pl_audit_event *ev
         tool_cell(table, principals);
 }
 
-static void put_row(struct tool_table *table, const struct pl_audit_event *event, size_t n,
+/* No other column shows why --by has selected the act of a requester. */
+static void put_what(struct tool_table *table, const struct tool *t,
+                     const struct pl_audit_event *event, const struct pl_history_path *secret)
+{
+    char text[AUDIT_WORDS], list[AUDIT_WORDS];
+    const struct pl_span who = audit_wanted_requester(t, pl_audit_field(list, event, "principals"));
+    const char *part = secret && secret->part ? "a part of " : "";
+    if (who.n)
+        tool_cellf(table, "%s%s; %.*s requested this", part, pl_audit_field(text, event, "text"),
+                   (int)who.n, (const char *)who.p);
+    else if (*part)
+        tool_cellf(table, "%s%s", part, pl_audit_field(text, event, "text"));
+    else
+        tool_cell(table, pl_audit_field(text, event, "text"));
+}
+
+static void put_row(struct tool_table *table, const struct tool *t,
+                    const struct pl_audit_event *event, size_t n,
                     const struct pl_history_path *secret)
 {
     char text[AUDIT_WORDS], when[PL_TIME_LEN + 1] = "", vaults[9 * PL_VAULTS_MAX] = "";
@@ -93,11 +116,8 @@ static void put_row(struct tool_table *table, const struct pl_audit_event *event
     tool_cell(table, pl_audit_field(text, event,
                                     *pl_audit_field(text, event, "approved_by") ? "approved_by"
                                                                                 : "approvers"));
-    if (secret && secret->part)
-        tool_cellf(table, "a part of %s", pl_audit_field(text, event, "text"));
-    else
-        tool_cell(table, pl_audit_field(text, event, "text"));
-    tool_cell(table, vaults);
+    put_what(table, t, event, secret);
+    tool_cell(table, is_logged(event) ? vaults : "(folder)");
     tool_cell(table, proved ? "yes" : "not yet");
     tool_cell(table, pl_audit_field(text, event, "reason"));
 }
@@ -177,7 +197,7 @@ pl_err audit_events_print(struct pl_audit_events *all, const struct pl_history_p
             pl_history_paths_find(paths, pl_audit_field(record, &all->event[i], "record"));
         n = pl_audit_act_length(all, i);
         if (!json)
-            put_row(&table, &all->event[i], n, secret);
+            put_row(&table, t, &all->event[i], n, secret);
         e = json ? print_line(t, &all->event[i], n, secret) : tool_table_flow(t, &table);
     }
     if (e == PL_OK && !json)

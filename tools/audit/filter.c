@@ -23,10 +23,27 @@ static bool lists(const char *principals, const char *name)
     return false;
 }
 
+static const char *member_in(const char *name)
+{
+    return strncmp(name, "team/", 5) == 0 ? name + 5 : name;
+}
+
+struct pl_span audit_wanted_requester(const struct tool *t, const char *principals)
+{
+    static const char group[] = "requester/";
+    const char *name;
+    for (struct pl_span one; pl_text_item(&one, &principals, ",");)
+        for (unsigned i = 0; pl_span_starts(one, group) && (name = tool_nth_if_taken(t, "by", i));
+             i++)
+            if (ends_with_name(one, member_in(name)))
+                return pl_span_sub(one, strlen(group), one.n - strlen(group));
+    return PL_LIT("");
+}
+
 static bool is_by(const struct pl_audit_entry *m, const char *name)
 {
-    const char *member = strncmp(name, "team/", 5) == 0 ? name + 5 : name;
-    return lists(m->member, member) || lists(m->principals, name) || lists(m->approvers, name) ||
+    return lists(m->member, member_in(name)) || lists(m->principals, name) ||
+           lists(m->approvers, name) ||
            (m->caller && strlen(name) >= AUDIT_KEY_DIGITS &&
             strncmp(m->caller, name, strlen(name)) == 0);
 }
@@ -59,7 +76,7 @@ bool audit_filter_selects(struct audit_filter *f, const struct pl_audit_entry *m
     for (unsigned i = 0; (name = tool_nth(t, "by", i)); i++)
         if (is_by(m, name))
             return true;
-    if (!tool_text(t, "by"))
+    if (!tool_text(t, "by") || audit_wanted_requester(t, m->principals).n)
         return true;
     warn_of_nameless(f, m);
     return false;

@@ -17,6 +17,8 @@ struct audit_filter {
     size_t nameless_keys;
 };
 
+/* The member who requested a change that another has presented, if --by names them; else empty. */
+struct pl_span audit_wanted_requester(const struct tool *t, const char *principals);
 /* Warns of an entry that it leaves out although its caller may be the wanted member. */
 bool audit_filter_selects(struct audit_filter *f, const struct pl_audit_entry *m);
 

@@ -4,7 +4,6 @@
 #include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/holds.h"
-#include "tools/cli/screen.h"
 #include "tools/key/access.h"
 
 #include <stdlib.h>
@@ -175,8 +174,7 @@ static pl_err show(struct tool_each *e, struct tool_each_key *key, struct pl_adm
     const struct pl_span rights = pl_span_str(pl_hsm_result_bytes(r, NULL));
     if (!e->t->json) {
         l->text.n = 0;
-        if (tool_columns())
-            put_state(&l->text, admin);
+        put_state(&l->text, admin);
         put_rights(&l->text, rights);
         PL_TRY(pl_wr_end(&l->text));
         return tool_each_set(e, key, TOOL_KEY_PLANNED, (const char *)l->text.p);

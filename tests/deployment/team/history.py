@@ -6,10 +6,12 @@
 import glob
 import json
 import re
+import shutil
 import sys
 import time
 
 from harness import consoles
+from harness.constellation import vaults
 from harness.console_user import Administrator
 from harness.listed_app import ListedApp
 from harness.reference import Reference, b64, end, ok, play, read, said, until, works
@@ -38,7 +40,7 @@ def events():
     team = Reference()
     founding = acts(team, '--all')
     ok('the history begins with the founding, and skips no roster',
-       founding[0]['text'].startswith('roster 1: ') and not any('logs lack' in act['text'] for act in founding),
+       founding[0]['text'].startswith('roster 1: ') and not any('unknown' in act['text'] for act in founding),
        founding)
     time.sleep(3)
     since = time.strftime('--since=%FT%TZ', time.gmtime(time.time() - 1))
@@ -76,8 +78,60 @@ def events():
     ok('a new vault repeats no event, and is one itself', told(later[:len(found)]) == told(found) and
        [act['time'] for act in later[:len(found)]] == [act['time'] for act in found] and
        sum('Add the vault' in act['text'] for act in later) == 1, told(later))
+    ok('its rows have no inner names', not re.search('config_root|TERMS|Change nothing', str(told(later))), told(later))
     team.does('ann', 'dev', 'down')
-    ok('the archive alone has them', told(acts(team, '--all', since, '--archive=archive')) == told(found))
+    alone = acts(team, '--all', since, '--archive=archive')
+    ok('the archive alone has them', told(act for act in alone if act['vaults']) == told(found), told(alone))
+    ok('the folder adds the newest roster', any('Add the vault' in act['text'] for act in alone), told(alone))
+    text = screen(team, 'audit', 'read', '--all', since, '--archive=archive')
+    ok('which no vault vouches for', '(from the folder)' in text and '00000000' not in text, text)
+
+
+def restored():
+    """All vaults are lost, and the archive ends before Cy's acts."""
+    team = Reference()
+    team.does('ann', 'key', 'create', '--type=p256', '--name=ca')
+    team.does('maintainer', 'maintain', '--once', '--archive=archive')
+    shutil.copytree('archive', 'behind')
+    team.does('cy', 'team', 'suspend', 'agent1')
+    works('Ben approves a member', approve(team, 'ben', ask(team, 'cy', 'team', 'add', 'mal=' + team.join('mal'))))
+    team.does('maintainer', 'maintain', '--once', '--archive=archive')
+    team.does('ann', 'dev', 'up', '--replace', '2')
+    team.does('ann', 'repair', '--all')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    team.does('ann', 'dev', 'lose', *[str(vault['number']) for vault in vaults().values()])
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    for custodian in 'custodian1', 'custodian2':
+        team.does(custodian, 'restore', '--open', 'restore.json', '--yes')
+    team.does('ann', 'restore', 'backups', '--yes', *team.quorum())
+    for archive in ('--archive=behind',), ():
+        for by in 'cy', 'ben', 'agent2':
+            found = told(acts(team, '--all', '--by', by, *archive))
+            added = [act for act in found if 'Add mal' in act[2]]
+            ok(f'--by {by} {archive} shows the change, and blames nobody', len(added) == 1 and
+               added[0][:2] == (None, None) and re.match(r'between rosters \d+ and \d+, authors unknown', added[0][2]),
+               found)
+        text = screen(team, 'audit', 'read', '--all', '--by=cy', *archive)
+        ok('a suspension names its member', 'cy suspended agent1' in text, text)
+        ok('a sentence has the gap too',
+           re.search(r'somebody changed the team between rosters \d+ and \d+, authors unknown: Add mal', text), text)
+    found = told(acts(team, '--all', '--by=ben', '--archive=behind'))
+    ok('the signers of the next roster are named', ('ann', 'ben', 'Sign this roster, whose own changes are unknown.')
+       in found, found)
+    found = told(acts(team, '--all', '--archive=archive'))
+    ok('an archive with that roster names its signers',
+       [act[:2] for act in found if 'Add mal' in act[2]] == [('cy', 'ben')], found)
+
+
+def requester():
+    team = Reference()
+    team.does('cy', 'key', 'create', '--type=p256', '--name=ca')
+    works('Ben presents a change', approve(team, 'ben', ask(
+        team, 'cy', 'key', 'allow', '--key=ca', '--to=agent1', '--op=sign')))
+    for by, is_named in (['--by=cy'], True), (['--by=team/cy'], True), (['--by=ben'], False), ([], False):
+        rows = [row for row in team.does('ann', 'audit', 'read', '--all', *by).splitlines() if 'was replaced' in row]
+        ok(f'with {by}, a pipe names the requester only if that explains the match',
+           rows and all(('; cy requested this' in row) == is_named for row in rows), rows)
 
 
 def later_keys():
@@ -129,14 +183,17 @@ LISTINGS = {
     'key describe': ('ann', ['--key=cold'], [r'frozen .* cold', r'^1 .* retired']),
     'key status': ('ann', ['--key=gone'], [' deleted ']),
     'key access': ('ann', ['--key=cold,gone'], [r'cold\b.*\n.*frozen', r'gone\b.*\n.*deleted', SUSPENDED]),
+    'key access --all': ('ann', [], [r'^  cold\n +frozen', r'^  warm\n(?! +(frozen|deleted))', SUSPENDED]),
+    'drill': ('ann', ['--all'], [FROZEN, DELETED]),
     'kv list': ('agent1', ['secret'], [r'db +\(deleted\)']),
 }
-# A script reads these marks from the lines of `key list` and `kv get` instead.
-TERMINAL_ONLY = {'key access': 2, 'kv list': 1}
+# A script reads this mark from `kv get` instead.
+TERMINAL_ONLY = {'kv list': 1}
 # These show files, documents or machines, which nobody retires, suspends, freezes or deletes.
 WITHOUT_STATES = {'approval list', 'approval show', 'collateral status', 'constellation status', 'dev status',
                   'grant show', 'identity show', 'import show', 'luks list', 'policy show', 'secret list',
-                  'secret status', 'tee show', 'vault list', 'vault status', 'vault-list show'}
+                  'secret status', 'tee show', 'vault list', 'vault status', 'vault-list show',
+                  'approval nonce', 'approval sign', 'policy render', 'profile review', 'secret inspect'}
 PAGES = {
     'suspensions': lambda page: [each['member'] for each in page['suspensions']] == ['agent2'],
     'builds': lambda page: [(each['state'], each.get('by')) for each in page['builds']] == [('retired', 'cy')],
@@ -147,8 +204,9 @@ PAGES = {
 
 def listing_commands(team):
     nouns = re.findall(r'^  pleiad (\S+)', team.does('ann', '--help', '--all'), re.M)
-    return {'status'} | {f'{noun} {verb}' for noun in nouns for verb in re.findall(
-        rf'^  pleiad {noun} (list|show|status|describe|access)\b', team.does('ann', noun, '--help'), re.M)}
+    lists = r'(?=(?:\S+ +)?(?:list|show|status|describe|access)\b)'  # in its name, or first in its description
+    return {'status', 'drill', 'key access --all'} | {f'{noun} {verb}' for noun in nouns for verb in re.findall(
+        rf'^  pleiad {noun} {lists}([a-z-]+) ', team.does('ann', noun, '--help'), re.M)}
 
 
 def listings():
@@ -158,7 +216,7 @@ def listings():
        commands ^ (LISTINGS.keys() | WITHOUT_STATES))
     app = ListedApp(team, kinds=('signing',))
     app.promote(1)
-    for key in 'cold', 'gone':
+    for key in 'cold', 'gone', 'warm':
         team.does('ann', 'key', 'create', '--type=p256', '--name', key)
     team.does('ann', 'key', 'rotate', '--key=cold')
     team.does('ann', 'key', 'rotate', '--key=cold', '--min-version=2')

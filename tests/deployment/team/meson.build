@@ -86,7 +86,7 @@ foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_hold
 endforeach
 test('team_former_keys', simulated, args: files('former_keys.py'), env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
-foreach name : ['events', 'later_keys', 'foreign_key', 'listings']
+foreach name : ['events', 'restored', 'requester', 'later_keys', 'foreign_key', 'listings']
   test('history_' + name, simulated, args: [files('history.py'), name], env: reference_env,
     depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
