@@ -217,6 +217,7 @@ static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
     PL_TRY(pl_approval_await_date(a));
     if (!pl_approval_about(a)->targets && find_reader(reader, t))
         spec.reader = reader;
+    pl_later_holds_foresee(a, tool_later_fate(t));
     if (details)
         tool_approval_show(stderr, a);
     else

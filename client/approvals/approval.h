@@ -4,6 +4,7 @@
 
 #include "client/admin/admin.h"
 #include "client/approvals/roster_request.h"
+#include "private/roster_warnings.h"
 
 /* Everything that is replaced when a signature is added. */
 struct pl_approval_content {
@@ -22,6 +23,7 @@ struct pl_approval {
     struct pl_wr readmissions;   /* a warning for each withdrawn key that its roster accepts */
     struct pl_wr later_holds;    /* see pl_team_find_later_holds() */
     struct pl_wr accepted_holds; /* the ids of those that the reader has agreed to end */
+    enum pl_later_fate later_fate;
     bool has_checked_sizes; /* the vaults have shown this program the copies that it confirms */
     char known_key[PL_APPROVAL_NAME + 1];
 };

@@ -30,6 +30,30 @@ void pl_note_aim_since(const struct page *p, size_t length, enum pl_aim aim)
         pl_note_aim(p, aim, NULL);
 }
 
+void pl_drop_aim(const struct page *p, enum pl_aim aim, const char *name)
+{
+    struct pl_aim_subjects *subjects = p->aims ? &p->aims->of[aim] : NULL;
+    for (size_t i = 0; subjects && i < subjects->n && subjects->n <= PL_AIM_NAMES; i++)
+        if (strcmp(subjects->name[i], name) == 0)
+            subjects->name[i] = subjects->name[--subjects->n];
+}
+
+static bool has_own_version(const struct pl_roster *r, const struct pl_roster *other,
+                            const char *name)
+{
+    for (size_t i = 0; i < r->approved.n; i++)
+        if (strcmp(r->approved.v[i].name, name) == 0 &&
+            pl_is_unapproved_in(other, &r->approved.v[i]))
+            return true;
+    return false;
+}
+
+bool pl_replaces_policy(const struct page *p, const char *name)
+{
+    return pl_is_plain(p) && has_own_version(p->was, p->is, name) &&
+           has_own_version(p->is, p->was, name);
+}
+
 static void put_names(struct pl_wr *w, const struct pl_aim_subjects *subjects)
 {
     for (size_t i = 0; i < subjects->n && i < PL_AIM_NAMES; i++) {

@@ -255,6 +255,19 @@ static void tell_custodian(const struct page *p, const struct pl_api_team_custod
     pl_display_line(p->w, "    %s", key_origin(p, is));
 }
 
+static void tell_custodians_quorum(const struct page *p)
+{
+    const struct pl_api_roster *is = &p->is->m;
+    pl_display_line(p->w, "Let any %u of the %zu custodians", (unsigned)is->custodian_quorum,
+                    is->custodians.n);
+    for (size_t i = 0; pl_is_plain(p) && p->was->m.custodians.n && i < is->custodians.n; i++) {
+        pl_wr_str(p->w, i ? ", " : " (");
+        pl_display_text(p->w, pl_span_str(is->custodians.v[i].name));
+        pl_wr_str(p->w, i + 1 == is->custodians.n ? ")" : "");
+    }
+    pl_wr_str(p->w, " together open the vaults and read the team's keys.");
+}
+
 static void tell_custodians(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
@@ -268,10 +281,7 @@ static void tell_custodians(const struct page *p)
         tell_custodian(p, &is->custodians.v[i]);
     if (is->custodians.n &&
         (was->custodian_quorum != is->custodian_quorum || was->custodians.n != is->custodians.n))
-        pl_display_line(
-            p->w,
-            "Let any %u of the %zu custodians together open the vaults and read the team's keys.",
-            (unsigned)is->custodian_quorum, is->custodians.n);
+        tell_custodians_quorum(p);
     pl_note_aim_since(p, before, PL_AIM_CUSTODIANS);
 }
 
@@ -353,9 +363,11 @@ bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_pol
 /* A name can have several policies, one for each step of an application's upgrade. */
 static void tell_withdrawal(const struct page *p, const struct pl_api_team_policy *one)
 {
-    pl_note_aim(p, PL_AIM_DROP_POLICY, one->name);
+    const bool is_replaced = pl_replaces_policy(p, one->name);
+    pl_note_aim(p, is_replaced ? PL_AIM_REPLACE_POLICY : PL_AIM_DROP_POLICY, one->name);
     if (count_kept(p->was, p->was, one->name) == 1)
-        pl_display_line(p->w, "Withdraw the approval of the policy %s.", one->name);
+        pl_display_line(p->w, "Withdraw the approval of the %spolicy %s.",
+                        is_replaced ? "present " : "", one->name);
     else
         pl_display_line(p->w, "Withdraw the approval of version %.8s of the policy %s%s.",
                         pl_hex32(one->sha256).text, one->name,

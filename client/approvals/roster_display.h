@@ -48,6 +48,8 @@ struct pl_wording {
     enum pl_manner (*manner)(const struct pl_json_place *place, struct pl_span value);
     /* Appends a phrase for the first steps, such as "the role x", and returns their number. */
     size_t (*subject)(struct pl_wr *w, const struct pl_json_place *place);
+    /* May be NULL. The words before and after the subject, if a new value has its own sentence. */
+    const char *const *(*phrase)(const struct pl_json_place *place);
     bool is_flush; /* the lines have no heading, and are not indented */
 };
 /* pl_display_paths() with a sentence for each difference. `wording` may be NULL. */

@@ -124,6 +124,11 @@ static void note_item(struct telling *t, const struct pl_hold_item *item)
 
 static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
 
+static const char *noun(const struct telling *t)
+{
+    return pl_is_plain(t->page) ? "restriction" : "hold";
+}
+
 /* A credential that moves to another name is resumed with it, so a leaver is shown too. */
 static void tell_members(const struct telling *t)
 {
@@ -172,20 +177,48 @@ static void tell_keys(const struct telling *t)
 {
     const size_t obeyed = t->obeyed.n / PL_HOLD_ID, lagging = t->lagging.n / PL_HOLD_ID;
     if (obeyed)
-        pl_display_line(
-            t->w, "Forget %zu hold%s on keys, whose change every vault that answers has made.",
-            obeyed, plural(obeyed));
+        pl_display_line(t->w, "%s %zu %s%s on keys, whose change every vault that answers has made.",
+                        pl_is_plain(t->page) ? "Stop tracking" : "Forget", obeyed, noun(t),
+                        plural(obeyed));
     for (size_t i = 0; obeyed && i < t->now->m.vaults.n; i++)
         tell_silent_leaver(t, t->now->m.vaults.v[i].vault_id);
     if (!lagging)
         return;
     pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
     pl_display_line(t->w,
-                    "END %zu hold%s on keys. A copy that has missed a freeze, a deletion or a "
+                    "END %zu %s%s on keys. A copy that has missed a freeze, a deletion or a "
                     "narrowing then SERVES AS IT IS:",
-                    lagging, plural(lagging));
+                    lagging, noun(t), plural(lagging));
     for (size_t i = 0; i < t->now->m.vaults.n; i++)
         tell_lagging_vault(t, t->now->m.vaults.v[i].vault_id);
+}
+
+/* Whether the request adds nothing to the application but this build, and approves no policy. */
+static bool only_relists(const struct telling *t, const struct pl_build_id *build)
+{
+    const struct pl_listed_build *list;
+    bool adds = false;
+    for (size_t i = 0, n = pl_roster_builds(&list, t->next, build->application); i < n; i++)
+        adds |= !pl_build_is_same(&list[i].id, build) &&
+                !pl_roster_lists(t->now, build->application, list[i].id.sha256);
+    for (size_t i = 0; i < t->next->approved.n; i++)
+        adds |= pl_is_unapproved_in(t->now, &t->next->approved.v[i]);
+    return !adds;
+}
+
+static void note_retirement(const struct telling *t, const struct pl_build_id *build)
+{
+    const struct pl_listed_build *list;
+    if (!pl_roster_lists(t->next, build->application, build->sha256) ||
+        !pl_roster_builds(&list, t->next, build->application)) {
+        pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
+        return;
+    }
+    pl_note_aim(t->page, PL_AIM_READMIT, list->id.application);
+    if (!only_relists(t, build))
+        return;
+    pl_drop_aim(t->page, PL_AIM_APPLICATION, build->application);
+    pl_drop_aim(t->page, PL_AIM_BUILD, build->application);
 }
 
 /* Only the requester has read the templates, so the signers are promised nothing about those. */
@@ -231,12 +264,15 @@ static void tell_retirements(const struct telling *t, struct pl_crypto *c,
         told[at] = true;
         untold--;
         const size_t start = t->w->n;
+        note_retirement(t, &build);
         tell_retirement(t, hold, &build);
         drop_repetition(t->w, start); /* a build can be retired several times */
     }
-    if (untold)
-        pl_display_line(t->w, "UNDO %zu RETIREMENT%s of builds that the request does not name.",
-                        untold, untold == 1 ? "" : "S");
+    if (!untold)
+        return;
+    pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
+    pl_display_line(t->w, "UNDO %zu RETIREMENT%s of builds that the request does not name.", untold,
+                    untold == 1 ? "" : "S");
 }
 
 /* The ids in `ids` that no list describes, and that neither of the other two sets has. */
@@ -260,28 +296,29 @@ static void tell_unseen(const struct telling *t)
     if (ended) {
         pl_note_aim(t->page, PL_AIM_END_HOLDS, NULL);
         pl_display_line(t->w,
-                        "END %zu hold%s that too few vaults have described. That may resume a "
+                        "END %zu %s%s that too few vaults have described. That may resume a "
                         "member, thaw keys, or give a retired build its keys back.",
-                        ended, plural(ended));
+                        ended, noun(t), plural(ended));
     }
     if (added)
         pl_display_line(
             t->w,
-            "Keep %zu hold%s that too few vaults have described. A vault that lacks one "
+            "Keep %zu %s%s that too few vaults have described. A vault that lacks one "
             "refuses every use.",
-            added, plural(added));
+            added, noun(t), plural(added));
 }
 
 /* A single vault may be faulty, or the first that a flood has reached. */
 static void tell_omitted(const struct telling *t, const struct pl_roster_member *who)
 {
     if (who->admin_bit & pl_hold_lists_omit(t->list, t->lists, 2))
-        pl_display_line(t->w, "END the holds of %s UNREAD, which are too many to list.", who->name);
+        pl_display_line(t->w, "END the %ss of %s UNREAD, which are too many to list.", noun(t),
+                        who->name);
     else if (who->admin_bit & pl_hold_lists_omit(t->list, t->lists, 1))
         pl_display_line(t->w,
-                        "One vault claims that %s has too many holds to list, which no other "
+                        "One vault claims that %s has too many %ss to list, which no other "
                         "confirms. Any that only this vault has would end.",
-                        who->name);
+                        who->name, noun(t));
 }
 
 static void tell_signers(const struct telling *t)
@@ -297,13 +334,16 @@ static void tell_signers(const struct telling *t)
         if (leaves || t->next->manifest.floor > t->now->manifest.floor)
             tell_omitted(t, who);
         if (leaves && suffice)
-            pl_display_line(t->w, "End any hold that %s has signed since %s.", who->name,
-                            date.text);
+            pl_display_line(t->w,
+                            pl_is_plain(t->page)
+                                ? "If %s has suspended, frozen or retired anything since %s, that "
+                                  "ends unless an approver keeps it."
+                                : "End any hold that %s has signed since %s.",
+                            who->name, date.text);
         else if (leaves)
             pl_display_line(t->w,
-                            "END the holds of %s UNREAD, because too few vaults have listed "
-                            "theirs.",
-                            who->name);
+                            "END the %ss of %s UNREAD, because too few vaults have listed theirs.",
+                            noun(t), who->name);
         else if (who->admin_bit && !keeps_passkeys(t, who))
             pl_display_line(t->w,
                             "UNDO any retirement that %s has signed with a withdrawn passkey %s%s.",
@@ -347,9 +387,7 @@ pl_err pl_display_holds(const struct page *p)
     }
     tell_members(&t);
     tell_keys(&t);
-    const size_t before = p->w->n;
     tell_retirements(&t, c, r->m.policies);
-    pl_note_aim_since(p, before, PL_AIM_END_HOLDS);
     tell_unseen(&t);
     tell_signers(&t);
     return PL_OK;

@@ -60,10 +60,19 @@ static size_t put_subject(struct pl_wr *w, const struct pl_json_place *place)
     return is_mount || is_policy ? 3 : 1;
 }
 
+static const char *const *phrase_for(const struct pl_json_place *place)
+{
+    static const char *const agents[] = {"Have ", " served by the agents in the group "};
+    static const char *const type[] = {"Let workloads log in at ", " with the method "};
+    if (place->n == 2 && step_is(place, 1, "agents"))
+        return agents;
+    return place->n == 4 && step_is(place, 1, "mounts") && step_is(place, 3, "type") ? type : NULL;
+}
+
 void pl_display_login_changes(struct pl_wr *w, const struct pl_roster *was,
                               const struct pl_roster *is)
 {
-    static const struct pl_wording wording = {manner_of, put_subject, .is_flush = true};
+    static const struct pl_wording wording = {manner_of, put_subject, phrase_for, .is_flush = true};
     pl_display_changes(w, pl_roster_logins(was), pl_roster_logins(is), NULL, &wording);
 }
 

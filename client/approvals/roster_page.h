@@ -44,6 +44,10 @@ static inline bool pl_is_plain(const struct page *p) { return p->aims != NULL; }
 void pl_note_aim(const struct page *p, enum pl_aim aim, const char *name);
 /* Notes the aim if the text has grown beyond this length. */
 void pl_note_aim_since(const struct page *p, size_t length, enum pl_aim aim);
+/* Takes a note back, since another aim says it better. It stays if the names are too many. */
+void pl_drop_aim(const struct page *p, enum pl_aim aim, const char *name);
+/* Whether the plain summary says that one policy of this name replaces another. */
+bool pl_replaces_policy(const struct page *p, const char *name);
 /* Appends " to add the member dan and to remove a vault." */
 void pl_put_aims(struct pl_wr *w, const struct pl_aims *aims);
 

@@ -262,21 +262,32 @@ static const char *verb_for(const struct walk *k, bool is_subject, struct pl_spa
     return is_subject ? "Add" : "Set";
 }
 
+static void put_predicate(const struct walk *k, size_t named, struct pl_span is)
+{
+    const bool is_subject = named && named == k->place.n;
+    pl_wr_str(k->w, verb_for(k, is_subject, is));
+    put_steps(k->w, &k->place, named);
+    if (named)
+        pl_wr_str(k->w, is_subject ? " " : " of ");
+}
+
 /* "Set ttl of the role x: 20m, instead of 1h". A subject that is removed needs no value. */
 static void say(const struct walk *k, struct pl_span was, struct pl_span is)
 {
     struct pl_wr subject PL_CLEANUP(pl_wr_free) = pl_wr_heap(PATH_BYTES);
     const size_t named = k->wording->subject ? k->wording->subject(&subject, &k->place) : 0;
     const bool is_subject = named && named == k->place.n;
+    const char *const *phrase = is.n && k->wording->phrase ? k->wording->phrase(&k->place) : NULL;
     k->w->bad |= subject.bad;
-    pl_display_line(k->w, "%s%s", k->wording->is_flush ? "" : "    ", verb_for(k, is_subject, is));
-    put_steps(k->w, &k->place, named);
-    if (named)
-        pl_wr_str(k->w, is_subject ? " " : " of ");
+    pl_display_line(k->w, "%s", k->wording->is_flush ? "" : "    ");
+    if (phrase)
+        pl_wr_str(k->w, phrase[0]);
+    else
+        put_predicate(k, named, is);
     pl_wr_bytes(k->w, pl_wr_span(&subject));
     if (is_subject && !is.n)
         return;
-    pl_wr_str(k->w, ": ");
+    pl_wr_str(k->w, phrase ? phrase[1] : ": ");
     pl_display_value(k->w, is.n ? is : was);
     if (was.n && is.n) {
         pl_wr_str(k->w, ", instead of ");

@@ -1,6 +1,7 @@
 #include "private/roster_warnings.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
+#include "client/holds/holds.h"
 #include "client/vault_list/agents.h"
 
 #include <stdio.h>
@@ -133,10 +134,41 @@ size_t pl_later_holds(const struct pl_approval *request)
     return n;
 }
 
+void pl_later_holds_foresee(struct pl_approval *request, enum pl_later_fate fate)
+{
+    request->later_fate = fate;
+}
+
+static void tell_how_to_end(struct pl_wr *w, const struct pl_approval *a, struct pl_bytes text)
+{
+    struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+    if (pl_hold_load(&hold, a->crypto, pl_span_of(text)) != PL_OK)
+        return;
+    const struct pl_roster_member *who = pl_hold_member(hold, a->content->roster.current);
+    if (who || hold->m.subject == PL_API_HOLD_EVERYTHING)
+        pl_display_line(w, "    To end it afterwards, run `pleiad team resume %s`.",
+                        who ? who->name : "--all");
+    else if (hold->m.subject == PL_API_HOLD_BUILD)
+        pl_display_line(w, "    To end it afterwards, run `pleiad profile promote` for the build.");
+    else
+        pl_display_line(w, "    To end it afterwards, undo the key's change, for example with "
+                           "`pleiad key unfreeze`.");
+}
+
 static void warn_of_later_holds(struct pl_wr *w, const struct pl_approval *request)
 {
-    for (struct pl_later_hold later = {0}; pl_later_hold_next(&later, request);)
-        pl_display_line(w, "WARNING: %s, and this request ENDS THAT.", later.text);
+    static const char *const outcome[] = {
+        [PL_LATER_ENDS] = ", and this request ENDS THAT",
+        [PL_LATER_IS_ASKED] = ". Approving KEEPS THAT in force, unless you choose to end it when "
+                              "you are asked",
+        [PL_LATER_IS_KEPT] = ". Approving KEEPS THAT in force, in your name"};
+    const enum pl_later_fate fate =
+        pl_later_holds(request) > PL_LATER_CHOICES_MAX ? PL_LATER_ENDS : request->later_fate;
+    for (struct pl_later_hold later = {0}; pl_later_hold_next(&later, request);) {
+        pl_display_line(w, "WARNING: %s%s.", later.text, outcome[fate]);
+        if (fate != PL_LATER_ENDS)
+            tell_how_to_end(w, request, later.hold);
+    }
 }
 
 /* ---- Administrators who take no part in a restore -------------------------------------------- */

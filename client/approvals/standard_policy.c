@@ -48,6 +48,7 @@ struct draft {
     const struct kind *kind;
     const struct pl_policy *actual;
     const struct pl_roster *roster;
+    struct pl_span approvals; /* their number, as it is written; empty without approvers */
 };
 
 static struct pl_span field_of(const struct pl_policy *p, const char *name)
@@ -60,15 +61,17 @@ static struct pl_span group_of(const struct pl_policy *p, enum pl_group group)
     return pl_json_member(field_of(p, "principals"), pl_group_word(group));
 }
 
-/* How many approvals the first rule needs, as it is written; empty without approvers. */
-static struct pl_span approvals_of(const struct pl_policy *p)
+static struct pl_span condition_of_use(const struct pl_policy *p)
 {
-    if (!pl_policy_group(p, PL_GROUP_MANAGERS))
-        return (struct pl_span){0};
     PL_EACH_ELEMENT(rule, field_of(p, "operations"))
-        return pl_json_member(pl_json_member(pl_json_member(rule.value, "when"), "approvals"),
-                              "at_least");
+        return pl_json_member(rule.value, "when");
     return (struct pl_span){0};
+}
+
+/* How many approvals a condition or a guard needs, as it is written; empty for none. */
+static struct pl_span approvals_in(struct pl_span condition)
+{
+    return pl_json_member(pl_json_member(condition, "approvals"), "at_least");
 }
 
 static void put_copy(const struct draft *d, const char *name, struct pl_span value)
@@ -81,11 +84,10 @@ static void put_copy(const struct draft *d, const char *name, struct pl_span val
 
 static void put_approvals(const struct draft *d, const char *before, const char *after)
 {
-    const struct pl_span count = approvals_of(d->actual);
-    if (!count.n)
+    if (!d->approvals.n)
         return;
     PUT(d->w, before, "\"approvals\":{\"of\":[\"managers/*\"],\"fresh_for\":\"15m\"");
-    put_copy(d, "at_least", count);
+    put_copy(d, "at_least", d->approvals);
     PUT(d->w, "}", after);
 }
 
@@ -170,7 +172,7 @@ static void put_standard(const struct draft *d)
     const bool has_owners = field_of(d->actual, "data_owner").n > 0;
     PUT(d->w, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",",
         "\"vault_profiles\":{\"team\":{" TEAM "}},\"lifecycle\":{\"recoverable\":true");
-    if (has_owners || approvals_of(d->actual).n)
+    if (has_owners || d->approvals.n)
         PUT(d->w, ",\"unlock\":{" TEAM "}");
     if (d->kind->is_typed) {
         PUT(d->w, ",\"replicas\":");
@@ -196,6 +198,7 @@ static void put_standard(const struct draft *d)
 
 struct match {
     const struct kind *kind;
+    struct pl_span approvals;
     struct pl_policy *standard;
     size_t differences; /* 0 only if the roster would approve both by the same digest */
 };
@@ -211,7 +214,7 @@ static pl_err compare(struct match *out, const struct page *p, const struct pl_p
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     struct pl_wr filled PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     uint8_t digest[2][PL_SHA256_BYTES];
-    put_standard(&(struct draft){&text, out->kind, actual, p->is});
+    put_standard(&(struct draft){&text, out->kind, actual, p->is, out->approvals});
     PL_TRY(pl_wr_end(&text));
     PL_TRY(pl_team_fill(&filled, pl_wr_span(&text), p->is->team));
     PL_TRY(pl_policy_load(&out->standard, p->c, pl_wr_span(&filled), NULL));
@@ -223,12 +226,21 @@ static pl_err compare(struct match *out, const struct page *p, const struct pl_p
     return PL_OK;
 }
 
-/* The standard policy that differs least. The caller frees it; it is NULL if none is similar. */
+/* The standard policy that differs least. The caller frees it; it is NULL if none is similar. Any
+ * one place that has the number of approvals may have been edited, so two are tried. */
 static struct match closest(const struct page *p, const struct pl_policy *actual)
 {
     struct match best = {.differences = DIFFERENCES_MAX + 1};
-    for (size_t i = 0; best.differences && i < sizeof(kinds) / sizeof(*kinds); i++) {
-        struct match next = {.kind = &kinds[i]};
+    const size_t n = sizeof(kinds) / sizeof(*kinds);
+    struct pl_span approvals[2] = {0};
+    if (pl_policy_group(actual, PL_GROUP_MANAGERS)) {
+        approvals[0] = approvals_in(
+            pl_json_member(field_of(actual, "mutability"), pl_guard_word(PL_GUARD_MUTABILITY)));
+        approvals[1] = approvals_in(condition_of_use(actual));
+    }
+    const size_t tries = pl_span_eq(approvals[0], approvals[1]) ? n : 2 * n;
+    for (size_t i = 0; best.differences && i < tries; i++) {
+        struct match next = {.kind = &kinds[i % n], .approvals = approvals[i / n]};
         if (compare(&next, p, actual) != PL_OK || next.differences >= best.differences) {
             pl_policy_free(next.standard);
             continue;
@@ -327,37 +339,71 @@ static bool is_for_newcomer(const struct page *p, const struct match *m, uint64_
     return agent && pl_roster_is_agent(p->is, agent) && !pl_roster_named(p->was, name);
 }
 
-static void tell_use(const struct page *p, const struct match *m, uint64_t set)
+static void tell_use(const struct page *p, const struct match *m, const struct pl_policy *actual,
+                     uint64_t set)
 {
-    const struct pl_span approvals = approvals_of(m->standard);
     const struct pl_span owners = pl_json_member(field_of(m->standard, "data_owner"), "app");
     pl_display_line(p->w, "Let ");
     put_principals(p, m->standard, set);
     PUT(p->w, " ", m->kind->words);
-    if (approvals.n) {
+    if (m->approvals.n && pl_span_eq(condition_of_use(m->standard), condition_of_use(actual))) {
         PUT(p->w, ", each use approved by ");
-        pl_display_text(p->w, approvals);
+        pl_display_text(p->w, m->approvals);
         PUT(p->w, " of ");
-        put_principals(p, m->standard, pl_policy_group(m->standard, PL_GROUP_MANAGERS));
+    } else if (m->approvals.n) {
+        PUT(p->w, ", with the approvers ");
     }
+    put_principals(p, m->standard, pl_policy_group(m->standard, PL_GROUP_MANAGERS));
     if (owners.n) {
         PUT(p->w, ", each key owned by a user of ");
         pl_display_value(p->w, owners);
     }
 }
 
+struct telling {
+    struct pl_wr *w;
+    bool is_complete;
+};
+
+/* Recognises a standard rule that has lost its condition, or needs another number of approvals. */
+static void tell_approvals(void *arg, const struct pl_difference *d)
+{
+    static const char *const number[] = {"/approvals/at_least", NULL};
+    struct telling *t = arg;
+    struct pl_wr rest PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const bool is_use = strcmp(d->pointer, "/operations/use/when") == 0;
+    const bool is_condition = d->was.n && (is_use || !strcmp(d->pointer, "/operations/rotate/when"));
+    if (is_condition && d->is.n)
+        pl_display_paths(&rest, d->was, d->is, number);
+    if (!is_condition || rest.n || rest.bad) {
+        t->is_complete = false;
+        return;
+    }
+    const struct pl_span was = approvals_in(d->was), is = approvals_in(d->is);
+    pl_display_line(t->w, "WARNING: each %s needs ", is_use ? "use" : "rotation");
+    pl_display_text(t->w, is.n ? is : PL_LIT("NO"));
+    PUT(t->w, !is.n || pl_span_is(is, "1") ? " APPROVAL" : " APPROVALS", ", instead of ");
+    pl_display_text(t->w, was);
+    PUT(t->w, ".");
+}
+
 static void tell_differences(const struct page *p, const struct pl_policy *standard,
                              const struct pl_policy *policy)
 {
     static const char *const unsigned_salt[] = {"/salt", NULL};
-    if (pl_policy_change(standard, policy, NULL, NULL).narrows) {
-        pl_display_line(p->w, "That policy only restricts the standard one:");
+    struct telling told = {p->w, .is_complete = true};
+    const bool narrows = pl_policy_change(standard, policy, tell_approvals, &told).narrows;
+    if (told.is_complete)
+        return;
+    const bool may_lose = pl_warn_of_key_loss(p->w, standard, policy);
+    if (narrows) {
+        pl_display_line(p->w, "That policy %srestricts the standard one:", may_lose ? "" : "only ");
         pl_display_changes(p->w, pl_policy_text(standard), pl_policy_text(policy), unsigned_salt,
                            NULL);
         return;
     }
     pl_display_line(p->w, "WARNING: that policy differs from the standard one as follows.");
-    pl_summarise_change(p->w, standard, policy, p->is);
+    pl_summarise_change(p->w, standard, policy, p->is, true);
 }
 
 void pl_display_kv_rights(const struct page *p, const struct pl_policy *policy)
@@ -381,9 +427,9 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
     const uint64_t managers = pl_policy_group(standard, PL_GROUP_MANAGERS);
     const uint64_t set =
         pl_policy_group(standard, PL_GROUP_APPS) | pl_policy_group(standard, PL_GROUP_CLIENTS);
-    if (!set || (managers && !approvals_of(standard).n))
+    if (!set || (managers && !condition_of_use(standard).n))
         return false;
-    tell_use(p, &m, set);
+    tell_use(p, &m, policy, set);
     PUT(p->w, ", under the ", m.differences ? "CHANGED " : "standard ", m.kind->name, " policy");
     if (strcmp(name, m.kind->name) != 0) {
         PUT(p->w, ", named ");
@@ -396,7 +442,7 @@ bool pl_display_standard_policy(const struct page *p, const char *name,
     if (m.differences) {
         tell_differences(p, standard, policy);
         pl_note_aim(p, PL_AIM_ODD_POLICY, name);
-    } else if (!is_for_newcomer(p, &m, set | managers)) {
+    } else if (!is_for_newcomer(p, &m, set | managers) && !pl_replaces_policy(p, name)) {
         pl_note_aim(p, PL_AIM_POLICY, name);
     }
     if (!m.kind->is_kv)

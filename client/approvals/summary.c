@@ -9,6 +9,7 @@
 #include "policy/params.h"
 #include "private/roster_warnings.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,10 +108,12 @@ static void put_effect_at(struct pl_wr *w, const struct row *row, size_t vault)
     const bool is_promotion = at->next && at->act.op == PL_OP_PROMOTE;
     if (is_promotion && !row->for_scripts && pl_summarise_promotion(w, at->policy, at->next))
         return;
+    if (at->next && !row->for_scripts)
+        pl_warn_of_key_loss(w, at->policy, at->next);
     if (at->next)
-        pl_summarise_change(w, at->policy, at->next, a->team);
+        pl_summarise_change(w, at->policy, at->next, a->team, !row->for_scripts);
     else if (at->act.op == PL_OP_UNFREEZE)
-        pl_summarise_thaw(w, at->policy, a->team);
+        pl_summarise_thaw(w, at->policy, a->team, !row->for_scripts);
 }
 
 /* The vaults' policies may differ where the signed display is silent, so each one is read. */
@@ -151,12 +154,39 @@ static void put_items(struct pl_wr *w, struct pl_span document)
         pl_display_line(w, "item %-5zu %s", ++n, line);
 }
 
-static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
+/* The oldest usable version if the request only sets that, and otherwise NULL. */
+static const char *oldest_version(const struct row *row)
 {
+    static const char start[] = "retire the versions below ";
+    const struct pl_act *act = &row->request->content->file.at[0].act;
+    if (row->for_scripts || act->op != PL_OP_ROTATE ||
+        strncmp(act->params.summary, start, strlen(start)) != 0)
+        return NULL;
+    const char *number = act->params.summary + strlen(start);
+    return *number && !number[strspn(number, "0123456789")] ? number : NULL;
+}
+
+/* The length of the parameters without the digests at their end, which only programs can check. */
+static int readable_length(const struct pl_act *act)
+{
+    static const char label[] = ", parameter digest ";
+    const char *text = act->params.summary;
+    const size_t n = strlen(text), tail = strlen(label) + 2 * sizeof(act->params.document_sha256);
+    if (pl_op_is_use(act->op) && pl_params_are_batch(&act->params))
+        return (int)strcspn(text, ",");
+    return (int)(n > tail && strncmp(text + n - tail, label, strlen(label)) == 0 ? n - tail : n);
+}
+
+static void put_parameters(struct pl_wr *w, const struct row *row)
+{
+    const struct pl_approval_content *c = row->request->content;
     const struct pl_act *act = &c->file.at[0].act;
     const struct pl_span document = pl_span_of(c->info.document);
+    if (oldest_version(row))
+        return;
     if (*act->params.summary)
-        pl_display_line(w, "with       %s", act->params.summary);
+        pl_display_line(w, "with       %.*s", row->for_scripts ? INT_MAX : readable_length(act),
+                        act->params.summary);
     else if (pl_op_row(act->op)->binds == PL_BINDS_TARGET)
         pl_display_line(w, "goes       to vault %s", pl_hex32(act->params.to_vault).text);
     if (*c->info.signs)
@@ -170,8 +200,67 @@ static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
                            "USABLE again");
     /* See pl_hsm_key_check_provenance(). */
     if (act->op == PL_OP_UPDATE_POLICY && pl_policy_names_team(c->file.at[0].policy))
-        pl_display_line(w, "note       agents take this approval as the quorum's acceptance of the "
-                           "key, whoever created it");
+        pl_display_line(w, "note       %s",
+                        row->for_scripts ? "agents take this approval as the quorum's acceptance "
+                                           "of the key, whoever created it"
+                                         : "agents will then trust this key, even if one member "
+                                           "created it alone");
+}
+
+/* Appends " sign with and rotate". Reading metadata is named only if it is all. */
+static bool put_verbs(struct pl_wr *w, uint64_t ops)
+{
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++)
+        ops &= pl_op_row(op)->event == PL_EVENT_LOOK ? ~PL_OP_BIT(op) : UINT64_MAX;
+    pl_wr_str(w, ops ? " " : " inspect");
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
+        if (!(ops & PL_OP_BIT(op)))
+            continue;
+        if (!acts[op].verb)
+            return false;
+        ops &= ~PL_OP_BIT(op);
+        pl_wr_str(w, acts[op].verb);
+        pl_wr_str(w, !ops ? "" : ops & (ops - 1) ? ", " : " and ");
+    }
+    return true;
+}
+
+/* Appends "let ci sign with" if the request only gives one right, and the same at every vault. */
+static bool put_grant(struct pl_wr *w, const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
+    for (size_t i = 0; i < f->vaults; i++) {
+        struct pl_wr other PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX), *out = i ? &other : &first;
+        pl_wr_str(out, "let ");
+        const uint64_t ops =
+            f->at[i].next ? pl_put_grantees(out, f->at[i].policy, f->at[i].next, a->team) : 0;
+        if (!ops || !put_verbs(out, ops) || out->bad ||
+            !pl_span_eq(pl_wr_span(out), pl_wr_span(&first)))
+            return false;
+    }
+    pl_wr_bytes(w, pl_wr_span(&first));
+    return true;
+}
+
+/* The words between the requester and the keys. */
+static void put_wish(struct pl_wr *w, const struct row *row)
+{
+    const enum pl_op op = row->request->content->file.statement.op;
+    const char *oldest = oldest_version(row);
+    if (!acts[op].verb) {
+        pl_wr_all(w, (const char *const[]){" asks for `", info_of(row)->op, "` on ", NULL});
+        return;
+    }
+    pl_wr_str(w, " asks to ");
+    if (oldest && strcmp(oldest, "1") == 0)
+        pl_wr_str(w, "REVIVE all retired versions of");
+    else if (oldest)
+        pl_wr_all(w, (const char *const[]){"retire the versions below ", oldest,
+                                           ", and to revive any other retired ones, of", NULL});
+    else if (row->for_scripts || op != PL_OP_UPDATE_POLICY || !put_grant(w, row->request))
+        pl_wr_str(w, acts[op].verb);
+    pl_wr_u8(w, ' ');
 }
 
 /* ---- People and their claims ----------------------------------------------------------------- */
@@ -192,8 +281,13 @@ static void put_requester(struct pl_wr *w, const struct pl_approval *a)
         put_client(w, key);
 }
 
-static void put_signature(struct pl_wr *w, const struct pl_approval_signature *s)
+/* With a roster, a member has the name that it gives them. */
+static void put_signature(struct pl_wr *w, const struct pl_approval_signature *s,
+                          const struct pl_roster *roster)
 {
+    const struct pl_roster_member *who =
+        roster ? pl_roster_by_credential(roster, s->authenticator) : NULL;
+    const char *name = who ? who->name : s->principal;
     if (s->error != PL_OK)
         pl_display_line(w, "approved   NOT PROVED by %s", pl_error_name(s->error));
     else if (s->iss[0])
@@ -201,7 +295,7 @@ static void put_signature(struct pl_wr *w, const struct pl_approval_signature *s
                         s->iss);
     else
         pl_display_line(w, "approved   %s %.16s%s%s", s->form, pl_hex32(s->authenticator).text,
-                        s->principal[0] ? "  " : "", s->principal);
+                        *name ? "  " : "", name);
 }
 
 static void put_claim(struct pl_wr *w, const char *label, const char *text)
@@ -212,12 +306,13 @@ static void put_claim(struct pl_wr *w, const char *label, const char *text)
     pl_put_safe_text(w, text);
 }
 
-static void put_claims_and_signatures(struct pl_wr *w, const struct pl_approval_content *c)
+static void put_claims_and_signatures(struct pl_wr *w, const struct row *row)
 {
+    const struct pl_approval_content *c = row->request->content;
     put_claim(w, "reason", c->info.reason);
     put_claim(w, "file", c->info.file_name);
     for (size_t i = 0; i < c->info.signatures; i++)
-        put_signature(w, &c->signature[i]);
+        put_signature(w, &c->signature[i], row->for_scripts ? NULL : row->request->team);
 }
 
 /* ---- Rosters --------------------------------------------------------------------------------- */
@@ -302,7 +397,7 @@ static void put_roster_for_scripts(struct pl_wr *w, const struct row *row, const
     w->bad |=
         pl_roster_summary(w, a->crypto, &a->content->roster, has_seen_the_rest(a, reader)) != PL_OK;
     pl_roster_warnings(w, a, reader);
-    put_claims_and_signatures(w, a->content);
+    put_claims_and_signatures(w, row);
     pl_display_line(w, "code       %s", a->content->info.code);
 }
 
@@ -326,7 +421,7 @@ static void put_heading(struct pl_wr *w, struct group g)
 {
     char text[PL_HSM_NAME_MAX + 64], name[PL_HSM_NAME_MAX + 1];
     const struct pl_approval *a = g.row->request;
-    const char *verb = acts[a->content->file.statement.op].verb, *plural = g.n == 1 ? "" : "s";
+    const char *plural = g.n == 1 ? "" : "s";
     if (a->content->roster.next) {
         put_roster_heading(w, g.row);
         return;
@@ -339,9 +434,7 @@ static void put_heading(struct pl_wr *w, struct group g)
         pl_put_safe_text(w, text);
         return;
     }
-    pl_wr_str(w, verb ? " asks to " : " asks for `");
-    pl_wr_str(w, verb ? verb : info_of(g.row)->op);
-    pl_wr_str(w, verb ? " " : "` on ");
+    put_wish(w, g.row);
     if (g.row->retired)
         (void)snprintf(text, sizeof(text), "%zu set%s of retired shares.", g.n, plural);
     else if (!*a->known_key)
@@ -399,8 +492,8 @@ static void put_body(struct pl_wr *w, const struct row *row)
                            "standard policy for a given secret.");
     else
         put_effects(w, row);
-    put_parameters(w, a->content);
-    put_claims_and_signatures(w, a->content);
+    put_parameters(w, row);
+    put_claims_and_signatures(w, row);
 }
 
 static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summary_spec *spec)
@@ -435,10 +528,13 @@ static pl_err digest_paragraph(struct row *row)
     pl_wr_u8(&w, (uint8_t)a->content->file.statement.op);
     pl_wr_u8(&w, *info->known_key != '\0');
     pl_wr_u8(&w, row->retired);
-    if (a->content->roster.next)
+    if (a->content->roster.next) {
         pl_wr_be64(&w, row->index); /* it shares its paragraph with no other */
-    else
+    } else {
+        pl_wr_str(&w, a->content->file.at[0].act.params.summary);
+        put_wish(&w, row);
         put_body(&w, row);
+    }
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(a->crypto, row->digest, pl_wr_span(&w));
 }

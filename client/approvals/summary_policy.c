@@ -19,6 +19,7 @@ struct rights {
     const struct pl_policy *p;
     const struct pl_roster *roster;
     uint64_t altered; /* principals that the signed words below describe */
+    bool for_people;
 };
 
 static void put_group(const struct rights *r, struct pl_span group)
@@ -59,15 +60,48 @@ void pl_put_principal(struct pl_wr *w, const struct pl_policy *p, size_t i,
     put_principal(&(struct rights){.w = w, .p = p, .roster = roster}, i);
 }
 
-static void put_subject(const struct rights *r, uint64_t who)
+static void put_principals(const struct rights *r, uint64_t who)
 {
-    pl_display_line(r->w, "  ");
     while (who) {
         put_principal(r, (size_t)__builtin_ctzll(who));
         who &= who - 1;
         pl_wr_str(r->w, !who ? "" : (who & (who - 1)) ? ", " : " and ");
     }
+}
+
+static void put_subject(const struct rights *r, uint64_t who)
+{
+    pl_display_line(r->w, "  ");
+    put_principals(r, who);
     pl_wr_str(r->w, " could then ");
+}
+
+/* The principal of the team whose name in the policy is this word; 0 if there is none. */
+static uint64_t colleague_called(const struct rights *r, struct pl_span word)
+{
+    for (size_t i = 0; r->for_people && i < pl_policy_principals(r->p); i++) {
+        const struct pl_principal *pr = pl_policy_principal(r->p, i);
+        if (pl_principal_is_of(pr, r->roster) && pl_span_is(word, pl_principal_ref(pr).text))
+            return BIT(i);
+    }
+    return 0;
+}
+
+static void put_condition(const struct rights *r, size_t rule)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    pl_describe_condition(&text, r->p, rule);
+    pl_wr_u8(&text, 0);
+    r->w->bad |= text.bad;
+    for (const char *at = text.bad ? "" : (const char *)text.p; *at;) {
+        const struct pl_span word = pl_span(at, strchr(" ,()", *at) ? 1 : strcspn(at, " ,()"));
+        const uint64_t who = colleague_called(r, word);
+        if (who)
+            put_principals(r, who);
+        else
+            pl_wr_bytes(r->w, word);
+        at += word.n;
+    }
 }
 
 /* "  ann and ben could then sign `suffix`, if ... (rule use)." */
@@ -80,7 +114,7 @@ static void put_right(const struct rights *r, size_t rule, uint64_t who, uint64_
     pl_wr_str(r->w, suffix);
     if (info.conditional) {
         pl_wr_str(r->w, ", if ");
-        pl_describe_condition(r->w, r->p, rule);
+        put_condition(r, rule);
     }
     pl_wr_all(r->w, (const char *const[]){" (rule ", info.id, ").", NULL});
 }
@@ -110,12 +144,13 @@ static void put_rules(const struct rights *r, uint64_t ops, const char *suffix)
     }
 }
 
-void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster,
+                       bool for_people)
 {
     uint64_t stopped = 0;
     for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++)
         stopped |= pl_op_row(op)->event != PL_EVENT_LOOK ? PL_OP_BIT(op) : 0;
-    put_rules(&(struct rights){.w = w, .p = p, .roster = roster}, stopped, " again");
+    put_rules(&(struct rights){w, p, roster, .for_people = for_people}, stopped, " again");
 }
 
 /* ---- A change -------------------------------------------------------------------------------- */
@@ -365,16 +400,53 @@ static void put_losses(void *w, const struct pl_difference *d)
 }
 
 void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
-                         const struct pl_roster *roster)
+                         const struct pl_roster *roster, bool for_people)
 {
     struct pl_wr words PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
-    struct change c = {.is = {.w = w, .p = is, .roster = roster}, .was = was};
+    struct change c = {.is = {w, is, roster, .for_people = for_people}, .was = was};
     w->bad |= pl_policy_say_change(&words, was, is) != PL_OK;
     pl_policy_change(was, is, note_difference, &c);
     tell_gains(&c);
     tell_says(&c);
     tell_rest(&c, pl_wr_span(&words));
     pl_policy_change(was, is, put_losses, w);
+}
+
+uint64_t pl_put_grantees(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
+                         const struct pl_roster *roster)
+{
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    const struct rights out = {.w = w, .p = is, .roster = roster};
+    struct change c = {.is = out, .was = was};
+    uint64_t who = 0, ops = 0;
+    pl_summarise_change(&all, was, is, roster, true);
+    if (all.bad || !all.n || memchr(all.p, '\n', all.n))
+        return 0;
+    pl_policy_change(was, is, note_difference, &c);
+    for (size_t rule = 0; rule < pl_policy_rules(is); rule++)
+        for (size_t i = 0; i < pl_policy_principals(is); i++) {
+            const uint64_t gained = gain(&c, rule, i);
+            who |= gained ? BIT(i) : 0;
+            ops |= gained;
+        }
+    put_principals(&out, who);
+    return ops;
+}
+
+bool pl_warn_of_key_loss(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is)
+{
+    const struct pl_lifecycle *before = pl_policy_lifecycle(was), *after = pl_policy_lifecycle(is);
+    const size_t start = w->n;
+    if (before->recoverable && !after->recoverable)
+        pl_display_line(w, "WARNING: keys with this policy are LEFT OUT OF BACKUPS, so they are "
+                           "lost for good with their vaults.");
+    if (after->replicas < before->replicas)
+        pl_display_line(w, "WARNING: at most %u vault%s may hold such a key, so it is LOST sooner.",
+                        (unsigned)after->replicas, after->replicas == 1 ? "" : "s");
+    if (after->expires_s < before->expires_s)
+        pl_display_line(w, "WARNING: keys with this policy become UNUSABLE FOR GOOD at %s.",
+                        pl_date(after->expires_s).text);
+    return w->n > start;
 }
 
 /* ---- A promotion ----------------------------------------------------------------------------- */

@@ -6,12 +6,19 @@
 #include "policy/team/roster.h"
 
 /* Who could use a key with this policy again once it is unfrozen. */
-void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster);
+void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster,
+                       bool for_people);
 /* The rights that the rules newly give, then every other difference in the signed words. */
 void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
+                         const struct pl_roster *roster, bool for_people);
+/* If the whole change is one new right, appends who gains it and returns its operations.
+ * Otherwise it writes nothing, and returns 0. */
+uint64_t pl_put_grantees(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
                          const struct pl_roster *roster);
-/* The same in two lines if the change only gives one application a new build. Otherwise it writes
- * nothing, and returns false. */
+/* Warns of each change by which keys could be lost, and returns whether there is any. */
+bool pl_warn_of_key_loss(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is);
+/* pl_summarise_change() in two lines if the change only gives one application a new build.
+ * Otherwise it writes nothing, and returns false. */
 bool pl_summarise_promotion(struct pl_wr *w, const struct pl_policy *was,
                             const struct pl_policy *is);
 /* Appends the name of principal i, which for a member or group of the team is the roster's. */

@@ -22,6 +22,7 @@ const char *pl_spare_admin_warning(const struct pl_api_roster *roster);
 /* A hold that the request ends or bypasses although its display does not say so. pl_team_check()
  * finds them, and the next such call ends the validity of these pointers. */
 enum { PL_LATER_HOLDS_BYTES = 128 << 20 };
+enum { PL_LATER_CHOICES_MAX = 32 }; /* a thief must not keep the signer answering questions */
 struct pl_later_hold {
     const char *text; /* who restricted what, and when */
     struct pl_bytes hold;
@@ -30,6 +31,9 @@ struct pl_later_hold {
 /* Advances *later, which is zeroed at first. False after the last one. */
 bool pl_later_hold_next(struct pl_later_hold *later, const struct pl_approval *request);
 size_t pl_later_holds(const struct pl_approval *request);
+/* What the signer's program does with each such hold, so that the warnings can say it. */
+enum pl_later_fate { PL_LATER_ENDS, PL_LATER_IS_ASKED, PL_LATER_IS_KEPT };
+void pl_later_holds_foresee(struct pl_approval *request, enum pl_later_fate fate);
 /* Signs the hold again as the member of `hsm`, so that it outlasts the request. TEAM_ROLE unless
  * that key stays an administrator's; TEAM_CHANGE, HOLD_FEW, HOLD_LIMIT. */
 pl_err pl_later_hold_keep(struct pl_hsm *hsm, const struct pl_approval *request,

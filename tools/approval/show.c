@@ -1,6 +1,7 @@
 #include "tools/approval_show.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/roster_warnings.h"
 #include "tools/cli/screen.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"
@@ -54,6 +55,8 @@ void tool_approval_show(FILE *out, struct pl_approval *a)
     const struct pl_approval_info *info = pl_approval_about(a);
     const struct pl_summary_spec spec = {
         .request = &a, .requests = 1, .for_scripts = tool_approval_is_for_scripts(out)};
+    if (out == stdout && !spec.for_scripts)
+        pl_later_holds_foresee(a, PL_LATER_IS_ASKED);
     const pl_err e = pl_approvals_summary(&summary, &spec);
     const char *text =
         e == PL_OK ? pl_hsm_result_bytes(summary, NULL) : "The request could NOT be summarised.\n";

@@ -5,6 +5,7 @@
 
 #include "pleiad/approval.h"
 #include "private/requests.h"
+#include "private/roster_warnings.h"
 
 struct tool;
 
@@ -15,6 +16,8 @@ int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, siz
 /* For somebody who has agreed to sign or apply a request for a roster: has them keep or end each
  * later hold that it would end. Returns the exit code, or -1 to go on. */
 int tool_settle_later_holds(struct tool *t, struct pl_approval *request);
+/* What that function will do with this command's options. */
+enum pl_later_fate tool_later_fate(const struct tool *t);
 
 /* For tool_change.request_roster. A hold outlasts the change that undoes its result, and only the
  * vaults know which copies are free of it. It would therefore stop the key again after their loss,

@@ -10,8 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { CHOICES_MAX = 32 }; /* a thief must not keep the signer answering questions */
-
 int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, size_t n,
                          const char *subject)
 {
@@ -34,13 +32,19 @@ static bool has_flag(const struct tool *t, const char *name)
 }
 
 /* Without a person's answer, only --force ends a restriction. */
+enum pl_later_fate tool_later_fate(const struct tool *t)
+{
+    if (has_flag(t, "force"))
+        return PL_LATER_ENDS;
+    return has_flag(t, "yes") || !isatty(STDIN_FILENO) ? PL_LATER_IS_KEPT : PL_LATER_IS_ASKED;
+}
+
 static bool agrees_to_end(const struct tool *t, const char *question)
 {
     char answer[8] = "";
-    if (has_flag(t, "force"))
-        return true;
-    if (has_flag(t, "yes") || !isatty(STDIN_FILENO))
-        return false;
+    const enum pl_later_fate fate = tool_later_fate(t);
+    if (fate != PL_LATER_IS_ASKED)
+        return fate == PL_LATER_ENDS;
     (void)fprintf(stderr, "%s Type yes: ", question);
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
 }
@@ -112,7 +116,7 @@ int tool_settle_later_holds(struct tool *t, struct pl_approval *request)
     if (e != PL_OK)
         return tool_request_fail(t, "roster", e);
     const size_t n = pl_later_holds(request);
-    return n > CHOICES_MAX ? end_all(t, request, n) : choose_each(t, request);
+    return n > PL_LATER_CHOICES_MAX ? end_all(t, request, n) : choose_each(t, request);
 }
 
 static pl_err find_holds(bool *out_any, struct tool_team *team, const struct tool *t,

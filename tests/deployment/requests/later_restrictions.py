@@ -249,6 +249,7 @@ def choices():
     ben = Typed(team, 'ben', 'approve', code, typing='yes\nyes\nno\n')
     ok('the signer is asked about each suspension',
        ben.ends() == 0 and ben.screen.count('End that with') == 2, ben.screen)
+    ok('as the summary has said', ben.screen.count('KEEPS THAT in force, unless you choose') == 2, ben.screen)
     kept = [agent for agent in ('agent1', 'agent2') if case.advises('ben suspended ' + agent)]
     ok('and keeps one, which does not delay the removal',
        len(kept) == 1 and not case.advises('cy') and '\ncy ' not in team.does('ann', 'team', 'show'), team.status())
@@ -258,6 +259,14 @@ def choices():
     team.does('cy', 'team', 'suspend', '--all')
     text = works('--force ends the restriction', approve(team, 'ben', code, '--force'))
     ok('and names it', 'cy suspended all keys and secrets' in text and not case.advises('suspended all'), text)
+    ok('before the signature', 'ENDS THAT' in text and 'KEEPS' not in text, text)
+
+    case.reset()
+    code = ask(team, 'ann', *case.removal()[0])
+    team.does('cy', 'team', 'suspend', 'agent1')
+    text = works('--yes keeps the restriction', approve(team, 'ben', code))
+    ok('and says so first, with the way to end it', case.advises('ben suspended agent1') and 'ENDS' not in text and
+       re.search(r'KEEPS THAT in force, in your name.\n.*`pleiad team resume agent1`', text), text)
 
     case.reset()
     team.does('ann', *case.removal()[0], '--out', 'removal')

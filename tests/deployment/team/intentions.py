@@ -26,7 +26,8 @@ from harness.reference import CUSTODIANS, HOME, PLEIAD, Host, Reference, end, ok
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..')
 DUMP = os.path.abspath(sys.argv[2]) if sys.argv[1:2] == ['--dump'] else None
-JSON_OR_INNER_NAME = r'[{}\[\]]|"\w+":| /\w|pleiad\.[a-z]|annex|given-|\b(apps|auditors|clients|managers|owner)/'
+JSON_OR_INNER_NAME = (r'[{}\[\]]|"\w+":| /\w|pleiad\.[a-z]|annex|given-|\b(apps|auditors|clients|managers|owner)/'
+                      r'|\b(any|the|\d+) holds?\b|parameter digest|Set (agents|type) of|acceptance')
 OTHER_ID = 'ab' * 32
 team, titles, operations = None, [], set()
 
@@ -241,8 +242,22 @@ def applications():
     check('unlisting', forgery.write(), 'unlist a build of mailer')
     team.does('ann', 'profile', 'retire', '--app', 'mailer', '--yes', 'v2')
     request = ask(*promote, 'v2', 'v2.profile')
-    check('return-of-build', request, 'END earlier restrictions')
+    check('return-of-build', request, 'BRING BACK a retired build of mailer')
     apply(request)
+    promote = 'profile', 'promote', '--app', 'shop2', '--name', 'v1', profile('shop2')
+    apply(ask(*promote))
+    team.does('ann', 'profile', 'retire', '--app', 'shop2', '--yes', 'v1')
+    apply(ask('team', 'set', '--replicas=2'))  # Any change drops a retired build from its list.
+    apply(ask('team', 'set', '--replicas=3'))
+    request = ask(*promote)
+    check('return-of-dropped-build', request, 'BRING BACK a retired build of shop2')
+    forgery = Forgery(request)
+    forgery.edit_annex(lambda annex: annex['applications']['shop2'].update(v2=json.loads(read('v2.profile'))))
+    is_short('return-and-more', shown('return-and-more', forgery.write()),
+             'BRING BACK a retired build of shop2 and to add the application shop2', 20)
+    forgery = Forgery(edited(lambda roster: None))
+    forgery.edit_annex(lambda annex: annex['holds'].update(lifted=b64u(bytes(16))))
+    check('unknown-restriction', forgery.write(), 'END earlier restrictions')
 
 
 def policies():
@@ -268,6 +283,34 @@ def policies():
     text = shown('other-policy', ask('team', 'add', '--policy', write('other.json', json.dumps(document)), 'p'))
     ok('a policy that resembles no standard one is shown in full',
        'NON-STANDARD' in text and all(words in text for words in ('[use-2]', 'quota is 10', 'may be unfrozen')), text)
+    check('replaced-policy', ask('team', 'add', '--policy', 'mac.policy', 'signing'), 'replace the policy signing')
+    edited_policies()
+
+
+def edited_policies():
+    """Each edit is named, and nothing that was left alone."""
+    def approvals(rule, **fields):
+        return lambda policy: policy['operations'][rule]['when']['approvals'].update(fields)
+    standard = team.does('ann', 'policy', 'new', 'signing', '--client=agent1', '--approver=ben', '--approver=cy')
+    for name, edit, words, absent in [
+        ('fewer-approvals', approvals(0, at_least=1), 'each use needs 1 APPROVAL, instead of 2', JSON_OR_INNER_NAME),
+        ('no-approval', lambda policy: policy['operations'][0].pop('when'), 'each use needs NO APPROVAL, instead of 2',
+         JSON_OR_INNER_NAME + '|approved by'),
+        ('easier-rotation', approvals(2, at_least=1), 'each rotation needs 1 APPROVAL', JSON_OR_INNER_NAME),
+        ('older-approvals', approvals(0, at_least=1, fresh_for='1h'), 'WIDENS /operations/use/when',
+         'mutability|rotate|could then.*managers/'),
+        ('easier-change', lambda policy: policy['mutability']['lifecycle_acts']['approvals'].update(at_least=1),
+         'WIDENS /mutability', '/operations/'),
+        ('no-backups', lambda policy: policy['lifecycle'].update(recoverable=False), 'LEFT OUT OF BACKUPS', 'only'),
+        ('one-replica', lambda policy: policy['lifecycle'].update(replicas=1), 'at most 1 vault may', 'only restricts'),
+        ('expiry', lambda policy: policy['lifecycle'].update(expires='2099-01-01T00:00:00Z'), 'UNUSABLE FOR GOOD at',
+         'only restricts'),
+    ]:
+        document = json.loads(standard)
+        edit(document)
+        text = shown(name, ask('team', 'add', '--policy', write(name + '.json', json.dumps(document)), 'p'))
+        is_short(name, text, 'approve the NON-STANDARD policy p', 12)
+        ok(f'{name}: the edit is named', words in text and not re.search(absent, text), text)
 
 
 def logins():
@@ -324,6 +367,8 @@ def constellation():
          'discard a rival roster'),
     ]:
         check(name, edited(edit), intention, *widening)
+    text = shown('custodians', edited(lambda r: r.update(custodian_quorum=3, new_basis=True)))
+    ok('a new quorum of custodians names them', re.search(r'3 custodians \(.+, .+, .+\) together', text), text)
     check('old-build', returning(lambda f: f.roster['vault_profiles'].append(
         {**f.roster['vault_profiles'][0], 'measurements': build['measurements']})), 'withdraw a build of the vaults',
           signer='nowhere')
@@ -436,8 +481,18 @@ def keys():
         check_operation(op, kind, intention, *options)
     builds_of_keys()
     allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op'
-    check_key('update_policy', ask(*allow, 'sign'), 'change the policy of the key ed25519',
-              ask(*allow, 'sign,rotate'), 'rotate')
+    check_key('update_policy', ask(*allow, 'sign'), 'let agent1 sign with the key ed25519',
+              ask(*allow, 'sign,rotate'), 'sign with and rotate')
+    policy = json.loads(team.does('ann', 'policy', 'show', '--key=ed25519', '--json'))[0]['policy']
+    policy['operations'].append({'id': 'more', 'allow': ['sign'], 'to': ['managers/admins']})
+    policy['lifecycle']['recoverable'] = False
+    text = shown('key-policy', ask('policy', 'set', '--key=ed25519', write('policy.json', json.dumps(policy))))
+    is_short('more than one right', text, 'change the policy of the key ed25519', 12)
+    ok('a key that leaves the backups is named', 'LEFT OUT OF BACKUPS' in text, text)
+    for oldest, intention in ((1, 'REVIVE all retired versions'),
+                              (2, 'retire the versions below 2, and to revive any other retired ones,')):
+        request = ask('approval', 'request', '--op=rotate', '--key=ed25519', f'--min-version={oldest}')
+        is_short('oldest', shown(f'key-oldest-{oldest}', request), intention + ' of the key ed25519', 12)
     gift()
 
 

@@ -62,7 +62,7 @@ def one_key():
     spare, = set(constellation.vaults()) - set(constellation.holders('a'))
     request = ask('key', 'allow', '--key', 'a', '--to', 'cy', '--op', 'sign')
     text = shown(request)
-    reads('a new right names the member', text, 'ann asks to change the policy of the key a.',
+    reads('a new right names the member', text, 'ann asks to let cy sign with the key a.',
           '\n  cy could then sign', lines=8)
     request = ask('key', 'allow', '--key', 'a', '--to', 'pleiad.agents', '--op', 'sign')
     reads('so does a right of a group', shown(request), 'the group pleiad.agents (now agent1, agent2) could then sign')
