@@ -1,5 +1,6 @@
-/* The first sentence of a request for a roster. */
+/* What a request for a roster intends, and its first sentence. */
 #include "client/approvals/roster_page.h"
+#include "policy/team/annex.h"
 
 #include <string.h>
 
@@ -36,6 +37,12 @@ void pl_drop_aim(const struct page *p, enum pl_aim aim, const char *name)
     for (size_t i = 0; subjects && i < subjects->n && subjects->n <= PL_AIM_NAMES; i++)
         if (strcmp(subjects->name[i], name) == 0)
             subjects->name[i] = subjects->name[--subjects->n];
+}
+
+bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_policy *one)
+{
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 &&
+           pl_approved_find(r->approved, one) >= r->approved.n;
 }
 
 static bool has_own_version(const struct pl_roster *r, const struct pl_roster *other,

@@ -355,11 +355,6 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
     return PL_OK;
 }
 
-bool pl_is_unapproved_in(const struct pl_roster *r, const struct pl_api_team_policy *one)
-{
-    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(r, one);
-}
-
 /* A name can have several policies, one for each step of an application's upgrade. */
 static void tell_withdrawal(const struct page *p, const struct pl_api_team_policy *one)
 {

@@ -177,9 +177,9 @@ static void tell_keys(const struct telling *t)
 {
     const size_t obeyed = t->obeyed.n / PL_HOLD_ID, lagging = t->lagging.n / PL_HOLD_ID;
     if (obeyed)
-        pl_display_line(t->w, "%s %zu %s%s on keys, whose change every vault that answers has made.",
-                        pl_is_plain(t->page) ? "Stop tracking" : "Forget", obeyed, noun(t),
-                        plural(obeyed));
+        pl_display_line(
+            t->w, "%s %zu %s%s on keys, whose change every vault that answers has made.",
+            pl_is_plain(t->page) ? "Stop tracking" : "Forget", obeyed, noun(t), plural(obeyed));
     for (size_t i = 0; obeyed && i < t->now->m.vaults.n; i++)
         tell_silent_leaver(t, t->now->m.vaults.v[i].vault_id);
     if (!lagging)
@@ -301,11 +301,10 @@ static void tell_unseen(const struct telling *t)
                         ended, noun(t), plural(ended));
     }
     if (added)
-        pl_display_line(
-            t->w,
-            "Keep %zu %s%s that too few vaults have described. A vault that lacks one "
-            "refuses every use.",
-            added, noun(t), plural(added));
+        pl_display_line(t->w,
+                        "Keep %zu %s%s that too few vaults have described. A vault that lacks one "
+                        "refuses every use.",
+                        added, noun(t), plural(added));
 }
 
 /* A single vault may be faulty, or the first that a flood has reached. */
@@ -321,6 +320,15 @@ static void tell_omitted(const struct telling *t, const struct pl_roster_member 
                         who->name, noun(t));
 }
 
+static void tell_later_holds(const struct telling *t, const char *leaver, const char *date)
+{
+    pl_display_line(t->w,
+                    pl_is_plain(t->page) ? "If %s has suspended, frozen or retired anything since "
+                                           "%s, that ends unless an approver keeps it."
+                                         : "End any hold that %s has signed since %s.",
+                    leaver, date);
+}
+
 static void tell_signers(const struct telling *t)
 {
     int64_t oldest_s = INT64_MAX;
@@ -334,12 +342,7 @@ static void tell_signers(const struct telling *t)
         if (leaves || t->next->manifest.floor > t->now->manifest.floor)
             tell_omitted(t, who);
         if (leaves && suffice)
-            pl_display_line(t->w,
-                            pl_is_plain(t->page)
-                                ? "If %s has suspended, frozen or retired anything since %s, that "
-                                  "ends unless an approver keeps it."
-                                : "End any hold that %s has signed since %s.",
-                            who->name, date.text);
+            tell_later_holds(t, who->name, date.text);
         else if (leaves)
             pl_display_line(t->w,
                             "END the %ss of %s UNREAD, because too few vaults have listed theirs.",

@@ -362,40 +362,70 @@ static void tell_use(const struct page *p, const struct match *m, const struct p
 
 struct telling {
     struct pl_wr *w;
+    const struct pl_lifecycle *was, *is;
     bool is_complete;
 };
 
-/* Recognises a standard rule that has lost its condition, or needs another number of approvals. */
+/* Whether pl_warn_of_key_loss() says all about this difference. */
+static bool is_loss(const struct telling *t, const char *pointer)
+{
+    if (strcmp(pointer, "/lifecycle/replicas") == 0)
+        return t->is->replicas < t->was->replicas;
+    if (strcmp(pointer, "/lifecycle/expires") == 0)
+        return t->is->expires_s < t->was->expires_s;
+    return strcmp(pointer, "/lifecycle/recoverable") == 0 && !t->is->recoverable;
+}
+
+/* Recognises a condition or a guard that needs another number of approvals, or none any more. */
+static bool tell_number(struct pl_wr *w, const char *act, struct pl_span was, struct pl_span is)
+{
+    static const char *const number[] = {"-/approvals", "/approvals/at_least", NULL};
+    struct pl_wr rest PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_span before = approvals_in(was), after = approvals_in(is);
+    pl_display_paths(&rest, was, is, number);
+    if (!before.n || pl_span_eq(before, after) || rest.n || rest.bad)
+        return false;
+    pl_display_line(w, "WARNING: each %s needs ", act);
+    pl_display_text(w, after.n ? after : PL_LIT("NO"));
+    PUT(w, !after.n || pl_span_is(after, "1") ? " APPROVAL" : " APPROVALS", ", instead of ");
+    pl_display_text(w, before);
+    PUT(w, ".");
+    return true;
+}
+
+/* The guards of a policy's fields are all alike, so the standard was chosen by their number. */
+static bool tell_guards(struct pl_wr *w, const struct pl_difference *d)
+{
+    static const char *const acts[] = {"/lifecycle_acts", NULL};
+    struct pl_wr rest PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    pl_display_paths(&rest, d->was, d->is, acts);
+    return tell_number(w, "deletion or return of a key", pl_json_member(d->was, "lifecycle_acts"),
+                       pl_json_member(d->is, "lifecycle_acts")) &&
+           !rest.n && !rest.bad;
+}
+
 static void tell_approvals(void *arg, const struct pl_difference *d)
 {
-    static const char *const number[] = {"/approvals/at_least", NULL};
     struct telling *t = arg;
-    struct pl_wr rest PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    const bool is_use = strcmp(d->pointer, "/operations/use/when") == 0;
-    const bool is_condition = d->was.n && (is_use || !strcmp(d->pointer, "/operations/rotate/when"));
-    if (is_condition && d->is.n)
-        pl_display_paths(&rest, d->was, d->is, number);
-    if (!is_condition || rest.n || rest.bad) {
-        t->is_complete = false;
-        return;
-    }
-    const struct pl_span was = approvals_in(d->was), is = approvals_in(d->is);
-    pl_display_line(t->w, "WARNING: each %s needs ", is_use ? "use" : "rotation");
-    pl_display_text(t->w, is.n ? is : PL_LIT("NO"));
-    PUT(t->w, !is.n || pl_span_is(is, "1") ? " APPROVAL" : " APPROVALS", ", instead of ");
-    pl_display_text(t->w, was);
-    PUT(t->w, ".");
+    if (strcmp(d->pointer, "/operations/use/when") == 0)
+        t->is_complete &= tell_number(t->w, "use", d->was, d->is);
+    else if (strcmp(d->pointer, "/operations/rotate/when") == 0)
+        t->is_complete &= tell_number(t->w, "rotation", d->was, d->is);
+    else if (strcmp(d->pointer, "/mutability") == 0)
+        t->is_complete &= tell_guards(t->w, d);
+    else
+        t->is_complete &= is_loss(t, d->pointer);
 }
 
 static void tell_differences(const struct page *p, const struct pl_policy *standard,
                              const struct pl_policy *policy)
 {
     static const char *const unsigned_salt[] = {"/salt", NULL};
-    struct telling told = {p->w, .is_complete = true};
+    struct telling told = {p->w, pl_policy_lifecycle(standard), pl_policy_lifecycle(policy), true};
     const bool narrows = pl_policy_change(standard, policy, tell_approvals, &told).narrows;
+    const bool may_lose = pl_warn_of_key_loss(p->w, standard, policy);
     if (told.is_complete)
         return;
-    const bool may_lose = pl_warn_of_key_loss(p->w, standard, policy);
     if (narrows) {
         pl_display_line(p->w, "That policy %srestricts the standard one:", may_lose ? "" : "only ");
         pl_display_changes(p->w, pl_policy_text(standard), pl_policy_text(policy), unsigned_salt,

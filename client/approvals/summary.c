@@ -231,7 +231,8 @@ static bool put_grant(struct pl_wr *w, const struct pl_approval *a)
     const struct pl_approval_file *f = &a->content->file;
     struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     for (size_t i = 0; i < f->vaults; i++) {
-        struct pl_wr other PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX), *out = i ? &other : &first;
+        struct pl_wr other PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX),
+                           *out = i ? &other : &first;
         pl_wr_str(out, "let ");
         const uint64_t ops =
             f->at[i].next ? pl_put_grantees(out, f->at[i].policy, f->at[i].next, a->team) : 0;

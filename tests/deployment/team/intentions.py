@@ -299,12 +299,17 @@ def edited_policies():
         ('easier-rotation', approvals(2, at_least=1), 'each rotation needs 1 APPROVAL', JSON_OR_INNER_NAME),
         ('older-approvals', approvals(0, at_least=1, fresh_for='1h'), 'WIDENS /operations/use/when',
          'mutability|rotate|could then.*managers/'),
-        ('easier-change', lambda policy: policy['mutability']['lifecycle_acts']['approvals'].update(at_least=1),
-         'WIDENS /mutability', '/operations/'),
+        ('easier-deletion', lambda policy: policy['mutability']['lifecycle_acts']['approvals'].update(at_least=1),
+         'each deletion or return of a key needs 1 APPROVAL', JSON_OR_INNER_NAME),
+        ('other-deleters', lambda policy: policy['mutability']['lifecycle_acts']['by'].append('clients/*'),
+         'agent1 could then DELETE', '/operations/'),
         ('no-backups', lambda policy: policy['lifecycle'].update(recoverable=False), 'LEFT OUT OF BACKUPS', 'only'),
-        ('one-replica', lambda policy: policy['lifecycle'].update(replicas=1), 'at most 1 vault may', 'only restricts'),
+        ('one-replica', lambda policy: policy['lifecycle'].update(replicas=1), 'at most 1 vault may', 'WIDENS'),
+        ('no-backups-and-quota', lambda policy: policy.update(
+            lifecycle={**policy['lifecycle'], 'recoverable': False},
+            quotas=[{'id': 'daily', 'ops': ['sign'], 'max': 10, 'per': '1d', 'by': 'key'}]), 'Set quotas', 'only'),
         ('expiry', lambda policy: policy['lifecycle'].update(expires='2099-01-01T00:00:00Z'), 'UNUSABLE FOR GOOD at',
-         'only restricts'),
+         'WIDENS'),
     ]:
         document = json.loads(standard)
         edit(document)

@@ -36,8 +36,8 @@ ok "somebody who is no manager approves" approve eve ask.json eve.json
 ok "which does not count" refused '1 approval from managers.*DENIED' ci "${sign[@]}" --approval eve.json app.tar.gz
 ok "a manager approves" approve ann ask.json approved.json
 ok "and is shown the file's own hash" says "SHA-256 $(sha256sum < app.tar.gz | cut -c 1-64), in the SSH namespace \"file\""
-ok "a script reads the request" run 0 pleiad approval show ask.json
-ok "with the parameter digest" says 'parameter digest [0-9a-f]{64}'
+ok "a manager asks for the details" run 0 pleiad approval sign ask.json --identity ann/owner.pem --yes --details --out long.json
+ok "and is shown the parameter digest" says 'parameter digest [0-9a-f]{64}'
 ok "the approval covers no other file" refused 'STATEMENT_PARAMS' ci "${sign[@]}" --approval approved.json evil.tar.gz
 ok "nor another namespace" refused 'STATEMENT_PARAMS' ci "${sign[@]}" --namespace git --approval approved.json app.tar.gz
 ok "nor another enclave" refused 'DENIED' enclave next "${sign[@]}" --identity ci.pem --approval approved.json app.tar.gz
