@@ -11,7 +11,8 @@ from harness.waiting import CODE, Typed, approve, ask
 # These commands leave no request in the team's records. `*` is a noun that is a command by itself.
 NEVER = {
     'agent': '*', 'approval': 'request nonce sign show verify list export', 'approve': '*', 'attest': 'verify',
-    'audit': 'compare follow read verify prove receipt', 'collateral': 'fetch preview status', 'completion': 'bash zsh',
+    'audit': 'compare follow read verify prove receipt', 'collateral': 'fetch preview status',
+    'completion': 'bash zsh names',
     'console': '*', 'constellation': 'init recover drill status backup', 'dev': 'build update lose status down',
     'drill': '*', 'grant': 'issue amend apply show', 'identity': 'new show anchor certificate',
     'image': 'settings enrol predict', 'import': 'prepare show seal load', 'join': '*',
