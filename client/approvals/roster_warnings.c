@@ -159,8 +159,8 @@ static void warn_of_later_holds(struct pl_wr *w, const struct pl_approval *reque
 {
     static const char *const outcome[] = {
         [PL_LATER_ENDS] = ", and this request ENDS THAT",
-        [PL_LATER_IS_ASKED] = ". Approving KEEPS THAT in force, unless you choose to end it when "
-                              "you are asked",
+        [PL_LATER_IS_ASKED] = (". Approving KEEPS THAT in force, unless you choose to end it when "
+                               "you are asked"),
         [PL_LATER_IS_KEPT] = ". Approving KEEPS THAT in force, in your name"};
     const enum pl_later_fate fate =
         pl_later_holds(request) > PL_LATER_CHOICES_MAX ? PL_LATER_ENDS : request->later_fate;
