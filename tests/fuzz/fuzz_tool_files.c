@@ -35,6 +35,14 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
     return pl_wr_end(out);
 }
 
+/* A missing command sends its help to standard error, and the target must keep its own output. */
+int __wrap_dup2(int from, int to);
+int __wrap_dup2(int from, int to)
+{
+    (void)from;
+    return to;
+}
+
 void tool_help_nouns(bool all) { (void)all; }
 void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd) { (void)noun, (void)cmd; }
 

@@ -52,7 +52,7 @@ fuzz_more = {
                              '../../tools/boot/opened.c', '../../tools/boot/stack.c', '../../tools/dev/members.c',
                              '../../tools/dev/tees.c', '../../tools/cli/mistyped.c', '../../tools/cli/value.c',
                              '../../tools/share/text.c'],
-                 'wraps': ['fdopen', 'pl_file_read', 'pl_input_read_bytes', 'posix_spawnp',
+                 'wraps': ['dup2', 'fdopen', 'pl_file_read', 'pl_input_read_bytes', 'posix_spawnp',
                            'realpath']},
   'documents': {'deps': [client_sim_dep, pkcs11_header, libcurl_headers], 'any_signature': true,
                 'sources': ['readers/absent.c', 'readers/keys.c', 'readers/texts.c'],
