@@ -148,6 +148,7 @@ struct pl_custody {
     bool moved;    /* it names other vaults than that one */
     bool was_finished; /* the descriptor already has the recorded transfer */
     bool surveyed;     /* and no copy has lost access since */
+    bool forgotten;    /* a destruction has found no copy left, and has removed the record */
     bool gathers; /* a change of the holders is only made in memory, and the caller stores it */
     bool doubted; /* a survey has judged the departure that was loaded */
     bool advanced_alike; /* every holder has shown pl_custody_advance() the same new version */

@@ -381,12 +381,12 @@ static pl_err require_reached(struct pl_warning *out, struct pl_custody *c,
 
 static pl_err conclude(struct pl_warning *out, struct pl_custody *c, enum pl_hsm_change change)
 {
-    bool removed;
+    bool removed = false;
     if (pl_is_narrowing(change))
         PL_TRY(pl_generations_reach(out, c, (enum pl_action_kind)change,
                                     require_reached(out, c, change)));
-    if (change == PL_HSM_DESTROY)
-        (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
+    if (change == PL_HSM_DESTROY) /* or else a repair does it */
+        c->forgotten = pl_custody_forget(&removed, c) == PL_OK && removed;
     pl_generation_update_tracking(out, c, change);
     return PL_OK;
 }
@@ -483,6 +483,16 @@ static pl_err require_enough_shares(const struct pl_custody *c, const struct pl_
                           left, c->plan.needed);
 }
 
+/* Vaults deny the destruction of a copy that an earlier attempt has destroyed. */
+static void report_destroyed(struct pl_report *report)
+{
+    for (struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
+        v->why = NULL;
+        *v->detail = '\0';
+        memcpy(v->state, "destroyed", sizeof("destroyed"));
+    }
+}
+
 /* The outcome of the change, from that of sending it and that of the rest, which is `e`. With
  * `awaits_lease`, require_recorded() says why nothing was recorded. */
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
@@ -490,6 +500,10 @@ static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
 {
     if (sent->error == PL_OK)
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+    if (c->forgotten && e == PL_OK) {
+        report_destroyed(o->report);
+        return PL_OK;
+    }
     if (drop_settled_vaults(o->report, c))
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : require_enough_shares(c, o);
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);

@@ -220,6 +220,29 @@ def commands(change=in_three_commands):
     ok('the keys are gone', not os.path.exists(HOME + '/keys/a.key') and team.at('ann', *command).returncode == 0)
 
 
+def destroyed_twice():
+    """The first attempt destroys every copy, but cannot ask the fourth vault for a further one."""
+    for name in 'a', 'b', 'kept':
+        team.does('ann', 'key', 'create', '--type', 'p256', '--name', name, '--replicas', '1',
+                  '--vault', next(iter(constellation.vaults())))
+    keys = '--key', 'a', '--key', 'b'
+    team.does('ann', 'key', 'delete', *keys, '--yes', *team.approval('ann', 'key', 'delete', *keys))
+    holder = json.loads(read(HOME + '/keys/a.key'))['vaults'][0]['endpoints'][0]
+    team.take_over_hosts()
+    eventually(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    host = next(host for host in team.hosts if host.endpoint != holder)
+    denied = team.at('ann', 'key', 'destroy', '--key', 'kept', '--yes')
+    ok('a destruction that the vaults deny still fails', denied.returncode and states('kept') == {'active'})
+    command = 'key', 'destroy', *keys, '--yes', *team.approval('ann', 'key', 'destroy', *keys)
+    host.kill()
+    done = team.at('ann', *command)
+    ok('a silent vault leaves the destruction unfinished', done.returncode and 'further copy' in said(done), said(done))
+    host.start()
+    eventually(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    done = team.at('ann', *command)
+    ok('the repetition succeeds', done.returncode == 0 and not os.path.exists(HOME + '/keys/a.key'), said(done))
+
+
 def reshared():
     for name in 's1', 's2':
         team.does('ann', 'key', 'split', '--name', name, input=name)
@@ -470,7 +493,7 @@ def test():
     global team
     team = Reference()
     {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared, 'whole_logs': whole_logs,
-     'moved': moved, 'unfinished': unfinished, 'auditors': auditors,
+     'moved': moved, 'unfinished': unfinished, 'auditors': auditors, 'destroyed_twice': destroyed_twice,
      'approved': lambda: commands(in_two_commands)}[sys.argv[1]]()
 
 

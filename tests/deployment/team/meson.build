@@ -12,7 +12,7 @@ test('team_parcels', simulated, args: files('parcels.py'),
 test('team_events', simulated, args: [files('events.py'), full_size ? '1000' : '100'], env: custody_env,
   suite: ['e2e', 'plain'], depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
 foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfinished', 'whole_logs', 'auditors',
-    'approved']
+    'approved', 'destroyed_twice']
   test('many_keys_' + name, name in ['commands', 'auditors', 'approved'] ? unsimulated : simulated,
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
