@@ -25,7 +25,8 @@ NEVER = {
     'secret': 'new add list inspect send rotate-holders status derive exec', 'share': 'split combine',
     'sim': 'run measure', 'status': '*', 'team': 'init suspend apply show secret-id invite anchor',
     'tee': 'show profile evidence launch predict digest', 'tpm': 'key ca certify measure predict',
-    'vault': 'list id verify status operator config backup', 'vault-list': 'sign show anchor', 'wrap': '*'}
+    'vault': 'list id verify status operator config backup', 'vault-list': 'sign show anchor', 'wrap': '*',
+    'mac': '*', 'mac-verify': '*'}
 # These need hosts, custodians, a restore or an older team before they ask, and then ask as the rows of `roster` do.
 ASK_AS_ROSTER = {'constellation': 'add update resume confirm', 'dev': 'up', 'team': 'found custodians upgrade'}
 # These ask as the rows of `keys` do, in cases that the reference deployment does not have.
@@ -206,8 +207,6 @@ PARTS = {
         'sign': uses_of('sign', ('p256', 'ed25519', 'p256 --threshold 2'), 'sign', 'message'),
         'verify': uses_of('verify', ('p256',), 'verify', before=signature_by),
         'unwrap': wrapped,
-        'mac': uses_of('mac', ('hmac_sha256',), 'mac', 'message'),
-        'mac-verify': uses_of('mac_verify', ('hmac_sha256',), 'mac-verify', '--tag', '00' * 32, 'message'),
         'derive': uses_of('derive', ('bip32_seed',), 'derive', '--path', "m/0'"),
         'agree': uses_of('agree', ('p256_ecdh', 'x25519'), 'agree', before=peer),
         'key public': uses_of('sign', ('ed25519',), 'key', 'public', '--format', 'openpgp', '--user-id', 'A <a@b>'),
