@@ -1,5 +1,6 @@
 #include "crypto/crypto.h"
 #include "private/aftermath.h"
+#include "private/progress.h"
 #include "tools/cli/input.h"
 #include "tools/job.h"
 
@@ -21,11 +22,20 @@ const struct tool_noun tool_nouns[] = {
     {0},
 };
 
+static void show_progress(void *t, const char *doing, uint64_t done, uint64_t total)
+{
+    if (doing)
+        tool_progress(t, doing, done, total);
+    else
+        tool_progress_end(t);
+}
+
 int main(int argc, char **argv)
 {
     struct tool t = {0};
     pl_crypto_skip_exit_cleanup();
     pl_follow_restores_with(pl_hsm_follow_disks);
+    pl_progress_watch(show_progress, &t);
     tool_keys_begin();
     int code = tool_parse(&t, argc, argv);
     if (code < 0)

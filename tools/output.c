@@ -70,9 +70,12 @@ int tool_exit_for(pl_err e)
     return code == TOOL_REFUSED && pl_err_may_pass(e) ? TOOL_UNREACHABLE : code;
 }
 
-static void clear_progress(const struct tool *t)
+/* The line of progress belongs to the terminal, which a command's steps and threads share. */
+static _Atomic bool is_progress_shown;
+
+static void clear_progress(void)
 {
-    if (t->progress_shown)
+    if (is_progress_shown)
         fputs("\r\033[K", stderr);
 }
 
@@ -86,7 +89,7 @@ static void put_code(const struct tool *t, pl_err e)
 
 static void put_subject(const struct tool *t, const char *what)
 {
-    clear_progress(t);
+    clear_progress();
     fputs("pleiad: ", stderr);
     if (what && *what) {
         tool_put(stderr, what);
@@ -156,7 +159,7 @@ int tool_usage(const struct tool *t, const char *what, ...)
 void tool_note(const struct tool *t, const char *text, ...)
 {
     va_list ap;
-    clear_progress(t);
+    clear_progress();
     va_start(ap, text);
     fputs("pleiad: ", stderr);
     if (t && t->about) {
@@ -245,21 +248,44 @@ pl_err tool_out_end(void)
     return PL_OK;
 }
 
+/* Estimates it from the steps since this count was first shown, once those have taken a second. */
+static void print_time_left(const char *doing, uint64_t done, uint64_t total)
+{
+    static struct pace {
+        const char *doing;
+        uint64_t done, total;
+        int64_t since_ms;
+    } pace;
+    const int64_t now_ms = pl_clock_mono_ms();
+    if (doing != pace.doing || total != pace.total || done < pace.done)
+        pace = (struct pace){doing, done, total, now_ms};
+    const uint64_t steps = done - pace.done, took_ms = (uint64_t)(now_ms - pace.since_ms);
+    if (!steps || done >= total || took_ms < 1000)
+        return;
+    const unsigned long long left_s = (total - done) * took_ms / steps / 1000 + 1;
+    if (left_s < 120)
+        fprintf(stderr, ", about %llu s left", left_s);
+    else
+        fprintf(stderr, ", about %llu min left", (left_s + 30) / 60);
+}
+
 void tool_progress(struct tool *t, const char *doing, uint64_t done, uint64_t total)
 {
     if (t->started_ms == 0)
         t->started_ms = pl_clock_mono_ms();
     if (!isatty(STDERR_FILENO) || pl_clock_mono_ms() - t->started_ms < 1000)
         return;
-    t->progress_shown = true;
+    is_progress_shown = true;
     fprintf(stderr, "\r\033[K%s %llu", doing, (unsigned long long)done);
     if (total)
         fprintf(stderr, " of %llu", (unsigned long long)total);
+    print_time_left(doing, done, total);
     fflush(stderr);
 }
 
 void tool_progress_end(struct tool *t)
 {
-    clear_progress(t);
-    t->progress_shown = false;
+    (void)t;
+    clear_progress();
+    is_progress_shown = false;
 }

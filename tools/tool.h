@@ -86,7 +86,6 @@ struct tool {
     char tidied[2048]; /* the values that tool_value_tidy() has changed */
     size_t tidied_n;
     int64_t started_ms; /* monotonic, for progress */
-    bool progress_shown;
     bool request_waits; /* for colleagues to approve the change that the vaults have denied */
     unsigned key_traits; /* bits of enum tool_key_trait, which the command sets first */
     const char *about; /* one of several keys, with whose name tool_note() begins; or NULL */
@@ -177,7 +176,7 @@ PL_CHECKED pl_err tool_table_flow(const struct tool *t, struct tool_table *tab);
 PL_CHECKED pl_err tool_table_print(const struct tool *t, struct tool_table *tab); /* and frees */
 
 /* One line on stderr that replaces itself, only on a terminal and only once the command has run for
- * a second. total 0: unknown. */
+ * a second. With a total, which is otherwise 0, it also estimates the time left. */
 void tool_progress(struct tool *t, const char *doing, uint64_t done, uint64_t total);
 void tool_progress_end(struct tool *t);
 

@@ -95,7 +95,7 @@ pl_err pl_restore_check_instance(struct pl_hsm *hsm)
     pl_hsm_enter();
     PL_TRY(pl_restore_require_admin(hsm));
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    const pl_err e = pl_register_list(&reg, &all);
+    const pl_err e = pl_register_list_kept(&reg, &all);
     uint64_t unreadable = 0; /* one such vault among several may just be faulty */
     for (size_t i = 0; !all.inheritances && i < all.strays; i++)
         unreadable |= (uint64_t)all.stray[i].altered << all.stray[i].vault;

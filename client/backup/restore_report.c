@@ -22,7 +22,7 @@ void pl_loss_list_free(struct pl_loss_list *list)
     free(list->item);
 }
 
-pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item)
+static pl_err append(struct pl_loss_list *list, struct pl_api_loss_item item)
 {
     struct pl_api_loss_item *more = pl_array_grow(list->item, list->n, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
@@ -33,6 +33,14 @@ pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item)
     item.name = pl_health_make_text(name);
     list->item[list->n++] = item;
     return PL_OK;
+}
+
+pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item)
+{
+    pthread_mutex_lock(&list->lock);
+    const pl_err e = append(list, item);
+    pthread_mutex_unlock(&list->lock);
+    return e;
 }
 
 pl_err pl_loss_list_resume(struct pl_loss_list *list, struct pl_hsm *hsm)

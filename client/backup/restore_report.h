@@ -13,8 +13,10 @@ struct pl_loss_list {
     struct pl_api_loss_item *item;
     size_t n;
     int64_t renumber_s; /* of the previous report; 0: none */
+    pthread_mutex_t lock;
 };
 void pl_loss_list_free(struct pl_loss_list *list);
+/* Several threads may call it at once. */
 PL_CHECKED pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item);
 /* Takes what must outlast the stored report, such as the secrets that an earlier attempt at this
  * confirmation has reverted. */

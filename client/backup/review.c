@@ -3,9 +3,9 @@
 #include "client/custody/custody.h"
 #include "client/backup/later.h"
 #include "client/custody/owners_repair.h"
-#include "client/hsm/round.h"
 #include "client/inventory/holds.h"
 #include "client/records/kinds/naming.h"
+#include "client/records/register/parallel.h"
 #include "client/records/sync/internal.h"
 #include "client/shares/tracking.h"
 #include "client/store/kv_names.h"
@@ -18,52 +18,6 @@
 #include <string.h>
 
 enum { RECORDED_BYTES = 1 << 28 };
-
-/* ---- The vaults ------------------------------------------------------------------------------ */
-
-static pl_err take_status(struct pl_restored *out, size_t *n, const struct pl_place *place,
-                          const struct pl_hsm_result *a)
-{
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_restore_status m;
-    PL_TRY(pl_hsm_explain(a->error, "the vault at %s may know of later changes", place->endpoint));
-    PL_REQUIRE(pl_parse(&memory, PL_API_restore_status, &m, pl_result_span(a)) == PL_OK,
-               VAULT_ANSWER);
-    if (m.has_parts && !m.complete)
-        return pl_hsm_explain(PL_FAIL(BACKUP_UNRESTORED), "the vault at %s waits for %s",
-                              place->endpoint, m.opened ? "pages" : "further custodians");
-    if (!m.complete)
-        return PL_OK;
-    out[*n] = (struct pl_restored){
-        .date_s = m.date, .log_size = m.log_size, .keys = m.keys, .confirmed = m.confirmed};
-    memcpy(out[(*n)++].vault_id, place->vault_id, PL_ID_BYTES);
-    return PL_OK;
-}
-
-pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out[PL_VAULTS_MAX],
-                          size_t *out_n)
-{
-    const struct pl_anchor *anchor = hsm->anchor;
-    *out_n = 0;
-    pl_hsm_enter();
-    PL_REQUIRE(anchor && anchor->team, TEAM_FOLDER);
-    const struct pl_roster *roster = pl_anchor_roster(anchor);
-    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = pl_backup_vaults(hsm, roster);
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault,
-                                                   .vaults = pl_first_vaults(roster->m.vaults.n),
-                                                   .method = "GET",
-                                                   .path = "/v1/restore"};
-    PL_REQUIRE(vault, NO_MEMORY);
-    if (!r.vaults)
-        return PL_OK;
-    PL_TRY(pl_round_run(&r, hsm));
-    for (size_t i = 0; i < roster->m.vaults.n; i++) {
-        const pl_err e = take_status(out, out_n, &vault[i].place, r.answer[i]);
-        PL_TRY(force ? PL_OK : e);
-    }
-    pl_hsm_enter();
-    return PL_OK;
-}
 
 /* ---- One key --------------------------------------------------------------------------------- */
 
@@ -257,11 +211,25 @@ static pl_err review_descriptor(struct review *r, struct pl_span text)
 }
 
 /* Only a tracked item has a descriptor in the inventory. */
-static void review_tracked(struct review *r, const struct pl_key_health *item)
+static bool is_tracked(void *arg, size_t item)
+{
+    const struct review *r = arg;
+    return r->inventory->entry[item]->key.descriptor.n > 0;
+}
+
+static void review_item(struct review *r, const struct pl_key_health *item)
 {
     pl_hsm_enter();
     if (item->descriptor.n)
         note_failure(r, item->name, review_descriptor(r, pl_span_of(item->descriptor)));
+}
+
+static pl_err review_tracked(void *arg, struct pl_register *reg, size_t item)
+{
+    struct review *r = arg;
+    (void)reg;
+    review_item(r, &r->inventory->entry[item]->key);
+    return PL_OK;
 }
 
 /* ---- Descriptors that only the backup has ---------------------------------------------------- */
@@ -315,6 +283,7 @@ static pl_err list_removed(struct review *r, const char *name)
 /* A name whose record differs from the backup's. */
 struct difference {
     const char *name;
+    struct pl_crypto *crypto; /* the thread's */
     struct pl_span known; /* the record's; it may be empty */
     struct pl_bundle backup;
     const uint8_t *maker; /* of the backup's record */
@@ -424,6 +393,11 @@ static pl_err review_rival(struct review *r, const struct difference *d,
     return take_name_back(r, d);
 }
 
+static bool has_rival(const struct difference *d)
+{
+    return !d->known.n || !pl_kin_continues(pl_kinship_of(saved_key(d), d->known));
+}
+
 /* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
 static pl_err review_earlier(struct review *r, struct difference *d)
 {
@@ -432,7 +406,7 @@ static pl_err review_earlier(struct review *r, struct difference *d)
     struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
     struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(survey(&then, r, name, text));
-    if (!known.n || !pl_kin_continues(pl_kinship_of(text, known)))
+    if (has_rival(d))
         return review_rival(r, d, &then);
     if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
@@ -449,7 +423,7 @@ static pl_err review_earlier(struct review *r, struct difference *d)
     if (!reshared || is_usable(&now))
         return PL_OK;
     if (is_all_known(&now) && !pl_is_removal(now.plan.state)) {
-        PL_TRY(pl_name_retire_holder(&d->backup, r->inventory->crypto, known));
+        PL_TRY(pl_name_retire_holder(&d->backup, d->crypto, known));
         return reinstate(r, d, "has the backup's shares again, because its newer ones are lost");
     }
     return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
@@ -483,7 +457,7 @@ static pl_err review_claim(struct review *r, const struct difference *d)
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
     struct pl_bundled_wanted claimed PL_CLEANUP(pl_bundled_wanted_free) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
-    PL_TRY(pl_bundle_parse(&b, r->inventory->crypto, d->cell.value.payload));
+    PL_TRY(pl_bundle_parse(&b, d->crypto, d->cell.value.payload));
     if (d->cell.value.vouched || !d->known.n || !pl_bundle_wanted(&claimed, &b) ||
         claimed.m.min_version <= 1)
         return PL_OK;
@@ -536,11 +510,28 @@ static pl_err distrust_backup(struct pl_bundle *b, struct pl_crypto *c)
     return pl_bundle_put_wanted(b, c, kept.m);
 }
 
-static pl_err review_record(struct review *r, const struct pl_register *reg,
-                            const struct pl_inherited *record, const struct pl_listed *listed)
+/* Settling which key gets a name also works on other records, so it needs the folder to itself. A
+ * first pass over all records in several threads leaves those names to a second one. */
+struct records {
+    struct review *review;
+    struct pl_listing listing;
+    bool *is_left; /* for each inherited record */
+    bool is_alone;
+};
+
+static void records_free(struct records *all)
 {
+    pl_listing_free(&all->listing);
+    free(all->is_left);
+}
+
+static pl_err review_record(struct records *all, const struct pl_register *reg, size_t item)
+{
+    struct review *r = all->review;
+    const struct pl_inherited *record = &all->listing.inherited[item];
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
-    struct difference d PL_CLEANUP(difference_free) = {.name = record->name, .maker = value.maker};
+    struct difference d PL_CLEANUP(difference_free) = {
+        .name = record->name, .crypto = reg->crypto, .maker = value.maker};
     struct pl_wr known PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_inherited_read(&value, reg, record));
@@ -554,11 +545,14 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     memcpy(d.cell.name, record->name, sizeof(d.cell.name));
     PL_TRY(pl_register_read(reg, &d.cell));
     const bool same = pl_span_eq(d.known, saved_key(&d));
+    all->is_left[item] = !all->is_alone && !same && has_rival(&d) && !is_outdated(&d);
+    if (all->is_left[item])
+        return PL_OK;
     PL_TRY(same ? deliver_freeze(r, d.name, pl_bundle_file(&d.backup, PL_STORE_WANTED)) : PL_OK);
     PL_TRY(value.vouched ? PL_OK : distrust_backup(&d.backup, reg->crypto));
     if (is_outdated(&d)) {
         r->run.synced = false;
-        PL_TRY(pl_inherited_write(reg, record, listed));
+        PL_TRY(pl_inherited_write(reg, record, pl_listing_find(&all->listing, d.name)));
         return merge_backup(r, &d);
     }
     PL_TRY(review_claim(r, &d));
@@ -567,24 +561,44 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
 }
 
 /* Only a record that was written again since the backup can have another descriptor. */
+static bool may_differ(void *arg, size_t item)
+{
+    const struct pl_listing *l = &((const struct records *)arg)->listing;
+    const struct pl_inherited *record = &l->inherited[item];
+    const struct pl_listed *listed = pl_listing_find(l, record->name);
+    const bool is_current = listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0;
+    return pl_inherited_counts(l, item) && (record->doubted || (!record->removed && !is_current)) &&
+           pl_kv_name_kind(pl_span_str(record->name)) != PL_KV_ENTRY;
+}
+
+static pl_err visit_record(void *arg, struct pl_register *reg, size_t item)
+{
+    struct records *all = arg;
+    pl_hsm_enter();
+    note_failure(all->review, all->listing.inherited[item].name, review_record(all, reg, item));
+    return PL_OK;
+}
+
 static pl_err review_records(struct review *r)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_listing l PL_CLEANUP(pl_listing_free) = {0};
+    struct records all PL_CLEANUP(records_free) = {.review = r};
+    const struct pl_listing *l = &all.listing;
     PL_TRY(pl_register_open(&reg, r->run.hsm, 0));
-    PL_TRY(pl_register_list(&reg, &l));
-    if (l.failure)
-        return pl_hsm_explain(l.failure, "%s", l.detail);
-    for (size_t at = 0; at < l.inheritances;) {
-        const struct pl_inherited *record = pl_inherited_next(&l, &at);
-        const struct pl_listed *listed = pl_listing_find(&l, record->name);
-        const bool is_current = listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0;
-        if (((record->removed || is_current) && !record->doubted) ||
-            pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY)
-            continue;
-        pl_hsm_enter();
-        note_failure(r, record->name, review_record(r, &reg, record, listed));
-    }
+    PL_TRY(pl_register_list_kept(&reg, &all.listing));
+    if (l->failure)
+        return pl_hsm_explain(l->failure, "%s", l->detail);
+    PL_REQUIRE((all.is_left = calloc(l->inheritances + 1, sizeof(*all.is_left))), NO_MEMORY);
+    struct pl_parallel work = {.visit = visit_record,
+                               .is_due = may_differ,
+                               .arg = &all,
+                               .items = l->inheritances,
+                               .doing = "reviewing records"};
+    PL_TRY(pl_parallel_run(&work, &reg));
+    all.is_alone = true;
+    for (size_t i = 0; i < l->inheritances; i++)
+        if (all.is_left[i])
+            PL_TRY(visit_record(&all, &reg, i));
     return PL_OK;
 }
 
@@ -667,7 +681,8 @@ static void review_owners(struct review *r)
 /* The part that depends on the folder, which each signer therefore repeats. */
 static pl_err review_folder(struct review *r, const struct pl_review_order *counted)
 {
-    struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
+    struct pl_each_key each = {
+        .run = &r->run, .job = review_key, .arg = r, .doing = "reviewing keys"};
     PL_TRY(pl_later_gather(&r->later, r->run.hsm, r->inventory));
     PL_TRY(review_records(r));
     PL_TRY(pl_each_key_run(&each));
@@ -679,11 +694,17 @@ static pl_err review_folder(struct review *r, const struct pl_review_order *coun
 
 static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
 {
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_parallel tracked = {.visit = review_tracked,
+                                  .is_due = is_tracked,
+                                  .arg = r,
+                                  .items = r->inventory->entries,
+                                  .doing = "reviewing tracked items"};
     PL_TRY(review_folder(r, counted));
-    for (size_t i = 0; i < r->inventory->entries; i++)
-        review_tracked(r, &r->inventory->entry[i]->key);
+    PL_TRY(pl_register_open(&reg, r->run.hsm, 0));
+    PL_TRY(pl_parallel_run(&tracked, &reg));
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
-        review_tracked(r, &e->key);
+        review_item(r, &e->key);
     warn_of_tracked(r);
     review_owners(r);
     return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);

@@ -343,13 +343,17 @@ static unsigned count_stopped(const struct pl_plan *p)
 static pl_err reshare(struct pl_custody *c, struct pl_action a)
 {
     const unsigned stopped = count_stopped(&c->plan);
-    struct pl_failure failure = {.error = pl_plan_has_members(&c->plan) ? pl_members_repair(c)
-                                                                        : pl_custody_reshare(c)};
+    bool is_surveyed = false;
+    struct pl_failure failure = {.error = pl_plan_has_members(&c->plan)
+                                              ? pl_members_repair(&is_surveyed, c)
+                                              : pl_custody_reshare(c)};
     snprintf(failure.detail, sizeof(failure.detail), "%s", pl_hsm_detail());
     if (failure.error == PL_OK)
         tell(c, a);
-    PL_TRY(pl_custody_load(c));
-    PL_TRY(pl_custody_survey(c));
+    if (!is_surveyed) {
+        PL_TRY(pl_custody_load(c));
+        PL_TRY(pl_custody_survey(c));
+    }
     c->plan.copy->failed |= 1U << a.kind;
     /* A freeze waits for no lease, so it can overtake the survey. The next attempt plans for it. */
     if (pl_err_code(failure.error) == PL_E_STATE && count_stopped(&c->plan) > stopped)
@@ -514,12 +518,15 @@ pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, siz
     return PL_OK;
 }
 
-/* The record names the incoming copy already, so another desk would adopt it too. If the adoption
- * is the last action, one write of the record therefore has its result and ends the lease. */
-static pl_err adopt_and_conclude(struct pl_custody *c, struct pl_action a)
+/* If an action that defers the record's writes is the last, one write has its result and ends the
+ * lease. */
+static pl_err perform_and_conclude(struct pl_custody *c, struct pl_action a)
 {
-    PL_TRY(pl_custody_record(c));
-    pl_sync_defer(c->record, true);
+    /* The record names the incoming copy already, so another desk would adopt it too. */
+    if (a.kind == PL_DO_ADOPT) {
+        PL_TRY(pl_custody_record(c));
+        pl_sync_defer(c->record, true);
+    }
     pl_err e = pl_custody_perform(c, a);
     const bool is_last = e == PL_OK && !pl_plan_next(&c->plan).kind;
     if (is_last)
@@ -531,9 +538,14 @@ static pl_err adopt_and_conclude(struct pl_custody *c, struct pl_action a)
 
 pl_err pl_custody_settle(struct pl_custody *c)
 {
-    for (struct pl_action a; (a = pl_plan_next(&c->plan)).kind;)
-        PL_TRY(a.kind == PL_DO_ADOPT && c->order.concludes && c->record ? adopt_and_conclude(c, a)
-                                                                        : pl_custody_perform(c, a));
+    for (struct pl_action a; (a = pl_plan_next(&c->plan)).kind;) {
+        const bool may_defer =
+            a.kind == PL_DO_ADOPT || (a.kind == PL_DO_RESHARE && pl_plan_has_members(&c->plan));
+        if (may_defer && c->order.concludes && c->record)
+            PL_TRY(perform_and_conclude(c, a));
+        else
+            PL_TRY(pl_custody_perform(c, a));
+    }
     pl_hsm_enter();
     return pl_custody_record(c);
 }

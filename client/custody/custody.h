@@ -40,7 +40,7 @@ struct pl_run {
         char detail[PL_DETAIL_SIZE];
     } *vault;                    /* one for each place; NULL until pl_run_probe() */
     struct pl_claims *claims;    /* likewise */
-    bool synced;                 /* the folder has followed all of its team's records */
+    _Atomic bool synced;         /* the folder has followed all of its team's records */
     struct pl_store_index files; /* read by pl_each_key_run() */
     struct pl_missed *missed;    /* of a restriction; see missed.h. NULL: no hold is signed */
     bool blobs_known;
@@ -63,7 +63,8 @@ struct pl_each_key {
     /* An error keeps further keys from being started, and is returned. */
     pl_err (*job)(struct pl_each_key *each, const char *name);
     void *arg;
-    size_t total; /* set before the first job */
+    const char *doing; /* for the watcher of private/progress.h; may be NULL */
+    size_t total;      /* set before the first job */
 };
 PL_CHECKED pl_err pl_each_key_run(struct pl_each_key *each);
 

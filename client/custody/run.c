@@ -1,6 +1,7 @@
 /* What the keys of one command share: the vaults' status, the folder's files, and threads. */
 #include "client/custody/custody.h"
 #include "client/inventory/health.h"
+#include "private/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -110,6 +111,7 @@ bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYT
 
 struct batch {
     struct pl_each_key *each;
+    _Atomic size_t done;
     pthread_mutex_t lock; /* guards what follows */
     FILE *names;          /* one on each line */
     pl_err stopped;       /* why no further key is started; PL_OK while they are */
@@ -175,8 +177,11 @@ static void *work(void *arg)
 {
     struct batch *b = arg;
     char name[PL_HSM_NAME_MAX + 2];
-    for (pl_err e = PL_OK; take_name(b, name, e);)
+    for (pl_err e = PL_OK; take_name(b, name, e);) {
         e = b->each->job(b->each, name);
+        if (b->each->doing)
+            (void)pl_progress_tell(b->each->doing, ++b->done, b->each->total);
+    }
     return NULL;
 }
 
@@ -188,6 +193,8 @@ static pl_err run_batch(struct batch *b)
     PL_TRY(open_spool(b));
     PL_TRY(list_names(b));
     pl_run_workers(b->each->jobs, b->each->total, work, b);
+    if (b->each->doing)
+        (void)pl_progress_tell(NULL, 0, 0);
     return pl_hsm_explain(b->stopped, "no further key was started; repeat the command");
 }
 

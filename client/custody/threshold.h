@@ -22,8 +22,10 @@ PL_CHECKED pl_err pl_members_rotation_params(struct pl_params *out, struct pl_hs
 
 /* Concludes a survey: which copies have a usable share, and whether a reshare is unfinished. */
 void pl_members_observe(struct pl_custody *c);
-/* Finishes an interrupted ceremony, and replaces the members that do not stay. */
-PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
+/* Finishes an interrupted ceremony, and replaces the members that do not stay. *out_surveyed says
+ * whether it has ended with a new survey. With order.concludes, it defers the record's writes from
+ * the end of the ceremony on; the caller ends that. */
+PL_CHECKED pl_err pl_members_repair(bool *out_surveyed, struct pl_custody *c);
 struct pl_rotated {
     uint32_t begun; /* the version that this call has begun to add, and keeps to; 0: none yet */
     uint32_t version;

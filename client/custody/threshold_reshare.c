@@ -657,6 +657,8 @@ static pl_err run_ceremony(struct reshare *r)
         PL_TRY(make_terms(r));
         PL_TRY(record_new_members(r));
         pl_failure_keep(&f, pl_ceremony_attempt(&r->ceremony));
+        /* The record names the new members already, and the vaults show the rest to anybody. */
+        pl_sync_defer(r->c->record, r->repairs && r->c->order.concludes && f.error == PL_OK);
         const bool again =
             f.error != PL_OK &&
             (pass_over(r) ? attempt < ATTEMPTS_MAX
@@ -673,7 +675,7 @@ static pl_err run_ceremony(struct reshare *r)
     }
 }
 
-pl_err pl_members_repair(struct pl_custody *c)
+pl_err pl_members_repair(bool *out_surveyed, struct pl_custody *c)
 {
     struct reshare *r PL_CLEANUP(reshare_free) = NULL;
     PL_TRY(reshare_new(&r, c));
@@ -685,6 +687,7 @@ pl_err pl_members_repair(struct pl_custody *c)
                 (!pl_copy_stays(copy) ||
                  (copy->version && copy->version < pl_plan_usable_version(&c->plan)));
     PL_TRY(lost ? run_ceremony(r) : PL_OK);
+    *out_surveyed = lost;
     for (size_t i = 0, n = 0; r->outcome.forced && i < r->outcome.absent; i++)
         n += (size_t)snprintf(c->absent + n, sizeof(c->absent) - n, "%s%s", n ? ", " : "",
                               pl_short_id_of(r->outcome.absent_id[i]).text);

@@ -68,7 +68,7 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
                          struct pl_listing *l)
 {
     const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
-    PL_TRY(pl_register_list(reg, l));
+    PL_TRY(pl_register_list_kept(reg, l));
     /* A copy gets a new ballot, with which a stale survivor would outrank the backup. */
     if (reg->by.awaiting && !reg->confirms_restore)
         return PL_OK;

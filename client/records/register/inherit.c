@@ -3,6 +3,7 @@
  * and drops the originals after the confirmation. Their pins come with them, and decide which value
  * is written. */
 #include "client/records/sync/bundle.h"
+#include "client/records/register/parallel.h"
 #include "client/records/register/pins.h"
 #include "client/vault_list/team.h"
 
@@ -33,16 +34,7 @@ static pl_err open_as(struct pl_value *out, struct pl_shown_pin *out_pin,
     return PL_OK;
 }
 
-static pl_err add(struct pl_inherited **out, struct pl_listing *l)
-{
-    struct pl_inherited *more = pl_array_grow(l->inherited, l->inheritances, sizeof(*more));
-    PL_REQUIRE(more, NO_MEMORY);
-    l->inherited = more;
-    *out = &l->inherited[l->inheritances++];
-    return PL_OK;
-}
-
-pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+pl_err pl_inherited_open(struct pl_inherited *out, const struct pl_register *reg, size_t vault,
                          const struct pl_api_record_slot *slot)
 {
     const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
@@ -50,24 +42,22 @@ pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, si
         const struct pl_api_succession *s = &roster->m.successors.v[i];
         struct pl_value v PL_CLEANUP(pl_value_free) = {0};
         struct pl_shown_pin pin PL_CLEANUP(pl_shown_pin_free) = {0};
-        struct pl_inherited *record;
         bool same = false;
         if (memcmp(s->to, reg->vault_id[vault], PL_ID_BYTES) != 0 ||
             open_as(&v, &pin, reg, s->from, slot) != PL_OK)
             continue;
         const bool doubted = pin.live && !(pl_pin_protects(&same, &pin, &v) && same);
-        PL_TRY(add(&record, l));
-        *record = (struct pl_inherited){.vault = vault,
-                                        .from = s->from,
-                                        .ballot = v.ballot,
-                                        .admin = slot->admin,
-                                        .claim = slot->claim,
-                                        .removed = v.removed,
-                                        .doubted = doubted};
-        memcpy(record->name, v.name, sizeof(record->name));
-        memcpy(record->address, slot->address, sizeof(record->address));
-        memcpy(record->id, v.id, sizeof(record->id));
-        memcpy(record->maker, v.maker, sizeof(record->maker));
+        *out = (struct pl_inherited){.vault = vault,
+                                     .ballot = v.ballot,
+                                     .admin = slot->admin,
+                                     .claim = slot->claim,
+                                     .removed = v.removed,
+                                     .doubted = doubted};
+        memcpy(out->from, s->from, sizeof(out->from));
+        memcpy(out->name, v.name, sizeof(out->name));
+        memcpy(out->address, slot->address, sizeof(out->address));
+        memcpy(out->id, v.id, sizeof(out->id));
+        memcpy(out->maker, v.maker, sizeof(out->maker));
         return PL_OK;
     }
     return PL_FAIL(RECORD_ALTERED);
@@ -212,23 +202,57 @@ pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherit
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(record->name);
     if (listed)
         memcpy(cell.value.id, listed->id, sizeof(listed->id));
+    for (size_t i = 0; listed && listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
+        cell.promised[i] = listed->promised;
     PL_TRY(pl_inherited_read(&value, reg, record));
     return pl_register_swap(reg, &cell, &value);
+}
+
+bool pl_inherited_counts(const struct pl_listing *l, size_t at)
+{
+    size_t first = (size_t)(l->inherited[at].first - l->inherited);
+    return pl_inherited_next(l, &first) == &l->inherited[at];
+}
+
+struct heritage {
+    const struct pl_listing *plain, *guarded;
+    struct pl_parallel work; /* it counts the written records */
+};
+
+static bool is_unwritten(void *arg, size_t item)
+{
+    const struct heritage *h = arg;
+    const struct pl_inherited *record = &h->plain->inherited[item];
+    const bool is_converted = pl_listing_find(h->guarded, record->name) != NULL;
+    if (is_converted || !pl_inherited_counts(h->plain, item))
+        return false;
+    const struct pl_listed *listed = pl_listing_find(h->plain, record->name);
+    if (listed)
+        return record->admin && pl_ballot_compare(listed->ballot, record->ballot) < 0;
+    return !record->removed || record->doubted;
+}
+
+static pl_err write_one(void *arg, struct pl_register *reg, size_t item)
+{
+    struct heritage *h = arg;
+    const struct pl_inherited *record = &h->plain->inherited[item];
+    PL_TRY(pl_inherited_write(reg, record, pl_listing_find(h->plain, record->name)));
+    h->work.done++;
+    return PL_OK;
 }
 
 pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const struct pl_listing *l,
                            const struct pl_listing *guarded)
 {
-    for (size_t at = 0; at < l->inheritances;) {
-        const struct pl_inherited *record = pl_inherited_next(l, &at);
-        const struct pl_listed *listed = pl_listing_find(l, record->name);
-        if (pl_listing_find(guarded, record->name)) /* converted since the backup */
-            continue;
-        if (listed ? !record->admin || pl_ballot_compare(listed->ballot, record->ballot) >= 0
-                   : record->removed && !record->doubted)
-            continue;
-        PL_TRY(pl_inherited_write(reg, record, listed));
-        ++*out_n;
-    }
-    return PL_OK;
+    struct heritage h = {.plain = l,
+                         .guarded = guarded,
+                         .work = {.visit = write_one,
+                                  .is_due = is_unwritten,
+                                  .arg = &h,
+                                  .items = l->inheritances,
+                                  .steps = l->steps,
+                                  .doing = "adopting the backup's records"}};
+    const pl_err e = pl_parallel_run(&h.work, reg);
+    *out_n += h.work.done;
+    return e;
 }

@@ -24,7 +24,7 @@ enum {
     FILE_BYTES = 1 << 30,
     GROWTH_BYTES = 1 << 16,
     FULL_PASS_S = 24 * 3600, /* a vault is not taken at its earlier word for longer */
-    DORMANT_MAX = 128,       /* reading more of them one by one is slower than a full pass */
+    DOUBTFUL_MAX = 128,      /* reading more of them one by one is slower than a full pass */
 };
 
 struct keeper {
@@ -40,12 +40,14 @@ struct keeper {
     uint64_t dropped[PL_VAULTS_MAX];
     bool lacks_memory; /* so an outdated slot may still count */
 
-    /* The names whose pins have to be read again, and the vaults that have those. */
-    struct dormant {
-        char name[PL_HSM_NAME_MAX + 1];
+    /* The slots that have to be read again: those with one of the flags `doubts`. */
+    unsigned doubts;
+    struct doubtful {
+        char name[PL_HSM_NAME_MAX + 1]; /* empty if the slot is not at its name's address */
+        uint8_t address[32];
         uint64_t vaults;
-    } dormant[DORMANT_MAX];
-    size_t dormants;
+    } doubtful[DOUBTFUL_MAX];
+    size_t doubtfuls;
 };
 
 static void keeper_free(struct keeper **k)
@@ -159,22 +161,53 @@ static pl_err without_contents(struct pl_wr *out, struct pl_kv_entry *entry,
     return pl_kv_entry_write_as_read(out, entry);
 }
 
+/* The payload is {32 address, 32 predecessor, u8 claim}. */
+static pl_err keep_inherited(struct keeper *k, const struct pl_inherited *record, unsigned flags)
+{
+    uint8_t room[sizeof(record->address) + sizeof(record->from) + 1];
+    struct pl_wr payload = pl_wr_fixed(room, sizeof(room));
+    pl_wr_bytes(&payload, PL_ARR(record->address));
+    pl_wr_bytes(&payload, PL_ARR(record->from));
+    pl_wr_u8(&payload, record->claim);
+    struct pl_value v = {.removed = record->removed,
+                         .vouched = record->admin,
+                         .ballot = record->ballot,
+                         .payload = pl_wr_span(&payload)};
+    memcpy(v.name, record->name, sizeof(v.name));
+    memcpy(v.id, record->id, sizeof(v.id));
+    memcpy(v.maker, record->maker, sizeof(v.maker));
+    const struct pl_slot_facts facts = {.value = &v, .doubted = record->doubted};
+    return pl_kept_slots_put(&k->kept, record->vault, record->address, &facts,
+                             flags | PL_KEPT_INHERITED);
+}
+
+/* Writers sweep the promises of guarded records themselves, so those are left out. */
+static pl_err keep_promise(struct keeper *k, size_t vault, const uint8_t address[static 32])
+{
+    const struct pl_value v = {.name = "promise", .payload = pl_span(address, 32)};
+    const struct pl_slot_facts facts = {.value = k->listing->guarded ? NULL : &v};
+    return pl_kept_slots_put(&k->kept, vault, address, &facts, PL_KEPT_PROMISE | PL_KEPT_GARBAGE);
+}
+
 static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_record_slot *slot,
                         struct pl_slot_facts facts)
 {
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    if (!facts.value) { /* only a promise can be left out; anything else needs its bytes */
+    unsigned flags = slot->pin.n && !slot->pin.v->has_handle ? PL_KEPT_DORMANT : 0;
+    if (facts.inherited)
+        return keep_inherited(k, facts.inherited, flags);
+    if (!facts.value) { /* anything but a promise would need its bytes */
         PL_REQUIRE(!slot->serial && !slot->pin.n, RECORD_ALTERED);
-        return pl_kept_slots_put(&k->kept, vault, slot->address, &facts, false);
+        return keep_promise(k, vault, slot->address);
     }
     struct pl_value value = *facts.value;
+    flags |= value.removed && !k->listing->guarded ? PL_KEPT_GARBAGE : 0;
     const bool is_entry = !value.removed && pl_kv_name_kind(pl_span_str(value.name)) == PL_KV_ENTRY;
     PL_TRY(is_entry ? without_contents(&payload, k->entry, &value) : PL_OK);
     if (is_entry || k->listing->guarded)
         value.payload = pl_wr_span(&payload);
     facts.value = &value;
-    return pl_kept_slots_put(&k->kept, vault, slot->address, &facts,
-                             slot->pin.n && !slot->pin.v->has_handle);
+    return pl_kept_slots_put(&k->kept, vault, slot->address, &facts, flags);
 }
 
 static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api_record_slot *slot,
@@ -184,30 +217,36 @@ static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api
     if (keep_slot(k, vault, slot, *facts) == PL_OK)
         return;
     k->unkept |= UINT64_C(1) << vault;
-    if (pl_kept_slots_put(&k->kept, vault, slot->address, &(struct pl_slot_facts){0}, false) !=
-        PL_OK)
+    if (pl_kept_slots_put(&k->kept, vault, slot->address, &(struct pl_slot_facts){0}, 0) != PL_OK)
         k->lacks_memory = true;
 }
 
 /* ---- What they have listed before ------------------------------------------------------------ */
 
-static pl_err note_dormant(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
-                           struct pl_slot_facts *facts)
+static pl_err note_doubtful(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
+                            struct pl_slot_facts *facts)
 {
     struct keeper *k = arg;
-    PL_REQUIRE(k->dormants < DORMANT_MAX, LIST_LONG);
-    struct dormant *d = &k->dormant[k->dormants++];
-    memcpy(d->name, facts->value->name, sizeof(d->name));
-    d->vaults = 0;
-    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++)
+    struct pl_rd payload = pl_rd(facts->value->payload);
+    bool has_address = false;
+    PL_REQUIRE(k->doubtfuls < DOUBTFUL_MAX, LIST_LONG);
+    struct doubtful *d = &k->doubtful[k->doubtfuls++];
+    *d = (struct doubtful){0};
+    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++) {
         d->vaults |= vaults[flags];
+        has_address |= vaults[flags] && (flags & (PL_KEPT_PROMISE | PL_KEPT_INHERITED));
+    }
+    if (has_address)
+        pl_rd_copy(&payload, d->address, sizeof(d->address));
+    else
+        memcpy(d->name, facts->value->name, sizeof(d->name));
     return PL_OK;
 }
 
-static pl_err find_dormant(struct keeper *k)
+static pl_err find_doubtful(struct keeper *k)
 {
-    k->dormants = 0;
-    return pl_kept_slots_each(&k->kept, PL_KEPT_DORMANT, note_dormant, k);
+    k->doubtfuls = 0;
+    return pl_kept_slots_each(&k->kept, k->doubts, note_doubtful, k);
 }
 
 static pl_err take_read(struct keeper *k, size_t vault, const struct pl_hsm_result *answer)
@@ -215,18 +254,24 @@ static pl_err take_read(struct keeper *k, size_t vault, const struct pl_hsm_resu
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_record_page m;
     PL_TRY(pl_page_read(&m, &memory, answer));
+    PL_REQUIRE(!k->listing->fenced || !m.pending, WITNESSES_AWAY);
     k->unkept |= (uint64_t)(m.pending || !m.slots.n) << vault;
     return m.slots.n ? pl_listing_add(k->listing, k->reg, vault, m.slots.v) : PL_OK;
 }
 
 /* A pin counts again once its deleted copy is restored, although its record has not changed. A pin
  * whose copy has ended meanwhile needs no such care, since it only concerns that copy. */
-static pl_err read_dormant(struct keeper *k, const struct dormant *d)
+static pl_err read_again(struct keeper *k, const struct doubtful *d)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_READ,
                                                    .vaults = d->vaults & k->listing->vaults};
-    const struct pl_api_record_request m = {.has_pins = true, .pins = true};
-    PL_TRY(pl_asked_about(&x, k->reg, d->name, m, (struct pl_ballot){0}));
+    struct pl_api_record_request m = {
+        .has_address = true, .has_pins = k->reg->by.pins, .pins = true};
+    memcpy(m.address, d->address, sizeof(m.address));
+    if (*d->name)
+        PL_TRY(pl_asked_about(&x, k->reg, d->name, m, (struct pl_ballot){0}));
+    for (size_t i = 0; !*d->name && i < k->reg->n; i++)
+        PL_TRY(pl_asked_put(&x, i, &m));
     PL_TRY(k->reg->exchange(k->reg, &x));
     for (size_t i = 0; i < k->reg->n; i++) {
         const pl_err e = x.answer[i] ? take_read(k, i, x.answer[i]) : PL_OK;
@@ -236,17 +281,40 @@ static pl_err read_dormant(struct keeper *k, const struct dormant *d)
     return PL_OK;
 }
 
+static pl_err replay_inherited(const struct keeper *k, uint64_t vaults,
+                               const struct pl_slot_facts *facts)
+{
+    const struct pl_value *v = facts->value;
+    struct pl_rd payload = pl_rd(v->payload);
+    struct pl_inherited record = {
+        .ballot = v->ballot, .admin = v->vouched, .removed = v->removed, .doubted = facts->doubted};
+    memcpy(record.name, v->name, sizeof(record.name));
+    memcpy(record.id, v->id, sizeof(record.id));
+    memcpy(record.maker, v->maker, sizeof(record.maker));
+    pl_rd_copy(&payload, record.address, sizeof(record.address));
+    pl_rd_copy(&payload, record.from, sizeof(record.from));
+    record.claim = pl_rd_u8(&payload);
+    for (; record.vault < k->reg->n; record.vault++)
+        if (vaults >> record.vault & 1)
+            PL_TRY(pl_listing_add_inherited(k->listing, k->reg, &record, 0));
+    return PL_OK;
+}
+
 static pl_err replay(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
                      struct pl_slot_facts *facts)
 {
     const struct keeper *k = arg;
+    const uint64_t promised = pl_promise_of_accept(k->reg, facts->value->ballot);
     for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++) {
         const uint64_t listed = vaults[flags] & k->listing->vaults;
-        if (!listed || (flags & PL_KEPT_DORMANT))
+        if (!listed || (flags & (k->doubts | PL_KEPT_PROMISE)))
             continue;
         facts->pinned = flags & PL_KEPT_PINNED;
         facts->doubted = flags & PL_KEPT_DOUBTED;
-        PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts, 0));
+        if (flags & PL_KEPT_INHERITED)
+            PL_TRY(replay_inherited(k, listed, facts));
+        else
+            PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts, promised));
     }
     return PL_OK;
 }
@@ -257,7 +325,7 @@ static void begin(struct keeper *k)
 {
     const int64_t now_s = time(NULL);
     const bool continues = read_file(k) == PL_OK && k->kept.begun_s <= now_s &&
-                           k->kept.begun_s > now_s - FULL_PASS_S && find_dormant(k) == PL_OK;
+                           k->kept.begun_s > now_s - FULL_PASS_S && find_doubtful(k) == PL_OK;
     if (!continues) {
         pl_kept_slots_free(&k->kept);
         k->kept.begun_s = now_s;
@@ -284,14 +352,15 @@ static void save(struct keeper *k)
 pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l)
 {
     struct pl_hsm *hsm = reg->arg;
-    PL_ASSERT(!l->fenced && !l->names);
-    if (reg->by.awaiting || !pl_sync_has_cache(hsm))
+    PL_ASSERT(!l->names);
+    if (!reg->anchor || !pl_sync_has_cache(hsm))
         return pl_register_list(reg, l);
     struct keeper *k PL_CLEANUP(keeper_free) = calloc(1, sizeof(*k));
     PL_REQUIRE(k, NO_MEMORY);
     k->watcher = (struct pl_list_watcher){on_page, on_slot};
     k->reg = reg;
     k->listing = l;
+    k->doubts = PL_KEPT_DORMANT | (l->fenced ? PL_KEPT_GARBAGE : 0);
     PL_TRY(pl_store_cache_path(k->path, hsm->folder, l->guarded ? PL_CACHE_GUARDED : PL_CACHE_PLAIN,
                                ""));
     PL_TRY(pl_kv_entry_new(&k->entry, hsm, NULL, ""));
@@ -299,9 +368,9 @@ pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l
     PL_TRY(pl_register_list(reg, l));
     /* A vault of an earlier release counts as having no guarded records, and sends no page. */
     pl_kept_slots_clear(&k->kept, l->vaults & ~k->paged);
-    PL_TRY(find_dormant(k));
-    for (size_t i = 0; i < k->dormants; i++)
-        PL_TRY(read_dormant(k, &k->dormant[i]));
+    PL_TRY(find_doubtful(k));
+    for (size_t i = 0; i < k->doubtfuls; i++)
+        PL_TRY(read_again(k, &k->doubtful[i]));
     PL_REQUIRE(!k->lacks_memory, NO_MEMORY);
     PL_TRY(pl_kept_slots_each(&k->kept, 0, replay, k));
     save(k);

@@ -98,7 +98,7 @@ static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_
     v->sets = pl_rd_vec(&r, PL_SETS_BYTES);
     v->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
     return !r.bad && !pl_rd_left(&r) && pl_hsm_check_name(v->name) == PL_OK &&
-           pl_sets_are_valid(v->sets);
+           (!v->sets.n || pl_sets_are_valid(v->sets));
 }
 
 /* A value stays in the tree when its last slot is removed, but is not written. */
@@ -141,7 +141,7 @@ static pl_err find_or_add_slot(struct pl_kept_slot **out, struct pl_kept_slots *
 }
 
 pl_err pl_kept_slots_put(struct pl_kept_slots *k, size_t vault, const uint8_t address[static 32],
-                         const struct pl_slot_facts *facts, bool is_dormant)
+                         const struct pl_slot_facts *facts, unsigned flags)
 {
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_BYTES);
     struct pl_kept_slot *slot;
@@ -154,9 +154,8 @@ pl_err pl_kept_slots_put(struct pl_kept_slots *k, size_t vault, const uint8_t ad
     PL_TRY(pl_wr_end(&bytes));
     PL_TRY(find_or_add(&value, k, pl_wr_span(&bytes)));
     slot->value = value;
-    slot->flags =
-        (uint8_t)((facts->pinned ? PL_KEPT_PINNED : 0) | (facts->doubted ? PL_KEPT_DOUBTED : 0) |
-                  (is_dormant ? PL_KEPT_DORMANT : 0));
+    slot->flags = (uint8_t)(flags | (facts->pinned ? PL_KEPT_PINNED : 0) |
+                            (facts->doubted ? PL_KEPT_DOUBTED : 0));
     LIST_INSERT_HEAD(&value->slots, slot, sibling);
     return PL_OK;
 }

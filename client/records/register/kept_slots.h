@@ -10,7 +10,10 @@ enum pl_kept_flag {
     PL_KEPT_PINNED = 1,  /* as in struct pl_slot_facts */
     PL_KEPT_DOUBTED = 2, /* likewise */
     PL_KEPT_DORMANT = 4, /* it has had a pin, but no live copy has one now */
-    PL_KEPT_FLAGS = 8,   /* the number of their combinations */
+    PL_KEPT_GARBAGE = 8, /* a fill may drop it, and must know its present promise and pin for that */
+    PL_KEPT_PROMISE = 16,   /* it has only a promise, and the value's payload is its address */
+    PL_KEPT_INHERITED = 32, /* it has a backup's record, and the payload begins with its address */
+    PL_KEPT_FLAGS = 64,     /* the number of their combinations */
 };
 
 /* Zero it, and free it in any case. */
@@ -24,10 +27,10 @@ struct pl_kept_slots {
 void pl_kept_slots_free(struct pl_kept_slots *k);
 
 /* Replaces what is kept at this address of the vault by a fresh slot, or by nothing if `facts` has
- * no value. */
+ * no value. The slot gets `flags`, and those that `facts` has. */
 PL_CHECKED pl_err pl_kept_slots_put(struct pl_kept_slots *k, size_t vault,
                                     const uint8_t address[static 32],
-                                    const struct pl_slot_facts *facts, bool is_dormant);
+                                    const struct pl_slot_facts *facts, unsigned flags);
 /* Removes all slots of these vaults, and sets their cursors to 0. */
 void pl_kept_slots_clear(struct pl_kept_slots *k, uint64_t vaults);
 

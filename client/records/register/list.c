@@ -61,29 +61,29 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
     return PL_OK;
 }
 
-static pl_err add_stray(struct pl_listing *l, size_t vault, const struct pl_api_record_slot *slot)
+static pl_err add_stray(struct pl_listing *l, size_t vault, const uint8_t address[static 32],
+                        uint64_t promised, bool altered)
 {
     struct pl_stray *more = pl_array_grow(l->stray, l->strays, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     l->stray = more;
     struct pl_stray *s = &l->stray[l->strays++];
-    *s = (struct pl_stray){.vault = vault, .promised = slot->promised, .altered = slot->serial > 0};
-    memcpy(s->address, slot->address, sizeof(s->address));
+    *s = (struct pl_stray){.vault = vault, .promised = promised, .altered = altered};
+    memcpy(s->address, address, sizeof(s->address));
     return PL_OK;
 }
 
 /* A record from a backup stays until the restore is confirmed, since the review reads it. */
-static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                              const struct pl_api_record_slot *slot)
+pl_err pl_listing_add_inherited(struct pl_listing *l, const struct pl_register *reg,
+                                const struct pl_inherited *record, uint64_t promised)
 {
-    const pl_err e = pl_inherited_take(l, reg, vault, slot);
-    if (pl_err_code(e) == PL_E_RECORD_ALTERED)
-        return add_stray(l, vault, slot);
-    if (e != PL_OK || !pl_roster_restored(pl_anchor_roster(reg->anchor), reg->vault_id[vault]))
-        return e;
-    PL_TRY(add_stray(l, vault, slot));
-    l->stray[l->strays - 1].altered = false;
-    return PL_OK;
+    struct pl_inherited *more = pl_array_grow(l->inherited, l->inheritances, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    l->inherited = more;
+    l->inherited[l->inheritances++] = *record;
+    if (!pl_roster_restored(pl_anchor_roster(reg->anchor), reg->vault_id[record->vault]))
+        return PL_OK;
+    return add_stray(l, record->vault, record->address, promised, false);
 }
 
 /* The holders of a key usually show the same pin and value, so the last judgement is kept. */
@@ -137,7 +137,7 @@ static void take_newer(struct pl_listing *l, struct pl_listed *listed,
     struct pl_pin_order order;
     listed->restoring = pl_pins_apply(reg, v->name) && !pl_transit_is_complete(v->payload);
     if (l->fenced && pl_pins_apply(reg, v->name)) {
-        pl_pin_order_of(&order, reg, v->payload);
+        pl_pin_order_of_listed(&order, reg, v);
         listed->to_pin = order.vaults & ~(l->before_repair ? order.awaiting : 0);
     }
     if (l->newer)
@@ -224,26 +224,37 @@ static pl_err open_guarded(struct pl_slot_facts *facts, struct pl_value *value,
     return PL_OK;
 }
 
+static pl_err open_plain(struct pl_slot_facts *facts, struct pl_value *value, struct pl_listing *l,
+                         const struct pl_register *reg, size_t vault,
+                         const struct pl_api_record_slot *slot)
+{
+    const pl_err e = pl_value_open(value, reg, vault, slot);
+    PL_TRY(pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e);
+    facts->value = e == PL_OK ? value : NULL;
+    PL_TRY(take_pin(facts, l, reg, vault, slot));
+    facts->value = *value->name ? facts->value : NULL;
+    return digest_descriptor(facts, reg);
+}
+
 pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                       const struct pl_api_record_slot *slot)
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
     struct pl_slot_facts facts = {0};
-    if (l->guarded) {
+    struct pl_inherited inherited;
+    if (l->guarded)
         PL_TRY(open_guarded(&facts, &value, reg, slot));
-    } else {
-        const pl_err e = pl_value_open(&value, reg, vault, slot);
-        PL_TRY(pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e);
-        facts.value = e == PL_OK ? &value : NULL;
-        PL_TRY(take_pin(&facts, l, reg, vault, slot));
-        facts.value = *value.name ? facts.value : NULL;
-        PL_TRY(digest_descriptor(&facts, reg));
-    }
+    else
+        PL_TRY(open_plain(&facts, &value, l, reg, vault, slot));
+    if (!facts.value && !l->guarded && pl_inherited_open(&inherited, reg, vault, slot) == PL_OK)
+        facts.inherited = &inherited;
     if (l->watcher)
         l->watcher->slot(l->watcher, vault, slot, &facts);
     if (facts.value)
         return pl_listing_add_facts(l, reg, UINT64_C(1) << vault, &facts, slot->promised);
-    return l->guarded ? add_stray(l, vault, slot) : take_unreadable(l, reg, vault, slot);
+    if (facts.inherited)
+        return pl_listing_add_inherited(l, reg, &inherited, slot->promised);
+    return add_stray(l, vault, slot->address, slot->promised, slot->serial > 0);
 }
 
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
@@ -272,6 +283,8 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
     uint64_t *cursor = &l->cursor[vault];
     PL_TRY(pl_page_read(&m, &memory, answer));
     PL_REQUIRE(!l->fenced || !m.pending, WITNESSES_AWAY);
+    PL_REQUIRE(!l->fenced || m.serial == reg->by.serial, RECORD_ROSTER);
+    l->has_roster |= (uint64_t)l->fenced << vault;
     if (!(l->restarted >> vault & 1) && (*cursor <= m.dropped || m.next < *cursor)) {
         l->restarted |= UINT64_C(1) << vault;
         *cursor = 0;
@@ -314,15 +327,16 @@ static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, si
     return false;
 }
 
-/* Takes a page from each of *open, and leaves those that have more. */
+/* Takes a page from each of *open, and leaves those that have more. A vault that has shown the
+ * roster takes no write of an earlier one, so only its first page waits for that to be witnessed. */
 static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct pl_listing *l)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_LIST, .vaults = *open};
-    struct pl_api_record_request m = {
-        .has_from = true, .has_pins = reg->by.pins, .pins = true, .has_roster = l->fenced};
+    struct pl_api_record_request m = {.has_from = true, .has_pins = reg->by.pins, .pins = true};
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     for (size_t i = 0; i < reg->n; i++) {
         m.from = l->cursor[i];
+        m.has_roster = l->fenced && !(l->has_roster >> i & 1);
         m.has_guarded = l->guarded || (l->guarding >> i & 1);
         m.guarded = l->guarded;
         PL_TRY(pl_asked_put(&x, i, &m));
@@ -384,6 +398,7 @@ struct fill {
     struct pl_filled *out;
     struct pl_parallel work;   /* it counts the copied records */
     _Atomic uint64_t complete; /* the vaults that have every record */
+    atomic_size_t dropped, unreadable;
     bool garbage;              /* something can be dropped */
 };
 
@@ -487,60 +502,82 @@ static struct pl_api_record_request drop_request(const struct pl_register *reg, 
 
 /* No vault may have accepted anything since it was listed, so each is held to the promise that its
  * removal made. A later promise keeps the record until the next time. */
-static pl_err drop_removed(struct fill *f, const struct pl_listed *listed)
+static pl_err drop_removed(struct fill *f, const struct pl_register *reg,
+                           const struct pl_listed *listed)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_DROP,
-                                                   .vaults = pl_first_vaults(f->reg->n)};
-    const uint64_t promised =
-        listed->ballot.serial == f->reg->by.serial ? listed->ballot.round + 1 : 0;
+                                                   .vaults = pl_first_vaults(reg->n)};
+    const uint64_t promised = pl_promise_of_accept(reg, listed->ballot);
     if (listed->promised > promised) {
-        PL_TRY(spread(f, f->reg, listed));
-        f->out->copied++;
+        PL_TRY(spread(f, reg, listed));
+        f->work.done++;
         return PL_OK;
     }
-    PL_TRY(pl_asked_about(&x, f->reg, listed->name, drop_request(f->reg, promised),
+    PL_TRY(pl_asked_about(&x, reg, listed->name, drop_request(reg, promised),
                           (struct pl_ballot){0}));
-    PL_TRY(f->reg->exchange(f->reg, &x));
-    f->out->dropped += granted_by(&x) != 0;
+    PL_TRY(reg->exchange(reg, &x));
+    f->dropped += granted_by(&x) != 0;
     return PL_OK;
 }
 
 /* Whether it is at the address of a record that has been copied over it. */
-static bool is_replaced(const struct fill *f, const struct pl_stray *s)
+static bool is_replaced(const struct fill *f, const struct pl_register *reg,
+                        const struct pl_stray *s)
 {
     uint8_t address[32];
     for (size_t i = 0; i < f->l->names; i++)
         if (f->l->name[i]->holders && !(f->l->name[i]->holders >> s->vault & 1) &&
-            pl_register_address(address, f->reg, s->vault, f->l->name[i]->name) == PL_OK &&
+            pl_register_address(address, reg, s->vault, f->l->name[i]->name) == PL_OK &&
             memcmp(address, s->address, sizeof(address)) == 0)
             return true;
     return false;
 }
 
-static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
+static pl_err drop_stray(struct fill *f, const struct pl_register *reg, const struct pl_stray *s)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_DROP,
                                                    .vaults = UINT64_C(1) << s->vault};
-    struct pl_api_record_request m = drop_request(f->reg, s->promised);
-    if (s->altered && is_replaced(f, s))
+    struct pl_api_record_request m = drop_request(reg, s->promised);
+    if (s->altered && is_replaced(f, reg, s))
         return PL_OK;
     if (s->promised > PL_ROUND_DROPPED ||
-        (s->altered && (!f->reg->accept_loss || f->reg->keeps_unreadable))) {
-        f->out->unreadable += s->altered;
+        (s->altered && (!reg->accept_loss || reg->keeps_unreadable))) {
+        f->unreadable += s->altered;
         return PL_OK;
     }
     memcpy(m.address, s->address, sizeof(m.address));
     PL_TRY(pl_asked_put(&x, s->vault, &m));
-    return f->reg->exchange(f->reg, &x);
+    return reg->exchange(reg, &x);
+}
+
+/* The items are the names, and then the strays. */
+static bool may_drop(void *arg, size_t item)
+{
+    const struct fill *f = arg;
+    return item >= f->l->names || is_garbage(f, f->l->name[item]);
+}
+
+static pl_err drop_one(void *arg, struct pl_register *reg, size_t item)
+{
+    struct fill *f = arg;
+    if (item < f->l->names)
+        return drop_removed(f, reg, f->l->name[item]);
+    return drop_stray(f, reg, &f->l->stray[item - f->l->names]);
 }
 
 static pl_err drop_garbage(struct fill *f)
 {
-    for (size_t i = 0; i < f->l->names; i++)
-        PL_TRY(is_garbage(f, f->l->name[i]) ? drop_removed(f, f->l->name[i]) : PL_OK);
-    for (size_t i = 0; i < f->l->strays; i++)
-        PL_TRY(drop_stray(f, &f->l->stray[i]));
-    return PL_OK;
+    f->work = (struct pl_parallel){.visit = drop_one,
+                                   .is_due = may_drop,
+                                   .arg = f,
+                                   .items = f->l->names + f->l->strays,
+                                   .steps = f->l->steps,
+                                   .doing = "dropping unused records"};
+    const pl_err e = pl_parallel_run(&f->work, f->reg);
+    f->out->copied += f->work.done;
+    f->out->dropped += f->dropped;
+    f->out->unreadable += f->unreadable;
+    return e;
 }
 
 static pl_err check_founding(const struct pl_register *reg, const struct pl_listing *l,

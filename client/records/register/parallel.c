@@ -1,5 +1,6 @@
 #include "client/records/register/parallel.h"
 #include "client/base/workers.h"
+#include "private/progress.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -10,7 +11,8 @@ struct shared {
     struct pl_parallel *work;
     const struct pl_register *reg;
     pthread_t caller;
-    atomic_size_t next, failing;
+    size_t due;
+    atomic_size_t next, failing, visited;
     _Atomic pl_err failure; /* the first; NULL: none */
     char detail[PL_DETAIL_SIZE];
 };
@@ -36,8 +38,12 @@ static void visit_items(struct shared *s, struct pl_crypto *crypto, struct pl_st
     struct pl_register reg = *s->reg;
     reg.crypto = crypto;
     for (size_t item, shown = 0; s->failing < FAILURES_IN_A_ROW && (item = s->next++) < w->items;) {
-        if (is_due(w, item))
-            note(s, w->visit(w->arg, &reg, item));
+        if (!is_due(w, item))
+            continue;
+        note(s, w->visit(w->arg, &reg, item));
+        const size_t visited = ++s->visited;
+        if (w->doing && pl_progress_tell(w->doing, visited, s->due))
+            continue;
         for (; steps && shown < w->done; shown++)
             pl_steps_count(steps, w->doing);
     }
@@ -59,10 +65,11 @@ static void *work_in_thread(void *arg)
 pl_err pl_parallel_run(struct pl_parallel *work, const struct pl_register *reg)
 {
     struct shared s = {.work = work, .reg = reg, .caller = pthread_self()};
-    size_t due = 0;
     for (size_t item = 0; item < work->items; item++)
-        due += is_due(work, item);
+        s.due += is_due(work, item);
     pl_run_workers(reg->threads < THREADS_MAX ? reg->threads + 1 : THREADS_MAX,
-                   1 + due / ITEMS_PER_THREAD, work_in_thread, &s);
+                   1 + s.due / ITEMS_PER_THREAD, work_in_thread, &s);
+    if (work->doing && s.due)
+        (void)pl_progress_tell(NULL, 0, 0);
     return s.failure ? pl_hsm_explain(s.failure, "%s", s.detail) : PL_OK;
 }

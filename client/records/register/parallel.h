@@ -17,7 +17,7 @@ struct pl_parallel {
     /* The visits count what they have written in `done`, and the calling thread reports that. */
     atomic_size_t done;
     struct pl_steps *steps; /* may be NULL */
-    const char *doing;
+    const char *doing;      /* also for the watcher of private/progress.h; may be NULL */
 };
 
 /* Returns the first failure, with its detail. The other items are still visited, unless the

@@ -1,4 +1,5 @@
 #include "client/records/register/pins.h"
+#include "client/records/register/abridged.h"
 #include "client/records/sync/bundle.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -184,6 +185,17 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
     const struct pl_span text = pl_payload_file(payload, PL_STORE_KEY);
     out->vaults = out->moved = out->awaiting = 0;
     if (text.n && pl_transit_is_complete(payload) && pl_descriptor_read(&d, NULL, text) == PL_OK)
+        locate(out, reg, &d);
+}
+
+void pl_pin_order_of_listed(struct pl_pin_order *out, const struct pl_register *reg,
+                            const struct pl_value *v)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_abridged rest;
+    pl_pin_order_of(out, reg, v->abridged ? (struct pl_span){0} : v->payload);
+    if (v->abridged && pl_transit_is_complete(v->payload) &&
+        pl_abridged_read(&d, &rest, v->name, pl_payload_file(v->payload, PL_STORE_KEY)) == PL_OK)
         locate(out, reg, &d);
 }
 

@@ -45,6 +45,9 @@ void pl_pins_free(struct pl_pins *pins);
 /* A payload has no holders if it lacks a descriptor, or if its restore is unfinished. */
 void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
+/* The same for a value from a listing, which may be abridged. */
+void pl_pin_order_of_listed(struct pl_pin_order *out, const struct pl_register *reg,
+                            const struct pl_value *v);
 /* The public key that a descriptor's entry states, as a JSON string. It is empty unless that
  * statement is of version 1. */
 struct pl_span pl_first_public_key(const struct pl_descriptor *d, size_t entry);

@@ -191,6 +191,11 @@ PL_CHECKED pl_err pl_register_derive(void *out, size_t size, const struct pl_reg
 /* The highest round that was seen under this hint and the present roster, or 0. */
 uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint);
 void pl_hint_remember(const struct pl_register *reg, size_t hint, uint64_t round);
+/* The round that a vault has promised by accepting this ballot, or 0 under an earlier roster. */
+static inline uint64_t pl_promise_of_accept(const struct pl_register *reg, struct pl_ballot ballot)
+{
+    return ballot.serial == reg->by.serial ? ballot.round + 1 : 0;
+}
 /* The round that outbids the promises that the cell has seen. */
 uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_cell *cell,
                                 unsigned attempt);
@@ -224,6 +229,7 @@ struct pl_slot_facts {
     uint8_t digest[32];           /* as `descriptor` in struct pl_listed */
     bool pinned;                  /* a live pin protects the value */
     bool doubted;                 /* a live pin is not of the value, or the value's MAC is wrong */
+    const struct pl_inherited *inherited; /* what a slot without such a value has from a backup */
 };
 
 /* Hears what a listing takes; see kept.c. */
@@ -254,6 +260,7 @@ struct pl_listing {
 
     uint64_t vaults;         /* that were listed to the end */
     uint64_t restarted;      /* of those: they were listed from the start */
+    uint64_t has_roster;     /* in a fenced listing: those that have shown the same roster */
     uint64_t guarding;       /* in a fenced listing: those that also have guarded records */
     struct pl_listed **name; /* sorted */
     size_t names;
@@ -270,7 +277,7 @@ struct pl_listing {
     struct pl_inherited {
         char name[PL_HSM_NAME_MAX + 1];
         size_t vault;
-        const uint8_t *from; /* its predecessor */
+        uint8_t from[PL_ID_BYTES]; /* its predecessor */
         uint8_t address[32], id[PL_VALUE_ID], maker[PL_RECORD_MAKER];
         struct pl_ballot ballot;
         bool admin, claim, removed;
@@ -294,6 +301,9 @@ PL_CHECKED pl_err pl_listing_add(struct pl_listing *l, const struct pl_register 
 PL_CHECKED pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg,
                                        uint64_t vaults, const struct pl_slot_facts *facts,
                                        uint64_t promised);
+/* The same for a record from a backup. */
+PL_CHECKED pl_err pl_listing_add_inherited(struct pl_listing *l, const struct pl_register *reg,
+                                           const struct pl_inherited *record, uint64_t promised);
 /* Sorts the names after such additions. Fails if no vault is left. */
 PL_CHECKED pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg);
 /* Notes that a vault has failed, so that it no longer counts as listed. */
@@ -326,20 +336,22 @@ PL_CHECKED pl_err pl_register_fill(struct pl_filled *out, const struct pl_regist
 
 /* ---- kept.c ---------------------------------------------------------------------------------- */
 
-/* pl_register_list() of everything, for a listing that is not fenced. In a member's folder, it
- * fetches only what has changed since the last one, and takes the rest from a file. The callbacks
- * then get KV entries without their boxes, parts without their bytes and abridged descriptors, and
- * `promised` and the strays that are only promises are incomplete. */
+/* pl_register_list() of everything. In a member's folder, it fetches only what has changed since
+ * the last one, and takes the rest from a file. The callbacks then get KV entries without their
+ * boxes, parts without their bytes and abridged descriptors. `promised` may be too low, and strays
+ * that are only promises may be missing, except for what a fenced plain listing can drop. */
 PL_CHECKED pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l);
 
 /* ---- inherit.c ------------------------------------------------------------------------------- */
 
-/* Adds a slot to l->inherited. RECORD_ALTERED unless it is a record of the vault's predecessor. */
-PL_CHECKED pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg,
+/* RECORD_ALTERED unless the slot has a record of the vault's predecessor. */
+PL_CHECKED pl_err pl_inherited_open(struct pl_inherited *out, const struct pl_register *reg,
                                     size_t vault, const struct pl_api_record_slot *slot);
 void pl_inherited_sort(struct pl_listing *l);
 /* The one that counts among those with the name of l->inherited[*at]; *at moves past them. */
 const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at);
+/* Whether l->inherited[at] is that one. */
+bool pl_inherited_counts(const struct pl_listing *l, size_t at);
 /* Its value, or the pinned one if the name was contested. Free *out in any case. */
 PL_CHECKED pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
                                     const struct pl_inherited *record);

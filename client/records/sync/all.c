@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CURSORS_BYTES = PL_VAULTS_MAX * (PL_ID_BYTES + 8), PATIENCE_MS = 200 };
+enum { CURSORS_BYTES = PL_VAULTS_MAX * (PL_ID_BYTES + 8), PATIENCE_MS = 200, AGREED_MAX = 256 };
 
 struct pass {
     struct pl_hsm *hsm;
@@ -21,6 +21,9 @@ struct pass {
     struct pl_listing listing;
     struct pl_store_list names; /* of the keys that the folder had at the start */
     struct pl_store_index formers;
+    struct pl_cell *agreed; /* values from the listing that the folder is about to take */
+    size_t agreed_n;
+    struct pl_wr due;          /* pointers to the names that need a pull */
     struct pl_parallel work;   /* it counts the pinned names */
     atomic_bool skipped;       /* a record is left for the next time */
     struct pl_failure failure; /* the first */
@@ -30,6 +33,8 @@ static void pass_free(struct pass **s)
 {
     if (!*s)
         return;
+    free((*s)->agreed);
+    pl_wr_free(&(*s)->due);
     pl_store_list_free(&(*s)->names);
     pl_store_index_free(&(*s)->formers);
     pl_listing_free(&(*s)->listing);
@@ -141,24 +146,50 @@ static bool gets_files(const struct pass *s, const char *name)
 
 /* A value from the list is taken only if it is the next that this folder sees. A command may have
  * written a later one since the list was read; then the pull below looks again. */
+static pl_err follow_agreed(void *arg, struct pl_register *reg, size_t item)
+{
+    struct pass *s = arg;
+    const struct pl_cell *cell = &s->agreed[item];
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    struct pl_rd payload = pl_rd(cell->value.payload);
+    (void)reg;
+    if (open_name(&r, s, cell->name) != PL_OK || r->depth > 1 ||
+        pl_rd_be64(&payload) <= r->cached.bundle.version)
+        return PL_OK;
+    r->cell = *cell;
+    (void)!pl_sync_follow(r);
+    r->cell.value = (struct pl_value){0}; /* it is the pass's */
+    return PL_OK;
+}
+
+/* Files that are synced at the same time share the file system's commits. */
+static void follow_all_agreed(struct pass *s)
+{
+    struct pl_parallel work = {.visit = follow_agreed, .arg = s, .items = s->agreed_n};
+    note(s, pl_parallel_run(&work, &s->reg));
+    for (; s->agreed_n > 0; s->agreed_n--)
+        pl_cell_free(&s->agreed[s->agreed_n - 1]);
+}
+
 static void take_agreed(void *arg, struct pl_cell *cell)
 {
     struct pass *s = arg;
-    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    const struct pl_value *v = &cell->value;
     if (s->order->entry && pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY)
         s->order->entry(s->order->arg, cell);
-    if (!gets_files(s, cell->name))
+    if (!gets_files(s, cell->name) || v->removed || v->abridged)
         return;
-    const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, cell->value.id);
-    if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
-        r->depth > 1)
+    const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, v->id);
+    if (g.has_id || g.unsent)
         return;
-    struct pl_rd payload = pl_rd(cell->value.payload);
-    if (pl_rd_be64(&payload) <= r->cached.bundle.version)
+    if (!s->agreed && !(s->agreed = calloc(AGREED_MAX, sizeof(*s->agreed))))
         return;
-    r->cell = *cell;
-    (void)!pl_sync_follow(r);
-    r->cell.value = (struct pl_value){0}; /* it is the listing's */
+    struct pl_cell *copy = &s->agreed[s->agreed_n];
+    *copy = *cell;
+    if (pl_value_make(&copy->value, v, v->name, v->sets, v->ballot) != PL_OK)
+        pl_cell_free(copy);
+    else if (++s->agreed_n == AGREED_MAX)
+        follow_all_agreed(s);
 }
 
 static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *listed)
@@ -185,7 +216,7 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
     const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r, presumed_holders(s, r));
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
-    PL_TRY(pl_sync_keep(r));
+    PL_TRY(r->depth > 1 ? pl_sync_keep(r) : pl_sync_finish(r));
     if (!pins)
         return PL_OK;
     /* No vault takes a pin if a creator has deleted the key. */
@@ -195,17 +226,9 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
     return PL_OK;
 }
 
-static pl_err sync_name(struct pass *s, const struct pl_register *reg, const char *name)
+static pl_err sync_name(struct pass *s, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
-    if (!gets_files(s, name))
-        return PL_OK;
-    const struct pl_listed *listed = pl_listing_find(&s->listing, name);
-    const struct pl_glance g = pl_cache_glance(&s->cache, reg, name, listed ? listed->id : NULL);
-    const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
-                                : g.cached && s->listing.restarted == s->listing.vaults;
-    if (!differs && !g.unsent && !has_doubtful_pins(s, listed))
-        return PL_OK;
     PL_TRY(open_name(&r, s, name));
     PL_TRY(pl_sync_pull(r));
     return upload(s, r);
@@ -213,10 +236,13 @@ static pl_err sync_name(struct pass *s, const struct pl_register *reg, const cha
 
 /* ---- All names ------------------------------------------------------------------------------- */
 
-static pl_err sync_listed(void *arg, struct pl_register *reg, size_t item)
+static pl_err sync_due(void *arg, struct pl_register *reg, size_t item)
 {
     struct pass *s = arg;
-    const pl_err e = sync_name(s, reg, s->listing.name[item]->name);
+    const char *name;
+    (void)reg;
+    memcpy((void *)&name, s->due.p + item * sizeof(name), sizeof(name));
+    const pl_err e = sync_name(s, name);
     note_skipped(s, e);
     return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }
@@ -228,51 +254,60 @@ static pl_err note_kind(void *arg, const struct pl_store_entry *file)
     return PL_OK;
 }
 
-/* Looks for changed files of the cached names that no vault has listed. Most kinds of files occur
- * nowhere in a folder, so those are not sought under each name. */
-static pl_err sync_unlisted(struct pass *s)
+/* Notes whether the name needs a pull. `listed` is NULL if no vault has listed it. */
+static void consider(struct pass *s, const struct pl_cache *cache, const char *name,
+                     const struct pl_listed *listed)
 {
-    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
-    struct pl_cache cache = s->cache;
-    cache.absent_kinds = UINT32_MAX;
-    if (pl_store_each(cache.folder, note_kind, &cache) != PL_OK)
-        cache.absent_kinds = 0;
-    const pl_err e = pl_store_cached_names(&cached, cache.folder);
-    for (size_t i = 0; i < cached.n; i++) {
-        struct pl_unchanged same = {0};
-        const char *name = cached.text[i];
-        if (pl_listing_find(&s->listing, name) || !gets_files(s, name))
-            continue;
-        const struct pl_glance g = pl_cache_glance(&cache, &s->reg, name, NULL);
-        if (g.unsent || s->listing.restarted == s->listing.vaults) {
-            note(s, sync_name(s, &s->reg, name));
-        } else if (s->order->unchanged) {
-            (void)snprintf(same.name, sizeof(same.name), "%s", name);
-            memcpy(same.descriptor, g.descriptor, sizeof(same.descriptor));
-            pl_wr_bytes(s->order->unchanged, pl_span(&same, sizeof(same)));
-        }
+    struct pl_unchanged same = {0};
+    if (!gets_files(s, name))
+        return;
+    const bool is_complete = s->listing.restarted == s->listing.vaults;
+    const struct pl_glance g = pl_cache_glance(cache, &s->reg, name, listed ? listed->id : NULL);
+    const bool differs =
+        listed ? !g.has_id && (g.cached || !listed->removed) : g.cached && is_complete;
+    if (differs || g.unsent || has_doubtful_pins(s, listed)) {
+        pl_wr_bytes(&s->due, pl_span((const void *)&name, sizeof(name)));
+    } else if (s->order->unchanged && !listed && g.cached) {
+        (void)snprintf(same.name, sizeof(same.name), "%s", name);
+        memcpy(same.descriptor, g.descriptor, sizeof(same.descriptor));
+        pl_wr_bytes(s->order->unchanged, pl_span(&same, sizeof(same)));
     }
-    return e;
+}
+
+/* Considers the names that the vaults have listed, and those that only the folder has. Most kinds
+ * of files occur nowhere in a folder, so those are not sought under each name. */
+static void find_due(struct pass *s, struct pl_store_list *cached)
+{
+    struct pl_cache cache = s->cache;
+    if (!s->order->only_listed || s->listing.restarted == s->listing.vaults) {
+        cache.absent_kinds = UINT32_MAX;
+        if (pl_store_each(cache.folder, note_kind, &cache) != PL_OK)
+            cache.absent_kinds = 0;
+        note(s, pl_store_cached_names(cached, cache.folder));
+    }
+    for (size_t i = 0; i < cached->n; i++)
+        if (!pl_listing_find(&s->listing, cached->text[i]))
+            consider(s, &cache, cached->text[i], NULL);
+    for (size_t i = 0; i < s->listing.names; i++)
+        consider(s, &cache, s->listing.name[i]->name, s->listing.name[i]);
+    for (size_t i = 0; i < s->names.n; i++)
+        if (!pl_listing_find(&s->listing, s->names.text[i]) &&
+            !pl_store_cache_has(cache.folder, PL_CACHE_RECORD, s->names.text[i]))
+            consider(s, &cache, s->names.text[i], NULL);
 }
 
 static void sync_names(struct pass *s)
 {
-    s->work = (struct pl_parallel){.visit = sync_listed,
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    s->due = pl_wr_heap(SIZE_MAX / 2);
+    find_due(s, &cached);
+    note(s, pl_wr_end(&s->due));
+    s->work = (struct pl_parallel){.visit = sync_due,
                                    .arg = s,
-                                   .items = s->listing.names,
+                                   .items = s->due.n / sizeof(const char *),
                                    .steps = s->order->steps,
-                                   .doing = "pinning names"};
-    if (!s->order->fills) /* little is written then */
-        s->reg.threads = 0;
-    if (!s->order->only_listed || s->listing.restarted == s->listing.vaults)
-        note(s, sync_unlisted(s));
+                                   .doing = "exchanging records with the folder"};
     note(s, pl_parallel_run(&s->work, &s->reg));
-    for (size_t i = 0; i < s->names.n; i++) {
-        const char *name = s->names.text[i];
-        if (!pl_store_cache_has(s->cache.folder, PL_CACHE_RECORD, name) &&
-            !pl_listing_find(&s->listing, name))
-            note(s, sync_name(s, &s->reg, name));
-    }
     s->order->pinned += s->work.done;
 }
 
@@ -307,21 +342,32 @@ pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache
     return pl_register_fill(&filled, reg, &listing, founding_of(reg, cache));
 }
 
+static pl_err fetch(struct pass *s)
+{
+    struct pl_listing *l = &s->listing;
+    const bool lists_all = pl_span_zero(PL_ARR(l->cursor));
+    l->agreed = take_agreed;
+    l->arg = s;
+    l->steps = s->order->steps;
+    const pl_err e = lists_all ? pl_register_list_kept(&s->reg, l) : pl_register_list(&s->reg, l);
+    struct pl_failure failure;
+    pl_failure_keep(&failure, e);
+    follow_all_agreed(s);
+    return e == PL_OK ? PL_OK : pl_failure_restore(&failure);
+}
+
 static pl_err list_again(struct pass *s)
 {
     pl_listing_free(&s->listing);
-    s->listing = (struct pl_listing){.agreed = take_agreed, .arg = s};
-    return pl_register_list(&s->reg, &s->listing);
+    s->listing = (struct pl_listing){0};
+    return fetch(s);
 }
 
 static pl_err list(struct pass *s)
 {
-    s->listing.agreed = take_agreed;
-    s->listing.arg = s;
-    s->listing.steps = s->order->steps;
     s->listing.before_repair = s->order->before_repair;
     s->listing.fenced = s->order->fills;
-    const pl_err e = pl_register_list(&s->reg, &s->listing);
+    const pl_err e = fetch(s);
     if (e == PL_OK || !s->order->fills)
         return e;
     note(s, e); /* it may still be read without the witnesses */
@@ -352,6 +398,8 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     s->reg.accept_loss = order->accept_loss;
     PL_TRY(pl_register_open(&s->reg, hsm, 0));
     s->reg.confirms_restore = order->confirms_restore;
+    if (pl_sync_any_is_open() || s->reg.as) /* other threads have neither its locks nor its role */
+        s->reg.threads = 0;
     PL_REQUIRE(!order->accept_loss || (s->reg.by.admin && !s->reg.by.maintainer), RECORD_DENIED);
     order->fills &= s->reg.by.admin && !order->dry_run;
     PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));

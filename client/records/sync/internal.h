@@ -110,6 +110,8 @@ bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor);
 PL_CHECKED pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm,
                                   const struct pl_cache *cache, const char *name,
                                   unsigned patience_ms);
+/* Whether this thread has a record open. */
+bool pl_sync_any_is_open(void);
 /* After a pull: whether a write would restore the pinned key's record, or add a pin at one of the
  * vaults in `holding`. */
 bool pl_sync_needs_pins(const struct pl_sync *r, uint64_t holding);

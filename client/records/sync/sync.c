@@ -55,6 +55,8 @@ bool pl_sync_has_cache(const struct pl_hsm *hsm)
     return hsm->folder && is_cache(hsm, hsm->folder);
 }
 
+bool pl_sync_any_is_open(void) { return innermost != NULL; }
+
 /* ---- Opening --------------------------------------------------------------------------------- */
 
 static pl_err lock_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r)
@@ -302,12 +304,16 @@ static uint64_t next_version(const struct pl_sync *r)
     return highest + (highest < UINT64_MAX);
 }
 
-static bool leaves_pinned_key(const struct pl_sync *r, struct pl_span payload)
+static bool leaves_pinned_key(const struct pl_sync *r, struct pl_span descriptor)
 {
     const struct pl_pins *pins = &r->cell.pins;
     return pins->state != PL_PINS_NONE &&
-           !pl_is_same_key(pl_payload_file(pins->key->payload, PL_STORE_KEY),
-                           pl_payload_file(payload, PL_STORE_KEY));
+           !pl_is_same_key(pl_payload_file(pins->key->payload, PL_STORE_KEY), descriptor);
+}
+
+static bool replaces_key(const struct pl_sync *r, const struct pl_bundle *local)
+{
+    return leaves_pinned_key(r, pl_bundle_contents(local, PL_STORE_KEY));
 }
 
 static pl_err read_pins(struct pl_sync *r)
@@ -338,7 +344,7 @@ static pl_err check_transit(struct pl_sync *r, struct pl_span payload)
 {
     const struct pl_pins *pins = &r->cell.pins;
     if (pins->state == PL_PINS_NONE || pl_transit_is_kept(pins->key->payload, payload) ||
-        leaves_pinned_key(r, payload))
+        leaves_pinned_key(r, pl_payload_file(payload, PL_STORE_KEY)))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "keys/%s.transit differs from the pinned file in the versions from Vault "
@@ -365,7 +371,7 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     PL_TRY(check_transit(r, next.payload));
     /* If another key fails to lift the pins, pins of its own would leave the name disputed. So it
      * gets those with the next write. */
-    const bool replaces = leaves_pinned_key(r, next.payload);
+    const bool replaces = replaces_key(r, b);
     const bool waits = r->reg.by.awaiting && !r->pins_restored;
     r->cell.pinning = replaces || waits ? PL_PIN_AT_PINS : PL_PIN_AT_HOLDERS;
     const pl_err e = swap(r, &next);
@@ -421,7 +427,7 @@ static pl_err check_before_lease(struct pl_sync *r)
     return PL_OK;
 }
 
-static pl_err keep(struct pl_sync *r)
+static pl_err keep(struct pl_sync *r, bool is_last)
 {
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     PL_TRY(r->held ? PL_OK : check_before_lease(r));
@@ -438,21 +444,23 @@ static pl_err keep(struct pl_sync *r)
     }
     if (lasts && pl_bundle_equal(&local, &r->cached.bundle))
         return PL_OK;
-    return push(r, &local, true);
+    return push(r, &local, !is_last || replaces_key(r, &local));
 }
 
-pl_err pl_sync_keep(struct pl_sync *r)
+static pl_err keep_once(struct pl_sync *r, bool is_last)
 {
     if (!r)
         return PL_OK;
     if (r->failure)
         return pl_hsm_explain(r->failure, "%s", r->detail);
-    const pl_err e = keep(r);
+    const pl_err e = keep(r, is_last);
     pl_bundle_free(&r->staged);
     r->failure = e == PL_OK ? NULL : e;
     snprintf(r->detail, sizeof(r->detail), "%s", pl_hsm_detail());
     return e;
 }
+
+pl_err pl_sync_keep(struct pl_sync *r) { return keep_once(r, false); }
 
 pl_err pl_sync_stage(struct pl_sync *r, enum pl_store_kind kind, struct pl_span text)
 {
@@ -479,7 +487,7 @@ pl_err pl_sync_finish(struct pl_sync *r)
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     pl_sync_defer(r, false);
     if (!r || !r->held || r->failure)
-        return pl_sync_keep(r);
+        return keep_once(r, true);
     PL_TRY(read_files(&local, r));
     return push(r, &local, false);
 }
