@@ -87,7 +87,7 @@ static void put_code(const struct tool *t, pl_err e)
     fputc('\n', stderr);
 }
 
-static void put_subject(const struct tool *t, const char *what)
+static void put_subject(const char *what)
 {
     clear_progress();
     fputs("pleiad: ", stderr);
@@ -108,7 +108,7 @@ void tool_fail_as(const struct tool *t, const char *what, pl_err e, const char *
     vsnprintf(fault.cause, sizeof(fault.cause), text, ap);
     va_end(ap);
     (void)tool_blame_damage(&fault, t, e);
-    put_subject(t, fault.where);
+    put_subject(fault.where);
     tool_put(stderr, fault.cause);
     put_code(t, e);
 }
@@ -122,7 +122,7 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
         vsnprintf(detail, sizeof(detail), more, *ap);
     tool_blame(&fault, t, e, what, detail);
     const bool is_whole = tool_blame_attachment(&fault, t, e) || tool_blame_damage(&fault, t, e);
-    put_subject(t, fault.where);
+    put_subject(fault.where);
     pl_message(message, sizeof(message), c, fault.cause);
     tool_put(stderr, is_whole ? fault.cause : message);
     put_code(t, e);

@@ -684,7 +684,11 @@ static pl_err review_folder(struct review *r, const struct pl_review_order *coun
     struct pl_each_key each = {
         .run = &r->run, .job = review_key, .arg = r, .doing = "reviewing keys"};
     PL_TRY(pl_later_gather(&r->later, r->run.hsm, r->inventory));
+    const bool was_synced = r->run.synced;
     PL_TRY(review_records(r));
+    /* One pass follows the rewritten records, so that each key's survey need not read its own. */
+    if (was_synced && !r->run.synced)
+        r->run.synced = pl_sync_all(r->run.hsm, &(struct pl_sync_order){.values = true}) == PL_OK;
     PL_TRY(pl_each_key_run(&each));
     note_failure(r, "(builds)", pl_review_retirements(r->run.hsm, r->inventory, counted));
     note_failure(r, "(holds)", pl_review_delivery(r->inventory, counted));

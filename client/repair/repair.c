@@ -422,6 +422,7 @@ static bool repair_records(struct repair *r)
     struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
     struct pl_sync_order order = {
         .fills = true,
+        .counts_pins = true,
         .before_repair = !awaits_restore(r),
         .steps = &steps,
         .accept_loss = r->order.accept_loss,

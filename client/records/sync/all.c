@@ -192,10 +192,16 @@ static void take_agreed(void *arg, struct pl_cell *cell)
         follow_all_agreed(s);
 }
 
-static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *listed)
+/* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
+static bool may_pin(const struct pass *s, const struct pl_register *reg)
 {
-    return listed &&
-           (pl_listed_is_doubted(listed) || (listed->to_pin & s->listing.vaults & ~listed->pinned));
+    return s->order->fills &&
+           (reg->by.awaiting ? s->order->pins_restored : !s->order->confirms_restore);
+}
+
+static bool lacks_pins(const struct pass *s, const struct pl_listed *listed)
+{
+    return listed && may_pin(s, &s->reg) && (listed->to_pin & s->listing.vaults & ~listed->pinned);
 }
 
 /* Only a vault that has a copy takes a pin. A repair of the keys finds out which have one, and so
@@ -211,13 +217,11 @@ static uint64_t presumed_holders(const struct pass *s, const struct pl_sync *r)
 
 static pl_err upload(struct pass *s, struct pl_sync *r)
 {
-    /* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
-    const bool may_pin = r->reg.by.awaiting ? r->pins_restored : !s->order->confirms_restore;
-    const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r, presumed_holders(s, r));
+    const bool pins = may_pin(s, &r->reg) && pl_sync_needs_pins(r, presumed_holders(s, r));
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(r->depth > 1 ? pl_sync_keep(r) : pl_sync_finish(r));
-    if (!pins)
+    if (!pins || !s->order->counts_pins)
         return PL_OK;
     /* No vault takes a pin if a creator has deleted the key. */
     struct pl_cell written PL_CLEANUP(pl_cell_free) = pl_cell_named(r->cell.name);
@@ -229,8 +233,13 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
 static pl_err sync_name(struct pass *s, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    bool has_changed;
     PL_TRY(open_name(&r, s, name));
-    PL_TRY(pl_sync_pull(r));
+    /* After a restore, every name is about to be written for its pins. */
+    if (s->order->pins_restored && lacks_pins(s, pl_listing_find(&s->listing, name)))
+        PL_TRY(pl_sync_pull_to_write(&has_changed, r, (struct pl_meanwhile){0}));
+    else
+        PL_TRY(pl_sync_pull(r));
     return upload(s, r);
 }
 
@@ -265,7 +274,7 @@ static void consider(struct pass *s, const struct pl_cache *cache, const char *n
     const struct pl_glance g = pl_cache_glance(cache, &s->reg, name, listed ? listed->id : NULL);
     const bool differs =
         listed ? !g.has_id && (g.cached || !listed->removed) : g.cached && is_complete;
-    if (differs || g.unsent || has_doubtful_pins(s, listed)) {
+    if (differs || g.unsent || (listed && pl_listed_is_doubted(listed)) || lacks_pins(s, listed)) {
         pl_wr_bytes(&s->due, pl_span((const void *)&name, sizeof(name)));
     } else if (s->order->unchanged && !listed && g.cached) {
         (void)snprintf(same.name, sizeof(same.name), "%s", name);

@@ -122,7 +122,10 @@ struct pl_sync_order {
      * names. May be NULL. */
     struct pl_wr *unchanged;
     struct pl_filled filled;
-    size_t pinned; /* with `fills`: the names that got pins, or their pinned key again */
+    /* With `fills`, this counts the names that got pins, or their pinned key again, in `pinned`. It
+     * costs a read for each. */
+    bool counts_pins;
+    size_t pinned;
     /* Set by the caller: no record is written only to pin it at a successor that awaits its copy.
      */
     bool before_repair;
