@@ -98,7 +98,7 @@ PUBLIC_TOO = {'core/api/route.def', 'core/attest/carrier.h', 'core/attest/entry.
               'core/vault/backup/backup.h',
               'core/vault/backup/unlock.h', 'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/cosign.h',
               'core/vault/holds/holds.h', 'core/vault/map.h', 'core/vault/records/guarded.h',
-              'core/vault/records/logged_values.h',
+              'core/vault/records/guarded_batch.h', 'core/vault/records/logged_values.h',
               'core/vault/records/register.h', 'core/vault/team/application.h', 'core/vault/team/auditable.h',
               'core/vault/team/generation.h', 'core/vault/team/holdings.h', 'core/vault/team/lines.h',
               'core/vault/team/policy_voucher.h', 'core/vault/team/retired.h', 'core/vault/team/signer.h',

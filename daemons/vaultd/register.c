@@ -1,5 +1,5 @@
 /* The routes below /v1/team/records/. */
-#include "vault/records/register.h"
+#include "vault/records/guarded_batch.h"
 #include "vault/team/application.h"
 #include "vault/holds/holds.h"
 #include "vault/team/signer.h"
@@ -13,6 +13,7 @@ struct request {
     struct pl_register_call call;
     struct pl_register_answer answer;
     struct worker *w;
+    bool away;                /* too few witnesses answer */
     struct pl_roster *roster; /* by which a policy or promises were checked */
     struct pl_retired_builds *retired;
     /* The rest serves a change of a guarded record. */
@@ -22,30 +23,37 @@ struct request {
     _Alignas(max_align_t) uint8_t scratch[];
 };
 
+static void release_roster(struct request *q)
+{
+    if (!q->roster)
+        return;
+    pthread_mutex_lock(&q->w->vd->mutex);
+    pl_roster_put(q->roster);
+    pl_retired_builds_put(q->retired);
+    pthread_mutex_unlock(&q->w->vd->mutex);
+    q->roster = NULL;
+}
+
 static void request_free(struct request **request)
 {
     struct request *q = *request;
     if (!q)
         return;
-    if (q->roster) {
-        pthread_mutex_lock(&q->w->vd->mutex);
-        pl_roster_put(q->roster);
-        pl_retired_builds_put(q->retired);
-        pthread_mutex_unlock(&q->w->vd->mutex);
-    }
+    release_roster(q);
     pl_wr_free(&q->answer.values);
     pl_wr_free(&q->key_list);
     pl_wr_free(&q->shown);
     free(q);
 }
 
-/* The last segment of a route's path names the operation. */
+/* The segment after "records" in a route's path names the operation. */
 static enum pl_register_op op_of(const struct routed *routed)
 {
-    const struct pl_span path =
-        pl_span_sub(routed->r->path, 0, routed->r->path.n - routed->query.n);
-    const uint8_t *word = (const uint8_t *)memrchr(path.p, '/', path.n) + 1;
-    return pl_register_op_of(pl_span(word, (size_t)(path.p + path.n - word)));
+    const size_t start = strlen("/v1/team/records/");
+    const struct pl_span rest =
+        pl_span_sub(routed->r->path, start, routed->r->path.n - routed->query.n - start);
+    const uint8_t *slash = memchr(rest.p, '/', rest.n);
+    return pl_register_op_of(pl_span(rest.p, slash ? (size_t)(slash - rest.p) : rest.n));
 }
 
 /* Under the mutex. */
@@ -65,9 +73,10 @@ static pl_err identify(struct request *q)
 
 /* ---- Guarded records ------------------------------------------------------------------------- */
 
-static pl_err find_key(void *env, struct pl_pub *out, const struct pl_api_record_promise *promise)
+static pl_err find_key(void *env, struct pl_pub *out, const uint8_t vault_id[static 32],
+                       struct pl_span key_list)
 {
-    return pl_signer_find(out, env, promise->vault_id, promise->key_list);
+    return pl_signer_find(out, env, vault_id, key_list);
 }
 
 static pl_err sign_promise(struct request *q)
@@ -75,8 +84,6 @@ static pl_err sign_promise(struct request *q)
     const struct pl_env *env = &q->w->env;
     const struct pl_priv *key;
     struct pl_api_record_page *m = &q->answer.m;
-    q->key_list = pl_wr_heap(PL_KEY_LIST_BYTES);
-    q->shown = pl_wr_heap(PL_SHOWN_BYTES);
     PL_TRY(pl_signer_own(&key, &q->key_list, env));
     q->promise = (struct pl_api_record_promise){.has_key_list = q->key_list.n > 0,
                                                 .key_list = pl_wr_span(&q->key_list)};
@@ -106,6 +113,7 @@ static pl_err check_rights(struct request *q)
 {
     struct pl_register_call *call = &q->call;
     struct worker *w = q->w;
+    release_roster(q); /* of the previous request of a batch */
     pthread_mutex_lock(&w->vd->mutex);
     q->roster = pl_vault_roster(w->vd->vault);
     call->retired = q->retired = q->roster ? pl_vault_retired(w->vd->vault) : NULL;
@@ -129,13 +137,13 @@ static pl_err check_rights(struct request *q)
 /* A value is accepted only after witnesses have confirmed the roster. Otherwise a former member's
  * host could keep the new roster from its vault, and plant a value there that a later write adopts.
  * The round that the prepare waited for serves for one accept. */
-static pl_err decide(struct request *q, bool away, uint64_t settled)
+static pl_err decide(struct request *q, uint64_t settled)
 {
     const struct pl_register_call *call = &q->call;
     struct vaultd *vd = q->w->vd;
     PL_TRY(identify(q));
     if (call->op >= PL_REGISTER_PREPARE && (call->by.creator || call->m.has_id)) {
-        PL_REQUIRE(!away, WITNESSES_AWAY);
+        PL_REQUIRE(!q->away, WITNESSES_AWAY);
         PL_REQUIRE(call->op == PL_REGISTER_PREPARE || q->w->proved || !vd->witnesses.running ||
                        pl_register_is_confirmed(vd->vault, call, settled),
                    TIME_UNKNOWN);
@@ -143,34 +151,35 @@ static pl_err decide(struct request *q, bool away, uint64_t settled)
     return pl_vault_register(&q->answer, vd->vault, &vd->log, call);
 }
 
-static pl_err perform(struct request *q, bool away)
+static pl_err perform(void *request)
 {
+    struct request *q = request;
     const struct pl_register_call *call = &q->call;
     struct vaultd *vd = q->w->vd;
     const bool brings_proof = call->m.has_id || call->m.has_policy;
     PL_TRY(brings_proof && call->op >= PL_REGISTER_PREPARE ? check_rights(q) : PL_OK);
     const struct pl_known k = vaultd_known(vd);
     pthread_mutex_lock(&vd->mutex);
-    const pl_err e = decide(q, away, pl_known_settled(&k));
+    const pl_err e = decide(q, pl_known_settled(&k));
     pthread_mutex_unlock(&vd->mutex);
-    PL_TRY(e);
-    const bool promises = call->op == PL_REGISTER_PREPARE && call->m.has_id && call->m.has_copies;
-    return promises && q->answer.m.granted ? sign_promise(q) : PL_OK;
+    return e;
 }
 
-pl_err serve_record(const struct routed *routed, struct parked *p)
+static struct request *request_new(const struct routed *routed, size_t scratch_bytes)
 {
     struct worker *w = routed->w;
     const struct client *cl = pl_conn_user(routed->c);
-    const bool away = witnesses_away(w->vd);
-    const size_t scratch_bytes = pl_api_scratch(PL_API_record_request);
-    struct request *q PL_CLEANUP(request_free) = malloc(sizeof(*q) + scratch_bytes);
-    PL_REQUIRE(q, NO_MEMORY);
-    struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
+    struct request *q = malloc(sizeof(*q) + scratch_bytes);
+    if (!q)
+        return NULL;
     q->w = w;
+    q->away = witnesses_away(w->vd);
     q->roster = NULL;
     q->retired = NULL;
-    q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
+    q->key_list = pl_wr_heap(PL_KEY_LIST_BYTES);
+    q->shown = pl_wr_heap(PL_SHOWN_BYTES);
+    q->answer.values = (struct pl_wr){0};
+    q->answer.wait = 0;
     q->call = (struct pl_register_call){.op = op_of(routed),
                                         .despite_loss = routed->query.n > 0,
                                         .features = routed->r->features,
@@ -178,21 +187,58 @@ pl_err serve_record(const struct routed *routed, struct parked *p)
                                         .peer = &cl->peer,
                                         .vendor = w->env.vendor,
                                         .allowance = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES}};
-    PL_TRY(pl_api_read_record_request(
-        &q->call.m, &(struct pl_api_in){.body = routed->r->body, .scratch = &scratch}));
-    const pl_err e = perform(q, away);
-    const struct pl_known k = vaultd_known(w->vd);
+    return q;
+}
+
+/* Makes the answer wait for the log entries below q->answer.wait. `e` is the request's outcome. */
+static pl_err await_entries(struct parked *p, const struct routed *routed, struct request *q,
+                            pl_err e)
+{
+    const struct pl_known k = vaultd_known(q->w->vd);
     /* A client asks every vault, so it would wait for a stalled disk in each of its rounds. */
     const bool needs_flush =
         e == PL_OK ? q->answer.wait > k.durable : pl_err_code(e) == PL_E_TIME_UNKNOWN;
-    PL_REQUIRE(!needs_flush || k.durable >= w->vd->overdue_size, OUTCOME_UNKNOWN);
+    PL_REQUIRE(!needs_flush || k.durable >= q->w->vd->overdue_size, OUTCOME_UNKNOWN);
     PL_TRY(e);
     const bool unsettled = q->answer.wait > pl_known_settled(&k);
-    q->answer.m.pending = unsettled && away;
+    q->answer.m.pending = unsettled && q->away;
     p->on = (struct pl_wait){
-        .size = q->answer.wait, .witnessed = unsettled && !away, .now = {0, INT64_MAX}};
+        .size = q->answer.wait, .witnessed = unsettled && !q->away, .now = {0, INT64_MAX}};
     p->about_secret = q->call.m.has_id;
     if (q->call.by.member || q->call.by.application)
         pl_conn_allowed(routed->c);
+    return PL_OK;
+}
+
+pl_err serve_record(const struct routed *routed, struct parked *p)
+{
+    const size_t scratch_bytes = pl_api_scratch(PL_API_record_request);
+    struct request *q PL_CLEANUP(request_free) = request_new(routed, scratch_bytes);
+    PL_REQUIRE(q, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
+    const struct pl_api_record_request *m = &q->call.m;
+    PL_TRY(pl_api_read_record_request(
+        &q->call.m, &(struct pl_api_in){.body = routed->r->body, .scratch = &scratch}));
+    PL_TRY(await_entries(p, routed, q, perform(q)));
+    if (q->call.op == PL_REGISTER_PREPARE && m->has_id && m->has_copies && q->answer.m.granted)
+        PL_TRY(sign_promise(q));
     return pl_api_write_record_page(&p->body, &q->answer.m);
+}
+
+/* No page of a batch is `pending`, since decide() refuses copies while the witnesses are away. */
+pl_err serve_record_batch(const struct routed *routed, struct parked *p)
+{
+    const struct pl_env *env = &routed->w->env;
+    struct request *q PL_CLEANUP(request_free) = request_new(routed, 0);
+    PL_REQUIRE(q, NO_MEMORY);
+    struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {
+        .crypto = env->crypto, .call = &q->call, .answer = &q->answer, .perform = perform, .arg = q};
+    struct pl_promise_signer signer = {.vault_id = env->self->vault_id};
+    const pl_err e = pl_record_batch_perform(&batch, routed->r->body);
+    q->answer.wait = batch.wait;
+    PL_TRY(await_entries(p, routed, q, e));
+    if (q->call.op == PL_REGISTER_PREPARE)
+        PL_TRY(pl_signer_own(&signer.key, &q->key_list, env));
+    signer.key_list = pl_wr_span(&q->key_list);
+    return pl_record_batch_answer(&p->body, &batch, &signer);
 }

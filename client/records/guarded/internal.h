@@ -46,10 +46,12 @@ struct pl_proposal {
     bool thorough;                  /* it waits for every vault */
     const struct pl_writer *writer; /* NULL for a read or a copy */
     const uint8_t *copies;          /* for a copy: the SHA-256 of the body */
+    bool batched;                   /* the copy's promises travel with its batch */
     struct pl_meanwhile meanwhile;
     struct pl_wr label; /* for an accept; may be empty */
 
-    struct pl_poll *prepared;
+    struct pl_poll *poll;   /* of the last prepare or accept */
+    struct pl_asked *asked; /* its requests and answers */
     uint64_t round;      /* that a quorum has promised; 0: another member was in the way */
     struct pl_wr sets;   /* of the next value */
     uint64_t room_bytes; /* the most that a quorum has left */
@@ -65,6 +67,11 @@ PL_CHECKED pl_err pl_proposal_prepare(struct pl_proposal *p);
 /* Stores the policy, removal and body of `v`. If p->round stays set, that is committed and in the
  * cell. */
 PL_CHECKED pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_value *v);
+/* The halves of those two. In between, the caller performs the exchange of p->asked. */
+PL_CHECKED pl_err pl_proposal_begin_prepare(struct pl_proposal *p);
+PL_CHECKED pl_err pl_proposal_end_prepare(struct pl_proposal *p);
+PL_CHECKED pl_err pl_proposal_begin_accept(struct pl_proposal *p, const struct pl_value *v);
+PL_CHECKED pl_err pl_proposal_end_accept(struct pl_proposal *p);
 
 /* ---- guarded.c ------------------------------------------------------------------------------- */
 
@@ -87,6 +94,22 @@ enum pl_copy_goal {
  * the cell's. */
 PL_CHECKED pl_err pl_guarded_copy_until(const struct pl_register *reg, struct pl_cell *cell,
                                         enum pl_copy_goal goal, const uint8_t *digest);
+
+/* The cell with which a copy of a listed record begins. */
+struct pl_cell pl_guarded_cell_of(const struct pl_register *reg, const struct pl_listed *listed);
+
+/* ---- batch.c --------------------------------------------------------------------------------- */
+
+struct pl_batched {
+    struct pl_listing *l;
+    bool (*is_due)(void *arg, size_t item); /* whether to copy l->name[item] */
+    void *arg;
+    const char *doing; /* each finished record is a step of the listing */
+};
+/* Copies records in batches, if all listed vaults take batches. Returns how many it has given to
+ * those vaults with the roster's as the only set, and updates these records in the listing. The
+ * others are left to pl_guarded_copy_until(), which can also say what is wrong with them. */
+size_t pl_guarded_copy_batches(const struct pl_register *reg, const struct pl_batched *order);
 
 /* ---- upkeep.c -------------------------------------------------------------------------------- */
 

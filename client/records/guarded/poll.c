@@ -16,6 +16,8 @@ struct pl_poll {
     struct pl_proposal *p;
     size_t n;
     uint8_t id[32];
+    uint64_t round;    /* of a prepare or an accept */
+    struct pl_wr sent; /* the value of an accept */
     uint64_t answered, granted, pending;
     uint64_t unproven; /* their MAC is wrong */
     pl_err error[PL_VAULTS_MAX];
@@ -44,12 +46,14 @@ static void poll_free(struct pl_poll **poll)
     }
     pl_asked_free(&v->x);
     pl_wr_free(&v->recalled);
+    pl_wr_free(&v->sent);
     free(v);
+    *poll = NULL;
 }
 
 void pl_proposal_free(struct pl_proposal *p)
 {
-    poll_free(&p->prepared);
+    poll_free(&p->poll);
     pl_wr_free(&p->sets);
     pl_wr_free(&p->label);
 }
@@ -164,6 +168,9 @@ static pl_err read_page(struct pl_poll *v, size_t i)
     return PL_OK;
 }
 
+/* Whether the vaults sign a promise for this record alone. */
+static bool has_own_promises(const struct pl_proposal *p) { return p->copies && !p->batched; }
+
 static pl_err take_answer(struct pl_poll *v, size_t i)
 {
     struct reply *r = &v->reply[i];
@@ -171,7 +178,7 @@ static pl_err take_answer(struct pl_poll *v, size_t i)
     take_promises(v, i);
     v->p->cell->upgraded |= r->page.upgraded;
     PL_TRY(v->x.op == PL_REGISTER_ACCEPT ? PL_OK : take_value(v, i));
-    const bool promises = v->x.op == PL_REGISTER_PREPARE && v->p->copies && r->page.granted;
+    const bool promises = v->x.op == PL_REGISTER_PREPARE && has_own_promises(v->p) && r->page.granted;
     PL_REQUIRE(!promises || r->page.promise.n == 1, VAULT_ANSWER);
     v->answered |= UINT64_C(1) << i;
     v->granted |= (uint64_t)(r->page.granted && !r->page.pending) << i;
@@ -396,6 +403,7 @@ static pl_err poll_new(struct pl_poll **out, struct pl_proposal *p, enum pl_regi
 static pl_err write_requests(struct pl_poll *v, struct pl_api_record_request *m)
 {
     const struct pl_proposal *p = v->p;
+    v->round = m->round;
     m->has_id = true;
     m->has_roster = m->has_round = m->round > 0;
     m->has_policy = p->writer != NULL;
@@ -444,11 +452,12 @@ static pl_err plan_accept(struct pl_proposal *p, struct pl_poll *v, const struct
     return PL_OK;
 }
 
-pl_err pl_proposal_prepare(struct pl_proposal *p)
+pl_err pl_proposal_begin_prepare(struct pl_proposal *p)
 {
     const struct pl_register *reg = p->reg;
-    PL_TRY(poll_new(&p->prepared, p, PL_REGISTER_PREPARE));
-    struct pl_poll *v = p->prepared;
+    PL_TRY(poll_new(&p->poll, p, PL_REGISTER_PREPARE));
+    struct pl_poll *v = p->poll;
+    p->asked = &v->x;
     /* A later attempt skips rounds, or it would always trail a writer who does not pause. */
     const uint64_t lead = p->attempt > 1 ? UINT64_C(8) * p->attempt : 0;
     const uint64_t hinted = larger(pl_hint_recall(reg, 0), pl_hint_recall(reg, hint_of(v->id))) + 1;
@@ -460,16 +469,27 @@ pl_err pl_proposal_prepare(struct pl_proposal *p)
                                                    "which any change of the roster renews");
     if (p->copies)
         memcpy(m.copies, p->copies, sizeof(m.copies));
-    PL_TRY(write_requests(v, &m));
-    PL_TRY(reg->exchange(reg, &v->x));
+    return write_requests(v, &m);
+}
+
+pl_err pl_proposal_end_prepare(struct pl_proposal *p)
+{
+    struct pl_poll *v = p->poll;
     const struct verdict d = judge(v);
-    if (!d.newest && !(reg->accept_loss && d.among == pl_first_vaults(v->n)))
+    if (!d.newest && !(p->reg->accept_loss && d.among == pl_first_vaults(v->n)))
         return v->answered != v->granted && pl_is_majority(v->answered, v->n) ? PL_OK
                                                                               : undecided(v, &d);
     adopt(p->cell, v, &d);
     PL_TRY(plan_accept(p, v, &d));
-    p->round = m.round;
+    p->round = v->round;
     return PL_OK;
+}
+
+pl_err pl_proposal_prepare(struct pl_proposal *p)
+{
+    PL_TRY(pl_proposal_begin_prepare(p));
+    PL_TRY(p->reg->exchange(p->reg, p->asked));
+    return pl_proposal_end_prepare(p);
 }
 
 /* A vault that answers with a higher promise may have accepted an earlier transmission. */
@@ -484,44 +504,56 @@ static bool all_refuse(const struct pl_poll *v)
     return true;
 }
 
-static pl_err send_value(struct pl_poll *v, struct pl_span value, uint64_t round)
+static pl_err write_accepts(struct pl_poll *v, const struct pl_poll *prepared, uint64_t round)
 {
-    struct pl_proposal *p = v->p;
+    const struct pl_proposal *p = v->p;
     struct pl_api_record_promise promise[PL_VAULTS_MAX];
     struct pl_api_record_request m = {.has_label = p->label.n > 0,
                                       .label = pl_wr_span(&p->label),
-                                      .has_promises = p->copies != NULL,
+                                      .has_promises = has_own_promises(p),
                                       .promises.v = promise,
                                       .round = round,
                                       .has_value = true,
-                                      .value = value};
-    for (size_t i = 0; p->copies && i < v->n; i++)
-        if (p->prepared->granted >> i & 1)
-            promise[m.promises.n++] = *p->prepared->reply[i].page.promise.v;
-    PL_TRY(write_requests(v, &m));
-    const pl_err e = p->reg->exchange(p->reg, &v->x);
-    p->stored = !all_refuse(v);
-    return e;
+                                      .value = pl_wr_span(&v->sent)};
+    for (size_t i = 0; m.has_promises && i < v->n; i++)
+        if (prepared->granted >> i & 1)
+            promise[m.promises.n++] = *prepared->reply[i].page.promise.v;
+    return write_requests(v, &m);
 }
 
-pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_value *v)
+pl_err pl_proposal_begin_accept(struct pl_proposal *p, const struct pl_value *v)
 {
-    struct pl_poll *poll PL_CLEANUP(poll_free) = NULL;
-    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_poll *prepared PL_CLEANUP(poll_free) = p->poll;
     struct pl_value next = *v;
     next.sets = pl_wr_span(&p->sets);
     next.ballot = (struct pl_ballot){p->reg->by.serial, p->round};
     p->round = 0;
-    PL_TRY(pl_guarded_encode(&value, p->reg, &next));
-    PL_TRY(poll_new(&poll, p, PL_REGISTER_ACCEPT));
-    PL_TRY(send_value(poll, pl_wr_span(&value), next.ballot.round));
-    if (!pl_sets_covered(p->reg, next.sets, poll->granted))
-        return poll->answered != poll->granted ? PL_OK : too_few(poll);
+    PL_TRY(poll_new(&p->poll, p, PL_REGISTER_ACCEPT));
+    p->asked = &p->poll->x;
+    p->poll->sent = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    PL_TRY(pl_guarded_encode(&p->poll->sent, p->reg, &next));
+    return write_accepts(p->poll, prepared, next.ballot.round);
+}
+
+pl_err pl_proposal_end_accept(struct pl_proposal *p)
+{
+    struct pl_poll *v = p->poll;
+    if (!pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted))
+        return v->answered != v->granted ? PL_OK : too_few(v);
     const struct pl_api_record_slot sent = {
-        .serial = next.ballot.serial, .round = next.ballot.round, .value = pl_wr_span(&value)};
-    PL_TRY(pl_guarded_open(&poll->reply->value, poll->vote, &(bool){0}, p->reg, &sent));
-    adopt(p->cell, poll,
-          &(struct verdict){.tally.holders = poll->granted, .newest = true, .committed = true});
-    p->round = next.ballot.round;
+        .serial = p->reg->by.serial, .round = v->round, .value = pl_wr_span(&v->sent)};
+    PL_TRY(pl_guarded_open(&v->reply->value, v->vote, &(bool){0}, p->reg, &sent));
+    adopt(p->cell, v,
+          &(struct verdict){.tally.holders = v->granted, .newest = true, .committed = true});
+    p->round = v->round;
     return PL_OK;
+}
+
+pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_value *v)
+{
+    PL_TRY(pl_proposal_begin_accept(p, v));
+    const pl_err e = p->reg->exchange(p->reg, p->asked);
+    p->stored = !all_refuse(p->poll);
+    PL_TRY(e);
+    return pl_proposal_end_accept(p);
 }

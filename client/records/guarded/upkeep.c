@@ -15,10 +15,12 @@ enum {
     REVISIT_PERCENT = PL_ROOM_SHORT_PERCENT + 3,
 };
 
+static const char copying[] = "copying secrets";
+
 struct pass {
     struct pl_listing *l;
     const struct pl_writer *writer; /* of a sweep */
-    bool drops, accept_loss;
+    bool drops;
     struct pl_parallel work; /* it counts the copied records */
     atomic_size_t dropped, kept;
     _Atomic uint64_t complete; /* the vaults that have every record */
@@ -28,7 +30,7 @@ static pl_err run_pass(struct pass *s, const struct pl_register *reg)
 {
     s->work.arg = s;
     s->work.steps = s->l->steps;
-    s->work.doing = "copying secrets";
+    s->work.doing = copying;
     const pl_err e = pl_parallel_run(&s->work, reg);
     return pl_hsm_explain(e, "a KV secret: %s", pl_hsm_detail());
 }
@@ -49,11 +51,8 @@ static bool needs_copy(void *arg, size_t item)
 static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 {
     struct pass *s = arg;
-    reg->accept_loss = s->accept_loss;
     struct pl_listed *listed = s->l->name[item];
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(listed->name);
-    for (size_t i = 0; listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
-        cell.promised[i] = listed->promised;
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_guarded_cell_of(reg, listed);
     PL_TRY(pl_guarded_copy_until(reg, &cell, PL_COPY_EVERYWHERE, listed->descriptor));
     memcpy(listed->policy, cell.value.policy, sizeof(listed->policy));
     if (*cell.value.policy) {
@@ -72,11 +71,14 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
     /* A copy gets a new ballot, with which a stale survivor would outrank the backup. */
     if (reg->by.awaiting && !reg->confirms_restore)
         return PL_OK;
+    struct pl_register copier = *reg;
+    copier.accept_loss |= roster && roster->m.lost.n > 0;
     struct pass s = {.l = l,
-                     .accept_loss = reg->accept_loss || (roster && roster->m.lost.n > 0),
                      .work = {.visit = spread_one, .is_due = needs_copy, .items = l->names},
                      .complete = l->vaults};
-    const pl_err e = run_pass(&s, reg);
+    out->copied += pl_guarded_copy_batches(&copier, &(struct pl_batched){l, needs_copy, &s, copying});
+    const pl_err e = run_pass(&s, &copier);
+    pl_wipe(&copier, sizeof(copier));
     *complete &= s.complete;
     out->copied += s.work.done;
     return e;
@@ -161,6 +163,12 @@ static pl_err sweep_one(void *arg, struct pl_register *reg, size_t item)
     return drop(s, reg, listed->holders, id, listed->ballot);
 }
 
+static bool writer_needs_copy(void *arg, size_t item)
+{
+    const struct pass *s = arg;
+    return needs_copy(arg, item) && strcmp(s->l->name[item]->policy, s->writer->name) == 0;
+}
+
 static bool must_revisit(const struct pl_sweep *sweep, const struct pl_register *reg)
 {
     const struct pl_allowance most = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES};
@@ -194,8 +202,12 @@ pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_register *reg,
                               pl_sets_are_current(reg, l.mark.sets),
                      .work = {.visit = sweep_one, .items = l.names + l.strays},
                      .complete = all};
+    /* Only a listing from the start shows for certain which records a vault lacks. */
+    if (sweep->serial != reg->by.serial)
+        sweep->copied =
+            pl_guarded_copy_batches(reg, &(struct pl_batched){&l, writer_needs_copy, &s, copying});
     const pl_err e = run_pass(&s, reg);
-    sweep->copied = s.work.done;
+    sweep->copied += s.work.done;
     sweep->dropped = s.dropped;
     if (s.kept && !sweep->revisit_ms)
         sweep->revisit_ms = pl_clock_mono_ms() + REVISIT_MS;

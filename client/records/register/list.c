@@ -175,6 +175,7 @@ static void take_judgement(struct pl_listed *listed, uint64_t vaults,
         facts->doubted || (*v->policy && *listed->policy && strcmp(listed->policy, v->policy) != 0);
     if (*v->policy && pl_ballot_compare(v->ballot, listed->ballot) > 0) {
         memcpy(listed->policy, v->policy, sizeof(listed->policy));
+        listed->body_bytes = v->body.n;
         memcpy(listed->descriptor, facts->digest, sizeof(facts->digest));
     }
 }

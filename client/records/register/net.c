@@ -61,13 +61,31 @@ struct pl_place pl_register_place(const struct pl_register *reg, size_t vault)
     return pl_newest_place(listed, hsm->given_place, hsm->given_places);
 }
 
-static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
+static uint64_t having(const struct pl_register *reg, enum pl_feature feature)
+{
+    uint64_t vaults = 0;
+    for (size_t i = 0; i < reg->n; i++) {
+        const struct pl_place place = pl_register_place(reg, i);
+        vaults |= (uint64_t)pl_vault_has_feature(reg->arg, &place, feature) << i;
+    }
+    return vaults;
+}
+
+static const char *path_of(const struct pl_asked *x)
 {
     static const char *const paths[] = {[PL_REGISTER_READ] = "/v1/team/records/read",
                                         [PL_REGISTER_LIST] = "/v1/team/records/list",
                                         [PL_REGISTER_PREPARE] = "/v1/team/records/prepare",
                                         [PL_REGISTER_ACCEPT] = "/v1/team/records/accept",
                                         [PL_REGISTER_DROP] = "/v1/team/records/drop"};
+    if (!x->batch)
+        return paths[x->op];
+    return x->op == PL_REGISTER_PREPARE ? "/v1/team/records/prepare/batch"
+                                        : "/v1/team/records/accept/batch";
+}
+
+static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
+{
     struct pl_hsm *hsm = reg->arg;
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(reg->n + 1, sizeof(*vault));
     struct pl_round_request each[PL_VAULTS_MAX];
@@ -82,7 +100,7 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     if (x->heard && !despite_loss)
         return pl_quorum_round_run(&(struct pl_quorum_round){.replica = vault,
                                                              .vaults = x->vaults,
-                                                             .path = paths[x->op],
+                                                             .path = path_of(x),
                                                              .body = x->body,
                                                              .deadline_ms = reg->deadline_ms,
                                                              .skips_down = x->skips_down,
@@ -95,7 +113,7 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     struct pl_round round = {.replica = vault,
                              .vaults = x->vaults,
                              .method = "POST",
-                             .path = paths[x->op],
+                             .path = path_of(x),
                              .each = each,
                              .deadline_ms = reg->deadline_ms,
                              .repeatable = true,
@@ -154,6 +172,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .pause = pause_randomly,
                                 .verify = verify,
                                 .recover = pl_register_try_again,
+                                .having = having,
                                 .hints = round_hints,
                                 .recent = hsm->records,
                                 .threads = hsm->borrowed ? 0 : THREADS,
@@ -167,12 +186,9 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                               "or try it out with `pleiad dev up`");
     memcpy(reg->team, roster->team, sizeof(reg->team));
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
-    for (; reg->n < roster->m.vaults.n; reg->n++) {
+    for (; reg->n < roster->m.vaults.n; reg->n++)
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
-        const struct pl_place place = pl_register_place(reg, reg->n);
-        reg->conditional |= (uint64_t)pl_vault_has_feature(hsm, &place, PL_FEATURE_KNOWN_VALUE)
-                            << reg->n;
-    }
+    reg->conditional = having(reg, PL_FEATURE_KNOWN_VALUE);
     PL_TRY(pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app)));
     reg->as = pl_acting_now();
     return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;

@@ -29,6 +29,7 @@ struct pl_asked {
     enum pl_patience (*heard)(struct pl_asked *x, size_t vault);
     struct pl_meanwhile meanwhile;
     bool skips_down; /* with `heard`: a vault that is known to be down fails at once */
+    bool batch;      /* each body is a record_batch */
 };
 void pl_asked_free(struct pl_asked *x);
 /* Makes `m` the request to one vault. */
@@ -62,6 +63,8 @@ struct pl_register {
     /* pl_register_try_again(). May be NULL. */
     bool (*recover)(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
                     pl_err *why);
+    /* The vaults that have named this feature in an answer. May be NULL. */
+    uint64_t (*having)(const struct pl_register *reg, enum pl_feature feature);
     _Atomic uint64_t *hints;  /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
     struct pl_recent *recent; /* values, outlines and derived keys; may be NULL */
     uint64_t conditional;     /* the vaults that can leave a known value out of their answer */
@@ -204,6 +207,7 @@ struct pl_listed {
     uint8_t id[PL_VALUE_ID];
     bool removed, joint;
     char policy[PL_POLICY_NAME_SIZE]; /* of a guarded record */
+    size_t body_bytes;                /* likewise */
     uint64_t holders;
     uint64_t promised;      /* the highest round */
     uint64_t pinned;        /* the vaults that have a pin */

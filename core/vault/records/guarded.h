@@ -9,6 +9,7 @@
  * members can only copy: their accept carries the vaults' signed promises for its ballot, from
  * which the vault works out the value that an honest proposer would have to keep. Each promise also
  * names the body to be copied, so one ballot cannot give two vaults different bodies.
+ * Copies of many records can share their requests and signatures; see guarded_batch.h.
  *
  * In a team that takes holds, writers obey a freeze of their policy's KV key (kv_freeze.h), and
  * auditors see each of their changes (auditable.h).
@@ -35,6 +36,7 @@ enum {
     PL_SETS_BYTES = 8 * (1 + PL_VAULT_TAG * PL_VOTERS_MAX),
     PL_GUARDED_MAC = 32,
     PL_LABEL_BYTES = 1280, /* as in api.def */
+    PL_RECORD_BATCH = 256, /* likewise */
     PL_SHOWN_BYTES = PL_SETS_BYTES + 256,
     /* A drop raises the promise of every unused name. One with a higher round would let its writer
      * use up those rounds, so it waits for the next roster. */
@@ -151,11 +153,18 @@ PL_CHECKED pl_err pl_guarded_check_writer(struct pl_register_call *call, struct 
 
 /* Finds the key with which a vault of the roster signs its promises. */
 struct pl_promise_keys {
-    pl_err (*find)(void *arg, struct pl_pub *out, const struct pl_api_record_promise *promise);
+    pl_err (*find)(void *arg, struct pl_pub *out, const uint8_t vault_id[static 32],
+                   struct pl_span key_list);
     void *arg;
 };
-/* Sets call->rights from the request's promises, if it has any. Those that do not verify are
- * ignored. RECORD_PROMISES, RECORD_FORM. */
+/* The promises that the accepts of a batch share. Each list is verified when it is first needed. */
+struct pl_promise_lists {
+    const struct pl_api_record_promises *list;
+    size_t n;
+    uint64_t checked, valid; /* bit i is about list[i]; zero them at first */
+};
+/* Sets call->rights from the promises of the request or of its batch, if there are any. Those that
+ * do not verify are ignored. RECORD_PROMISES, RECORD_FORM. */
 PL_CHECKED pl_err pl_guarded_check_copy(struct pl_register_call *call, struct pl_crypto *c,
                                         const struct pl_promise_keys *keys);
 /* Signs the answer to a granted prepare. out->shown borrows from `storage`; the caller sets
@@ -164,6 +173,13 @@ PL_CHECKED pl_err pl_promise_sign(struct pl_api_record_promise *out, struct pl_w
                                   struct pl_crypto *c, const struct pl_priv *key,
                                   const struct pl_api_record_request *m,
                                   const struct pl_api_record_page *answer);
+/* Appends the answer to a granted prepare to a batch's list of promises. */
+PL_CHECKED pl_err pl_promise_list_add(struct pl_wr *list, struct pl_crypto *c,
+                                      const struct pl_api_record_request *m,
+                                      const struct pl_api_record_page *answer);
+/* Sets m->signature from the other fields. */
+PL_CHECKED pl_err pl_promise_list_sign(struct pl_api_record_promises *m, struct pl_crypto *c,
+                                       const struct pl_priv *key);
 
 /* ---- guarded.c: under the mutex -------------------------------------------------------------- */
 

@@ -109,6 +109,7 @@ struct pl_register_call {
     const char *application; /* whose template the caller has presented; NULL: none */
     /* For guarded records. */
     struct pl_voters voters;
+    struct pl_promise_lists *promise_lists; /* NULL unless it is an accept in a batch */
     struct pl_guarded_rights rights;
     struct pl_allowance allowance;
 };

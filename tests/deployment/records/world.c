@@ -1,6 +1,7 @@
 #include "deployment/records/world.h"
 #include "client/owner_grant.h"
 #include "deployment/records/copies.h"
+#include "vault/records/guarded_batch.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -134,9 +135,12 @@ static struct pl_priv key_of(size_t vault)
     return (struct pl_priv){.type = PL_PUB_ED25519, .raw = {(uint8_t)vault}};
 }
 
-static pl_err find_key(void *arg, struct pl_pub *out, const struct pl_api_record_promise *promise)
+static pl_err find_key(void *arg, struct pl_pub *out, const uint8_t vault_id[static 32],
+                       struct pl_span key_list)
 {
-    const struct pl_priv key = key_of(promise->vault_id[0]);
+    const struct pl_priv key = key_of(vault_id[0]);
+    (void)key_list;
+    world.verifications++;
     return pl_priv_public(arg, out, &key);
 }
 
@@ -144,7 +148,7 @@ static pl_err check_rights(struct pl_register_call *call)
 {
     static uint8_t id[VAULTS][32];
     call->allowance = world.allowance;
-    call->voters.id = (const uint8_t(*)[32])id;
+    call->voters = (struct pl_voters){0, (const uint8_t(*)[32])id};
     for (int i = 0; i < VAULTS; i++)
         if (world.roster[call->by.serial] >> i & 1)
             id[call->voters.n++][0] = (uint8_t)i;
@@ -168,25 +172,53 @@ static pl_err sign_promise(struct pl_api_record_page *page, size_t vault,
     return pl_promise_sign(&promise, &storage, world.crypto, &key, m, page);
 }
 
+struct served {
+    size_t vault;
+    struct pl_register_call *call;
+};
+static struct pl_register_answer answered;
+
+static pl_err perform(void *arg)
+{
+    const struct served *s = arg;
+    struct vault *v = &world.vault[s->vault];
+    PL_TRY(check_rights(s->call));
+    return pl_vault_register(&answered, v->state, &(struct pl_log){room, append, v, NULL}, s->call);
+}
+
+static pl_err serve_batch(struct pl_wr *out, struct served *s, struct pl_span body)
+{
+    const uint8_t id[32] = {(uint8_t)s->vault};
+    const struct pl_priv key = key_of(s->vault);
+    struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {
+        .crypto = world.crypto, .call = s->call, .answer = &answered, .perform = perform, .arg = s};
+    world.batches++;
+    PL_REQUIRE(!world.vault[s->vault].older, NO_ROUTE);
+    PL_TRY(pl_record_batch_perform(&batch, body));
+    return pl_record_batch_answer(out, &batch,
+                                  &(struct pl_promise_signer){.vault_id = id, .key = &key});
+}
+
 static pl_err serve(struct pl_wr *out, size_t vault, struct pl_register_call *call,
                     struct pl_span body)
 {
-    static struct pl_register_answer answer;
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct vault *v = &world.vault[vault];
+    const struct vault *v = &world.vault[vault];
+    struct served s = {vault, call};
     PL_REQUIRE(!v->down, NET_CONNECT);
-    PL_TRY(pl_parse(&memory, PL_API_record_request, &call->m, body));
     call->by.serial = call->by.roster[0] = (uint8_t)v->serial;
     call->by.vault_listed = world.roster[v->serial] >> vault & 1;
-    PL_TRY(check_rights(call));
-    pl_err e = pl_vault_register(&answer, v->state, &(struct pl_log){room, append, v, NULL}, call);
-    if (e == PL_OK && call->m.has_copies && answer.m.granted)
-        e = sign_promise(&answer.m, vault, &call->m);
+    if (pl_json_member(body, "requests").n)
+        return serve_batch(out, &s, body);
+    PL_TRY(pl_parse(&memory, PL_API_record_request, &call->m, body));
+    pl_err e = perform(&s);
+    if (e == PL_OK && call->m.has_copies && answered.m.granted)
+        e = sign_promise(&answered.m, vault, &call->m);
     if (e == PL_OK && world.tamper)
-        world.tamper(vault, &answer.m);
+        world.tamper(vault, &answered.m);
     if (e == PL_OK)
-        e = pl_api_write_record_page(out, &answer.m);
-    pl_wr_free(&answer.values);
+        e = pl_api_write_record_page(out, &answered.m);
+    pl_wr_free(&answered.values);
     return e;
 }
 
@@ -226,6 +258,15 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     return PL_OK;
 }
 
+static uint64_t having(const struct pl_register *reg, enum pl_feature feature)
+{
+    uint64_t vaults = 0;
+    (void)feature;
+    for (size_t i = 0; i < reg->n; i++)
+        vaults |= (uint64_t)!world.vault[vault_of(reg, i)].older << i;
+    return vaults;
+}
+
 static void no_pause(const struct pl_register *reg, unsigned attempt) { (void)reg, (void)attempt; }
 
 struct pl_register desk(enum role role, char name)
@@ -241,6 +282,7 @@ struct pl_register desk(enum role role, char name)
                                      .admin = role == ADMIN,
                                      .maker = {(uint8_t)name}},
                               .exchange = exchange,
+                              .having = having,
                               .pause = no_pause};
     for (int i = 0; i < VAULTS; i++)
         if (world.roster[world.serial] >> i & 1)

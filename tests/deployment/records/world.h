@@ -19,6 +19,7 @@ struct vault {
     uint64_t taking_from, snapshot_from;
     uint64_t serial; /* of its roster */
     bool down;
+    bool older; /* it takes no batches */
 };
 
 struct world {
@@ -26,7 +27,8 @@ struct world {
     struct vault vault[VAULTS];
     uint64_t serial, roster[ROSTERS]; /* the vaults of each serial, one bit each */
     int64_t now_s;
-    uint64_t requests;
+    uint64_t requests, batches; /* a batch is a request too */
+    uint64_t verifications;     /* of promises */
     struct pl_allowance allowance;
     /* May change an answer, as a faulty vault would. NULL: none does. */
     void (*tamper)(size_t vault, struct pl_api_record_page *page);

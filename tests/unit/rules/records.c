@@ -484,9 +484,10 @@ static void gather_promises(void)
     call.m.promises.n = 3;
 }
 
-static pl_err find_key(void *arg, struct pl_pub *out, const struct pl_api_record_promise *of)
+static pl_err find_key(void *arg, struct pl_pub *out, const uint8_t vault_id[static 32],
+                       struct pl_span key_list)
 {
-    (void)arg, (void)of;
+    (void)arg, (void)vault_id, (void)key_list;
     return pl_priv_public(w.c, out, &key_of[ADMIN]);
 }
 
