@@ -231,8 +231,11 @@ pl_err serve_record_batch(const struct routed *routed, struct parked *p)
     const struct pl_env *env = &routed->w->env;
     struct request *q PL_CLEANUP(request_free) = request_new(routed, 0);
     PL_REQUIRE(q, NO_MEMORY);
-    struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {
-        .crypto = env->crypto, .call = &q->call, .answer = &q->answer, .perform = perform, .arg = q};
+    struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {.crypto = env->crypto,
+                                                                     .call = &q->call,
+                                                                     .answer = &q->answer,
+                                                                     .perform = perform,
+                                                                     .arg = q};
     struct pl_promise_signer signer = {.vault_id = env->self->vault_id};
     const pl_err e = pl_record_batch_perform(&batch, routed->r->body);
     q->answer.wait = batch.wait;

@@ -52,11 +52,11 @@ struct pl_proposal {
 
     struct pl_poll *poll;   /* of the last prepare or accept */
     struct pl_asked *asked; /* its requests and answers */
-    uint64_t round;      /* that a quorum has promised; 0: another member was in the way */
-    struct pl_wr sets;   /* of the next value */
-    uint64_t room_bytes; /* the most that a quorum has left */
-    bool contested;      /* some vault has a record of another policy */
-    bool stored;         /* some vault may have accepted the value */
+    uint64_t round;         /* that a quorum has promised; 0: another member was in the way */
+    struct pl_wr sets;      /* of the next value */
+    uint64_t room_bytes;    /* the most that a quorum has left */
+    bool contested;         /* some vault has a record of another policy */
+    bool stored;            /* some vault may have accepted the value */
 };
 void pl_proposal_free(struct pl_proposal *p);
 

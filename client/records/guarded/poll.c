@@ -68,6 +68,37 @@ static size_t hint_of(const uint8_t id[static 32])
 
 static uint64_t larger(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
+/* ---- The round of this process's last write -------------------------------------------------- */
+
+/* The vaults reserve exactly the next round for the writer, and a hint may be another record's. */
+static void key_of_last_write(uint8_t out[static PL_RECENT_KEY_BYTES], const struct pl_poll *v)
+{
+    for (size_t i = 0; i < PL_RECENT_KEY_BYTES; i++)
+        out[i] = (uint8_t)~v->id[i];
+}
+
+static void remember_write(const struct pl_poll *v)
+{
+    const struct pl_ballot ballot = {v->p->reg->by.serial, v->round};
+    uint8_t key[PL_RECENT_KEY_BYTES];
+    key_of_last_write(key, v);
+    pl_recent_put(v->p->reg->recent, key, (struct pl_span[]){pl_span(&ballot, sizeof(ballot))}, 1);
+}
+
+/* Returns that round, or 0. It is forgotten unless `newest`, which may be NULL, is its ballot. */
+static uint64_t recall_write(const struct pl_poll *v, const struct pl_ballot *newest)
+{
+    struct pl_ballot ballot;
+    struct pl_wr w = pl_wr_fixed((uint8_t *)&ballot, sizeof(ballot));
+    uint8_t key[PL_RECENT_KEY_BYTES];
+    key_of_last_write(key, v);
+    if (!pl_recent_get(&w, v->p->reg->recent, key))
+        return 0;
+    if (!newest || pl_ballot_compare(ballot, *newest) != 0)
+        pl_recent_remove(v->p->reg->recent, key);
+    return ballot.serial == v->p->reg->by.serial ? ballot.round : 0;
+}
+
 /* ---- The last committed value that this process has read ------------------------------------- */
 
 /* A majority had that value under its ballot. If a majority still shows the ballot, no newer value
@@ -178,7 +209,8 @@ static pl_err take_answer(struct pl_poll *v, size_t i)
     take_promises(v, i);
     v->p->cell->upgraded |= r->page.upgraded;
     PL_TRY(v->x.op == PL_REGISTER_ACCEPT ? PL_OK : take_value(v, i));
-    const bool promises = v->x.op == PL_REGISTER_PREPARE && has_own_promises(v->p) && r->page.granted;
+    const bool promises =
+        v->x.op == PL_REGISTER_PREPARE && has_own_promises(v->p) && r->page.granted;
     PL_REQUIRE(!promises || r->page.promise.n == 1, VAULT_ANSWER);
     v->answered |= UINT64_C(1) << i;
     v->granted |= (uint64_t)(r->page.granted && !r->page.pending) << i;
@@ -427,6 +459,7 @@ pl_err pl_proposal_read(struct pl_proposal *p)
         return undecided(v, &d);
     remember_value(v, d.tally.top, d.committed);
     adopt(p->cell, v, &d);
+    (void)recall_write(v, &p->cell->value.ballot);
     return PL_OK;
 }
 
@@ -460,9 +493,10 @@ pl_err pl_proposal_begin_prepare(struct pl_proposal *p)
     p->asked = &v->x;
     /* A later attempt skips rounds, or it would always trail a writer who does not pause. */
     const uint64_t lead = p->attempt > 1 ? UINT64_C(8) * p->attempt : 0;
-    const uint64_t hinted = larger(pl_hint_recall(reg, 0), pl_hint_recall(reg, hint_of(v->id))) + 1;
+    const uint64_t hinted = larger(pl_hint_recall(reg, 0), pl_hint_recall(reg, hint_of(v->id)));
+    const uint64_t written = recall_write(v, NULL), seen = written ? written : hinted;
     struct pl_api_record_request m = {
-        .round = larger(hinted, pl_register_next_round(reg, p->cell, p->attempt)) + lead,
+        .round = larger(seen + 1, pl_register_next_round(reg, p->cell, p->attempt)) + lead,
         .has_copies = p->copies != NULL};
     if (m.round > PL_ROUND_CREATOR)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a member has used up the record's ballots, "
@@ -545,6 +579,8 @@ pl_err pl_proposal_end_accept(struct pl_proposal *p)
     PL_TRY(pl_guarded_open(&v->reply->value, v->vote, &(bool){0}, p->reg, &sent));
     adopt(p->cell, v,
           &(struct verdict){.tally.holders = v->granted, .newest = true, .committed = true});
+    if (p->writer && !p->cell->value.removed)
+        remember_write(v);
     p->round = v->round;
     return PL_OK;
 }

@@ -76,7 +76,8 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
     struct pass s = {.l = l,
                      .work = {.visit = spread_one, .is_due = needs_copy, .items = l->names},
                      .complete = l->vaults};
-    out->copied += pl_guarded_copy_batches(&copier, &(struct pl_batched){l, needs_copy, &s, copying});
+    out->copied +=
+        pl_guarded_copy_batches(&copier, &(struct pl_batched){l, needs_copy, &s, copying});
     const pl_err e = run_pass(&s, &copier);
     pl_wipe(&copier, sizeof(copier));
     *complete &= s.complete;

@@ -95,6 +95,14 @@ static struct cell promised_cell(const struct site *s, const struct pl_register_
     return c;
 }
 
+static bool is_reserved_for(const struct site *s, const struct pl_register_call *call)
+{
+    const struct pl_ballot ballot = {call->by.serial, call->m.round};
+    return s->own && s->own->reserved && pl_ballot_compare(s->own->promised, ballot) == 0 &&
+           is_writer(s, call) && memcmp(s->own->maker, call->by.maker, PL_RECORD_MAKER) == 0 &&
+           memcmp(s->own->reserved_for, call->by.person, PL_RECORD_MAKER) == 0;
+}
+
 static pl_err prepare(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
                       const struct site *s, const struct pl_register_call *call)
 {
@@ -108,7 +116,12 @@ static pl_err prepare(bool *out_granted, struct pl_vault *v, const struct pl_log
     if (!*out_granted)
         return PL_OK;
     PL_TRY(check_room(v, s, call));
-    return pl_cell_write(v, log, PL_REGISTER_PREPARE, c, call->now);
+    if (!is_reserved_for(s, call))
+        return pl_cell_write(v, log, PL_REGISTER_PREPARE, c, call->now);
+    PL_TRY(log->room(log->ctx, 1, 0)); /* a refused accept would leave the outcome unknown */
+    s->own->reserved = false;
+    memcpy(s->own->preparer, call->by.maker, sizeof(s->own->preparer));
+    return PL_OK;
 }
 
 static pl_err check_value(bool *out_removes, const struct site *s,
@@ -162,6 +175,24 @@ static pl_err log_change(struct pl_vault *v, const struct pl_log *log,
     return pl_vault_write(v, log, &ch);
 }
 
+/* Stores the cell, whose promise is the ballot of the accept. */
+static pl_err store(struct pl_vault *v, const struct pl_log *log, struct cell c,
+                    const struct pl_register_call *call)
+{
+    const bool reserves = !call->rights.copies && !c.claim;
+    c.accepted = c.promised;
+    c.promised.round += reserves;
+    c.value = call->m.value;
+    if (c.claim) /* a copy renews the time, so that all vaults reach it together */
+        c.open_s = pl_ends_after(call->now, PL_REMOVAL_KEPT_S);
+    memcpy(c.maker, call->by.maker, sizeof(c.maker));
+    PL_TRY(pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now));
+    struct cell *stored = pl_guarded_at(v, call->m.id);
+    stored->reserved = reserves;
+    memcpy(stored->reserved_for, call->by.person, sizeof(stored->reserved_for));
+    return PL_OK;
+}
+
 static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
                            const struct site *s, const struct pl_register_call *call)
 {
@@ -181,12 +212,7 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
         return PL_OK;
     PL_TRY(check_room(v, s, call));
     PL_TRY(log_change(v, log, call));
-    c.accepted = c.promised;
-    c.value = call->m.value;
-    if (c.claim) /* a copy renews the time, so that all vaults reach it together */
-        c.open_s = pl_ends_after(call->now, PL_REMOVAL_KEPT_S);
-    memcpy(c.maker, call->by.maker, sizeof(c.maker));
-    return pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now);
+    return store(v, log, c, call);
 }
 
 static bool keeps_removal(const struct pl_vault *v, const struct cell *c,

@@ -11,6 +11,11 @@
  * names the body to be copied, so one ballot cannot give two vaults different bodies.
  * Copies of many records can share their requests and signatures; see guarded_batch.h.
  *
+ * A writer's accept also logs a promise of the next round, which the vault *reserves*: it gives
+ * that promise to the first prepare that asks for the round. If the same writer asks, the prepare
+ * needs no log entry, and so waits for neither the disk nor the witnesses. A restart ends all
+ * reservations, since the vault no longer knows which of them it has given away.
+ *
  * In a team that takes holds, writers obey a freeze of their policy's KV key (kv_freeze.h), and
  * auditors see each of their changes (auditable.h).
  *

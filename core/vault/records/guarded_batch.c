@@ -29,8 +29,8 @@ static pl_err perform_one(struct pl_record_batch *b, struct pl_span text, struct
 {
     struct pl_register_call *call = b->call;
     const struct pl_api_record_request *m = &call->m;
-    PL_TRY(
-        pl_api_read_record_request(&call->m, &(struct pl_api_in){.body = text, .scratch = scratch}));
+    PL_TRY(pl_api_read_record_request(&call->m,
+                                      &(struct pl_api_in){.body = text, .scratch = scratch}));
     PL_REQUIRE(m->has_id && !m->has_policy && !m->has_promises &&
                    m->has_copies == (call->op == PL_REGISTER_PREPARE),
                RECORD_FORM);

@@ -33,7 +33,7 @@ static pl_err load(const struct pl_writer_policy **out, struct pl_writer_policie
     struct pl_writer_policy *slot = &loaded->ring[loaded->added++ % PL_WRITER_POLICIES];
     unload(slot);
     *slot = next;
-    next = (struct pl_writer_policy){0};
+    memset(&next, 0, sizeof(next)); /* the slot now owns it */
     *out = slot;
     return PL_OK;
 }

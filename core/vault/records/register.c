@@ -32,7 +32,7 @@ struct pl_ballot pl_promise_for(const struct pl_vault *v, const struct pl_api_re
     const struct cell *own = cell_for(v, m), *bound = own ? own : pl_cell_mark(v);
     const struct cell *other =
         m->has_id && !pl_cell_has_value(own) ? pl_cell_at(v, m->address) : occupant(v, m);
-    const struct pl_ballot promised = bound ? bound->promised : (struct pl_ballot){0};
+    const struct pl_ballot promised = bound ? pl_cell_promise(bound) : (struct pl_ballot){0};
     return other && pl_ballot_below(promised, other->promised) ? other->promised : promised;
 }
 
@@ -67,7 +67,7 @@ static void show(struct pl_api_record_slot *slot, struct pl_register_answer *out
                                         .claim = c->claim,
                                         .has_guarded = c->guarded,
                                         .guarded = c->guarded,
-                                        .promised = round_of(c->promised, call),
+                                        .promised = round_of(pl_cell_promise(c), call),
                                         .round = c->accepted.round,
                                         .serial = c->accepted.serial,
                                         .has_value = with_value,

@@ -253,6 +253,7 @@ static void put_cell(struct registers *r, const struct cell *from)
 
 static void promise(struct cell *cell, struct pl_ballot ballot, uint64_t index)
 {
+    cell->reserved = false;
     if (pl_ballot_below(cell->promised, ballot))
         cell->promised = ballot;
     if (cell->last < index)

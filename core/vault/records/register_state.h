@@ -29,6 +29,10 @@ struct cell {
     bool claim, by_admin, guarded;
     bool converts;                     /* storing it removes the plain cell at `alias` */
     uint8_t preparer[PL_RECORD_MAKER]; /* who got the promise; not stored on disk */
+    /* `promised` is the round after `accepted`, and no prepare has got it yet; see guarded.h.
+     * Neither this nor the `person` for whom it is reserved is stored on disk. */
+    bool reserved;
+    uint8_t reserved_for[PL_RECORD_MAKER];
     uint8_t maker[PL_RECORD_MAKER];
     struct pl_span value; /* empty: it has only a promise or a pin */
     struct pin pin;
@@ -61,6 +65,12 @@ struct registers {
 static inline bool pl_ballot_below(struct pl_ballot a, struct pl_ballot b)
 {
     return pl_ballot_compare(a, b) < 0;
+}
+
+/* The highest ballot that a proposer may have been promised. */
+static inline struct pl_ballot pl_cell_promise(const struct cell *c)
+{
+    return c->reserved ? c->accepted : c->promised;
 }
 
 static inline bool pl_cell_has_value(const struct cell *c) { return c && c->value.n; }

@@ -8,15 +8,16 @@ import sys
 import time
 from hashlib import sha256
 
-from harness import held_team
+from harness import held_team, simulator_control
 from harness.constellation import stop, vaults
 from harness.killing import can_kill
 from harness.parcel import Courier
-from harness.reference import (CUSTODIANS, Agent, OlderTeam, Reference, end, ok, play, policy, read, said, until, works,
-                               write)
+from harness.reference import (CUSTODIANS, Agent, OlderTeam, Reference, end, ok, play, policy, read, said, skip, until,
+                               works, write)
 
 FROZEN = 'frozen or deleted'
 CHECKPOINT_S = 30
+ROUND_TRIP_S = 0.2
 
 
 class Team(Reference):
@@ -124,6 +125,38 @@ def frozen():
     records = team.status()['secret_records']
     agent.process.send_signal(signal.SIGHUP)
     ok("the refused write's room is then freed", until(lambda: team.status()['secret_records'] < records))
+
+
+def round_trips(request):
+    """Gives every message the same latency, so that the simulator's clock counts the round trips."""
+    time.sleep(ROUND_TRIP_S)
+    simulator_control.arm(f'latency on=test for=60000 by={round(500 * ROUND_TRIP_S)}')
+    begun = simulator_control.now()
+    status = request()[0]
+    trips = round((simulator_control.now() - begun) / ROUND_TRIP_S)
+    simulator_control.end_faults()
+    return trips if status == 200 else None
+
+
+def overwritten():
+    if not simulator_control.IS_SIMULATED:
+        return skip("a secret's last writer saves a round trip", 'counting them needs the simulator')
+    team = Team()
+    agent = team.agent()
+
+    def put(path='db', **options):
+        return call(agent, 'PUT', 'data/' + path, data={'value': 'a'}, options=options)
+    put('other')
+    trips = [round_trips(put) for _ in range(3)]
+    ok("a first write takes four round trips, and the same writer's next ones three", trips == [4, 3, 3], trips)
+    team.put('secret/db', who='agent2')
+    ok("a check-and-set sees another writer's version", put(cas=3)[0] == 400 and put(cas=4)[0] == 200)
+    key, = team.kv_keys()
+    team.does('cy', 'key', 'freeze', '--key', key)
+    answer = call(agent, 'DELETE', 'data/db')
+    ok('a freeze stops the last writer', answer[0] == 403 and 'frozen' in str(answer), answer)
+    works('the quorum unfreezes the key', team.by_quorum('unfreeze', key))
+    ok('and the secret is as it was', call(agent, 'GET', 'data/db')[1]['data']['metadata']['version'] == 5)
 
 
 def survivor():
@@ -355,5 +388,6 @@ def declared():
     ok('and the secret is read', team.get('secret/db').stdout.strip() == 'a', team.status()['advice'])
 
 
-SCENARIOS = frozen, survivor, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime, upgrade, declared
+SCENARIOS = (frozen, overwritten, survivor, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime,
+             upgrade, declared)
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

@@ -35,7 +35,8 @@ endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
   suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
-foreach name : ['frozen', 'survivor', 'replaced', 'partly_removed', 'held', 'audited', 'new_mounts', 'foreign_lifetime', 'upgrade', 'declared']
+foreach name : ['frozen', 'overwritten', 'survivor', 'replaced', 'partly_removed', 'held', 'audited', 'new_mounts',
+                'foreign_lifetime', 'upgrade', 'declared']
   test('kv_rules_' + name, simulated, args: [files('kv_rules.py'), name],
     env: reference_env + {'GUARDED_DESK': guarded_desk.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
     suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk, overwrite_record], protocol: 'tap',

@@ -438,6 +438,151 @@ TEST(a_prepare_confirms_the_roster_only_for_its_own_accept)
     end();
 }
 
+/* ---- The round that an accept reserves ------------------------------------------------------- */
+
+/* Each entry that a vault logs before its answer costs a round trip to the witnesses. */
+static unsigned trips;
+
+static pl_err count_trips(const struct pl_register *reg, struct pl_asked *x)
+{
+    const uint64_t before = world.vault[1].entries;
+    const pl_err e = user.exchange(reg, x);
+    trips += world.vault[1].entries > before ? 2 : 1;
+    return e;
+}
+
+static unsigned trips_to_put(struct pl_register *reg, const char *name, const char *text)
+{
+    trips = 0;
+    reg->exchange = count_trips;
+    return CHECK_OK(put_as(reg, writer_of('p'), name, text)) ? trips : 0;
+}
+
+TEST(the_prepare_of_the_last_writer_waits_for_no_witness)
+{
+    static _Atomic uint64_t hints[PL_ROUND_HINTS];
+    begin();
+    struct pl_register other = desk(CREATOR, 'o');
+    agent.hints = other.hints = hints;
+    agent.recent = pl_recent_new(1 << 20);
+    CHECK(trips_to_put(&agent, "x", "one") == 4 && trips_to_put(&agent, "x", "two") == 3);
+    pl_hint_remember(&agent, 0, 100); /* as after the drop of another record */
+    CHECK(trips_to_put(&agent, "x", "three") == 3 && reads("three"));
+    CHECK(trips_to_put(&other, "x", "four") == 4);
+    CHECK(trips_to_put(&agent, "x", "five") == 5 && trips_to_put(&agent, "x", "six") == 3);
+    CHECK(trips_to_put(&other, "x", "seven") == 4);
+    CHECK_OK(pl_guarded_read(&agent, &cell, NULL));
+    CHECK(trips_to_put(&agent, "x", "eight") == 4);
+    for (size_t i = 0; i < 4; i++) {
+        while (i % 2 && vault_snapshot_step(i))
+            continue;
+        vault_restart(i);
+    }
+    CHECK(trips_to_put(&agent, "x", "nine") == 5 && trips_to_put(&agent, "x", "ten") == 3);
+    world_publish(ALL, true);
+    struct pl_recent *recent = agent.recent;
+    learn_roster();
+    agent.recent = recent;
+    CHECK(trips_to_put(&agent, "x", "eleven") == 4 && reads("eleven"));
+    pl_recent_free(recent);
+    end();
+}
+
+/* ---- Batches --------------------------------------------------------------------------------- */
+
+enum { MANY = 100 };
+
+static void put_many(const char *text)
+{
+    char name[16];
+    for (int i = 0; i < MANY; i++) {
+        snprintf(name, sizeof(name), "s%d", i);
+        CHECK_OK(put_as(&agent, writer_of('p'), name, text));
+    }
+}
+
+static void replace_vault(void)
+{
+    world_publish(0x17, true);
+    learn_roster();
+    world.requests = world.batches = world.verifications = 0;
+}
+
+/* Whether a further repair finds nothing to copy, and the new vault has so many records. */
+static bool is_filled(uint64_t records)
+{
+    struct pl_filled again;
+    return fill(&again, &admin, PL_FOUND_NEVER) == PL_OK && !again.copied &&
+           records_at(4) == records;
+}
+
+TEST(a_repair_and_a_sweep_copy_many_records_with_few_requests_and_signatures)
+{
+    const struct pl_writer as = writer_of('p');
+    for (int sweeps = 0; sweeps < 2; sweeps++) {
+        struct pl_filled filled;
+        struct pl_sweep sweep = {0};
+        begin();
+        put_many("one");
+        replace_vault();
+        if (sweeps)
+            CHECK(pl_guarded_sweep(&sweep, &agent, &as) == PL_OK && sweep.copied == MANY);
+        else
+            CHECK(fill(&filled, &admin, PL_FOUND_NEVER) == PL_OK && filled.copied == MANY);
+        /* Two batches are each prepared and accepted twice at four vaults. */
+        CHECK(world.batches == 32 && world.verifications == 64 && world.requests < 64);
+        CHECK(is_filled(MANY));
+        end();
+    }
+}
+
+TEST(batches_of_large_records_stay_within_the_size_of_a_request)
+{
+    static char text[PL_GUARDED_PAYLOAD_MAX];
+    struct pl_filled filled;
+    begin();
+    memset(text, 'l', 6000);
+    put_many(text);
+    memset(text, 'l', sizeof(text) - 1);
+    CHECK_OK(put(text));
+    replace_vault();
+    CHECK(fill(&filled, &admin, PL_FOUND_NEVER) == PL_OK && filled.copied == MANY + 1);
+    CHECK(world.verifications == 2 * world.batches && world.batches <= 6 * 16);
+    CHECK(is_filled(MANY + 1) && reads(text));
+    end();
+}
+
+static bool before_accepts; /* otherwise the interlude comes before the prepares */
+
+static pl_err overtake_batch(const struct pl_register *reg, struct pl_asked *x)
+{
+    if (x->batch && interlude && (x->op == PL_REGISTER_ACCEPT) == before_accepts) {
+        interlude();
+        interlude = NULL;
+    }
+    return user.exchange(reg, x);
+}
+
+static void lose_new_vault(void) { world.vault[4].down = true; }
+
+TEST(single_requests_copy_what_a_batch_cannot)
+{
+    struct pl_filled filled;
+    for (unsigned way = 0; way < 5; way++) {
+        begin();
+        CHECK(put("one") == PL_OK && put_as(&agent, writer_of('p'), "y", "one") == PL_OK);
+        replace_vault();
+        world.vault[0].older = way == 4;
+        interlude = way < 2 ? write_once : way < 4 ? lose_new_vault : NULL;
+        before_accepts = way % 2;
+        admin.exchange = overtake_batch;
+        CHECK(fill(&filled, &admin, PL_FOUND_NEVER) == PL_OK && filled.copied == 2);
+        CHECK(!interlude && (world.batches == 0) == (way == 4) && reads(way < 2 ? "later" : "one"));
+        CHECK(is_filled(way == 2 ? 0 : 2));
+        end();
+    }
+}
+
 static size_t values_sent;
 
 static void count_values(size_t vault, struct pl_api_record_page *page)

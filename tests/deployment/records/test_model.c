@@ -45,6 +45,7 @@ static struct history {
         struct pl_register reg;
         struct pl_cell cell[NAMES];
         struct pl_sweep sweep;
+        struct pl_recent *recent;
         bool busy;
     } desk[DESKS];
     struct late {
@@ -168,6 +169,7 @@ static void learn_roster(struct desk *d)
     d->reg.exchange = exchange;
     d->reg.recover = recover;
     d->reg.arg = d;
+    d->reg.recent = d->recent;
     for (unsigned name = 0; name < NAMES; name++) {
         d->cell[name].round = 0;
         memset(d->cell[name].promised, 0, sizeof(d->cell[name].promised));
@@ -480,6 +482,7 @@ static bool play(uint64_t seed, enum changes changes, enum kind kind)
     const struct pl_register founder = desk(ADMIN, 'a');
     CHECK_OK(fill(&filled, &founder, PL_FOUND_NOW));
     for (struct desk *d = h.desk; d < h.desk + DESKS; d++) {
+        d->recent = kind == PLAIN ? NULL : pl_recent_new(1 << 16);
         learn_roster(d);
         for (unsigned name = 0; name < NAMES; name++)
             d->cell[name].name[0] = (char)('x' + name);
@@ -494,6 +497,8 @@ static bool play(uint64_t seed, enum changes changes, enum kind kind)
         pl_value_free(&h.hoard[i]);
     for (unsigned i = 0; i < DESKS * NAMES; i++)
         pl_cell_free(&h.desk[i / NAMES].cell[i % NAMES]);
+    for (unsigned i = 0; i < DESKS; i++)
+        pl_recent_free(h.desk[i].recent);
     for (unsigned i = 0; i < LATE; i++)
         pl_wr_free(&h.late[i].body);
     world_end();

@@ -87,6 +87,24 @@ TEST(a_value_is_accepted_only_after_witnesses_have_confirmed_the_roster)
     ROW(OUTCOME_UNKNOWN, vd.overdue_size = disk.durable + 1);
 }
 
+static pl_err send_in_batch(void)
+{
+    struct pl_wr one = row_buffer();
+    CHECK_OK(pl_api_write_record_request(&one, &record));
+    const struct pl_api_record_batch m = {.has_promises = record.has_value,
+                                          .requests = {(struct pl_span[]){pl_wr_span(&one)}, 1}};
+    output.n = 0;
+    CHECK_OK(pl_api_write_record_batch(&output, &m));
+    return serve("POST", record_path, pl_wr_span(&output));
+}
+
+static void prepare_batch(void)
+{
+    prepare_record();
+    record.has_id = record.has_copies = true;
+    does("prepare/batch");
+}
+
 static void awaits_restore(void)
 {
     static const struct pl_api_team_group awaiting = {.name = PL_GROUP_AWAITING};
@@ -108,6 +126,21 @@ TEST(the_daemon_tells_the_register_who_calls)
     ROW(TEAM_CONSENT, record.has_policy = true, as(APP), add_hold(PL_API_HOLD_BUILD));
     ROW(RESTORE_AWAITED, awaits_restore());
     ROW(OK, awaits_restore(), does("prepare" PL_DESPITE_LOSS));
+}
+
+TEST(the_daemon_treats_each_request_of_a_batch_as_a_single_one)
+{
+    rows_of(prepare_batch, send_in_batch);
+    ROW(OK, UNCHANGED);
+    CHECK(waits_for_witnesses());
+    ROW(DENIED, as(OUTSIDER));
+    ROW(DENIED, as(APP));
+    ROW(RECORD_ROSTER, unlist(SELF));
+    ROW(RECORD_ROSTER, ALTER(record.roster));
+    ROW(WITNESSES_AWAY, vd.witnesses.away = true);
+    ROW(OUTCOME_UNKNOWN, vd.overdue_size = disk.durable + 1);
+    ROW(RESTORE_AWAITED, awaits_restore());
+    ROW(OK, awaits_restore(), does("prepare/batch" PL_DESPITE_LOSS));
 }
 
 /* ---- Holds ----------------------------------------------------------------------------------- */

@@ -1,4 +1,5 @@
 /* Who reads and writes a team's records at one vault; see docs/review/protocols/records.md. */
+#include "vault/records/guarded_batch.h"
 #include "vault/records/kv_key.h"
 #include "vault/records/logged_values.h"
 #include "vault/records/register_state.h"
@@ -461,7 +462,9 @@ TEST(a_writer_is_a_creator_whom_an_approved_policy_names)
     ROW(RECORD_WRITER, approve_admins_as_clients(), by(MAINTAINER));
 }
 
+/* Each vault's promise, alone and in a list after that for another record. */
 static struct pl_api_record_promise promises[UNLISTED];
+static struct pl_api_record_promises lists[UNLISTED];
 
 static void promise(enum vault_name vault, uint64_t round, struct pl_span value)
 {
@@ -471,17 +474,29 @@ static void promise(enum vault_name vault, uint64_t round, struct pl_span value)
     struct pl_wr storage = row_buffer();
     SET(promises[vault].vault_id, ID_OF(vault));
     CHECK_OK(pl_promise_sign(&promises[vault], &storage, w.c, &key_of[ADMIN], &call.m, &page));
+    struct pl_wr list = row_buffer();
+    CHECK_OK(pl_promise_list_add(&list, w.c, &(struct pl_api_record_request){0}, &page));
+    CHECK_OK(pl_promise_list_add(&list, w.c, &call.m, &page));
+    lists[vault].list = pl_wr_span(&list);
+    SET(lists[vault].vault_id, ID_OF(vault));
+    CHECK_OK(pl_promise_list_sign(&lists[vault], w.c, &key_of[ADMIN]));
+}
+
+static void all_promise(void)
+{
+    for (enum vault_name vault = SELF; vault <= THIRD; vault++)
+        promise(vault, 3, call.m.value);
 }
 
 static void gather_promises(void)
 {
     write_secret();
     CHECK_OK(pl_sha256_one(w.c, call.m.copies, PL_LIT("body")));
-    for (enum vault_name vault = SELF; vault <= THIRD; vault++)
-        promise(vault, 3, call.m.value);
+    all_promise();
     call.m.has_promises = true;
     call.m.promises.v = promises;
     call.m.promises.n = 3;
+    call.rights = (struct pl_guarded_rights){0};
 }
 
 static pl_err find_key(void *arg, struct pl_pub *out, const uint8_t vault_id[static 32],
@@ -496,22 +511,186 @@ static pl_err check_copy(void)
     return pl_guarded_check_copy(&call, w.c, &(struct pl_promise_keys){find_key, NULL});
 }
 
+static pl_err check_and_perform(void *unused)
+{
+    (void)unused;
+    PL_TRY(check_copy());
+    return pl_vault_register(&answer, v, &w.log, &call);
+}
+
+static pl_err copy_alone(void)
+{
+    call.m.has_promises = call.op != PL_REGISTER_PREPARE;
+    answer.values = (struct pl_wr){0};
+    const pl_err e = check_and_perform(NULL);
+    pl_wr_free(&answer.values);
+    return e;
+}
+
+static pl_err send_batch(const struct pl_api_record_request *request, size_t n, bool has_lists)
+{
+    struct pl_span text[2];
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    const struct pl_api_record_batch m = {
+        .has_promises = has_lists, .promises = {lists, call.m.promises.n}, .requests = {text, n}};
+    struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {
+        .crypto = w.c, .call = &call, .answer = &answer, .perform = check_and_perform};
+    for (size_t i = 0; i < n; i++) {
+        struct pl_wr one = row_buffer();
+        CHECK_OK(pl_api_write_record_request(&one, &request[i]));
+        text[i] = pl_wr_span(&one);
+    }
+    CHECK_OK(pl_api_write_record_batch(&body, &m));
+    return pl_record_batch_perform(&batch, pl_wr_span(&body));
+}
+
+static struct pl_api_record_request batched_request(void)
+{
+    struct pl_api_record_request m = call.m;
+    m.has_roster = true;
+    m.has_promises = false;
+    m.has_copies = call.op == PL_REGISTER_PREPARE;
+    return m;
+}
+
+static pl_err copy_in_batch(void)
+{
+    const struct pl_api_record_request m = batched_request();
+    return send_batch(&m, 1, call.op == PL_REGISTER_ACCEPT);
+}
+
 TEST(a_copy_needs_a_majoritys_promises_for_exactly_that_value)
 {
-    rows_of(gather_promises, check_copy);
-    ROW(OK, UNCHANGED);
+    for (size_t way = 0; way < 2; way++) {
+        rows_of(gather_promises, way ? copy_in_batch : copy_alone);
+        ROW(OK, UNCHANGED);
+        CHECK(answer.m.granted && w.entry[w.entries - 2].kind != PL_ENTRY_SECRET);
+        ROW(RECORD_PROMISES, call.m.promises.n = 2);
+        ROW(RECORD_PROMISES, promises[THIRD] = promises[PEER], lists[THIRD] = lists[PEER]);
+        ROW(RECORD_PROMISES, ALTER(promises[THIRD].signature), ALTER(lists[THIRD].signature));
+        ROW(RECORD_PROMISES, SET(promises[THIRD].signature, promises[PEER].signature),
+            SET(lists[THIRD].signature, lists[PEER].signature));
+        ROW(RECORD_PROMISES, promise(THIRD, 2, call.m.value),
+            promises[THIRD].shown = promises[PEER].shown, lists[THIRD].list = lists[PEER].list);
+        ROW(RECORD_PROMISES, call.m.round++);
+        ROW(RECORD_PROMISES, ALTER(call.m.roster));
+        ROW(RECORD_PROMISES, ALTER(call.m.id));
+        ROW(RECORD_PROMISES, removes());
+        ROW(RECORD_PROMISES, under_other_policy());
+        ROW(RECORD_PROMISES, ALTER(call.m.copies), promise(THIRD, 3, call.m.value));
+        ROW(OK, promise(THIRD, 2, pl_span(call.m.value.p, call.m.value.n - 1)));
+        ROW(RECORD_PROMISES, promise(THIRD, 4, pl_span(call.m.value.p, call.m.value.n - 1)));
+    }
+    rows_of(gather_promises, copy_alone);
     ROW(RECORD_FORM, does(PL_REGISTER_DROP));
-    ROW(RECORD_PROMISES, call.m.promises.n = 2);
-    ROW(RECORD_PROMISES, promises[THIRD] = promises[PEER]);
-    ROW(RECORD_PROMISES, ALTER(promises[THIRD].signature));
-    ROW(RECORD_PROMISES, call.m.round++);
-    ROW(RECORD_PROMISES, ALTER(call.m.roster));
-    ROW(RECORD_PROMISES, ALTER(call.m.id));
-    ROW(RECORD_PROMISES, removes());
-    ROW(RECORD_PROMISES, under_other_policy());
-    ROW(RECORD_PROMISES, ALTER(call.m.copies), promise(THIRD, 3, call.m.value));
-    ROW(OK, promise(THIRD, 2, pl_span(call.m.value.p, call.m.value.n - 1)));
-    ROW(RECORD_PROMISES, promise(THIRD, 4, pl_span(call.m.value.p, call.m.value.n - 1)));
+}
+
+TEST(a_batch_refuses_each_copy_that_is_refused_alone)
+{
+    for (size_t way = 0; way < 2; way++) {
+        rows_of(gather_promises, way ? copy_in_batch : copy_alone);
+        ROW(DENIED, by(APP));
+        ROW(SUSPENDED, suspend(CREATOR));
+        ROW(SUSPENDED, add_hold(PL_API_HOLD_EVERYTHING));
+        ROW(OK, add_hold(PL_API_HOLD_EVERYTHING), by(MAINTAINER));
+        ROW(REPLICA_LAGS, v->holds.incomplete = true);
+        ROW(OK, add_kv_key(PL_STATE_FROZEN));
+        ROW(RESTORE_AWAITED, awaits_restore(ADMIN, PL_REGISTER_ACCEPT));
+        ROW(OK, awaits_restore(ADMIN, PL_REGISTER_ACCEPT), call.despite_loss = true);
+        ROW(RECORD_ROSTER, ALTER(call.m.roster), all_promise());
+        ROW(RECORD_ROSTER, call.by.vault_listed = false);
+        ROW(RECORD_FORM, ALTER(call.m.id), all_promise());
+        ROW(RECORD_FORM, CLEAR(call.m.address));
+        ROW(RECORD_FORM, call.m.round = 1, all_promise());
+        ROW(RECORD_FORM, call.m.round = 0x80000000, all_promise());
+        ROW(RECORD_DENIED, write_plain(), by(ADMIN), done(), gather_promises());
+        ROW(SECRETS_FULL, mark(), v->registers->guarded.bytes = 9001 - call.m.value.n);
+        ROW(SECRETS_FULL, mark(), v->registers->guarded.at.n = 900);
+        ROW(OK, prepares_copy(USER, 1 << 30));
+        ROW(RECORD_WRITER, prepares_copy(USER, (1 << 30) + 1));
+        ROW(SECRETS_FULL, prepares_copy(USER, ROUND), mark(), v->registers->guarded.bare = 4096);
+        ROW(OK, write_secret(), call.m.round++, done(), gather_promises());
+        CHECK(!answer.m.granted);
+    }
+}
+
+static struct pl_api_record_request second;
+static size_t batched;
+
+static void gather_for_two(void)
+{
+    gather_promises();
+    second = batched_request();
+    batched = 2;
+}
+
+static pl_err copy_two(void)
+{
+    const struct pl_api_record_request both[] = {batched_request(), second};
+    return send_batch(both, batched, call.m.has_promises);
+}
+
+TEST(a_batch_has_only_copies_and_each_needs_its_own_promises)
+{
+    rows_of(gather_for_two, copy_two);
+    ROW(OK, UNCHANGED);
+    ROW(RECORD_PROMISES, second.round++);
+    CHECK(pl_guarded_used(v).records == 1);
+    ROW(RECORD_FORM, batched = 0);
+    ROW(RECORD_FORM, call.m.has_promises = false);
+    ROW(RECORD_FORM, second.has_id = false);
+    ROW(RECORD_FORM, second.has_promises = true);
+    ROW(RECORD_FORM, second.has_policy = true, second.policy = PL_LIT("{}"));
+    ROW(RECORD_FORM, does(PL_REGISTER_PREPARE));
+    ROW(RECORD_FORM, does(PL_REGISTER_PREPARE), second.has_value = call.m.has_promises = false);
+}
+
+/* ---- The round that an accept reserves ------------------------------------------------------- */
+
+static void prepares_next(void)
+{
+    done();
+    does(PL_REGISTER_PREPARE);
+}
+
+static void prepare_overwrite(void) { write_secret(), prepares_next(); }
+
+static bool is_granted_without_entry(void)
+{
+    const uint64_t before = w.entries;
+    return CHECK(is_granted()) && w.entries == before;
+}
+
+TEST(only_the_last_writer_gets_the_next_round_without_an_entry)
+{
+    answers_of(prepare_overwrite, is_granted_without_entry);
+    YES(UNCHANGED);
+    CHECK(answer.wait == w.entries && answer.slot[0].promised == ROUND + 1);
+    NO(call.m.round++);
+    NO(call.by.serial++);
+    NO(by(ADMIN));
+    NO(ALTER(call.by.person));
+    NO(ALTER(call.by.maker));
+    NO(call.rights.policies = 0);
+    NO(under_other_policy());
+    YES(does(PL_REGISTER_ACCEPT), prepares_next());
+    NO(does(PL_REGISTER_ACCEPT), removes(), prepares_next());
+    NO(does(PL_REGISTER_ACCEPT), call.rights.copies = true, prepares_next());
+}
+
+TEST(a_reserved_round_is_promised_once_and_under_the_rules_of_any_prepare)
+{
+    answers_of(prepare_overwrite, is_granted);
+    YES(by(ADMIN));
+    NO(CHECK(is_granted()));
+    NO(by(ADMIN), CHECK(is_granted()), by(CREATOR));
+    NO(call.m.round--);
+    rows_of(prepare_overwrite, perform);
+    ROW(STATE, add_kv_key(PL_STATE_FROZEN));
+    ROW(SUSPENDED, suspend(CREATOR));
+    ROW(SUSPENDED, add_hold(PL_API_HOLD_EVERYTHING));
+    ROW(RECORD_ROSTER, ALTER(call.m.roster));
+    ROW(LOG_LOCKED, w.room = PL_FAIL(LOG_LOCKED));
 }
 
 /* ---- The KV key ------------------------------------------------------------------------------ */
