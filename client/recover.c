@@ -351,11 +351,14 @@ pl_err pl_recover_without(struct pl_app *app, const struct pl_recover_order *ord
     *out = (struct pl_secret){0};
     report = report ? report : own;
     PL_REQUIRE(report, NO_MEMORY);
+    bool is_approvable;
     do {
+        app->approvable = false;
         e = recover_once(app, &o, excluded, out, report);
+        is_approvable = e != PL_OK && app->approvable;
         cause = reason_to_repeat(e, &o, report);
     } while (pl_app_try_again(&attempts, app, &o.anchor, &cause));
-    return e;
+    return is_approvable ? pl_failure_set(e, "", (struct pl_diagnosis){.approvable = true}) : e;
 }
 
 pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, struct pl_secret *out,

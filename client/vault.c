@@ -349,8 +349,10 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
 
 static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)
 {
-    struct pl_diagnosis unused; /* a report has no room for it */
-    return pl_problem_read(vc->seen, &unused, in, vc->features);
+    struct pl_diagnosis diagnosis; /* a report has no room for it */
+    const pl_err e = pl_problem_read(vc->seen, &diagnosis, in, vc->features);
+    vc->fan->app->approvable |= diagnosis.approvable;
+    return e;
 }
 
 static void ask_again(struct pl_vc *vc)

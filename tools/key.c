@@ -290,8 +290,7 @@ static int recover(struct tool *t)
         tool_places_newer(t, j.j.app, &j.j.h, &listed, places, &o.places);
     const struct tool_attempt use = {.run = try_recovery,
                                      .request = request_recovery,
-                                     .arg = &(struct recovery){t, &j, &o, &secret},
-                                     .report = &j.j.report};
+                                     .arg = &(struct recovery){t, &j, &o, &secret}};
     code = e == PL_OK ? tool_attempt_use(&e, t, &use) : -1;
     if (code >= 0)
         return code;

@@ -3,6 +3,7 @@
 #include "base/message.h"
 #include "platform/platform.h"
 #include "tools/cli/input.h"
+#include "tools/cli/pace.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -248,25 +249,15 @@ pl_err tool_out_end(void)
     return PL_OK;
 }
 
-/* Estimates it from the steps since this count was first shown, once those have taken a second. */
 static void print_time_left(const char *doing, uint64_t done, uint64_t total)
 {
-    static struct pace {
-        const char *doing;
-        uint64_t done, total;
-        int64_t since_ms;
-    } pace;
-    const int64_t now_ms = pl_clock_mono_ms();
-    if (doing != pace.doing || total != pace.total || done < pace.done)
-        pace = (struct pace){doing, done, total, now_ms};
-    const uint64_t steps = done - pace.done, took_ms = (uint64_t)(now_ms - pace.since_ms);
-    if (!steps || done >= total || took_ms < 1000)
-        return;
-    const unsigned long long left_s = (total - done) * took_ms / steps / 1000 + 1;
-    if (left_s < 120)
-        fprintf(stderr, ", about %llu s left", left_s);
-    else
+    static struct tool_pace first;
+    const unsigned long long left_s =
+        tool_seconds_left(&first, (struct tool_pace){doing, done, total, pl_clock_mono_ms()});
+    if (left_s >= 120)
         fprintf(stderr, ", about %llu min left", (left_s + 30) / 60);
+    else if (left_s)
+        fprintf(stderr, ", about %llu s left", left_s);
 }
 
 void tool_progress(struct tool *t, const char *doing, uint64_t done, uint64_t total)

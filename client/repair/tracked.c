@@ -1,12 +1,16 @@
 #include "client/repair/tracked.h"
+#include "client/base/workers.h"
 #include "client/custody/generations.h"
 #include "client/custody/recall.h"
 #include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
+#include "private/progress.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -209,28 +213,56 @@ static void record_customers_item(struct repair *r, struct pl_health_entry *e)
     pl_job_finish(&j);
 }
 
+/* The items whose shares are rebuilt. After a replacement that is every one, so threads share them.
+ */
+struct rebuilds {
+    struct repair *repair;
+    struct pl_health_entry **item;
+    size_t n;
+    atomic_size_t next;
+};
+
+static void *rebuild_some(void *arg)
+{
+    struct rebuilds *all = arg;
+    for (size_t i; (i = all->next++) < all->n;) {
+        (void)pl_progress_tell("rebuilding shares", i, all->n);
+        rebuild_shares(all->repair, all->item[i]);
+    }
+    return NULL;
+}
+
+static void add_rebuild(struct rebuilds *all, struct pl_health_entry *e)
+{
+    if (all->item)
+        all->item[all->n++] = e;
+    else /* there was no memory for the list */
+        rebuild_shares(all->repair, e);
+}
+
 /* The team can only remember such a secret, and have its shares rebuilt. */
-static size_t keep_up_customers_item(struct repair *r, struct pl_health_entry *e)
+static size_t keep_up_customers_item(struct rebuilds *all, struct pl_health_entry *e)
 {
     const bool records = pl_entry_awaits_record(e);
     const bool rebuilds = pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e);
     if (records)
-        record_customers_item(r, e);
+        record_customers_item(all->repair, e);
     if (rebuilds)
-        rebuild_shares(r, e);
+        add_rebuild(all, e);
     e->superseded |= e->customer->is_unlisted; /* nothing is repaired or reported */
     return records || rebuilds;
 }
 
-static bool keep_up_teams_item(struct repair *r, struct pl_health_entry *e)
+static bool keep_up_teams_item(struct rebuilds *all, struct pl_health_entry *e)
 {
+    struct repair *r = all->repair;
     if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
         freeze_tracked(r, e);
     else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&
              may_finish(r, e))
         finish_restriction(r, e);
     else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
-        rebuild_shares(r, e);
+        add_rebuild(all, e);
     else if (is_ours_to_repair(e))
         repair_nameless(r, e);
     else
@@ -240,11 +272,17 @@ static bool keep_up_teams_item(struct repair *r, struct pl_health_entry *e)
 
 size_t pl_repair_tracked(struct repair *r)
 {
+    struct rebuilds all = {.repair = r,
+                           .item = (struct pl_health_entry **)calloc(r->inventory->entries + 1,
+                                                                     sizeof(void *))};
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
-        n += e->customer ? keep_up_customers_item(r, e) : keep_up_teams_item(r, e);
+        n += e->customer ? keep_up_customers_item(&all, e) : keep_up_teams_item(&all, e);
     }
+    pl_run_workers(r->order.jobs, all.n, rebuild_some, &all);
+    (void)pl_progress_tell(NULL, 0, 0);
+    free((void *)all.item);
     return n;
 }
 

@@ -286,21 +286,12 @@ static pl_err run_approved(struct tool_asking *a, const struct tool_attempt *use
     return e;
 }
 
-/* A call to several vaults has each one's denial only in its report. */
-static bool lacks_approvals(const struct pl_failure *denial, const struct pl_report *report)
-{
-    for (size_t i = 0; report && i < report->vaults; i++)
-        if (strstr(report->vault[i].detail, PL_DETAIL_NEEDS_APPROVAL))
-            return true;
-    return denial->diagnosis.approvable;
-}
-
 int tool_attempt_use(pl_err *out_error, struct tool *t, const struct tool_attempt *use)
 {
     struct tool_asking a PL_CLEANUP(tool_asking_end) = {.wait_s = tool_use_wait_s(t)};
     *out_error = use->run(use->arg, NULL);
     const struct pl_failure denial = *pl_failure_last();
-    if (*out_error == PL_OK || !lacks_approvals(&denial, use->report) || !tool_may_ask(t))
+    if (*out_error == PL_OK || !denial.diagnosis.approvable || !tool_may_ask(t))
         return -1;
     note_outcome(&a, t, post_use(&a, t, use));
     if (a.state == TOOL_UNASKED) {

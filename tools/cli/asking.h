@@ -52,8 +52,7 @@ struct tool_attempt {
     pl_err (*run)(void *arg, const struct pl_bytes *approval);
     pl_err (*request)(struct pl_approval **out, void *arg);
     void *arg;
-    const struct pl_report *report; /* of the vaults, if `run` writes one */
-    const char *obstacle;           /* why its request must not wait in the records; NULL: it may */
+    const char *obstacle; /* why its request must not wait in the records; NULL: it may */
 };
 /* Runs the use. If it lacks only approvals, this asks for them, waits for tool_use_wait_s(), and
  * runs it again. Returns the exit code if the request still waits or has failed. Otherwise returns

@@ -126,7 +126,9 @@ static enum review_step {
 } failing_step;
 
 #define pl_register_open(...) PL_OK
-#define pl_register_list(reg, out) list_saved(out)
+#define pl_inherited_counts(...) true
+#define pl_sync_all(...) PL_OK
+#define pl_register_list_kept(reg, out) list_saved(out)
 #define pl_register_read(...) PL_OK
 #define pl_listing_find(...) (&(struct pl_listed){0})
 #define pl_listing_free leave_open

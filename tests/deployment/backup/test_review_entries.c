@@ -51,12 +51,10 @@ static const char *review(struct survivors facts)
     given = facts;
     present_part = (struct pl_listed){.removed = facts.part_removed,
                                       .id = {facts.part_removed || facts.part_rewritten}};
+    const struct pl_listing l = {.inherited = record,
+                                 .inheritances = 2u + facts.has_untouched_part};
     CHECK_OK(
-        review_entry(&(struct entries){.list = &list,
-                                       .saved = &saved,
-                                       .listing = {.inherited = record,
-                                                   .inheritances = 2u + facts.has_untouched_part}},
-                     record));
+        review_entry(&(struct entries){.list = &list, .saved = &saved, .listing = &l}, record));
     CHECK(!list.n || list.item->path);
     CHECK(!list.n || !facts.all_lost || (list.item->first == 2 && list.item->last == 2));
     return list.n ? list.item->kind : "";

@@ -68,6 +68,14 @@ foreach part : ['listing', 'idle_keys', 'followed_keys', 'broken_feed', 'older_f
     env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()}, suite: ['e2e', 'plain'],
     depends: reference_programs + [many_cores, vaultd_older], protocol: 'tap', timeout: 600)
 endforeach
+listings = executable('listings', 'listings.c', kwargs: records_args)
+foreach part : ['repairs', 'restore']
+  test('records_continued_' + part, simulated, args: [files('continued.py'), part],
+    env: reference_env + {'LISTINGS': listings.full_path()}, suite: ['e2e', 'plain'],
+    depends: reference_programs + [listings], protocol: 'tap', timeout: 600)
+endforeach
+test('records_progress', executable('test_records_progress', 'test_progress.c', kwargs: records_args), suite: 'unit',
+  protocol: 'tap')
 test('records_rules', executable('test_records_rules',
   'test_feed.c', 'test_following.c', 'test_pin_verdicts.c', 'test_kept_listing.c', 'test_restored.c', 'test_wanted.c',
   link_args: ',--wrap='.join('-Wl', 'pl_cached_write', 'pl_cached_write_pushed', 'pl_files_read', 'pl_files_replace',

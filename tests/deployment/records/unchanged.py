@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """Programs fetch only what has changed, and give the same results as if they had fetched everything."""
-import collections
 import concurrent.futures
 import contextlib
-import fnmatch
 import json
 import os
 import subprocess
@@ -14,6 +12,7 @@ from harness import simulator_control
 from harness.constellation import replace, stop, vaults
 from harness.killing import can_kill, kill
 from harness.parcel import Courier, copies
+from harness.points import Points, run_counted
 from harness.reference import Reference, WithVaults, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
 
@@ -25,35 +24,9 @@ PROBE = 'send:*:GET:/v1/[si]*'  # the status and the import offer
 TEXT = b64(b'text')
 
 
-class Points:
-    """The requests and syncs of the processes that have `env`. Only the simulator records them."""
-
-    def __init__(self, name):
-        self.file = path(write(name + '.points', ''))
-        self.env = {'SIMULATION_POINTS': self.file}
-
-    def reset(self):
-        write(self.file, '')
-
-    def count(self, pattern):
-        return len(fnmatch.filter(read(self.file).splitlines(), pattern))
-
-    def check(self, name, holds):
-        if IS_SIMULATED:
-            ok(name, holds(self.count), dict(collections.Counter(read(self.file).splitlines()).most_common(8)))
-        else:
-            skip(name, 'counting requests needs the simulator')
-
-
 def counted_agent(team, who):
     points = Points(who)
     return team.agent(who, env={**os.environ, **points.env}), points
-
-
-def run_counted(team, who, *args, **more):
-    points = Points(team.new_name('command'))
-    team.does(who, *args, env=points.env, **more)
-    return points
 
 
 def put_secret(agent, name, size=8):
