@@ -30,7 +30,7 @@ static void leave(void *unowned) { (void)unowned; }
 
 #define pl_anchor_member(...)      caller()
 #define pl_register_open(out, ...) ((out)->n = SHELF_VAULTS, PL_OK)
-#define pl_register_list(reg, out) list_records(out)
+#define pl_register_list_kept(reg, out) list_records(out)
 #define pl_register_close          leave
 #define pl_listing_free            leave
 #include "client/backup/instance.c" // NOLINT(bugprone-suspicious-include)

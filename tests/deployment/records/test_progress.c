@@ -74,3 +74,5 @@ TEST(the_time_left_follows_from_the_pace_of_the_same_work)
     struct tool_pace uncounted = {copying, 10, 0, 5000};
     CHECK(tool_seconds_left(&uncounted, (struct tool_pace){copying, 30, 0, 7000}) == 0);
 }
+
+TEST_MAIN()
