@@ -81,7 +81,7 @@ def measure(b: Any) -> Row:
                  for workload, (op, custody) in WORKLOADS.items()}
         deployment.require_kv_custody(b.w, s.folder, THRESHOLD)
         vaults = DistantVaults(links, s.home)
-        if s.may_run_peer():
+        if transit.may_run(s.b.quick):
             peer = s.enter_context(contextlib.closing(transit.Transit(b.w, None, RAFT_NODES, links)))
         for workload, load in list(loads.items())[:1 if b.quick else None]:
             load = load._replace(pids=[agent.pids[0], *(process.pid for process in vaults.processes)])

@@ -26,6 +26,10 @@ def cpu_s(pid: int) -> float:
     return time.clock_gettime((~pid << 3) | 2)
 
 
+class WrongAnswer(ValueError):
+    """A request has succeeded, but its result is wrong."""
+
+
 class Server:
     """Either server, over TLS and with a token."""
     repeats = 0  # of a request that gets a 503
@@ -40,7 +44,7 @@ class Server:
             self.connections[i].request(method, '/v1/' + path, body and json.dumps(body), {'X-Vault-Token': self.token})
             response = self.connections[i].getresponse()
             text = response.read()
-            if response.status != 503:
+            if response.status != 503 or not self.repeats:
                 break
             print(f'  {method} {path}: 503', file=sys.stderr)
         if response.status not in (200, 204):
@@ -52,7 +56,7 @@ class Server:
 
     def read(self, i: int, n: int) -> None:
         if self.request(i, 'GET', f'secret/data/{n % 100}/{n}')['data'] != {'password': f'{n:032}'}:
-            raise RuntimeError(f'secret {n} has another value')
+            raise WrongAnswer(f'secret {n} has another value')
 
     def rate(self, job: Callable[[int, int], object], numbers: Iterable[int]) -> float:
         """Requests for each second of the servers' processor time, without the handshakes."""

@@ -25,20 +25,19 @@ class Run:
         self.w, self.home, self.row, self.column, self.owners = w, home, row, column, owners
         self.quorum = '--sign-with', home + '/ben/identity.pem'
         self.build = '--as', 'notes', '--measured', home + '/anchor.json', '--', 'bench_owners'
-        self.peak_kib = 0
+        self.peak_mib = 0.0
 
     def pleiad(self, *args: str, who: str = '.') -> str:
         """Returns the file that has the command's output, and notes its peak memory."""
         folder = os.path.normpath(f'{self.home}/{who}')
         with tempfile.NamedTemporaryFile(dir=self.w.dir, delete=False) as out, tempfile.TemporaryFile('w+') as log:
-            process = self.w.start(['env', 'PLEIAD_HOME=' + folder, f'GNUPGHOME={folder}/gnupg', 'pleiad', *args],
-                                   stdout=out, stderr=log)
-            _, process.returncode, usage = os.wait4(process.pid, 0)
-            if process.returncode:
+            process = self.w.start([*self.w.noting_peak(), 'env', 'PLEIAD_HOME=' + folder,
+                                    f'GNUPGHOME={folder}/gnupg', 'pleiad', *args], stdout=out, stderr=log)
+            if process.wait():
                 log.seek(0)
                 out.seek(0)
                 raise RuntimeError(f'pleiad {" ".join(args[:2])}: {out.read()[-1000:]!r} {log.read()[-3000:]}')
-        self.peak_kib = max(self.peak_kib, usage.ru_maxrss)
+        self.peak_mib = max(self.peak_mib, self.w.peak_mib())
         return out.name
 
     def ask(self, *args: str) -> Any:
@@ -120,7 +119,7 @@ class Run:
         self.require_healthy()
         with self.step('one use of each key'):
             self.application('verify')
-        self.row.put('memory of the largest command', self.column, 'MiB', [self.peak_kib / 1024])
+        self.row.put('memory of the largest command', self.column, 'MiB', [self.peak_mib])
 
 
 def acceptance(b: Any) -> Row:

@@ -120,15 +120,9 @@ class Servers(contextlib.ExitStack):
         server.pids[1:] = self.pids
         return server
 
-    def may_run_peer(self) -> bool:
-        why_not = 'this is a quick run' if self.b.quick else transit.why_not()
-        if why_not:
-            print(f'  skipped Vault: {why_not}', flush=True)
-        return not why_not
-
     @functools.cached_property
     def peer(self) -> transit.Transit | None:
-        if not self.may_run_peer():
+        if not transit.may_run(self.b.quick):
             return None
         return self.enter_context(contextlib.closing(transit.Transit(self.w, self.cpu)))
 

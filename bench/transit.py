@@ -43,6 +43,14 @@ def why_not() -> str:
     return ''
 
 
+def may_run(quick: bool) -> bool:
+    """Whether a row has Vault beside it. If not, this prints why."""
+    reason = 'this is a quick run' if quick else why_not()
+    if reason:
+        print(f'  skipped Vault: {reason}', flush=True)
+    return not reason
+
+
 class Node:
     """One server. With `links`, clients and other nodes reach it through relays."""
 
@@ -68,18 +76,34 @@ class Node:
         self.version = self.wait_for('sys/seal-status')['version']
 
     def call(self, path: str, body: Any = None) -> Any:
+        text = self.exchange(path, None if body is None else json.dumps(body).encode())
+        return json.loads(text) if text else None
+
+    def exchange(self, path: str, body: bytes | None = None) -> bytes:
         context = ssl.create_default_context(cafile=kv.certificate(self.w))
         connection = http.client.HTTPSConnection('127.0.0.1', self.port, context=context, timeout=WAIT_S)
         try:
-            connection.request('GET' if body is None else 'POST', '/v1/' + path,
-                               None if body is None else json.dumps(body), {'X-Vault-Token': self.token})
+            connection.request('GET' if body is None else 'POST', '/v1/' + path, body, {'X-Vault-Token': self.token})
             response = connection.getresponse()
             text = response.read()
         finally:
             connection.close()
         if response.status >= 300:
             raise RuntimeError(f'Vault: {path}: {response.status} {text[:300]!r}')
-        return json.loads(text) if text else None
+        return text
+
+    def initialise(self) -> dict[str, str]:
+        """Takes the new root token, and returns the request that unseals the node."""
+        secrets = self.call('sys/init', {'secret_shares': 1, 'secret_threshold': 1})
+        self.token = secrets['root_token']
+        return {'key': secrets['keys'][0]}
+
+    def lose(self) -> None:
+        """Destroys the node's data, and starts an empty node at its address."""
+        self.w.stop(self.process, patience=0)
+        shutil.rmtree(f'{self.dir}/raft')
+        os.mkdir(f'{self.dir}/raft')
+        self.start()
 
     def wait_for(self, path: str) -> Any:
         end = time.monotonic() + WAIT_S
@@ -100,15 +124,14 @@ class Transit:
         self.nodes = [Node(world, f'{self.dir}/{i}', cpu, links) for i in range(nodes)]
         first = self.nodes[0]
         self.name = f'Vault {first.version}'
-        secrets = first.call('sys/init', {'secret_shares': 1, 'secret_threshold': 1})
-        self.unseal = {'key': secrets['keys'][0]}
+        self.unseal = first.initialise()
         for node in self.nodes:
             if node is not first:
                 with open(kv.certificate(world)) as f:
                     node.call('sys/storage/raft/join',
                               {'leader_api_addr': f'https://{first.address}', 'leader_ca_cert': f.read()})
             node.call('sys/unseal', self.unseal)
-            node.token = secrets['root_token']
+            node.token = first.token
             first.wait_for('sys/mounts')
         self.set_up(first)
         self.recover()
@@ -140,9 +163,24 @@ class Transit:
         wait_until(lambda: any(node.call('sys/leader')['is_self'] for node in self.nodes), "Vault's election")
         self.nodes.sort(key=lambda node: not node.call('sys/leader')['is_self'])
 
-    def client(self) -> kv.Server:
+    def snapshot(self) -> bytes:
+        return self.nodes[0].exchange('sys/storage/raft/snapshot')
+
+    def restore(self, snapshot: bytes) -> None:
+        """Restores a single node that was lost. The snapshot has other keys, so the node seals itself once more."""
+        node, = self.nodes
+        root_token = node.token
+        node.call('sys/unseal', node.initialise())
+        node.wait_for('sys/mounts')
+        node.exchange('sys/storage/raft/snapshot-force', snapshot)
+        wait_until(lambda: node.call('sys/seal-status')['sealed'], "Vault's restore")
+        node.token = root_token
+        node.call('sys/unseal', self.unseal)
+        node.wait_for('sys/mounts')
+
+    def client(self, connections: int = kv.CONNECTIONS) -> kv.Server:
         return kv.Server(self.nodes[0].address, kv.certificate(self.w), self.token,
-                         [node.process.pid for node in self.nodes])
+                         [node.process.pid for node in self.nodes], connections)
 
     def audit_bytes_of_use(self, uses: int = 100) -> float:
         before = os.path.getsize(f'{self.dir}/audit.log')

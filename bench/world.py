@@ -67,6 +67,16 @@ class World:
             raise RuntimeError(f'{" ".join(args)}: status {r.returncode}\n{r.stdout[-1000:]}{r.stderr[-3000:]}')
         return r.stdout
 
+    def noting_peak(self) -> list[str]:
+        """The beginning of a command line, after whose end peak_mib() has the command's peak resident memory.
+
+        wait4() would not do, because Linux counts the memory that a process had before exec(), which is Python's."""
+        return ['time', '--format=%M', '--output', self.path('peak'), 'setpriv', '--pdeathsig=KILL']
+
+    def peak_mib(self) -> float:
+        with open(self.path('peak')) as f:
+            return int(f.read()) / 1024
+
     def timed(self, args, fails=False):
         """Milliseconds from the start of a process to its end; fails: that it says something and ends with an error."""
         out, err = self.path('timed.out'), self.path('timed.err')
