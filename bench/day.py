@@ -12,20 +12,23 @@ import growth
 import kv
 from links import wait_until
 from report import Row
-from servers import Load, Result, Servers, per_cpu_second, settle
+from servers import Load, Result, Servers, is_idle, per_cpu_second, settle
 
 KEYS, QUICK_KEYS, SECRETS_PER_KEY = int(os.environ.get('BENCH_KEYS', 2000)), 8, 10
 IN_FLIGHT = 64
 STEADY_RATE, STEADY_CONNECTIONS = 100, 16
 LATENCIES = {'median latency': 'p50_us', '99th percentile': 'p99_us', 'median of a KV write': 'write_p50_us'}
 CATCH_UP_S = 3600
-ROUND_MS = 20000  # Three rounds make a minute, which is the period of the vaults' public checkpoints.
+ROUNDS, ROUND_MS = 5, 20000
+LIVE_MS = 120000  # The maintainer archives twice in this time.
 # An entry gets its receipt with the next public checkpoint, and the maintainer looks for receipts once a minute.
-ARCHIVE_DELAY_S = 60 + 60 + 15
+RECEIPT_DELAY_S = 60 + 10
+ARCHIVE_DELAY_S = RECEIPT_DELAY_S + 60 + 5
+TIDY_S, TIDY_MARGIN_S = 600, 5  # The first is INTERVAL_S of daemons/agent/kv/tidy.c.
 
 
-def prepare(server: kv.Server, keys: int) -> Load:
-    """A quarter of the keys sign, and the others encrypt."""
+def fill(server: kv.Server, keys: int) -> list[str]:
+    """A quarter of the keys sign, and the others encrypt. Returns a ciphertext of each of the latter."""
     signing, secrets = keys // 4, keys * SECRETS_PER_KEY
     ciphertexts = [''] * (keys - signing)
 
@@ -38,13 +41,17 @@ def prepare(server: kv.Server, keys: int) -> Load:
     server.rate(lambda i, n: server.request(i, 'POST', f'transit/keys/day-signer-{n}', {'type': 'ed25519'}),
                 range(signing))
     server.rate(server.write, range(secrets))
+    return ciphertexts
+
+
+def load_of(server: kv.Server, keys: int, ciphertexts: list[str]) -> Load:
     return Load('transit', server.address, 'day', 1, IN_FLIGHT, server.pids,
-                (f'BENCH_SIGNERS={signing}', f'BENCH_SECRETS={secrets}'),
+                (f'BENCH_SIGNERS={keys - len(ciphertexts)}', f'BENCH_SECRETS={keys * SECRETS_PER_KEY}'),
                 {'transit.token': server.token, 'transit.ciphertext': ''.join(text + '\n' for text in ciphertexts)})
 
 
 def use_each_key(server: kv.Server, keys: int) -> None:
-    """The maintainer's first pass writes each key's record, which an agent then fetches once."""
+    """An agent opens each key and fetches its record once. The maintainer's first pass has written those records."""
     signing = keys // 4
     server.rate(lambda i, n: server.request(i, 'POST', f'transit/encrypt/day-cipher-{n}', {'plaintext': 'aGk='}),
                 range(keys - signing))
@@ -77,20 +84,37 @@ def put_latencies(row: Row, results: dict[str, list[Result]], suffix: str = '') 
             row.put(what + suffix, name, 'ms', [got[field] / 1000 for got in rounds])
 
 
-def measure_with_archive(s: Servers, row: Row, loads: dict[str, Load]) -> None:
-    """What Pleiad spends between the rounds and after them is shared out among the operations."""
-    pids = [*loads['pleiad'].pids, s.maintainer]
+def measure_first_tidying(s: Servers, row: Row, pids: list[int], due: float) -> None:
+    """An agent reads every secret's record once, ten minutes after its start. That must not fall into a round."""
+    early_s = due - TIDY_MARGIN_S - time.monotonic()
+    if early_s > 0:
+        time.sleep(early_s)
     before_s = sum(map(kv.cpu_s, pids))
-    results = s.take_turns({**loads, 'pleiad': loads['pleiad']._replace(pids=pids)})
-    wait_for_archive(s)
-    ours = results['pleiad']
-    outside_s = sum(map(kv.cpu_s, pids)) - before_s - sum(got['cpu_seconds'] for got in ours)
-    operations = sum(got['operations'] for got in ours)
-    for got in ours:
-        got['cpu_seconds'] += outside_s * got['operations'] / operations
-    for name, rounds in results.items():
-        row.put('with the archive', name, '1/cpu-s', list(map(per_cpu_second, rounds)))
-    put_latencies(row, results)
+    time.sleep(2 * TIDY_MARGIN_S)
+    wait_until(lambda: is_idle(pids, TIDY_MARGIN_S), "the agent's first tidying", CATCH_UP_S)
+    if early_s > 0:  # On a slow machine, it has begun during the preparations.
+        row.put("processor time of an agent's first tidying", 'pleiad', 's', [sum(map(kv.cpu_s, pids)) - before_s])
+
+
+def measure_rates(s: Servers, row: Row, loads: dict[str, Load]) -> dict[str, list[Result]]:
+    """Both rates come from the same rounds, so that a change of the machine's speed does not pass for the archive's
+    cost. The maintainer is suspended during the rounds, and then gets as much time as they took."""
+    pids = [*loads['pleiad'].pids, s.maintainer]
+    os.kill(s.maintainer, signal.SIGSTOP)
+    try:
+        results = s.take_turns({**loads}, 1 if s.b.quick else ROUNDS)
+        time.sleep(0 if s.b.quick else RECEIPT_DELAY_S)
+        before_s = sum(map(kv.cpu_s, pids))
+    finally:
+        os.kill(s.maintainer, signal.SIGCONT)
+    wait_for_archive(s, round(sum(got['seconds'] for got in results['pleiad'])))
+    each_s = (sum(map(kv.cpu_s, pids)) - before_s) / sum(got['operations'] for got in results['pleiad'])
+    for workload, ours_s in ('with the archive', each_s), ('without the archive', 0):
+        for name, rounds in results.items():
+            more_s = ours_s if name == 'pleiad' else 0
+            row.put(workload, name, '1/cpu-s', [1 / (1 / per_cpu_second(got) + more_s) for got in rounds])
+    row.put('processor time of the archive for one request', 'pleiad', 'us', [1e6 * each_s])
+    return results
 
 
 def measure_steady(s: Servers, row: Row, loads: dict[str, Load]) -> None:
@@ -108,23 +132,30 @@ def measure(bench: Any) -> Row:
               f"0.85 of Vault's rate, 1.1 without the archive, and 0.65 at {STEADY_RATE} a second")
     keys = QUICK_KEYS if bench.quick else KEYS
     with Servers(bench, pinned=False) as s:
-        agent = s.agent()
-        servers = {'pleiad': agent, **({s.peer.name: s.peer.client()} if s.peer else {})}
-        loads = {name: prepare(server, keys) for name, server in servers.items()}
+        with kv.agent(s.w, s.home, name='filler') as filler:
+            ciphertexts = fill(filler, keys)
+        agent, tidying_due = s.agent(), time.monotonic() + TIDY_S
+        servers, loads = [agent], {'pleiad': load_of(agent, keys, ciphertexts)}
+        if s.peer:
+            servers.append(s.peer.client())
+            loads[s.peer.name] = load_of(servers[-1], keys, fill(servers[-1], keys))
         deployment.require_custody(s.w, s.folder, 'day-*', deployment.THRESHOLD)
         s.maintainer = start_maintainer(s)
         wait_for_archive(s, 0)
-        for server in servers.values():
+        for server in servers:
             use_each_key(server, keys)
         s.share_one_core([s.maintainer, *(pid for load in loads.values() for pid in load.pids)])
         s.ms = s.ms if bench.quick else ROUND_MS
         for load in loads.values():
             s.run(load, s.ms // 4)
-        wait_for_archive(s)
-        measure_with_archive(s, row, loads)
+        if not bench.quick:
+            wait_for_archive(s)
+            measure_first_tidying(s, row, agent.pids, tidying_due)
+        wait_for_archive(s, 0)
+        results = measure_rates(s, row, loads)
+        put_latencies(row, results | {'pleiad': [s.run(loads['pleiad'], s.ms if bench.quick else LIVE_MS)]})
         os.kill(s.maintainer, signal.SIGTERM)
         settle(agent.pids)
-        s.compare(row, 'without the archive', {**loads})
         s.profile(row, 'without the archive', loads['pleiad'])
         s.ms //= 2
         measure_steady(s, row, loads)

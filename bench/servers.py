@@ -55,12 +55,17 @@ def http_load(server: kv.Server, op: str, connections: int, key: str = '', batch
     return Load('transit', server.address, op, batch, connections, server.pids, (f'BENCH_KEY={key}',), files)
 
 
+def is_idle(pids: list[int], seconds: float) -> bool:
+    """Watches the processes for this long."""
+    before = sum(map(kv.cpu_s, pids))
+    time.sleep(seconds)
+    return sum(map(kv.cpu_s, pids)) - before < seconds * IDLE_SHARE
+
+
 def settle(pids: list[int]) -> None:
     """Waits until the servers have finished the requests that a load left behind."""
     for _ in range(SETTLE_TRIES):
-        before = sum(map(kv.cpu_s, pids))
-        time.sleep(SETTLE_S)
-        if sum(map(kv.cpu_s, pids)) - before < SETTLE_S * IDLE_SHARE:
+        if is_idle(pids, SETTLE_S):
             return
 
 
@@ -159,10 +164,10 @@ class Servers(contextlib.ExitStack):
         settle(load.pids)
         return got
 
-    def take_turns(self, loads: dict[str, Load | Callable[[], Result]]) -> dict[str, list[Result]]:
+    def take_turns(self, loads: dict[str, Load | Callable[[], Result]], rounds: int = 0) -> dict[str, list[Result]]:
         """The contenders take turns, round after round."""
         results: dict[str, list[Result]] = {name: [] for name in loads}
-        for _ in range(self.rounds):
+        for _ in range(rounds or self.rounds):
             for name, load in loads.items():
                 results[name].append(self.run(load) if isinstance(load, Load) else load())
         return results
