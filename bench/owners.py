@@ -27,21 +27,21 @@ class Run:
         self.build = '--as', 'notes', '--measured', home + '/anchor.json', '--', 'bench_owners'
         self.peak_mib = 0.0
 
-    def pleiad(self, *args: str, who: str = '.') -> str:
+    def pleiad(self, *args: str, who: str = '.', tolerated: int = 0) -> str:
         """Returns the file that has the command's output, and notes its peak memory."""
         folder = os.path.normpath(f'{self.home}/{who}')
         with tempfile.NamedTemporaryFile(dir=self.w.dir, delete=False) as out, tempfile.TemporaryFile('w+') as log:
             process = self.w.start([*self.w.noting_peak(), 'env', 'PLEIAD_HOME=' + folder,
                                     f'GNUPGHOME={folder}/gnupg', 'pleiad', *args], stdout=out, stderr=log)
-            if process.wait():
+            if process.wait() not in (0, tolerated):
                 log.seek(0)
                 out.seek(0)
                 raise RuntimeError(f'pleiad {" ".join(args[:2])}: {out.read()[-1000:]!r} {log.read()[-3000:]}')
         self.peak_mib = max(self.peak_mib, self.w.peak_mib())
         return out.name
 
-    def ask(self, *args: str) -> Any:
-        with open(self.pleiad(*args, '--json')) as f:
+    def ask(self, *args: str, tolerated: int = 0) -> Any:
+        with open(self.pleiad(*args, '--json', tolerated=tolerated)) as f:
             return json.load(f)
 
     def vaults(self) -> list[Any]:
@@ -74,8 +74,8 @@ class Run:
             print(f'  the repair is repeated once: {e}', file=sys.stderr)
             self.pleiad('repair', '--all', who='maintainer')
 
-    def require_healthy(self) -> None:
-        status = self.ask('status')
+    def require_healthy(self, tolerated: int = 0) -> None:
+        status = self.ask('status', tolerated=tolerated)
         if status['data_owners']['notes']['ok'] != self.owners or status['unaccounted']:
             raise RuntimeError(f'not every key has all its replicas: {status["data_owners"]}')
 
@@ -116,7 +116,7 @@ class Run:
             self.pleiad('constellation', 'backup', self.home + '/backups')
         with self.step('restore after the loss of all hosts'):
             self.restore()
-        self.require_healthy()
+        self.require_healthy(tolerated=1)  # The status is degraded until every member has followed the restore.
         with self.step('one use of each key'):
             self.application('verify')
         self.row.put('memory of the largest command', self.column, 'MiB', [self.peak_mib])

@@ -71,7 +71,7 @@ class World:
         """The beginning of a command line, after whose end peak_mib() has the command's peak resident memory.
 
         wait4() would not do, because Linux counts the memory that a process had before exec(), which is Python's."""
-        return ['time', '--format=%M', '--output', self.path('peak'), 'setpriv', '--pdeathsig=KILL']
+        return ['time', '--quiet', '--format=%M', '--output', self.path('peak'), 'setpriv', '--pdeathsig=KILL']
 
     def peak_mib(self) -> float:
         with open(self.path('peak')) as f:
