@@ -4,6 +4,7 @@
 #include "client/hsm/silence.h"
 #include "client/hsm/verdict.h"
 #include "client/threshold/call.h"
+#include "client/threshold/recipients.h"
 #include "threshold/rsa.h"
 
 #include <stdlib.h>
@@ -257,12 +258,12 @@ static void on_answer(struct pl_exchange *x, pl_err e, struct pl_api_in *in, con
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
-/* A member's parts of a data key must reach no other machine. The vaults see to that when they give
- * a successor its place, and the descriptor names it only then. */
 static pl_err check_recipient(const struct joint *j, size_t m)
 {
     const struct pl_replica *replica = j->located->replica;
-    PL_REQUIRE(!replica[m].successor || j->request.op != PL_HSM_WRAP, NOT_A_MEMBER);
+    PL_REQUIRE(j->request.op != PL_HSM_WRAP ||
+                   pl_member_gets_parts(replica, pl_joint_members(j), j->located->threshold, m),
+               NOT_A_MEMBER);
     for (size_t other = 0; replica[m].successor && other < pl_joint_members(j); other++)
         PL_REQUIRE(other == m || memcmp(replica[m].place.vault_id, replica[other].place.vault_id,
                                         PL_ID_BYTES) != 0,

@@ -27,7 +27,7 @@ def all_lost(custodians, same, changed):
     ok('a backup has every member', done.returncode == 0 and done.stdout.count(' 4 keys') == 4, said(done))
     changed.rotate()  # This version is derived, so the repair brings it back.
     restore(list(vaults()), custodians, 'all')
-    ok('restored members sign and unwrap at once', same.signs() and same.unwraps())
+    ok('restored members sign, wrap and unwrap at once', same.works())
     repair([same, changed])
 
 

@@ -7,11 +7,13 @@ import subprocess
 import sys
 
 from harness.constellation import replace, stop, vaults
+from harness.killing import can_kill, kill
 from harness.points import run_counted
-from harness.reference import CUSTODIANS, Reference, b64, end, ok, play
+from harness.reference import CUSTODIANS, Reference, b64, end, ok, play, read, said, until
 
 RECORDS = 'send:*:POST:/v1/team/records/'
 SECRETS, KEYS = 70, 6  # The secrets fill more than a page.
+TEXT = b64(b'text')
 
 
 def listings(team, *args):
@@ -115,15 +117,25 @@ def restore(team):
     agrees(team, "before the backup's pages")
     step('ann', 'restore', 'backups')
     agrees(team, 'before the confirmation', 'inherited key-0 ', 'inherited key-1 ')
+    descriptor = read(team.folder('ben') + '/keys/key-2.key')
+    killed = team.at('ben', 'approve', 'restore.json', '--yes', env=kill('send:*:POST:/v1/keys/*/ceremony', 1))
+    if can_kill('a restore that ends before its repair', ok):
+        ok('the last command is killed before it repairs a key', killed.returncode == -9 and
+           read(team.folder('ben') + '/keys/key-2.key') == descriptor, said(killed))
+    ok('the agent serves again', until(lambda: agent.http('GET', '/v1/secret/data/1')[0] == 200))
+    uses = {'sign/key-0': 'input', 'sign/key-4': 'input', 'encrypt/key-2': 'plaintext', 'encrypt/key-5': 'plaintext'}
+    results = {use: agent.put(use, **{field: TEXT}) for use, field in uses.items()}
+    ok('it signs and encrypts before the repair', all(status == 200 for status, _ in results.values()), results)
+    ok('and writes secrets', agent.http('POST', '/v1/secret/data/1', json.dumps({'data': {'n': 'new'}}))[0] == 200)
     step('ben', 'approve', 'restore.json')
+    team.does('ann', 'repair', '--all')
     ok("afterwards the backup's records are dropped", 'inherited' not in agrees(team, 'after the restore'))
-    steps[-1].check('a restore makes fewer requests for pages than a dozen whole listings would',
-                    lambda _: sum(points.count(RECORDS + 'list') for points in steps) < 240)
-    for number in range(0, KEYS, 3):
-        status, response = agent.put(f'sign/key-{number}', input=b64(b'text'))
-        ok(f'key-{number} signs', status == 200, response)
+    steps[-1].check('the steps of a restore have fetched fewer than 60 pages from each vault',
+                    lambda _: sum(points.count(RECORDS + 'list') for points in steps) < 4 * 60)
+    opened = agent.put('decrypt/key-2', ciphertext=results['encrypt/key-2'][1]['ciphertext'])
+    ok('what was encrypted before the repair opens after it', opened[1].get('plaintext') == TEXT, opened)
     ok('and every secret is back', all(agent.http('GET', f'/v1/secret/data/{number}')[0] == 200
-                                       for number in range(1, SECRETS)))
+                                       for number in range(SECRETS)))
 
 
 play(lambda: {'repairs': repairs, 'restore': restore}[sys.argv[1]](Reference()), end)

@@ -87,3 +87,6 @@ test('threshold_busy', simulated, args: [files('busy.py'), test_busy], env: refe
   suite: 'e2e', protocol: 'tap', timeout: 240)
 test('threshold_providers', simulated, args: files('providers.py'), env: reference_env,
   depends: reference_programs + [enrold], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+test('threshold_recipients', executable('threshold_recipients', 'test_recipients.c', c_args: test_args,
+  include_directories: test_inc, dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'threshold',
+  protocol: 'tap')
