@@ -7,6 +7,7 @@ client_sources += files('compat/literal_builds.c',
   'kinds/owners.c', 'kinds/proposals.c', 'kinds/request_head.c', 'kinds/retirement.c',
   'kinds/template.c', 'kinds/tracked.c', 'kinds/transit.c', 'kinds/wanted.c', 'register/abridged.c',
   'register/inherit.c', 'register/kept.c', 'register/kept_slots.c', 'register/list.c', 'register/net.c',
-  'register/parallel.c', 'register/pins.c', 'register/refuted.c', 'register/register.c', 'register/value.c',
+  'register/parallel.c', 'register/pins.c', 'register/proposer.c', 'register/refuted.c', 'register/register.c',
+  'register/value.c',
   'sync/all.c', 'sync/feed.c', 'sync/files.c', 'sync/keys.c', 'sync/lineage.c', 'sync/pull.c', 'sync/restored.c',
   'sync/stamp.c', 'sync/sync.c', 'sync/trust.c', 'sync/unchanged.c', 'sync/unfinished.c')

@@ -205,7 +205,7 @@ static pl_err copy_batch(void *arg, struct pl_register *reg, size_t number)
     }
     for (size_t i = 0; i < n; i++) {
         pl_proposal_free(&record[i].p);
-        pl_cell_free(&record[i].cell);
+        pl_value_free(&record[i].cell.value);
     }
     free(record);
     return e;

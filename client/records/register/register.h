@@ -182,6 +182,10 @@ PL_CHECKED pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell
 PL_CHECKED pl_err pl_register_few(const struct pl_register *reg,
                                   const pl_err error[static PL_VAULTS_MAX], const char *count);
 
+/* Why the vaults that have answered are fewer than `needed`, such as "a majority". */
+PL_CHECKED pl_err pl_register_too_few(const struct pl_register *reg,
+                                      const pl_err error[static PL_VAULTS_MAX], uint64_t answered,
+                                      const char *needed);
 /* Why the vaults that have answered are too few for a write. */
 PL_CHECKED pl_err pl_register_no_majority(const struct pl_register *reg,
                                           const pl_err error[static PL_VAULTS_MAX],
