@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# intro: a team signs a file and stores a secret, loses a host, sees that in the status and replaces it
+# intro: a team signs a file and stores a secret, loses a host, works without it and replaces it
 keep=${1-}
 . "$(dirname "$0")/lib.sh"
 
@@ -56,14 +56,15 @@ rm -rf .pleiad/vault-2 .pleiad/machine-2
 echo '    $ pleiad status'
 expect_output 1 '3 of 4 serving' on_terminal pleiad status
 
+step "Use the key and the secret without that host."
+sign_and_verify 'version 1.1'
+expect_output 0 'correct horse' read_secret
+
 step "Replace the host. The maintainer, which can read no secret, restores the lost shares."
 run pleiad dev up --replace 2
 echo '    $ pleiad status | head -n 1'
 expect_output 0 'all is well' headline
-
-step "Use the key and the secret again."
-sign_and_verify 'version 1.1'
-expect_output 0 'correct horse' read_secret
+{ sign_and_verify 'version 1.2' && expect_output 0 'correct horse' read_secret; } > /dev/null
 
 printf '\n%s\n' "The programs are in build/bin. ./demo tour shows attacks that fail; ./demo --help lists all stories."
 if [[ -n $keep ]]; then

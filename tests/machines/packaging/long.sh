@@ -33,7 +33,7 @@ readme() {
     awk '/^<!-- run: first -->/ { wanted = 1 } wanted && /^```/ { wanted = inside = !inside; console = /console/; next }
         inside && (!console || sub(/^\$ /, ""))' README.md > "$root/srv/readme.sh"
     inside "chown nobody .; runuser -u nobody -- bash -eu /srv/readme.sh" &&
-        prints '^Good "file" signature'
+        prints '^Keys  *1 degraded' && prints '^Good "file" signature' && prints '^Keys  *1 healthy'
 }
 
 # examples PREFIX: each is linked with both shared libraries, and one with the static library.
