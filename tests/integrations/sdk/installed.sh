@@ -11,6 +11,10 @@ python) blocks python > billing.py ;;
 go) blocks go > main.go ;;
 rust) mkdir src && blocks rust > src/main.rs ;;
 esac
-blocks sh > commands.sh
+# Without a terminal, a command that leaves a request exits with 1, and an approval needs the request's id.
+cat > commands.sh << 'END'
+approve() { pleiad approve "$@" --yes "$(pleiad approve "$@" --json | sed 's/.*"id":"\([0-9a-f]*\)".*/\1/')"; }
+END
+blocks sh | sed 's/^pleiad profile promote .*/& || [ $? = 1 ]/; s/^pleiad approve /approve /' >> commands.sh
 bash -eu commands.sh | tee output
 grep -qx 'two coffees' output

@@ -23,7 +23,7 @@ func main() {
 	defer client.Close()
 
 	if len(os.Args) == 2 && os.Args[1] == "create" {
-		policy := must(os.ReadFile("billing.json"))
+		policy := must(os.ReadFile("billing-encryption.json"))
 		must(client.CreateKey(ctx, pleiad.KeySpec{Name: "orders", Type: "aes256_gcm", Grant: policy}))
 	}
 	key := must(client.OpenKey(ctx, "orders"))
