@@ -94,6 +94,8 @@ foreach name : ['first', 'last']
   test('incident_removal_' + name, simulated, args: [files('incident.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
+test('promised_names', simulated, args: files('promised_names.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain', 'manual'], protocol: 'tap', timeout: 300)
 foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys', 'reused_name', 'restored_secret']
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
