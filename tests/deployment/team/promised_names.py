@@ -27,9 +27,10 @@ def check_agent(team):
     for name in 'kv.NAME', 'transit.NAME':
         check('incident', name, name.replace('NAME', 'shop') in policies)
     team.does('shop', 'kv', 'put', 'secret/db', input='{"password": "correct horse"}')
-    keys = team.does('ann', 'key', 'list').split()
-    for pattern in 'pleiad.kv.*', 'pleiad.kv.kv.NAME.*':
-        check('incident', pattern, bool(fnmatch.filter(keys, pattern.replace('NAME', 'shop'))))
+    keys = [item['name'] for item in team.status()['items']]
+    for guide, pattern in (('incident', 'pleiad.kv.*'), ('incident', 'pleiad.kv.kv.NAME.*'),
+                           ('connect', 'pleiad.kv.kv.shop.*')):
+        check(guide, pattern, bool(fnmatch.filter(keys, pattern.replace('NAME', 'shop'))))
     for name in '.pleiad/policies/transit.json', '.pleiad/policies/kv.json':
         check_file('kubernetes', name)
 
