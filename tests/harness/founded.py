@@ -23,8 +23,10 @@ FOUR, SERVICES = ['host1', 'host2', 'host3', 'host4'], ['keeper', 'shop']
 AGENT = os.environ['PLEIAD'] + '-agent'
 custodians = {}  # each administrator's GnuPG
 
+
 def directory(who):
     return {'Ann': '.', 'Ben': 'bens-computer', 'Cy': 'cys-computer'}.get(who, who)
+
 
 def command_of(who, script):
     """The arguments and the environment with which a person, or root on a service's machine, runs a script."""
@@ -34,6 +36,7 @@ def command_of(who, script):
         env.pop('PLEIAD_HOME', None)
         return ['env', '-C', directory(who), *shell], env
     return ['env', '-C', who, 'machine', 'enter', 'env', '-u', 'PLEIAD_TPM', *shell], os.environ
+
 
 def attempt(who, script):
     """Runs it at a terminal, where the user types yes when asked to. Returns its status and all that it printed."""
@@ -55,25 +58,30 @@ def attempt(who, script):
     os.close(keyboard)
     return status, screen.decode(errors='replace').replace('\r\n', '\n')
 
+
 def run(who, script):
     status, screen = attempt(who, script)
     if status:
         raise RuntimeError(f'{who}: {script}\n{screen}')
     return screen
 
+
 def blocks(guide, section, tree=ROOT):
     with open(f'{tree}/docs/guides/{guide}.md') as f:
         text = re.search(rf'^## {section}\n(.*?)(^## |\Z)', f.read(), re.M | re.S)[1]
     return re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)
+
 
 def steps(*texts):
     """Who runs each command, according to its comment, and the command."""
     lines = re.findall(r'^((?:.*\\\n)*.*)\n', ''.join(texts), re.M)
     return [(line.rpartition('# ')[2].removeprefix('root on '), line) for line in lines]
 
+
 def upgrade_steps():
     """The steps() of each numbered section of UPGRADING.md, by its number. They apply to 0.4.0 and 0.5.0."""
     return dict(enumerate(map(steps, blocks('../UPGRADING', 'From 0.5.0')), 1))
+
 
 def follow(commands):
     """Sends each public key, invitation, reply and request to whoever needs it. Returns what each command printed."""
@@ -89,6 +97,7 @@ def follow(commands):
             raise RuntimeError(f'{who}: {command}\n{screen}')
         screens.append(screen)
     return screens
+
 
 def found(tree=ROOT):
     """Returns the commands of that source tree's guide as steps(), and what each printed."""

@@ -12,12 +12,14 @@ from harness.waiting import CODE, id_in
 from harness.passkeys import Passkey
 from roster import ask, ends
 
+
 def approve(browser, passkey, *command):
     code = CODE.search(pleiad(*command).stderr)[1]
     listed = until(lambda: [card for card in browser.api('requests')['team']['cards'] if card['code'] == code])
     path = 'waiting/' + listed[0]['id']
     answer = browser.api(path + '/approve', passkey.sign(browser.api(path)['items'][0]['challenge']))
     ok(answer.get('state') == 'done', f"Ben's passkey completes {command[0]} {command[1]}", answer)
+
 
 def check_guide():
     must('dev', 'up', '--team')
@@ -35,9 +37,11 @@ def check_guide():
     check_shared_console()
     check_principal(browser, ben)
 
+
 def join(name, *options):
     must('join', 'invitation.json', '--dir', name, '--role', 'creator', '--no-passphrase', '--out', name + '.reply')
     must('team', 'add', name + '.reply', *options, '--sign-with', 'home/cy/identity.pem')
+
 
 def sign_release(browser, passkey, key):
     job = subprocess.Popen([PLEIAD, 'sign', '--key', key, '--dir', 'ci', '--wait', '3600', '--json', 'app.bin'],
@@ -54,6 +58,7 @@ def sign_release(browser, passkey, key):
     ok(job.returncode == 0 and 'signature' in signature, 'and the waiting job signs', errors)
     ok(json.loads(must('approve', '--json')) == [], 'which removes its request')
 
+
 def check_release(browser, ben):
     must('team', 'invite', '--out', 'invitation.json')
     join('ci')
@@ -63,6 +68,7 @@ def check_release(browser, ben):
     Path('app.bin').write_text('version 1.0\n')
     sign_release(browser, ben, 'firmware')
 
+
 def check_shared_console():
     join('server', '--group', 'auditors')
     shared = Administrator('--dir', 'server')
@@ -70,6 +76,7 @@ def check_shared_console():
     must('team', 'add', 'ben', '--passkey', 'ben.json', '--sign-with', 'home/cy/identity.pem')
     sign_release(shared, ben, 'firmware')
     shared.console.stop()
+
 
 def check_principal(browser, ben):
     alice = Passkey(browser, 'alice')
@@ -87,5 +94,6 @@ def check_principal(browser, ben):
     ends(command, "Alice's approval ends the waiting command")
     approved = pleiad(*sign, '--approval', 'approved.json')
     ok(approved.returncode == 0, 'and Ann signs with it', approved.stderr)
+
 
 play(check_guide)

@@ -20,6 +20,7 @@ Toolchains = load('ci/rules/bindings.py').Toolchains
 TOOLS, LANGUAGE = Toolchains(sys.argv[1]), sys.argv[2]
 ORDERS = '.pleiad/app/keys/orders.key'
 
+
 def own_tests():
     if LANGUAGE == 'go':
         subprocess.run(TOOLS.go('test', '-c', '-race', '-vet=off', '-o', TOOLS.out / 'go.test'), check=True)
@@ -29,12 +30,14 @@ def own_tests():
         return [next(filter(None, (json.loads(line).get('executable') for line in lines))), '--test-threads=1']
     return ['/usr/bin/python3', '-X', 'faulthandler', HERE + '/binding.py', *sys.argv[3:]]
 
+
 def prepare(team):
     """Makes what the binding's tests expect: a key with which Ann signs if Ben approves, and a threshold key."""
     team.does('ann', 'policy', 'new', 'signing', '--client=ann', '--approver=ben', '--out', 'guarded.json')
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=guarded', '--policy=guarded.json')
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=www', '--threshold=2')
     write('vault-pids.json', json.dumps([vault['vault_pid'] for vault in constellation.vaults().values()]))
+
 
 def https(team):
     server = constellation.start(*TOOLS.example('go', 'https'), stdout=subprocess.PIPE, text=True)
@@ -43,6 +46,7 @@ def https(team):
     ok('a Go server serves curl with a threshold key', 'signed this handshake' in done.stdout, said(done))
     team.does('ann', 'key', 'freeze', '--key=www')
     ok('its handshakes fail once the key is frozen', run(*curl).returncode == 35 and server.poll() is None)
+
 
 def builds(name):
     """The arguments of `sim run` for two builds of an example."""
@@ -53,10 +57,12 @@ def builds(name):
     scripts = program[1], write(f'next/{name}.py', read(program[1]) + 'print("version 2")\n')
     return [['--as', name, '--measured', ANCHOR, '--measured', s, '--', program[0], s] for s in scripts]
 
+
 def approve_notes(team, build, template):
     write('notes.profile', team.does('ann', 'sim', 'measure', '--run', *build))
     team.does('ann', 'policy', 'new', 'encryption', '--data-owner', '--app=notes.profile', '--out', template)
     team.does('ann', 'team', 'add', '--policy', template, 'notes', *team.quorum())
+
 
 def give_token(team, build):
     """Lists the first build of the example `mailer`, and gives that application its token."""
@@ -64,6 +70,7 @@ def give_token(team, build):
     for command in (('profile', 'promote', '--app=mailer', '--name=mailer-v1', 'mailer-v1.profile'),
                     ('key', 'split', '--application=mailer', '--name=api-token')):
         approve(team, 'ben', ask(team, 'ann', *command, input='a\0b'))
+
 
 def test():
     (v1, v2), (notes1, notes2), tests = builds('billing'), builds('notes'), own_tests()
@@ -106,5 +113,6 @@ def test():
         enclave('and the one that it has retired does not', mailer1, 'DENIED', False)
     if LANGUAGE == 'go':
         https(team)
+
 
 play(test, end)
