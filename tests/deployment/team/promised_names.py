@@ -7,7 +7,7 @@ import os
 from harness import ROOT
 from harness.reference import HOME, Reference, end, ok, play, pleiad, read
 
-OWNER_FILES = ['owner.pem', 'operator.pem', '.pleiad/anchor.json', '.pleiad/roots', '.pleiad/vaults.profile']
+OWNER_FILES = ['owner.pem', 'operator.pem', '.pleiad/anchor.json', '.pleiad/vaults.profile']
 
 
 def check(guide, name, exists):
