@@ -79,13 +79,14 @@ def test():
     team = Reference()
     write('billing.profile', team.does('ann', 'sim', 'measure', '--run', *v1))
     write('v2.profile', team.does('ann', 'sim', 'measure', '--run', *v2))
-    team.does('ann', 'policy', 'new', 'encryption', '--app=billing.profile', '--out=billing.json')
+    # This policy names the build itself, so that the bindings' tests can promote the next one for a single key.
+    team.does('ann', 'policy', 'new', 'encryption', '--app=billing.profile', '--out=billing-encryption.json')
 
     def enclave(what, build, expected, works):
         done = team.at('ann', 'sim', 'run', *build)
         ok(what, done.returncode == (0 if works else 1) and expected in said(done), said(done))
     enclave('the application creates no key before its policy is approved', [*v1, 'create'], 'TEAM_CONSENT', False)
-    team.does('ann', 'team', 'add', '--policy=billing.json', 'billing', *team.quorum())
+    team.does('ann', 'team', 'add', '--policy=billing-encryption.json', 'billing', *team.quorum())
     enclave('then it creates its key and uses it', [*v1, 'create'], 'two coffees', True)
     first = json.loads(read(ORDERS))
     shutil.rmtree(os.path.dirname(ORDERS))
