@@ -122,20 +122,25 @@ def libraries():
     return [t['filename'][0] for t in introspect('gcc', 'targets') if t['type'] == 'shared library' and t['installed']]
 
 
-def link_programs():
-    """build/bin: links to them in build/gcc."""
-    bin = os.path.join(ROOT, 'build', 'bin')
-    os.makedirs(bin, exist_ok=True)
-    wanted = {os.path.join(bin, name): os.path.relpath(path, bin) for name, path in programs().items()}
+def keep_links(place: Path, targets: dict[str, str]) -> None:
+    """Makes a folder contain exactly these links. A link that is right stays, because another suite may be using it."""
+    place.mkdir(parents=True, exist_ok=True)
+    wanted = {place / name: os.path.relpath(path, place) for name, path in targets.items()}
+    for link in list(place.iterdir()):
+        if not link.is_symlink() or os.readlink(link) != wanted.get(link):
+            link.unlink()
+    for link in wanted.keys() - set(place.iterdir()):
+        link.symlink_to(wanted[link])
 
-    def links():
-        return [os.path.join(bin, name) for name in os.listdir(bin)]
-    with locked('gcc'):  # a link that is right stays, because another suite may be using it
-        for link in links():
-            if not os.path.islink(link) or os.readlink(link) != wanted.get(link):
-                os.unlink(link)
-        for link in wanted.keys() - links():
-            os.symlink(wanted[link], link)
+
+def link_programs():
+    """Links the programs from build/bin, and the manual pages from build/man, where man looks for that PATH."""
+    built, pages = programs(), list(Path(ROOT, 'docs', 'man').iterdir())
+    with locked('gcc'):
+        keep_links(Path(ROOT, 'build', 'bin'), built)
+        for section in {page.suffix[1:] for page in pages}:
+            keep_links(Path(ROOT, 'build', 'man', 'man' + section),
+                       {page.name: str(page) for page in pages if page.suffix[1:] == section})
 
 
 def run_ninja(config, *targets):
