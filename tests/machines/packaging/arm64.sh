@@ -16,7 +16,7 @@ cross_root() {
     base_root && rm -rf "$root" && cp -a build/debroot "$root" && install -D -t "$root/srv/debian" debian/control &&
         run 0 in_root "$root" sh -ec 'dpkg --add-architecture arm64; apt-get -qq update
             apt-get -qq install --no-install-recommends crossbuild-essential-arm64
-            apt-get -qq build-dep --no-install-recommends --host-architecture arm64 /srv/; apt-get clean' &&
+            apt-get -qq build-dep --arch-only --no-install-recommends --host-architecture arm64 /srv/; apt-get clean' &&
         cp debian/control "$root"
 }
 

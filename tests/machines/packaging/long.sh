@@ -81,6 +81,7 @@ packages() {
     ok "the README's first example runs" readme
     mapfile -t all < <(sed -n 's/^Package: //p' debian/control)
     ok "all packages install together" run 0 install_debs "$root" "${all[@]}" gcc libc6-dev pkg-config systemd kmod zsh
+    ok "the site is installed whole" diff -r build/debs/source/build/site "$root/usr/share/doc/pleiad/html"
     ok "every example compiles against them" examples /usr
     ok "a program linked without symbol versions runs" unversioned_program
     ok "systemd accepts the units" units_verify /lib/systemd/system /usr
