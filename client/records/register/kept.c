@@ -18,7 +18,7 @@
 
 /* The file has its writer's judgement of each pin, and a program doubts the pins of a key whose
  * descriptor it cannot read. Raise this number with each new kind of descriptor. */
-#define MAGIC "pleiad-listing-3\n"
+#define MAGIC "pleiad-listing-4\n"
 
 enum {
     FILE_BYTES = 1 << 30,

@@ -5,7 +5,7 @@
  * A slot is {32 address, u8 vault, u8 flags}, and a value is
  *
  *     vec name, 16 id, u64 serial, u64 round, u8 (1: removed, 2: vouched, 4: abridged), u32 hold,
- *     16 maker, 32 digest, vec policy, vec sets, vec payload
+ *     16 maker, 32 digest, vec policy, vec sets, vec payload, and with a policy u32 body bytes
  */
 #include "client/records/register/kept_slots.h"
 #include "client/records/register/abridged.h"
@@ -68,6 +68,8 @@ static void write_value(struct pl_wr *w, const struct pl_slot_facts *facts)
     pl_wr_vec(w, pl_span_str(v->policy));
     pl_wr_vec(w, v->sets);
     pl_wr_vec(w, v->payload);
+    if (*v->policy)
+        pl_wr_be32(w, facts->body_bytes);
 }
 
 static void read_text(char *out, size_t size, struct pl_rd *r)
@@ -97,6 +99,8 @@ static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_
     read_text(v->policy, sizeof(v->policy), &r);
     v->sets = pl_rd_vec(&r, PL_SETS_BYTES);
     v->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
+    if (*v->policy)
+        out->body_bytes = pl_rd_be32(&r);
     return !r.bad && !pl_rd_left(&r) && pl_hsm_check_name(v->name) == PL_OK &&
            (!v->sets.n || pl_sets_are_valid(v->sets));
 }

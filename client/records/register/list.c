@@ -175,7 +175,7 @@ static void take_judgement(struct pl_listed *listed, uint64_t vaults,
         facts->doubted || (*v->policy && *listed->policy && strcmp(listed->policy, v->policy) != 0);
     if (*v->policy && pl_ballot_compare(v->ballot, listed->ballot) > 0) {
         memcpy(listed->policy, v->policy, sizeof(listed->policy));
-        listed->body_bytes = v->body.n;
+        listed->body_bytes = facts->body_bytes;
         memcpy(listed->descriptor, facts->digest, sizeof(facts->digest));
     }
 }
@@ -220,7 +220,8 @@ static pl_err open_guarded(struct pl_slot_facts *facts, struct pl_value *value,
     const pl_err e = pl_guarded_open(value, &vote, &authentic, reg, slot);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
-    *facts = (struct pl_slot_facts){.value = value, .doubted = !authentic};
+    *facts = (struct pl_slot_facts){
+        .value = value, .body_bytes = (uint32_t)value->body.n, .doubted = !authentic};
     memcpy(facts->digest, vote.digest, sizeof(vote.digest));
     return PL_OK;
 }

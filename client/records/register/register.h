@@ -235,6 +235,7 @@ struct pl_listed {
 struct pl_slot_facts {
     const struct pl_value *value; /* NULL: the slot has none that can be read */
     uint8_t digest[32];           /* as `descriptor` in struct pl_listed */
+    uint32_t body_bytes;          /* of a guarded value */
     bool pinned;                  /* a live pin protects the value */
     bool doubted;                 /* a live pin is not of the value, or the value's MAC is wrong */
     const struct pl_inherited *inherited; /* what a slot without such a value has from a backup */
