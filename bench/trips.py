@@ -65,7 +65,7 @@ def count(links: Links, request: Callable[[], Any], round_trip_s: float) -> floa
 
 def measure(b: Any) -> Row:
     row = Row('round-trips', 'Round trips, on the reference deployment', ['pleiad-agent --kv secret'],
-              "a KV read takes 1, or 2 if cold; a write 4; a rotation 6; `sign` 6, and `kv get` 8")
+              "a KV read takes 1, or 2 if cold; a write 4, or 3 to overwrite; a rotation 6; `sign` 6, and `kv get` 8")
     w = b.w
     round_trip_s, rounds = (QUICK_ROUND_TRIP_S, 1) if b.quick else (ROUND_TRIP_S, ROUNDS)
     with deployment.reference(w) as home, contextlib.ExitStack() as stack:

@@ -65,6 +65,7 @@ struct pl_hsm {
     struct pl_hsm_key *_Atomic doubted; /* counted; the next refresh reads its record */
     void (*_Atomic after_refresh)(struct pl_hsm *hsm); /* on the refresher; NULL: nothing */
     _Atomic bool records_synced; /* pl_hsm_sync() has looked at every file once */
+    _Atomic bool records_filled; /* a synchronisation has filled the vaults */
 
     struct pl_recent *records; /* what conditional reads compare with; NULL if it is borrowed */
 

@@ -356,7 +356,8 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
         tool_record_leaving(t, team, request);
         tool_team_share_policies(t, team, request);
     }
-    if (request && has_records(team, request))
+    /* Applications wait for a restore's confirmation, and the loss has overtaken older requests. */
+    if (request && has_records(team, request) && !pl_approval_losses(request).n)
         tool_rivals_find(&rivals, team->h.dir, team->team, request);
     const pl_err e = pl_team_apply(team->team, request, &report);
     tool_report_failures(t, &report);

@@ -72,7 +72,7 @@ static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_span 
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    PL_TRY(pl_register_read(&reg, &cell));
+    PL_TRY(pl_register_read_to_write(&reg, &cell));
     if (pl_payload_file(cell.value.payload, PL_STORE_KEY).n)
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "a key is called %s", name);
     PL_TRY(pl_bundle_put(&b, reg.crypto, pl_store_row(PL_STORE_LABELS)->suffix, text));

@@ -192,6 +192,7 @@ pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg,
         (order != 0 || memcmp(facts->digest, listed->descriptor, sizeof(facts->digest)) != 0))
         l->different(l->arg, listed, v);
     take_judgement(listed, vaults, facts);
+    listed->has_key |= !l->guarded && pl_payload_has_key(v->payload);
     listed->promised = promised > listed->promised ? promised : listed->promised;
     if (order < 0)
         return PL_OK;

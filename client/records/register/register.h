@@ -222,6 +222,7 @@ struct pl_listed {
     uint64_t pinned;        /* the vaults that have a pin */
     uint64_t to_pin;        /* those that should have one; only in a fenced listing */
     uint8_t descriptor[32]; /* the SHA-256 of the files that pins protect, or of a guarded body */
+    bool has_key;           /* some vault's value has a key, which may be pending */
     bool restoring;         /* it cannot be pinned yet; see transit.h */
     bool doubted;           /* a pin is not of its vault's value */
     struct pl_pin_verdict {

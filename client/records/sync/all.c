@@ -180,7 +180,7 @@ static void take_agreed(void *arg, struct pl_cell *cell)
     if (!gets_files(s, cell->name) || v->removed || v->abridged)
         return;
     const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, v->id);
-    if (g.has_id || g.unsent)
+    if (g.has_id || g.unsent || (!g.cached && !pl_payload_has_key(v->payload)))
         return;
     if (!s->agreed && !(s->agreed = calloc(AGREED_MAX, sizeof(*s->agreed))))
         return;
@@ -272,8 +272,9 @@ static void consider(struct pass *s, const struct pl_cache *cache, const char *n
         return;
     const bool is_complete = s->listing.restarted == s->listing.vaults;
     const struct pl_glance g = pl_cache_glance(cache, &s->reg, name, listed ? listed->id : NULL);
-    const bool differs =
-        listed ? !g.has_id && (g.cached || !listed->removed) : g.cached && is_complete;
+    /* A folder keeps nothing of a record without a key, such as a tracked item's. */
+    const bool is_key = listed && listed->has_key && !listed->removed;
+    const bool differs = listed ? !g.has_id && (g.cached || is_key) : g.cached && is_complete;
     if (differs || g.unsent || (listed && pl_listed_is_doubted(listed)) || lacks_pins(s, listed)) {
         pl_wr_bytes(&s->due, pl_span((const void *)&name, sizeof(name)));
     } else if (s->order->unchanged && !listed && g.cached) {
@@ -427,6 +428,8 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     PL_TRY(order->filled.inherited ? list_again(s) : PL_OK);
     sync_names(s);
     note(s, write_cursors(s, pl_wr_span(&cursors)));
+    if (order->fills && !s->skipped)
+        hsm->records_filled = true;
     pl_hsm_enter();
     return s->failure.error ? pl_hsm_explain(s->failure.error, "%s", s->failure.detail) : PL_OK;
 }

@@ -48,6 +48,8 @@ PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, st
 bool pl_bundled_split(struct pl_descriptor *out, const struct pl_bundled *f, const char *name);
 /* One file of a payload, as pl_bundle_parse() would find it; empty if there is none. */
 struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind);
+/* pl_bundle_has_key() for a payload. */
+bool pl_payload_has_key(struct pl_span payload);
 /* Leaves of a record that no administrator has written only what cannot make a repair delete,
  * unfreeze or change a policy. Its retirement is replaced by that of `local`, the folder's files,
  * if that is not NULL. */

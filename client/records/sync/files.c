@@ -142,6 +142,11 @@ struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind)
     return found;
 }
 
+bool pl_payload_has_key(struct pl_span payload)
+{
+    return pl_payload_file(payload, PL_STORE_KEY).n || pl_payload_file(payload, PL_STORE_PENDING).n;
+}
+
 static pl_err read_bundle(struct pl_bundle *out, struct pl_crypto *c, struct pl_rd r, bool digests)
 {
     out->version = pl_rd_be64(&r);

@@ -134,7 +134,7 @@ pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps, struct pl_wr *
     if (pl_sync_has_cache(hsm))
         pl_hsm_refresh(hsm);
     (void)!pl_hsm_follow_restore(hsm, &(uint64_t){0}); /* the status shows a failure */
-    const bool fills = !hsm->records_synced && must_fill(hsm);
+    const bool fills = !hsm->records_synced && !hsm->records_filled && must_fill(hsm);
     PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = fills,
                                                     .only_listed = hsm->records_synced,
                                                     .steps = steps,
