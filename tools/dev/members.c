@@ -199,6 +199,13 @@ static int choose_successors(struct dev *d)
     return 0;
 }
 
+/* `dev lose` has left a spare vault at the lost one's address, which is its replacement. */
+static void admit_spare(struct dev *d, unsigned i)
+{
+    if (i && i <= d->n && d->role[i] == TOOL_DEV_SPARE)
+        d->role[i] = TOOL_DEV_JOINING;
+}
+
 int tool_dev_members_choose(struct dev *d)
 {
     static const char *const options[] = {"drop", "replace"};
@@ -211,6 +218,8 @@ int tool_dev_members_choose(struct dev *d)
                 return tool_usage(d->t, "--%s %s: there is no such vault", options[o], value);
             if (o == 1 && !d->dropped[i])
                 d->replaced_by[i] = d->n + ++added;
+            if (o == 1)
+                admit_spare(d, d->replaced_by[i]);
             d->dropped[i] = true;
         }
     const int code = choose_successors(d);

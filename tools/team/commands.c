@@ -211,21 +211,25 @@ static bool is_reply_file(const char *path)
     return opens;
 }
 
-/* A bare name is a member's, and a reply's file has an extension or a path. */
-static bool names_reply(const char *argument)
+/* A bare name is a member's, and a reply's file has an extension or a path. Options for members
+ * suggest a member's name, so the file must then be a valid reply. */
+static bool names_reply(const char *argument, bool is_about_members)
 {
     struct stat file;
     const char *equals = strchr(argument, '='), *path = equals ? equals + 1 : argument;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) || !(equals || strpbrk(path, "./")))
         return false;
-    return equals ? is_reply_file(path) : strpbrk(path, "./") != NULL;
+    return (!equals && !is_about_members) || is_reply_file(path);
 }
 
-static bool changes_members(const struct tool *t)
+/* A given option that no reply goes with, or NULL. */
+static const char *option_for_members(const struct tool *t)
 {
-    return tool_text(t, "policy") || tool_text(t, "passkey") || tool_text(t, "role") ||
-           tool_text(t, "group") || tool_flag(t, "drop-passkeys") || tool_text(t, "logins") ||
-           tool_text(t, "quorum");
+    static const char *const options[] = {"policy", "passkey", "role", "logins", "quorum"};
+    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
+        if (tool_text(t, options[i]))
+            return options[i];
+    return tool_flag(t, "drop-passkeys") ? "drop-passkeys" : NULL;
 }
 
 static int add_replies(struct tool *t)
@@ -238,8 +242,12 @@ static int add_replies(struct tool *t)
 static int add(struct tool *t)
 {
     unsigned replies = 0;
-    for (unsigned i = 0; !changes_members(t) && i < t->n_args; i++)
-        replies += names_reply(t->args[i]);
+    const char *option = option_for_members(t);
+    for (unsigned i = 0; i < t->n_args; i++)
+        replies += names_reply(t->args[i], option || tool_text(t, "group"));
+    if (replies && option)
+        return tool_usage(t, "a reply takes no --%s; add it first, and then give that option with "
+                             "the member's name", option);
     if (replies)
         return add_replies(t);
     if (tool_flag(t, "own-keys"))

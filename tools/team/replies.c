@@ -225,6 +225,22 @@ void tool_note_unchanged_key(const struct tool *t, const struct tool_team *team,
                   name);
 }
 
+static int join_groups(struct tool *t, const struct tool_replies *all, struct pl_team *team)
+{
+    const char *group;
+    for (size_t i = 0; i < all->n; i++)
+        for (unsigned k = 0; (group = tool_nth(t, "group", k)); k++) {
+            const struct pl_reply_info *r = pl_reply_about(all->reply[i]);
+            if (has_role(r, PL_REPLY_CUSTODIAN) || has_role(r, PL_REPLY_CUSTOMER))
+                return tool_usage(t, "%s adds no member, so omit --group", all->path[i]);
+            const pl_err e =
+                pl_team_change(team, &PL_TEAM_CHANGE(.member = r->name, .group = group));
+            if (e != PL_OK)
+                return tool_use_fail(t, all->path[i], e);
+        }
+    return -1;
+}
+
 int tool_team_add_replies(struct tool *t)
 {
     struct tool_replies replies PL_CLEANUP(tool_replies_free) = {0};
@@ -243,6 +259,8 @@ int tool_team_add_replies(struct tool *t)
     }
     if (code < 0)
         code = tool_replies_draft(t, &replies, &team, false);
+    if (code < 0)
+        code = join_groups(t, &replies, team.team);
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);

@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from harness.constellation import replace, stop, vaults
+from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.points import run_counted
 from harness.reference import CUSTODIANS, Reference, b64, end, ok, play, read, said, until
@@ -93,7 +93,10 @@ def repairs(team):
     ok('which has given it what only the file showed as missing',
        before.count(' holders f ') < before.count(' holders ') and
        after.count(' holders f ') == after.count(' holders '))
-    replace(away)
+    number = vaults()[away]['number']
+    team.does('ann', 'dev', 'lose', str(number))
+    team.does('ann', 'dev', 'up', '--replace', str(number))
+    ok('the spare of a lost vault replaces it', len(vaults()) == 4 and away not in vaults(), vaults())
     agrees(team, 'after a replacement')
 
 

@@ -247,6 +247,14 @@ def later(team):
     works('one who has them repeats the command', team.at('ann', 'team', 'add', 'shop.reply'))
     ok('the agent serves', agent.starts() and serves(agent), read(agent.log))
 
+    team.does('dan', 'join', 'team.json', '--no-passphrase', '--out=dan.reply')
+    for option in '--role=admin', '--passkey=team.json', '--policy=team.json', '--logins=team.json', '--drop-passkeys':
+        refused('a reply with ' + option, team.at('ann', 'team', 'add', 'dan.reply', option),
+                'takes no ' + option.split('=')[0])
+    works('a reply with groups', team.at('ann', 'team', 'add', 'dan.reply', '--group=a', '--group=b', *team.quorum()))
+    groups = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['groups']
+    ok('puts its member into them', [g['name'] for g in groups if 'dan' in g['members']] == ['a', 'b'], groups)
+
     policy = json.loads(read(reference.policy('transit')))
     policy['operations'][0]['id'] = 'renamed'
     write('next.json', json.dumps(policy))
