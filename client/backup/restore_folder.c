@@ -3,11 +3,20 @@
 #include "client/custody/custody.h"
 #include "client/backup/unrecorded.h"
 #include "client/backup/restore_report.h"
+#include "client/shares/tracking.h"
 #include "private/aftermath.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
+
+pl_err pl_review_track(struct pl_hsm *hsm, struct pl_span descriptor, const char *label)
+{
+    struct pl_tracking tracking = {.hsm = hsm};
+    (void)snprintf(tracking.label, sizeof(tracking.label), "%s", label);
+    PL_TRY(pl_tracked_verify(hsm, (struct pl_bytes){descriptor.p, descriptor.n}));
+    return pl_tracking_record(&tracking, descriptor, PL_SPLIT_IN_USE);
+}
 
 /* Why a restored copy stays frozen, or NULL. */
 static const char *judge(const struct pl_api_wanted *m, enum pl_hsm_change state,

@@ -254,14 +254,6 @@ static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span
     return PL_OK;
 }
 
-pl_err pl_review_track(struct pl_hsm *hsm, struct pl_span descriptor, const char *label)
-{
-    struct pl_tracking tracking = {.hsm = hsm};
-    (void)snprintf(tracking.label, sizeof(tracking.label), "%s", label);
-    PL_TRY(pl_tracked_verify(hsm, (struct pl_bytes){descriptor.p, descriptor.n}));
-    return pl_tracking_record(&tracking, descriptor, PL_SPLIT_IN_USE);
-}
-
 /* The backup's record is dropped after the confirmation, and one folder is no safe place for the
  * last descriptor of a key. */
 static pl_err track_renamed(struct review *r, const char *name, struct pl_span text)
@@ -284,7 +276,7 @@ static pl_err list_removed(struct review *r, const char *name)
 struct difference {
     const char *name;
     struct pl_crypto *crypto; /* the thread's */
-    struct pl_span known; /* the record's; it may be empty */
+    struct pl_span known;     /* the record's; it may be empty */
     struct pl_bundle backup;
     const uint8_t *maker; /* of the backup's record */
     struct pl_cell cell;

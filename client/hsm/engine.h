@@ -16,7 +16,7 @@ struct pl_replica {
     char prefix[64];      /* of request paths: /v1/keys/HANDLE, or empty */
     struct pl_pub signer; /* the attestation key that the vault must have; PL_PUB_NONE: any */
     bool successor;       /* of the vault that the descriptor names; it may not have the key yet */
-    bool has_share;       /* a successor has restored it; see threshold/recipients.h */
+    bool has_share;       /* a successor has restored it; see recipients.h */
     const struct pl_policy *grant; /* a data owner's, which must accept the vault; may be NULL */
 };
 

@@ -1,8 +1,7 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
 #include "client/hsm/data_owner.h"
-#include "client/records/sync/lineage.h"
+#include "client/hsm/recipients.h"
 #include "client/store/app_names.h"
-#include "client/threshold/recipients.h"
 #include "client/vault_list/team.h"
 #include "platform/stamp.h"
 
@@ -125,7 +124,7 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
         replica->signer.type = PL_PUB_NONE;
     if (successor && key->threshold && key->anchor->list)
         replica->has_share = pl_successor_has_share(&key->anchor->list->chain, v->vault_id,
-                                                    replica->place.vault_id, pl_creation_time(v));
+                                                    replica->place.vault_id, m.created_earliest);
     /* A pin vouches for the first public key. A writer of the record could invent later ones. */
     if (m.has_public_key && m.has_version &&
         (m.version == 1 || !pl_roster_has_annex(pl_anchor_roster(key->hsm->anchor))))

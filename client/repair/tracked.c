@@ -272,9 +272,9 @@ static bool keep_up_teams_item(struct rebuilds *all, struct pl_health_entry *e)
 
 size_t pl_repair_tracked(struct repair *r)
 {
-    struct rebuilds all = {.repair = r,
-                           .item = (struct pl_health_entry **)calloc(r->inventory->entries + 1,
-                                                                     sizeof(void *))};
+    struct rebuilds all = {
+        .repair = r,
+        .item = (struct pl_health_entry **)calloc(r->inventory->entries + 1, sizeof(void *))};
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];

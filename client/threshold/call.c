@@ -4,7 +4,7 @@
 #include "client/hsm/silence.h"
 #include "client/hsm/verdict.h"
 #include "client/threshold/call.h"
-#include "client/threshold/recipients.h"
+#include "client/hsm/recipients.h"
 #include "threshold/rsa.h"
 
 #include <stdlib.h>

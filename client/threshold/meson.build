@@ -1,2 +1,2 @@
 client_sources += files('agree.c', 'busy.c', 'call.c', 'ceremony.c', 'ecdsa.c', 'finish.c', 'import.c', 'outcome.c',
-  'recipients.c', 'rsa.c', 'sharing.c', 'sign.c', 'tickets.c', 'wrap.c')
+  'rsa.c', 'sharing.c', 'sign.c', 'tickets.c', 'wrap.c')

@@ -246,8 +246,10 @@ static int add(struct tool *t)
     for (unsigned i = 0; i < t->n_args; i++)
         replies += names_reply(t->args[i], option || tool_text(t, "group"));
     if (replies && option)
-        return tool_usage(t, "a reply takes no --%s; add it first, and then give that option with "
-                             "the member's name", option);
+        return tool_usage(t,
+                          "a reply takes no --%s; add it first, and then give that option with "
+                          "the member's name",
+                          option);
     if (replies)
         return add_replies(t);
     if (tool_flag(t, "own-keys"))

@@ -7,10 +7,10 @@
 #include "client/records/register/register.h"
 
 enum pl_kept_flag {
-    PL_KEPT_PINNED = 1,  /* as in struct pl_slot_facts */
-    PL_KEPT_DOUBTED = 2, /* likewise */
-    PL_KEPT_DORMANT = 4, /* it has had a pin, but no live copy has one now */
-    PL_KEPT_GARBAGE = 8, /* a fill may drop it, and must know its present promise and pin for that */
+    PL_KEPT_PINNED = 1,     /* as in struct pl_slot_facts */
+    PL_KEPT_DOUBTED = 2,    /* likewise */
+    PL_KEPT_DORMANT = 4,    /* it has had a pin, but no live copy has one now */
+    PL_KEPT_GARBAGE = 8,    /* a fill may drop it, and needs its present promise and pin */
     PL_KEPT_PROMISE = 16,   /* it has only a promise, and the value's payload is its address */
     PL_KEPT_INHERITED = 32, /* it has a backup's record, and the payload begins with its address */
     PL_KEPT_FLAGS = 64,     /* the number of their combinations */

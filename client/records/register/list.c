@@ -244,7 +244,7 @@ pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
     struct pl_slot_facts facts = {0};
-    struct pl_inherited inherited;
+    struct pl_inherited inherited = {0};
     if (l->guarded)
         PL_TRY(open_guarded(&facts, &value, reg, slot));
     else
@@ -331,7 +331,8 @@ static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, si
 }
 
 /* Takes a page from each of *open, and leaves those that have more. A vault that has shown the
- * roster takes no write of an earlier one, so only its first page waits for that to be witnessed. */
+ * roster takes no write of an earlier one, so only its first page waits for that to be witnessed.
+ */
 static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct pl_listing *l)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_LIST, .vaults = *open};
@@ -402,7 +403,7 @@ struct fill {
     struct pl_parallel work;   /* it counts the copied records */
     _Atomic uint64_t complete; /* the vaults that have every record */
     atomic_size_t dropped, unreadable;
-    bool garbage;              /* something can be dropped */
+    bool garbage; /* something can be dropped */
 };
 
 static bool needs_copy(void *arg, size_t item)
@@ -516,8 +517,8 @@ static pl_err drop_removed(struct fill *f, const struct pl_register *reg,
         f->work.done++;
         return PL_OK;
     }
-    PL_TRY(pl_asked_about(&x, reg, listed->name, drop_request(reg, promised),
-                          (struct pl_ballot){0}));
+    PL_TRY(
+        pl_asked_about(&x, reg, listed->name, drop_request(reg, promised), (struct pl_ballot){0}));
     PL_TRY(reg->exchange(reg, &x));
     f->dropped += granted_by(&x) != 0;
     return PL_OK;

@@ -263,6 +263,19 @@ static pl_err note_kind(void *arg, const struct pl_store_entry *file)
     return PL_OK;
 }
 
+/* A folder keeps nothing of a record without a key, such as a tracked item's. */
+static bool needs_pull(const struct pass *s, const struct pl_glance *g,
+                       const struct pl_listed *listed)
+{
+    if (g->unsent)
+        return true;
+    if (!listed)
+        return g->cached && s->listing.restarted == s->listing.vaults;
+    if (pl_listed_is_doubted(listed) || lacks_pins(s, listed))
+        return true;
+    return !g->has_id && (g->cached || (listed->has_key && !listed->removed));
+}
+
 /* Notes whether the name needs a pull. `listed` is NULL if no vault has listed it. */
 static void consider(struct pass *s, const struct pl_cache *cache, const char *name,
                      const struct pl_listed *listed)
@@ -270,12 +283,8 @@ static void consider(struct pass *s, const struct pl_cache *cache, const char *n
     struct pl_unchanged same = {0};
     if (!gets_files(s, name))
         return;
-    const bool is_complete = s->listing.restarted == s->listing.vaults;
     const struct pl_glance g = pl_cache_glance(cache, &s->reg, name, listed ? listed->id : NULL);
-    /* A folder keeps nothing of a record without a key, such as a tracked item's. */
-    const bool is_key = listed && listed->has_key && !listed->removed;
-    const bool differs = listed ? !g.has_id && (g.cached || is_key) : g.cached && is_complete;
-    if (differs || g.unsent || (listed && pl_listed_is_doubted(listed)) || lacks_pins(s, listed)) {
+    if (needs_pull(s, &g, listed)) {
         pl_wr_bytes(&s->due, pl_span((const void *)&name, sizeof(name)));
     } else if (s->order->unchanged && !listed && g.cached) {
         (void)snprintf(same.name, sizeof(same.name), "%s", name);

@@ -155,8 +155,7 @@ static enum review_step {
 #define pl_files_read(...) PL_OK
 #define pl_files_replace(...) PL_OK
 #define pl_inventory_track(...) PL_OK
-#define pl_tracked_verify(...) PL_OK
-#define pl_tracking_record(...) PL_OK
+#define pl_review_track(...) PL_OK
 #define pl_tracking_end(...) PL_OK
 #define pl_bundle_parse(...) PL_OK
 #define pl_bundle_wanted(out, bundle) read_claim(out)

@@ -13,7 +13,8 @@ static void print_name(const char *kind, const struct pl_listing *l, const struc
     printf("%s name %s ballot %" PRIu64 ".%" PRIu64 " holders %" PRIx64 " to_pin %" PRIx64
            " removed %d joint %d restoring %d has_key %d policy %s body %s of %zu",
            kind, n->name, n->ballot.serial, n->ballot.round, n->holders, n->to_pin, n->removed,
-           n->joint, n->restoring, n->has_key, n->policy, pl_hex32(n->descriptor).text, n->body_bytes);
+           n->joint, n->restoring, n->has_key, n->policy, pl_hex32(n->descriptor).text,
+           n->body_bytes);
     /* A pin whose copy has ended counts until the next whole listing, unless it can be dropped. */
     printf(" pinned %" PRIx64 " doubted %d promised %" PRIu64 "\n",
            may_drop || !n->removed ? n->pinned : 0, may_drop || !n->removed ? n->doubted : 0,

@@ -1,5 +1,5 @@
 /* Which successors get the parts of a data key. */
-#include "client/threshold/recipients.h"
+#include "client/hsm/recipients.h"
 #include "test.h"
 
 enum { OLD = 1, BETWEEN, NEW, OTHER, BACKUP_S = 1000 };
@@ -70,8 +70,8 @@ TEST(a_successor_gets_parts_only_if_it_has_the_share_and_is_needed)
         const char *members;
         size_t k;
         const char *gets;
-    } rows[] = {{"mmmm", 2, "++++"}, {"mmms", 2, "+++-"},     {"mmmr", 2, "+++-"},
-                {"mmrr", 2, "++++"}, {"rrrs", 2, "+++-"},     {"mmss", 2, "++--"},
+    } rows[] = {{"mmmm", 2, "++++"}, {"mmms", 2, "+++-"},   {"mmmr", 2, "+++-"},
+                {"mmrr", 2, "++++"}, {"rrrs", 2, "+++-"},   {"mmss", 2, "++--"},
                 {"rrrr", 2, "++++"}, {"mmmrr", 3, "+++++"}, {"mmmmr", 3, "++++-"}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct pl_replica member[5];

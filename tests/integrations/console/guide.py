@@ -38,9 +38,9 @@ def check_guide():
     check_principal(browser, ben)
 
 
-def join(name):
+def join(name, *options):
     must('join', 'invitation.json', '--dir', name, '--role', 'creator', '--no-passphrase', '--out', name + '.reply')
-    must('team', 'add', name + '.reply', '--sign-with', 'home/cy/identity.pem')
+    must('team', 'add', *options, name + '.reply', '--sign-with', 'home/cy/identity.pem')
 
 
 def sign_release(browser, passkey, key):
@@ -70,8 +70,7 @@ def check_release(browser, ben):
 
 
 def check_shared_console():
-    join('server')
-    must('team', 'add', '--group', 'auditors', 'server', '--sign-with', 'home/cy/identity.pem')
+    join('server', '--group', 'auditors')
     shared = Administrator('--dir', 'server')
     ben = Passkey(shared, 'ben')
     must('team', 'add', 'ben', '--passkey', 'ben.json', '--sign-with', 'home/cy/identity.pem')

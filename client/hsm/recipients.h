@@ -4,8 +4,8 @@
  * The vaults see to that when they give a successor its place, and the descriptor names it only
  * then. A successor that has restored the member's backup has those subkeys already, so it learns
  * nothing from the parts that it could not learn from the ciphertext. */
-#ifndef PL_CLIENT_THRESHOLD_RECIPIENTS_H
-#define PL_CLIENT_THRESHOLD_RECIPIENTS_H
+#ifndef PL_CLIENT_HSM_RECIPIENTS_H
+#define PL_CLIENT_HSM_RECIPIENTS_H
 
 #include "client/hsm/engine.h"
 #include "policy/team/roster.h"

@@ -1,4 +1,4 @@
-#include "client/threshold/recipients.h"
+#include "client/hsm/recipients.h"
 #include "policy/backup/backup.h"
 
 /* A vault between the two may never have had the key, and `to` may have restored its backup. */
