@@ -93,6 +93,7 @@ static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults
     uint8_t room[PL_VAULTS_MAX * PL_HANDLE_BYTES];
     struct pl_wr handles = pl_wr_fixed(room, sizeof(room));
     const char *why = NULL;
+    const uint32_t min_version = pl_later_minimum(&e->plan, e->plan.min_version);
     PL_EACH_HOLDER(c, e)
         pl_wr_bytes(&handles, PL_ARR(c->holder.handle));
     PL_EACH_HOLDER(c, e) {
@@ -103,7 +104,8 @@ static pl_err review_part(struct verdict *verdict, const struct pl_listed_vaults
     PL_EACH_HOLDER(c, e) {
         if (!why || !awaits(all, c))
             continue;
-        const struct pl_api_operation freeze = pl_later_freeze(later, pl_wr_span(&handles), c->is);
+        const struct pl_api_operation freeze =
+            pl_later_freeze(later, pl_wr_span(&handles), c->is, min_version);
         PL_TRY(pl_listed_hold_back(all->hsm, &c->vault->place, c->holder.handle, &freeze));
     }
     verdict->why = why ? why : verdict->why;

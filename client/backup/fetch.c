@@ -11,6 +11,7 @@
 #include "client/hsm/compat/older.h"
 #include "client/inventory/saved.h"
 #include "client/backup/backup.h"
+#include "private/progress.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -45,6 +46,7 @@ struct fetching {
     struct source source[PL_VAULTS_MAX];
     struct pl_round_request each[PL_VAULTS_MAX];
     struct pl_report report;
+    uint64_t pages; /* so far */
 };
 
 static void fetching_free(struct fetching **f)
@@ -114,6 +116,7 @@ static pl_err take_header(struct fetching *f, size_t i, struct pl_span page)
     PL_REQUIRE(pl_parse(&memory, PL_API_backup_header, &h, pl_json_member(header, "statement")) ==
                    PL_OK,
                VAULT_ANSWER);
+    (void)pl_progress_tell("fetching pages", ++f->pages, 0);
     s->ended = h.last;
     s->spare += f->pass == FIRST && h.cursor <= s->log_size ? 2 : -1;
     kept->n = 0;
@@ -206,7 +209,9 @@ static pl_err run_pass(struct fetching *f, enum pass pass)
         r.vaults |= UINT64_C(1) << i;
         PL_TRY(set_request(f, i));
     }
-    PL_TRY(r.vaults ? pl_round_run(&r, f->d->hsm) : PL_OK);
+    const pl_err e = r.vaults ? pl_round_run(&r, f->d->hsm) : PL_OK;
+    (void)pl_progress_tell(NULL, 0, 0);
+    PL_TRY(e);
     return f->failure == PL_OK ? PL_OK : pl_hsm_explain(f->failure, "%s", f->detail);
 }
 

@@ -2,11 +2,13 @@
 #include "client/approvals/roster_request.h"
 #include "client/backup/backup.h"
 #include "platform/input/input.h"
+#include "private/progress.h"
 
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define NOT_ITS_BACKUP "it is not a backup of the vault that it names"
 
@@ -165,9 +167,19 @@ pl_err pl_backup_reader_open(struct pl_backup_reader *out, const struct pl_backu
     return PL_OK;
 }
 
+static void tell_progress(const struct pl_backup_reader *r)
+{
+    struct stat file;
+    const off_t at = ftello(r->file);
+    if (at >= 0 && fstat(fileno(r->file), &file) == 0)
+        (void)pl_progress_tell("KiB of one vault's backup:", (uint64_t)at >> 10,
+                               (uint64_t)file.st_size >> 10);
+}
+
 pl_err pl_backup_reader_next(struct pl_backup_reader *r)
 {
     PL_TRY(read_line(r));
+    tell_progress(r);
     pl_page_free(&r->page);
     pl_err e = pl_page_load(&r->page, r->set->crypto, &r->parts, r->line);
     if (pl_err_code(e) == PL_E_BACKUP_DAMAGED)
@@ -185,8 +197,10 @@ pl_err pl_backup_reader_next(struct pl_backup_reader *r)
 
 void pl_backup_reader_close(struct pl_backup_reader *r)
 {
-    if (r->file)
+    if (r->file) {
         (void)fclose(r->file);
+        (void)pl_progress_tell(NULL, 0, 0);
+    }
     free(r->buffer);
     pl_page_free(&r->page);
     pl_parts_free(&r->parts);

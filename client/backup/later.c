@@ -1,4 +1,5 @@
 #include "client/backup/later.h"
+#include "client/holds/numbered.h"
 #include "client/inventory/health.h"
 
 #include <string.h>
@@ -13,6 +14,7 @@ pl_err pl_later_gather(struct pl_later *l, struct pl_hsm *hsm, const struct pl_h
 {
     uint8_t ids[PL_VAULTS_MAX][PL_ID_BYTES];
     struct pl_wr unread = pl_wr_fixed(ids[0], sizeof(ids));
+    l->vaults_remember = pl_hsm_numbers_holds(hsm);
     PL_TRY(pl_numbered_set_fetch(&l->vaults, &unread, hsm));
     PL_TRY(hsm->folder ? pl_numbered_set_read(&l->stored, hsm->folder) : PL_OK);
     for (size_t i = 0; i < inventory->summary.members; i++) {
@@ -81,12 +83,23 @@ static const struct pl_numbered *find_missed(const struct pl_later *l, struct pl
     return lacks(copy, live) ? live : NULL;
 }
 
+uint32_t pl_later_minimum(const struct pl_plan *p, uint64_t recorded)
+{
+    uint32_t highest = (uint32_t)recorded;
+    PL_EACH_COPY(copy, p)
+        if (copy->role == PL_ROLE_HOLDER && copy->min_version > highest)
+            highest = copy->min_version;
+    return highest;
+}
+
 struct pl_api_operation pl_later_freeze(const struct pl_later *l, struct pl_span handles,
-                                        const struct pl_copy *copy)
+                                        const struct pl_copy *copy, uint32_t min_version)
 {
     const struct pl_numbered *policy = find_missed(l, handles, copy, PL_NUMBERED_POLICY);
-    const uint32_t missed =
-        pl_numbered_level(find_missed(l, handles, copy, PL_NUMBERED_MIN_VERSION));
+    uint32_t missed = pl_numbered_level(find_missed(l, handles, copy, PL_NUMBERED_MIN_VERSION));
+    if (l->vaults_remember && copy->min_version && min_version > copy->min_version &&
+        min_version > missed)
+        missed = min_version;
     const uint32_t level = missed < copy->version ? missed : copy->version;
     struct pl_api_operation freeze = {.has_missed_policy = policy != NULL,
                                       .has_missed_min_version = level != 0,

@@ -174,13 +174,14 @@ static const char *verdict(const struct review *r, const struct pl_custody *c,
 
 static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const char *why)
 {
+    const uint32_t min_version = pl_later_minimum(&c->plan, c->wanted.m.min_version);
     bool any = false;
     PL_EACH_COPY(copy, &c->plan) {
         if (!why || !awaits(r, copy))
             continue;
         uint8_t room[HANDLES_BYTES];
         const struct pl_api_operation freeze =
-            pl_later_freeze(&r->later, handles_of(room, c, copy), copy);
+            pl_later_freeze(&r->later, handles_of(room, c, copy), copy, min_version);
         PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica, &freeze));
         any = true;
     }
@@ -454,6 +455,7 @@ static pl_err review_claim(struct review *r, const struct difference *d)
         claimed.m.min_version <= 1)
         return PL_OK;
     PL_TRY(survey(&c, r, d->name, d->known));
+    c.wanted.m.min_version = claimed.m.min_version;
     PL_EACH_COPY(copy, &c.plan)
         if (awaits(r, copy) && copy->min_version && copy->min_version < claimed.m.min_version)
             return keep_frozen(

@@ -20,12 +20,10 @@ bool pl_successor_has_share(const struct pl_chain *chain, const uint8_t from[sta
     return restore && created_s > 0 && created_s <= restore->date && has_replaced(chain, from, to);
 }
 
-/* A wrap needs k + 1 members. If that many have survived, they may have an epoch that the backup
- * lacks, and a successor must not see the parts of its data keys. */
 bool pl_member_gets_parts(const struct pl_replica *member, size_t n, size_t k, size_t m)
 {
     size_t survivors = 0;
     for (size_t i = 0; i < n; i++)
         survivors += !member[i].successor;
-    return !member[m].successor || (member[m].has_share && survivors <= k);
+    return !member[m].successor || (member[m].has_share && pl_needs_successors(survivors, k));
 }

@@ -15,6 +15,10 @@
 bool pl_successor_has_share(const struct pl_chain *chain, const uint8_t from[static PL_ID_BYTES],
                             const uint8_t to[static PL_ID_BYTES], int64_t created_s);
 
+/* A wrap needs k + 1 members. If that many have survived, they may have an epoch that the backup
+ * lacks, and a successor must not see the parts of its data keys. */
+static inline bool pl_needs_successors(size_t survivors, size_t k) { return survivors <= k; }
+
 /* Whether member m of a k-of-n key gets parts for a wrap. */
 bool pl_member_gets_parts(const struct pl_replica *member, size_t n, size_t k, size_t m);
 

@@ -1,4 +1,5 @@
 /* The members of a threshold key: which of them have a usable share. */
+#include "client/hsm/recipients.h"
 #include "client/inventory/health.h"
 
 /* Members that have voted can still follow the newer share, but restored ones cannot. */
@@ -26,6 +27,19 @@ static void fail_unusable(struct pl_copy_health *c, const struct pl_copy *member
                        "a reshare or rotation is unfinished");
 }
 
+/* Whether a wrap sends this successor its parts. */
+static bool gets_parts(const struct pl_health *h, const struct pl_health_entry *e,
+                       const struct pl_copy_health *c)
+{
+    const struct pl_vault_list *list = h->hsm->anchor->list;
+    size_t survivors = 0;
+    PL_EACH_HOLDER(other, e)
+        survivors += !other->is->successor;
+    return list && pl_needs_successors(survivors, e->key.threshold) &&
+           pl_successor_has_share(&list->chain, c->is->vault_id, c->vault->place.vault_id,
+                                  e->created_s);
+}
+
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_plan *p = &e->plan;
@@ -40,7 +54,8 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             fail_unusable(c, member);
         } else if (is->successor && c->at_restored && is->frozen_by == PL_FROZEN_ON_REQUEST) {
             e->dormant = true; /* its share is intact, so nobody should unfreeze it for a repair */
-        } else if (is->successor && e->kind == PL_KIND_THRESHOLD_ENCRYPTION) {
+        } else if (is->successor && e->kind == PL_KIND_THRESHOLD_ENCRYPTION &&
+                   !gets_parts(h, e, c)) {
             pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER),
                            "this successor cannot wrap before a repair");
             p->resharing = true;

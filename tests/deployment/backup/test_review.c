@@ -26,6 +26,8 @@ struct later {
 
 static struct later given;
 static unsigned frozen;
+static const struct pl_api_operation *told; /* by the last freeze */
+static uint64_t told_minimum;
 static bool has_name_again;
 
 static void describe_other(struct pl_plan *plan)
@@ -49,6 +51,7 @@ static pl_err open_described(struct pl_custody *c, struct pl_run *run,
     copy[2] =
         (struct pl_copy)COPY(3, .state = PL_COPY_ACTIVE, .min_version = 2 - given.lower_minimum);
     copy[3] = (struct pl_copy)COPY(4, .min_version = given.survivors_minimum, .gone = given.gone);
+    copy[0].version = copy[1].version = 4;
     if (!given.silent)
         copy[3].state = given.survivor ? given.survivor : PL_COPY_ACTIVE;
     if (given.former)
@@ -143,7 +146,7 @@ static enum review_step {
 #define pl_custody_open       open_described
 #define pl_custody_close      leave_open
 #define pl_custody_survey(c)  PL_OK
-#define pl_review_freeze(...) (frozen++, FAILS_IF(given.freeze_fails, DENIED))
+#define pl_review_freeze(hsm, at, freeze) (told = (freeze), told_minimum = told ? told->missed_min_version : 0, frozen++, FAILS_IF(given.freeze_fails, DENIED))
 #define pl_kinship_of(...) (given.is_reshared ? PL_KIN_LATER : PL_KIN_NONE)
 #define pl_was_created_before(known, than) (pl_span_is(than, "saved") && given.is_older)
 #define pl_bundle_file(bundle, kind) ((kind) == PL_STORE_WANTED ? saved.wanted : saved_file())
@@ -266,6 +269,32 @@ TEST(a_retirement_by_the_creator_outlasts_the_restore)
         CHECK_OK(review_claim(&r, &(struct difference){.name = "key", .known = PL_LIT("saved")}));
         CHECK(frozen == (minimum == 3 ? STAYS_FROZEN : SERVES));
     }
+}
+
+static uint64_t minimum_told(struct later facts, bool is_claim, bool vaults_remember)
+{
+    const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct review r = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                       .order = {.vault = vault, .vaults = 2},
+                       .later.vaults_remember = vaults_remember};
+    given = facts;
+    told_minimum = UINT64_MAX;
+    if (is_claim)
+        CHECK_OK(review_claim(&r, &(struct difference){.name = "key", .known = PL_LIT("saved")}));
+    else
+        CHECK_OK(review_key(&(struct pl_each_key){.arg = &r}, "key"));
+    return told_minimum;
+}
+
+TEST(the_freeze_tells_the_vault_of_a_retirement_from_every_source)
+{
+    CHECK(minimum_told((struct later){.wanted_minimum = 3}, false, true) == 3);
+    CHECK(minimum_told((struct later){.wanted_minimum = 3}, true, true) == 3);
+    CHECK(minimum_told((struct later){.survivors_minimum = 3}, false, true) == 3);
+    CHECK(minimum_told((struct later){.survivors_minimum = 3, .wanted_minimum = 4}, false, true) == 4);
+    CHECK(minimum_told((struct later){.wanted_minimum = 9}, false, true) == 4);
+    CHECK(minimum_told((struct later){.wanted = PL_HSM_FREEZE}, false, true) == 0);
+    CHECK(minimum_told((struct later){.wanted_minimum = 3}, false, false) == 0);
 }
 
 TEST(the_backup_overwrites_no_later_record_and_none_of_another_key)

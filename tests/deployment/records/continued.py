@@ -130,6 +130,8 @@ def restore(team):
     results = {use: agent.put(use, **{field: TEXT}) for use, field in uses.items()}
     ok('it signs and encrypts before the repair', all(status == 200 for status, _ in results.values()), results)
     ok('and writes secrets', agent.http('POST', '/v1/secret/data/1', json.dumps({'data': {'n': 'new'}}))[0] == 200)
+    verdicts = {item['name']: item['verdict'] for item in team.status('ann')['items']}
+    ok('the status calls nothing unavailable', 'key-2' in verdicts and 'unavailable' not in verdicts.values(), verdicts)
     step('ben', 'approve', 'restore.json')
     team.does('ann', 'repair', '--all')
     ok("afterwards the backup's records are dropped", 'inherited' not in agrees(team, 'after the restore'))

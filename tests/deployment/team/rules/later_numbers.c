@@ -58,7 +58,7 @@ TEST(a_missed_minimum_version_is_at_most_the_newest_of_the_copy)
     struct pl_numbered hold = {.subject = PL_NUMBERED_MIN_VERSION, .number = 1, .result = {0xff}};
     const struct pl_later later = {.stored = {&hold, 1}};
     const struct pl_copy copy = {.version = 3, .min_version = 1};
-    CHECK(pl_later_freeze(&later, PL_ARR(handle), &copy).missed_min_version == 3);
+    CHECK(pl_later_freeze(&later, PL_ARR(handle), &copy, 0).missed_min_version == 3);
 }
 
 TEST(a_stored_hold_can_add_a_restriction_but_end_none)
