@@ -152,9 +152,8 @@ def total():
     done = team.at('ben', 'key', 'recover', '--key', 'private')
     ok("the stored report has the signer's loss", 'private was lost with the vaults' in done.stderr, said(done))
     check_called_lost(team, 'after the confirmation')
-    team.at('ben', 'wrap', '--key', 'orders', input='data')
-    for response in encrypt(agent, 'cards'), put(agent, 'db', 'early'):
-        ok('until the repair, the agent names it', response[0] == 503 and 'repair --all' in str(response), response)
+    done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
+    ok('wraps succeed before the repair', done.returncode == 0 and response[0] == 200, done.stderr, response)
     team.at('ann', 'repair', '--all')
 
     done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
