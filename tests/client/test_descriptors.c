@@ -175,6 +175,37 @@ TEST(a_listed_successor_stands_for_one_entry_whose_vault_has_left)
         vault_of_entry(0) == 4 && vault_of_entry(1) == 2);
 }
 
+__typeof__(pl_hsm_key_close) __real_pl_hsm_key_close;
+
+/* The fourth vault has replaced the first, and has restored a backup with the date 1. */
+static bool successor_has_share(int64_t created_s)
+{
+    struct pl_roster before = {.m.vaults = {client.vault, LISTED - 1}};
+    struct pl_hsm_key *key = NULL;
+    members();
+    d.said[0].has_created_earliest = true;
+    d.said[0].created_earliest = created_s;
+    const struct pl_span text = draft_text(&d);
+    unlist(A);
+    client_succeed(1, 4);
+    client_restore(3);
+    client.roster.m.successors.v = client.succession;
+    client.roster.m.successors.n = 1;
+    client.list.chain = (struct pl_chain){(struct pl_roster *[]){&before, &client.roster}, 2, 2};
+    client.hsm.io_app = &client.app;
+    if (!CHECK_OK(pl_hsm_key_load(&key, &client.hsm, text.p, text.n, "db")))
+        return false;
+    const bool has_share = CHECK(key->replica[0].successor) && key->replica[0].has_share;
+    __real_pl_hsm_key_close(key);
+    return has_share;
+}
+
+TEST(a_successor_has_no_share_of_a_key_that_is_newer_than_its_backup)
+{
+    ROW(successor_has_share(1));
+    ROW(!successor_has_share(2));
+}
+
 TEST(other_shares_continue_a_secret_only_under_its_name_and_binding)
 {
     static const struct {

@@ -286,6 +286,7 @@ static void leased_for(int64_t seconds)
 
 static void pulled(void) { leased_for(0); }
 static pl_err keep(void) { return pl_sync_keep(&record); }
+static pl_err finish(void) { return pl_sync_finish(&record); }
 
 static bool overrides(void (*urge)(struct pl_sync *r))
 {
@@ -333,6 +334,13 @@ TEST(a_write_keeps_the_records_maker_and_its_pinned_key)
     ROW(pulled(), reshare(), pins_now = PL_PINS_DISPUTED, FAILS(keep(), RECORD_OTHER_KEY));
     ROW(pulled(), pin(PL_PINS_AGREE, &files), put(&files, "transit", PL_LIT("{\"older\":[]}")),
         FAILS(keep(), RECORD_OTHER_KEY) && !written.hold_s);
+}
+
+/* The write that ends the lease gives the other key its pins. */
+TEST(a_single_write_takes_a_lease_only_if_it_replaces_the_pinned_key)
+{
+    ROW(pulled(), pin(PL_PINS_AGREE, &files), finish() == PL_OK && !record.held);
+    ROW(pulled(), reshare(), finish() == PL_OK && record.held);
 }
 
 TEST(a_name_is_freed_only_when_its_key_is_gone)

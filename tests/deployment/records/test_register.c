@@ -385,6 +385,27 @@ TEST(a_new_vault_gets_the_records_of_every_page)
     }
 }
 
+static void publish_between_pages(size_t vault, struct pl_api_record_page *page)
+{
+    (void)vault;
+    if (page->more)
+        world_publish(1, true);
+}
+
+TEST(a_fenced_listing_ends_when_the_roster_changes_between_its_pages)
+{
+    struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
+    char name[32];
+    begin(1);
+    for (size_t i = 0; i <= PL_RECORD_PAGE; i++) {
+        snprintf(name, sizeof(name), "key%zu", i);
+        CHECK_OK(put(ann, name, "one"));
+    }
+    world.tamper = publish_between_pages;
+    CHECK(pl_err_code(pl_register_list(&ann, &listing)) == PL_E_RECORD_ROSTER);
+    end();
+}
+
 /* As an administrator's requests pass the refusal of vaults that await a restore. */
 static pl_err despite_restore(const struct pl_register *reg, struct pl_asked *x)
 {

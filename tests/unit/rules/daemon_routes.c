@@ -87,12 +87,16 @@ TEST(a_value_is_accepted_only_after_witnesses_have_confirmed_the_roster)
     ROW(OUTCOME_UNKNOWN, vd.overdue_size = disk.durable + 1);
 }
 
+/* The last request repeats the first, so its answer does not depend on the newest entry. */
 static pl_err send_in_batch(void)
 {
-    struct pl_wr one = row_buffer();
+    struct pl_wr one = row_buffer(), other = row_buffer();
     CHECK_OK(pl_api_write_record_request(&one, &record));
+    record.id[1] = record.address[1] = 1;
+    CHECK_OK(pl_api_write_record_request(&other, &record));
+    const struct pl_span requests[] = {pl_wr_span(&one), pl_wr_span(&other), pl_wr_span(&one)};
     const struct pl_api_record_batch m = {.has_promises = record.has_value,
-                                          .requests = {(struct pl_span[]){pl_wr_span(&one)}, 1}};
+                                          .requests = {requests, 3}};
     output.n = 0;
     CHECK_OK(pl_api_write_record_batch(&output, &m));
     return serve("POST", record_path, pl_wr_span(&output));
