@@ -1,6 +1,7 @@
 /* The members of a threshold key: which of them have a usable share. */
 #include "client/hsm/recipients.h"
 #include "client/inventory/health.h"
+#include "client/vault_list/list.h"
 
 /* Members that have voted can still follow the newer share, but restored ones cannot. */
 static bool is_survivor_ahead(const struct pl_plan *p, const struct pl_copy *member)

@@ -26,9 +26,14 @@ struct later {
 
 static struct later given;
 static unsigned frozen;
-static const struct pl_api_operation *told; /* by the last freeze */
-static uint64_t told_minimum;
+static uint64_t told_minimum; /* by the last freeze */
 static bool has_name_again;
+
+static void note_freeze(const struct pl_api_operation *freeze)
+{
+    told_minimum = freeze ? freeze->missed_min_version : 0;
+    frozen++;
+}
 
 static void describe_other(struct pl_plan *plan)
 {
@@ -146,7 +151,7 @@ static enum review_step {
 #define pl_custody_open       open_described
 #define pl_custody_close      leave_open
 #define pl_custody_survey(c)  PL_OK
-#define pl_review_freeze(hsm, at, freeze) (told = (freeze), told_minimum = told ? told->missed_min_version : 0, frozen++, FAILS_IF(given.freeze_fails, DENIED))
+#define pl_review_freeze(hsm, at, freeze) (note_freeze(freeze), FAILS_IF(given.freeze_fails, DENIED))
 #define pl_kinship_of(...) (given.is_reshared ? PL_KIN_LATER : PL_KIN_NONE)
 #define pl_was_created_before(known, than) (pl_span_is(than, "saved") && given.is_older)
 #define pl_bundle_file(bundle, kind) ((kind) == PL_STORE_WANTED ? saved.wanted : saved_file())
@@ -291,7 +296,8 @@ TEST(the_freeze_tells_the_vault_of_a_retirement_from_every_source)
     CHECK(minimum_told((struct later){.wanted_minimum = 3}, false, true) == 3);
     CHECK(minimum_told((struct later){.wanted_minimum = 3}, true, true) == 3);
     CHECK(minimum_told((struct later){.survivors_minimum = 3}, false, true) == 3);
-    CHECK(minimum_told((struct later){.survivors_minimum = 3, .wanted_minimum = 4}, false, true) == 4);
+    const struct later both = {.survivors_minimum = 3, .wanted_minimum = 4};
+    CHECK(minimum_told(both, false, true) == 4);
     CHECK(minimum_told((struct later){.wanted_minimum = 9}, false, true) == 4);
     CHECK(minimum_told((struct later){.wanted = PL_HSM_FREEZE}, false, true) == 0);
     CHECK(minimum_told((struct later){.wanted_minimum = 3}, false, false) == 0);

@@ -61,7 +61,7 @@ def test():
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     expect('a backup restores them', room, 'ann', 'get', 'three')
     expect('they can be removed', room, 'ann', 'put', '', widened)
-    expect('and a sweep keeps those removals, since an earlier backup has the values', room, 'ann', 'sweep', '', widened)
+    expect('and a sweep keeps those removals, since a backup has the values', room, 'ann', 'sweep', '', widened)
 
     former = team.hosts[0]
     former.kill()

@@ -13,7 +13,7 @@ from harness.constellation import replace, stop, vaults
 from harness.killing import can_kill, kill
 from harness.parcel import Courier, copies
 from harness.points import Points, run_counted
-from harness.reference import Reference, WithVaults, b64, end, ok, path, play, read, said, skip, write
+from harness.reference import Reference, WithVaults, b64, end, ok, play, read, said, write
 from harness.simulator_control import IS_SIMULATED
 
 IDLE_S, ROSTER_S = 6, 6
