@@ -36,7 +36,7 @@ results = []
 
 
 def set_up():
-    for folder in '.ci', 'ci', 'build/bin', 'docs', 'tests/fuzz':
+    for folder in '.ci', 'ci', 'build/bin', 'docs/man', 'tests/fuzz':
         os.makedirs(folder)
     for name in RUNNER:
         shutil.copy(SOURCE / name, name)
