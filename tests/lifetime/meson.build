@@ -12,7 +12,7 @@ lifetime_runs = {
   'lifetime_disasters': ['--disasters', '--seeds', '3', '--repeat', '0'],
   'lifetime_upkeep': ['--upkeep', '--seeds', '1-4', '--repeat', '0'],
   'lifetime_customers': ['--customers', '--seeds', '300-301', '--repeat', '0'],
-  'lifetime_undo': ['--undo', '--seeds', '1-12', '--repeat', '0'],
+  'lifetime_undo': ['--undo', '--seeds', '1-4', '--repeat', '0'],
   'lifetime_undo_pairs': ['--undo', '--seeds', '1-49', '--repeat', '0', '--resume'],
   'lifetime_scenarios': [meson.current_source_dir() / 'scenarios', '--resume'],
   'lifetime_tours': ['--tour', 'all', '--resume'],
