@@ -112,8 +112,9 @@ def measure_pleiad(w: Any, row: Row, keys: int, rounds: int, connections: int) -
     with deployment.reference(w) as home, kv.agent(w, home, connections) as agent:
         application, operator = Application(agent, keys), Operator(w, home, row)
         del agent.pids[1:]  # the vaults' processes will be replaced
+        # A running maintainer would have noted each key's policy, and filled any place that a busy vault has missed.
+        operator.run('maintainer', 'repair', '--all')
         deployment.require_custody(w, f'{home}/agent1', 'key-*', deployment.THRESHOLD)
-        operator.run('maintainer', 'repair', '--all')  # A running maintainer would have noted each key's policy.
         operator.step("an administrator's first status", 1, 'ben', 'status')
         operator.step('a repeated status', rounds, 'ben', 'status')
         operator.step('repair with nothing to do', rounds, 'maintainer', 'repair', '--all')
