@@ -209,6 +209,8 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         PL_TRY(pl_health_vault(&vault, h, &at.place));
         struct pl_copy_health *c = pl_entry_add_copy(e, vault);
         c->is->successor = at_successor;
+        if (at_successor)
+            c->got_key_s = pl_earliest_creation_time(&d->m.vaults.v[i]);
         c->at_restored = pl_roster_may_have_restored(pl_anchor_roster(h->hsm->anchor),
                                                      at.place.vault_id, at_successor);
         memcpy(c->is->vault_id, d->m.vaults.v[i].vault_id, PL_ID_BYTES);

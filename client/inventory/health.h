@@ -102,7 +102,8 @@ struct pl_copy_health {
      * says of the copy. `successor` is set if those are different vaults. */
     struct pl_copy *is;
     struct pl_health_vault *vault;
-    bool at_restored; /* it may be from a backup */
+    bool at_restored;  /* it may be from a backup */
+    int64_t got_key_s; /* at the earliest, at the vault that a successor has replaced */
     int64_t expires_s;
     const char *kek_state;
     uint32_t epochs;     /* the number of a threshold key's versions that are not derived */

@@ -38,7 +38,7 @@ static bool gets_parts(const struct pl_health *h, const struct pl_health_entry *
         survivors += !other->is->successor;
     return list && pl_needs_successors(survivors, e->key.threshold) &&
            pl_successor_has_share(&list->chain, c->is->vault_id, c->vault->place.vault_id,
-                                  e->created_s);
+                                  c->got_key_s);
 }
 
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)

@@ -293,6 +293,14 @@ static bool has_same_file(const struct pl_sources *s, const struct pl_named *nam
            !is_foreign(s->report, d);
 }
 
+/* An abridged descriptor lacks the statements from which an entry takes these times. */
+static void take_times(struct pl_health_entry *e, const struct pl_abridged *rest)
+{
+    e->created_s = rest->created_s;
+    PL_EACH_HOLDER(c, e)
+        c->got_key_s = rest->got_key_s[c - e->copy];
+}
+
 static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struct pl_value *v,
                        struct pl_bundle *b)
 {
@@ -310,7 +318,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     struct pl_health_entry *entry = named->recorded;
     const uint8_t *sha256 = v->abridged ? rest.sha256 : key->sha256;
     if (v->abridged)
-        entry->created_s = rest.created_s;
+        take_times(entry, &rest);
     if (!s->rereading) {
         memcpy(named->sha256, sha256, sizeof(named->sha256));
         named->writes = b->version;

@@ -1,5 +1,7 @@
 /* What a client checks in a descriptor before it contacts a vault. */
 #include "client/ask.h"
+#include "client/records/register/abridged.h"
+#include "client/records/sync/bundle.h"
 #include "client/records/sync/lineage.h"
 #include "tests/client/rows.h"
 
@@ -222,4 +224,29 @@ TEST(other_shares_continue_a_secret_only_under_its_name_and_binding)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         CHECK(pl_kinship(&rows[0].other, &rows[i].other) == rows[i].kin);
+}
+
+TEST(an_abridged_descriptor_tells_when_each_holder_got_the_key)
+{
+    struct pl_bundle bundle PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_wr abridged PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_descriptor read PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_abridged rest;
+    members();
+    for (int i = 0; i < 3; i++) {
+        d.said[i].has_created_earliest = d.said[i].has_created_latest = true;
+        d.said[i].created_earliest = 100 + i;
+        d.said[i].created_latest = 200;
+    }
+    CHECK_OK(pl_bundle_put(&bundle, client.app.crypto, pl_store_row(PL_STORE_KEY)->suffix,
+                           draft_text(&d)));
+    CHECK_OK(pl_bundle_write(&whole, &bundle));
+    const struct pl_value value = {.name = "db", .payload = pl_wr_span(&whole)};
+    CHECK_OK(pl_abridge(&abridged, client.app.crypto, &value));
+    NEED(CHECK_OK(pl_abridged_read(&read, &rest, "db",
+                                   pl_payload_file(pl_wr_span(&abridged), PL_STORE_KEY))));
+    CHECK(rest.created_s == 150);
+    for (int i = 0; i < 3; i++)
+        CHECK(rest.got_key_s[i] == 100 + i);
 }

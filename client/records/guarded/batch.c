@@ -195,7 +195,7 @@ static pl_err copy_batch(void *arg, struct pl_register *reg, size_t number)
     PL_REQUIRE(record, NO_MEMORY);
     for (size_t i = 0; i < n; i++) {
         record[i].listed = plan->l->name[plan->item[first + i]];
-        record[i].cell = pl_guarded_cell_of(reg, record[i].listed);
+        record[i].cell = pl_cell_from_listing(reg, record[i].listed);
         b.active[i] = &record[i];
     }
     for (unsigned pass = 0; pass < PASSES && b.n && e == PL_OK; pass++) {

@@ -29,14 +29,6 @@ void pl_failures_end(struct pl_failures *failures) { pl_attempts_end(&failures->
 
 /* ---- Copying --------------------------------------------------------------------------------- */
 
-struct pl_cell pl_guarded_cell_of(const struct pl_register *reg, const struct pl_listed *listed)
-{
-    struct pl_cell cell = pl_cell_named(listed->name);
-    for (size_t i = 0; listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
-        cell.promised[i] = listed->promised;
-    return cell;
-}
-
 /* `digest` names the body that is expected, and afterwards the one that was found. */
 static pl_err copy_once(bool *out_done, struct pl_proposal *p, enum pl_copy_goal goal,
                         uint8_t digest[static 32])

@@ -95,9 +95,6 @@ enum pl_copy_goal {
 PL_CHECKED pl_err pl_guarded_copy_until(const struct pl_register *reg, struct pl_cell *cell,
                                         enum pl_copy_goal goal, const uint8_t *digest);
 
-/* The cell with which a copy of a listed record begins. */
-struct pl_cell pl_guarded_cell_of(const struct pl_register *reg, const struct pl_listed *listed);
-
 /* ---- batch.c --------------------------------------------------------------------------------- */
 
 struct pl_batched {

@@ -52,7 +52,7 @@ static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 {
     struct pass *s = arg;
     struct pl_listed *listed = s->l->name[item];
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_guarded_cell_of(reg, listed);
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_from_listing(reg, listed);
     PL_TRY(pl_guarded_copy_until(reg, &cell, PL_COPY_EVERYWHERE, listed->descriptor));
     memcpy(listed->policy, cell.value.policy, sizeof(listed->policy));
     if (*cell.value.policy) {

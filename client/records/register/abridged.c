@@ -1,7 +1,7 @@
 /* The encoding is
  *
  *     32 sha256, i64 created, u8 type, u8 k, u8 vacancies, 32 key id, u8 n,
- *     and for each vault {32 vault id, 16 handle, vec first endpoint with a zero byte}
+ *     and for each vault {32 vault id, 16 handle, i64 got key, vec first endpoint with a zero byte}
  */
 #include "client/records/register/abridged.h"
 #include "client/records/sync/bundle.h"
@@ -25,6 +25,7 @@ static void write_descriptor(struct pl_wr *w, const struct pl_descriptor *d,
         const char *endpoint = v->endpoints.n ? (const char *)v->endpoints.v->p : "";
         pl_wr_bytes(w, PL_ARR(v->vault_id));
         pl_wr_bytes(w, PL_ARR(v->handle));
+        pl_wr_be64(w, (uint64_t)pl_earliest_creation_time(v));
         pl_wr_vec(w, pl_span(endpoint, strlen(endpoint) + 1));
     }
 }
@@ -66,6 +67,7 @@ pl_err pl_abridged_read(struct pl_descriptor *out, struct pl_abridged *out_rest,
     for (size_t i = 0; i < n; i++) {
         pl_rd_copy(&r, vault[i].vault_id, sizeof(vault[i].vault_id));
         pl_rd_copy(&r, vault[i].handle, sizeof(vault[i].handle));
+        out_rest->got_key_s[i] = (int64_t)pl_rd_be64(&r);
         const struct pl_span text = pl_rd_vec(&r, pl_rd_left(&r));
         PL_REQUIRE(text.n && text.p[text.n - 1] == '\0', RECORD_ALTERED);
         endpoint[i] = pl_span(text.p, text.n - 1);

@@ -199,11 +199,10 @@ pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherit
                           const struct pl_listed *listed)
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = pl_cell_named(record->name);
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) =
+        listed ? pl_cell_from_listing(reg, listed) : pl_cell_named(record->name);
     if (listed)
         memcpy(cell.value.id, listed->id, sizeof(listed->id));
-    for (size_t i = 0; listed && listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
-        cell.promised[i] = listed->promised;
     PL_TRY(pl_inherited_read(&value, reg, record));
     return pl_register_swap(reg, &cell, &value);
 }

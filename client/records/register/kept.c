@@ -161,32 +161,12 @@ static pl_err without_contents(struct pl_wr *out, struct pl_kv_entry *entry,
     return pl_kv_entry_write_as_read(out, entry);
 }
 
-/* The payload is {32 address, 32 predecessor, u8 claim}. */
-static pl_err keep_inherited(struct keeper *k, const struct pl_inherited *record, unsigned flags)
-{
-    uint8_t room[sizeof(record->address) + sizeof(record->from) + 1];
-    struct pl_wr payload = pl_wr_fixed(room, sizeof(room));
-    pl_wr_bytes(&payload, PL_ARR(record->address));
-    pl_wr_bytes(&payload, PL_ARR(record->from));
-    pl_wr_u8(&payload, record->claim);
-    struct pl_value v = {.removed = record->removed,
-                         .vouched = record->admin,
-                         .ballot = record->ballot,
-                         .payload = pl_wr_span(&payload)};
-    memcpy(v.name, record->name, sizeof(v.name));
-    memcpy(v.id, record->id, sizeof(v.id));
-    memcpy(v.maker, record->maker, sizeof(v.maker));
-    const struct pl_slot_facts facts = {.value = &v, .doubted = record->doubted};
-    return pl_kept_slots_put(&k->kept, record->vault, record->address, &facts,
-                             flags | PL_KEPT_INHERITED);
-}
-
 /* Writers sweep the promises of guarded records themselves, so those are left out. */
 static pl_err keep_promise(struct keeper *k, size_t vault, const uint8_t address[static 32])
 {
-    const struct pl_value v = {.name = "promise", .payload = pl_span(address, 32)};
-    const struct pl_slot_facts facts = {.value = k->listing->guarded ? NULL : &v};
-    return pl_kept_slots_put(&k->kept, vault, address, &facts, PL_KEPT_PROMISE | PL_KEPT_GARBAGE);
+    const struct pl_slot_facts promise = {0};
+    return pl_kept_slots_put(&k->kept, vault, address, k->listing->guarded ? NULL : &promise,
+                             PL_KEPT_GARBAGE);
 }
 
 static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_record_slot *slot,
@@ -194,8 +174,11 @@ static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_reco
 {
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     unsigned flags = slot->pin.n && !slot->pin.v->has_handle ? PL_KEPT_DORMANT : 0;
-    if (facts.inherited)
-        return keep_inherited(k, facts.inherited, flags);
+    if (facts.inherited) {
+        facts = (struct pl_slot_facts){.inherited = facts.inherited,
+                                       .doubted = facts.inherited->doubted};
+        return pl_kept_slots_put(&k->kept, vault, facts.inherited->address, &facts, flags);
+    }
     if (!facts.value) { /* anything but a promise would need its bytes */
         PL_REQUIRE(!slot->serial && !slot->pin.n, RECORD_ALTERED);
         return keep_promise(k, vault, slot->address);
@@ -217,29 +200,25 @@ static void on_slot(struct pl_list_watcher *w, size_t vault, const struct pl_api
     if (keep_slot(k, vault, slot, *facts) == PL_OK)
         return;
     k->unkept |= UINT64_C(1) << vault;
-    if (pl_kept_slots_put(&k->kept, vault, slot->address, &(struct pl_slot_facts){0}, 0) != PL_OK)
+    if (pl_kept_slots_put(&k->kept, vault, slot->address, NULL, 0) != PL_OK)
         k->lacks_memory = true;
 }
 
 /* ---- What they have listed before ------------------------------------------------------------ */
 
 static pl_err note_doubtful(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
-                            struct pl_slot_facts *facts)
+                            struct pl_kept_content *content)
 {
     struct keeper *k = arg;
-    struct pl_rd payload = pl_rd(facts->value->payload);
-    bool has_address = false;
     PL_REQUIRE(k->doubtfuls < DOUBTFUL_MAX, LIST_LONG);
     struct doubtful *d = &k->doubtful[k->doubtfuls++];
     *d = (struct doubtful){0};
-    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++) {
+    for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++)
         d->vaults |= vaults[flags];
-        has_address |= vaults[flags] && (flags & (PL_KEPT_PROMISE | PL_KEPT_INHERITED));
-    }
-    if (has_address)
-        pl_rd_copy(&payload, d->address, sizeof(d->address));
+    if (content->facts.value)
+        memcpy(d->name, content->value.name, sizeof(d->name));
     else
-        memcpy(d->name, facts->value->name, sizeof(d->name));
+        memcpy(d->address, content->address, sizeof(d->address));
     return PL_OK;
 }
 
@@ -281,40 +260,30 @@ static pl_err read_again(struct keeper *k, const struct doubtful *d)
     return PL_OK;
 }
 
-static pl_err replay_inherited(const struct keeper *k, uint64_t vaults,
-                               const struct pl_slot_facts *facts)
+static pl_err replay_inherited(const struct keeper *k, uint64_t vaults, struct pl_inherited record)
 {
-    const struct pl_value *v = facts->value;
-    struct pl_rd payload = pl_rd(v->payload);
-    struct pl_inherited record = {
-        .ballot = v->ballot, .admin = v->vouched, .removed = v->removed, .doubted = facts->doubted};
-    memcpy(record.name, v->name, sizeof(record.name));
-    memcpy(record.id, v->id, sizeof(record.id));
-    memcpy(record.maker, v->maker, sizeof(record.maker));
-    pl_rd_copy(&payload, record.address, sizeof(record.address));
-    pl_rd_copy(&payload, record.from, sizeof(record.from));
-    record.claim = pl_rd_u8(&payload);
-    for (; record.vault < k->reg->n; record.vault++)
+    for (record.vault = 0; record.vault < k->reg->n; record.vault++)
         if (vaults >> record.vault & 1)
             PL_TRY(pl_listing_add_inherited(k->listing, k->reg, &record, 0));
     return PL_OK;
 }
 
 static pl_err replay(void *arg, const uint64_t vaults[static PL_KEPT_FLAGS],
-                     struct pl_slot_facts *facts)
+                     struct pl_kept_content *content)
 {
     const struct keeper *k = arg;
-    const uint64_t promised = pl_promise_of_accept(k->reg, facts->value->ballot);
+    struct pl_slot_facts *facts = &content->facts;
     for (unsigned flags = 0; flags < PL_KEPT_FLAGS; flags++) {
         const uint64_t listed = vaults[flags] & k->listing->vaults;
-        if (!listed || (flags & (k->doubts | PL_KEPT_PROMISE)))
+        if (!listed || (flags & k->doubts))
             continue;
         facts->pinned = flags & PL_KEPT_PINNED;
-        facts->doubted = flags & PL_KEPT_DOUBTED;
-        if (flags & PL_KEPT_INHERITED)
-            PL_TRY(replay_inherited(k, listed, facts));
-        else
-            PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts, promised));
+        facts->doubted = content->inherited.doubted = flags & PL_KEPT_DOUBTED;
+        if (facts->inherited)
+            PL_TRY(replay_inherited(k, listed, content->inherited));
+        else if (facts->value)
+            PL_TRY(pl_listing_add_facts(k->listing, k->reg, listed, facts,
+                                        pl_promise_of_accept(k->reg, facts->value->ballot)));
     }
     return PL_OK;
 }

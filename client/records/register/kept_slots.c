@@ -1,11 +1,15 @@
 /* The encoding is
  *
- *     i64 begun, a u64 cursor for each vault, and for each value {vec value, vec slots}
+ *     i64 begun, a u64 cursor for each vault, and for each content {vec content, vec slots}
  *
- * A slot is {32 address, u8 vault, u8 flags}, and a value is
+ * A slot is {32 address, u8 vault, u8 flags}. A content begins with a u8 for its kind:
  *
- *     vec name, 16 id, u64 serial, u64 round, u8 (1: removed, 2: vouched, 4: abridged), u32 hold,
- *     16 maker, 32 digest, vec policy, vec sets, vec payload, and with a policy u32 body bytes
+ *     0, a value: vec name, 16 id, u64 serial, u64 round, u8 (1: removed, 2: vouched, 4: abridged),
+ *        u32 hold, 16 maker, 32 digest, vec policy, vec sets, vec payload, and with a policy
+ *        u32 body bytes
+ *     1, an inherited record: vec name, 16 id, u64 serial, u64 round,
+ *        u8 (1: removed, 2: vouched, 8: claim), 16 maker, 32 address, 32 predecessor
+ *     2, a promise: 32 address
  */
 #include "client/records/register/kept_slots.h"
 #include "client/records/register/abridged.h"
@@ -15,7 +19,8 @@
 #include <string.h>
 #include <sys/queue.h>
 
-enum { REMOVED = 1, VOUCHED = 2, ABRIDGED = 4 };
+enum kind { VALUE, INHERITED, PROMISE };
+enum { REMOVED = 1, VOUCHED = 2, ABRIDGED = 4, CLAIM = 8 };
 enum { SLOT_BYTES = 34, VALUE_BYTES = 2 * PL_LIMIT_RECORD_BYTES };
 
 struct pl_kept_slot {
@@ -56,6 +61,7 @@ void pl_kept_slots_free(struct pl_kept_slots *k)
 static void write_value(struct pl_wr *w, const struct pl_slot_facts *facts)
 {
     const struct pl_value *v = facts->value;
+    pl_wr_u8(w, VALUE);
     pl_wr_vec(w, pl_span_str(v->name));
     pl_wr_bytes(w, PL_ARR(v->id));
     pl_wr_be64(w, v->ballot.serial);
@@ -72,6 +78,33 @@ static void write_value(struct pl_wr *w, const struct pl_slot_facts *facts)
         pl_wr_be32(w, facts->body_bytes);
 }
 
+static void write_inherited(struct pl_wr *w, const struct pl_inherited *record)
+{
+    pl_wr_u8(w, INHERITED);
+    pl_wr_vec(w, pl_span_str(record->name));
+    pl_wr_bytes(w, PL_ARR(record->id));
+    pl_wr_be64(w, record->ballot.serial);
+    pl_wr_be64(w, record->ballot.round);
+    pl_wr_u8(w, (uint8_t)((record->removed ? REMOVED : 0) | (record->admin ? VOUCHED : 0) |
+                          (record->claim ? CLAIM : 0)));
+    pl_wr_bytes(w, PL_ARR(record->maker));
+    pl_wr_bytes(w, PL_ARR(record->address));
+    pl_wr_bytes(w, PL_ARR(record->from));
+}
+
+static void write_content(struct pl_wr *w, const uint8_t address[static 32],
+                          const struct pl_slot_facts *facts)
+{
+    if (facts->value) {
+        write_value(w, facts);
+    } else if (facts->inherited) {
+        write_inherited(w, facts->inherited);
+    } else {
+        pl_wr_u8(w, PROMISE);
+        pl_wr_bytes(w, pl_span(address, 32));
+    }
+}
+
 static void read_text(char *out, size_t size, struct pl_rd *r)
 {
     const struct pl_span text = pl_rd_vec(r, size - 1);
@@ -79,30 +112,69 @@ static void read_text(char *out, size_t size, struct pl_rd *r)
         memcpy(out, text.p, text.n);
 }
 
-/* *v borrows from the bytes. */
-static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_span bytes)
+static bool read_value(struct pl_slot_facts *out, struct pl_value *v, struct pl_rd *r)
 {
-    struct pl_rd r = pl_rd(bytes);
     *v = (struct pl_value){0};
-    *out = (struct pl_slot_facts){.value = v};
-    read_text(v->name, sizeof(v->name), &r);
-    pl_rd_copy(&r, v->id, sizeof(v->id));
-    v->ballot.serial = pl_rd_be64(&r);
-    v->ballot.round = pl_rd_be64(&r);
-    const uint8_t flags = pl_rd_u8(&r);
+    out->value = v;
+    read_text(v->name, sizeof(v->name), r);
+    pl_rd_copy(r, v->id, sizeof(v->id));
+    v->ballot.serial = pl_rd_be64(r);
+    v->ballot.round = pl_rd_be64(r);
+    const uint8_t flags = pl_rd_u8(r);
     v->removed = flags & REMOVED;
     v->vouched = flags & VOUCHED;
     v->abridged = flags & ABRIDGED;
-    v->hold_s = pl_rd_be32(&r);
-    pl_rd_copy(&r, v->maker, sizeof(v->maker));
-    pl_rd_copy(&r, out->digest, sizeof(out->digest));
-    read_text(v->policy, sizeof(v->policy), &r);
-    v->sets = pl_rd_vec(&r, PL_SETS_BYTES);
-    v->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
+    v->hold_s = pl_rd_be32(r);
+    pl_rd_copy(r, v->maker, sizeof(v->maker));
+    pl_rd_copy(r, out->digest, sizeof(out->digest));
+    read_text(v->policy, sizeof(v->policy), r);
+    v->sets = pl_rd_vec(r, PL_SETS_BYTES);
+    v->payload = pl_rd_vec(r, PL_LIMIT_RECORD_BYTES);
     if (*v->policy)
-        out->body_bytes = pl_rd_be32(&r);
-    return !r.bad && !pl_rd_left(&r) && pl_hsm_check_name(v->name) == PL_OK &&
-           (!v->sets.n || pl_sets_are_valid(v->sets));
+        out->body_bytes = pl_rd_be32(r);
+    return pl_hsm_check_name(v->name) == PL_OK && (!v->sets.n || pl_sets_are_valid(v->sets));
+}
+
+static bool read_inherited(struct pl_inherited *out, struct pl_rd *r)
+{
+    *out = (struct pl_inherited){0};
+    read_text(out->name, sizeof(out->name), r);
+    pl_rd_copy(r, out->id, sizeof(out->id));
+    out->ballot.serial = pl_rd_be64(r);
+    out->ballot.round = pl_rd_be64(r);
+    const uint8_t flags = pl_rd_u8(r);
+    out->removed = flags & REMOVED;
+    out->admin = flags & VOUCHED;
+    out->claim = flags & CLAIM;
+    pl_rd_copy(r, out->maker, sizeof(out->maker));
+    pl_rd_copy(r, out->address, sizeof(out->address));
+    pl_rd_copy(r, out->from, sizeof(out->from));
+    return pl_hsm_check_name(out->name) == PL_OK;
+}
+
+/* *out borrows from the bytes. */
+static bool read_content(struct pl_kept_content *out, struct pl_span bytes)
+{
+    struct pl_rd r = pl_rd(bytes);
+    bool is_valid = false;
+    out->facts = (struct pl_slot_facts){0};
+    switch (pl_rd_u8(&r)) {
+    case VALUE:
+        is_valid = read_value(&out->facts, &out->value, &r);
+        break;
+    case INHERITED:
+        is_valid = read_inherited(&out->inherited, &r);
+        out->facts.inherited = &out->inherited;
+        memcpy(out->address, out->inherited.address, sizeof(out->address));
+        break;
+    case PROMISE:
+        is_valid = true;
+        pl_rd_copy(&r, out->address, sizeof(out->address));
+        break;
+    default:
+        break;
+    }
+    return is_valid && !r.bad && !pl_rd_left(&r);
 }
 
 /* A value stays in the tree when its last slot is removed, but is not written. */
@@ -152,9 +224,9 @@ pl_err pl_kept_slots_put(struct pl_kept_slots *k, size_t vault, const uint8_t ad
     struct pl_kept_value *value;
     PL_TRY(find_or_add_slot(&slot, k, vault, address));
     empty(slot);
-    if (!facts->value)
+    if (!facts)
         return PL_OK;
-    write_value(&bytes, facts);
+    write_content(&bytes, address, facts);
     PL_TRY(pl_wr_end(&bytes));
     PL_TRY(find_or_add(&value, k, pl_wr_span(&bytes)));
     slot->value = value;
@@ -210,8 +282,7 @@ pl_err pl_kept_slots_each(const struct pl_kept_slots *k, unsigned flags, pl_kept
     for (struct pl_rd r = pl_rd(k->old), slots; pl_rd_left(&r);) {
         const struct pl_span bytes = next_value(&slots, &r);
         uint64_t vaults[PL_KEPT_FLAGS] = {0};
-        struct pl_slot_facts facts;
-        struct pl_value value;
+        struct pl_kept_content content;
         bool is_wanted = false;
         while (pl_rd_left(&slots)) {
             const struct pl_kept_slot slot = next_slot(&slots);
@@ -222,8 +293,8 @@ pl_err pl_kept_slots_each(const struct pl_kept_slots *k, unsigned flags, pl_kept
         }
         if (!is_wanted)
             continue;
-        PL_REQUIRE(read_value(&facts, &value, bytes), RECORD_ALTERED);
-        PL_TRY(visit(arg, vaults, &facts));
+        PL_REQUIRE(read_content(&content, bytes), RECORD_ALTERED);
+        PL_TRY(visit(arg, vaults, &content));
     }
     return PL_OK;
 }
@@ -269,13 +340,14 @@ static pl_err write_fresh(struct pl_wr *out, struct pl_crypto *c, const struct p
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_BYTES);
     struct pl_wr slots PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)PL_VAULTS_MAX * SLOT_BYTES);
     const struct pl_kept_slot *slot;
-    struct pl_slot_facts facts;
-    struct pl_value value;
-    PL_REQUIRE(read_value(&facts, &value, kept->bytes), RECORD_ALTERED);
-    value.abridged = !*value.policy && pl_abridge(&payload, c, &value) == PL_OK;
-    if (value.abridged)
-        value.payload = pl_wr_span(&payload);
-    write_value(&bytes, &facts);
+    struct pl_kept_content content;
+    struct pl_value *value = &content.value;
+    PL_REQUIRE(read_content(&content, kept->bytes), RECORD_ALTERED);
+    if (content.facts.value && !*value->policy && pl_abridge(&payload, c, value) == PL_OK) {
+        value->abridged = true;
+        value->payload = pl_wr_span(&payload);
+    }
+    write_content(&bytes, content.address, &content.facts);
     PL_TRY(pl_wr_end(&bytes));
     LIST_FOREACH(slot, &kept->slots, sibling)
         write_slot(&slots, slot);
@@ -310,10 +382,9 @@ pl_err pl_kept_slots_write(struct pl_wr *out, const struct pl_kept_slots *k, str
 
 static pl_err check_next(struct pl_rd *r, size_t vaults)
 {
-    struct pl_slot_facts facts;
-    struct pl_value value;
+    struct pl_kept_content content;
     struct pl_rd slots;
-    PL_REQUIRE(read_value(&facts, &value, next_value(&slots, r)) && !r->bad, RECORD_ALTERED);
+    PL_REQUIRE(read_content(&content, next_value(&slots, r)) && !r->bad, RECORD_ALTERED);
     while (pl_rd_left(&slots)) {
         const struct pl_kept_slot slot = next_slot(&slots);
         PL_REQUIRE(!slots.bad && slot.vault < vaults && slot.flags < PL_KEPT_FLAGS, RECORD_ALTERED);

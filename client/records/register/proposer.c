@@ -19,6 +19,14 @@ struct pl_cell pl_cell_named(const char *name)
     return cell;
 }
 
+struct pl_cell pl_cell_from_listing(const struct pl_register *reg, const struct pl_listed *listed)
+{
+    struct pl_cell cell = pl_cell_named(listed->name);
+    for (size_t i = 0; listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
+        cell.promised[i] = listed->promised;
+    return cell;
+}
+
 /* ---- Rounds ---------------------------------------------------------------------------------- */
 
 uint64_t pl_hint_recall(const struct pl_register *reg, size_t hint)

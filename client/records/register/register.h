@@ -242,6 +242,9 @@ struct pl_slot_facts {
     const struct pl_inherited *inherited; /* what a slot without such a value has from a backup */
 };
 
+/* A cell that knows the listed promise, so that its first round is not refused. */
+struct pl_cell pl_cell_from_listing(const struct pl_register *reg, const struct pl_listed *listed);
+
 /* Hears what a listing takes; see kept.c. */
 struct pl_list_watcher {
     /* Before the slots of a page that the vault has listed from the cursor `from`. May be NULL. */

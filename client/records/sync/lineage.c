@@ -39,14 +39,31 @@ enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other)
 }
 
 /* The middle of the interval in a typed key's statement. Copies keep the original's time. */
-int64_t pl_creation_time(const struct pl_api_descriptor_vault *v)
+/* The vault's bounds of the time at which it got the key, or zeros. */
+struct period {
+    int64_t earliest_s, latest_s;
+};
+
+static struct period creation_period(const struct pl_api_descriptor_vault *v)
 {
     const struct pl_span statement = pl_json_member(v->statement, "statement");
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
     if (pl_parse(&parsed, PL_API_key_statement, &m, statement) != PL_OK || !m.has_created_earliest)
-        return 0;
-    return m.has_created_latest ? (m.created_earliest + m.created_latest) / 2 : m.created_earliest;
+        return (struct period){0};
+    return (struct period){m.created_earliest,
+                           m.has_created_latest ? m.created_latest : m.created_earliest};
+}
+
+int64_t pl_creation_time(const struct pl_api_descriptor_vault *v)
+{
+    const struct period p = creation_period(v);
+    return (p.earliest_s + p.latest_s) / 2;
+}
+
+int64_t pl_earliest_creation_time(const struct pl_api_descriptor_vault *v)
+{
+    return creation_period(v).earliest_s;
 }
 
 static int64_t creation_of(struct pl_span descriptor)

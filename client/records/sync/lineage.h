@@ -28,6 +28,8 @@ enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other);
 
 /* When a typed key was created, as its vault has signed it. 0 for a share. */
 int64_t pl_creation_time(const struct pl_api_descriptor_vault *v);
+/* The earliest time at which this vault can have got the key. 0 for a share. */
+int64_t pl_earliest_creation_time(const struct pl_api_descriptor_vault *v);
 /* False if either time is not known. */
 bool pl_was_created_before(struct pl_span descriptor, struct pl_span other);
 

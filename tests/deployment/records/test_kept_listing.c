@@ -61,3 +61,51 @@ TEST(a_full_pass_follows_a_day_a_new_roster_or_an_unreliable_page)
     ROW(saved_after((struct pl_api_record_page){.dropped = 1}), !is_continued());
     CHECK(nftw(folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS) == 0);
 }
+
+static pl_err take_content(void *out, const uint64_t vaults[static PL_KEPT_FLAGS],
+                           struct pl_kept_content *content)
+{
+    CHECK(vaults[PL_KEPT_GARBAGE] == A);
+    *(struct pl_kept_content *)out = *content;
+    return PL_OK;
+}
+
+/* What the next listing reads of a slot at the address 7. Its pointers only show its kind. */
+static struct pl_kept_content read_back(struct pl_slot_facts facts)
+{
+    struct pl_kept_slots before PL_CLEANUP(pl_kept_slots_free) = {0};
+    struct pl_kept_slots after PL_CLEANUP(pl_kept_slots_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    struct pl_kept_content content = {0};
+    CHECK_OK(pl_kept_slots_put(&before, 0, (uint8_t[32]){7}, &facts, PL_KEPT_GARBAGE));
+    CHECK_OK(pl_kept_slots_write(&text, &before, client.app.crypto, 1));
+    CHECK_OK(pl_kept_slots_read(&after, pl_wr_span(&text), 1));
+    CHECK_OK(pl_kept_slots_each(&after, 0, take_content, &content));
+    return content;
+}
+
+TEST(each_kind_of_slot_is_read_as_it_was_kept)
+{
+    client_reset();
+    struct pl_kept_content c = read_back((struct pl_slot_facts){0});
+    CHECK(!c.facts.value && !c.facts.inherited && c.address[0] == 7);
+    c = read_back((struct pl_slot_facts){.value = &(struct pl_value){.name = "promise"}});
+    CHECK(c.facts.value && !c.facts.inherited && strcmp(c.value.name, "promise") == 0);
+    for (unsigned bits = 0; bits < 8; bits++) {
+        const struct pl_inherited record = {.name = "db",
+                                            .from = {1},
+                                            .address = {7},
+                                            .id = {2},
+                                            .maker = {3},
+                                            .ballot = {.serial = 4, .round = 5},
+                                            .admin = bits & 1,
+                                            .claim = bits & 2,
+                                            .removed = bits & 4};
+        c = read_back((struct pl_slot_facts){.inherited = &record});
+        const struct pl_inherited *r = &c.inherited;
+        CHECK(!c.facts.value && c.facts.inherited && c.address[0] == 7 && r->address[0] == 7);
+        CHECK(strcmp(r->name, "db") == 0 && r->from[0] == 1 && r->id[0] == 2 && r->maker[0] == 3);
+        CHECK(r->ballot.serial == 4 && r->ballot.round == 5);
+        CHECK(r->admin == record.admin && r->claim == record.claim && r->removed == record.removed);
+    }
+}
