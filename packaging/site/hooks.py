@@ -25,6 +25,8 @@ PICTURES = ('.svg', '.png')
 UNUSED_THEME_FILES = re.compile(r'\.map$|/lunr/|/workers/|^assets/images/')
 # A relative path in a Markdown link or in an HTML attribute, without its anchor.
 LINK = re.compile(r'(?:(?<=\]\()|(?<= src=")|(?<= href="))[\w.][\w./@-]*(?=[#)"])')
+# An address on the network that a browser loads without a click, such as that of a picture, a script or a font.
+REMOTE = re.compile(r'''<(?!a\s)\w+\s(?:[^>]*?\s)?(?:href|src)=["']?((?:\w+:)?//[^\s"'>]*)''')
 INLINE_TAG = re.compile(r'</?(a|b|code|em|i|span|strong|var)\b[^>]*>')
 log = logging.getLogger('mkdocs.plugins.pleiad')
 pages: list[Any] = []
@@ -52,7 +54,7 @@ def page_name(path: str) -> str:
 
 
 def manual_pages() -> list[Path]:
-    return sorted((ROOT / MANUAL_PAGES).iterdir(), key=lambda page: (page.suffix, page.stem))
+    return sorted((ROOT / MANUAL_PAGES).glob('*.[1-8]'), key=lambda page: (page.suffix, page.stem))
 
 
 def manual_sources() -> list[str]:
@@ -190,10 +192,10 @@ def check_links(site: Path) -> None:
     anchors = {site / page.file.dest_uri: set(re.findall(r'\sid="(.*?)"', page.content)) for page in pages}
     for page in pages:
         here, name = site / page.file.dest_uri, page.file.src_uri
-        for tag, link in re.findall(r'<(a|img)\s(?:[^>]*?\s)?(?:href|src)="(.*?)"', page.content):
+        for link in REMOTE.findall(here.read_text(encoding='utf-8')):
+            log.warning(f'{name} loads {link}, but the site must work offline; put that file into the source tree')
+        for link in re.findall(r'<(?:a|img)\s(?:[^>]*?\s)?(?:href|src)="(.*?)"', page.content):
             if re.match(r'\w+:', link):
-                if tag == 'img':
-                    log.warning(f'{name} loads {link}, but the site must work offline; put the picture into docs/')
                 continue
             path, _, anchor = unquote(link).partition('#')
             target = Path(os.path.normpath(here.parent / path)) if path else here
