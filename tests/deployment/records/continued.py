@@ -46,6 +46,10 @@ def change(team, verb, key):
     team.does('ann', *command, *team.approval('ann', *command[:4]))
 
 
+def spares(team):
+    return [spare['vault_id'] for spare in json.loads(team.does('ann', 'dev', 'status', '--json'))['spares']]
+
+
 def repairs(team):
     agent = fill(team)
     agrees(team, 'at first')
@@ -94,9 +98,12 @@ def repairs(team):
        before.count(' holders f ') < before.count(' holders ') and
        after.count(' holders f ') == after.count(' holders '))
     number = vaults()[away]['number']
+    team.does('ann', 'dev', 'up', '--spare', '1')
+    unrelated = spares(team)
     team.does('ann', 'dev', 'lose', str(number))
     team.does('ann', 'dev', 'up', '--replace', str(number))
     ok('the spare of a lost vault replaces it', len(vaults()) == 4 and away not in vaults(), vaults())
+    ok('and another spare stays one', len(unrelated) == 1 and spares(team) == unrelated, spares(team))
     agrees(team, 'after a replacement')
 
 

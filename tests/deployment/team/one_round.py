@@ -251,9 +251,16 @@ def later(team):
     for option in '--role=admin', '--passkey=team.json', '--policy=team.json', '--logins=team.json', '--drop-passkeys':
         refused('a reply with ' + option, team.at('ann', 'team', 'add', 'dan.reply', option),
                 'takes no ' + option.split('=')[0])
-    works('a reply with groups', team.at('ann', 'team', 'add', 'dan.reply', '--group=a', '--group=b', *team.quorum()))
+    team.does('dee', 'join', 'team.json', '--no-passphrase', '--custodian', '--out=dee.reply',
+              env={'GNUPGHOME': Holder('Dee').home})
+    refused("a custodian's reply with a group", team.at('ann', 'team', 'add', 'dan.reply', 'dee.reply', '--group=a'),
+            'dee.reply adds no member')
+    team.does('eve', 'join', 'team.json', '--no-passphrase', '--out=eve.reply')
+    works('two replies with groups',
+          team.at('ann', 'team', 'add', 'dan.reply', 'eve.reply', '--group=a', '--group=b', *team.quorum()))
     groups = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['groups']
-    ok('puts its member into them', [g['name'] for g in groups if 'dan' in g['members']] == ['a', 'b'], groups)
+    for who in 'dan', 'eve':
+        ok(f'put {who} into both', [g['name'] for g in groups if who in g['members']] == ['a', 'b'], groups)
 
     policy = json.loads(read(reference.policy('transit')))
     policy['operations'][0]['id'] = 'renamed'
