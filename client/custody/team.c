@@ -56,7 +56,8 @@ pl_err pl_custody_open_record(struct pl_custody *c)
         pl_sync_displace(c->record);
     if (pl_custody_seeks_formers(c))
         PL_TRY(pl_store_leftovers(&c->run->files, c->path, pl_sync_note_leftover, c->record));
-    const bool is_synced = c->run->synced && !o->rereads && !pl_sync_is_leased(c->record);
+    const bool is_synced = c->run->synced && !o->rereads && !pl_sync_is_leased(c->record) &&
+                           !pl_sync_has_abandoned_lease(c->record);
     const bool fresh = o->unread || (o->lazy && is_synced);
     return fresh ? PL_OK : pull_and_take(c, patience_ms);
 }

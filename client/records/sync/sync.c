@@ -197,6 +197,11 @@ static int64_t lease_left_s(const struct pl_sync *r)
 
 bool pl_sync_is_leased(const struct pl_sync *r) { return r && lease_left_s(r) > 0; }
 
+bool pl_sync_has_abandoned_lease(const struct pl_sync *r)
+{
+    return r && !r->held && pl_sync_has_own_lease(r) && pl_lease_runs(&r->lease, time(NULL));
+}
+
 bool pl_sync_has_pins(const struct pl_sync *r) { return r && pl_pins_apply(&r->reg, r->cell.name); }
 
 bool pl_sync_is_current(const struct pl_sync *r) { return r->pulled && !lease_left_s(r); }
@@ -580,6 +585,7 @@ pl_err pl_sync_spread(bool *out_written, struct pl_sync *r, struct pl_span holdi
 {
     const bool may_write = r && r->pulled && !r->held && pl_sync_is_writable(r);
     *out_written = may_write && (pl_sync_needs_pins(r, vaults_of(&r->reg, holding)) ||
+                                 pl_sync_has_abandoned_lease(r) ||
                                  (pl_sync_has_own_lease(r) && pl_sync_is_unsent(r)));
     if (*out_written)
         return pl_sync_keep(r);

@@ -59,6 +59,9 @@ bool pl_sync_is_only_writer(const struct pl_sync *r);
 bool pl_sync_is_leased(const struct pl_sync *r);
 /* Whether this desk had the lease then, perhaps from a command that was interrupted. */
 bool pl_sync_has_own_lease(const struct pl_sync *r);
+/* Whether such a lease still runs although this handle has not taken it, and keeps others waiting.
+ */
+bool pl_sync_has_abandoned_lease(const struct pl_sync *r);
 /* Whether its name can be pinned; see pins.h. */
 bool pl_sync_has_pins(const struct pl_sync *r);
 /* Whether the caller's role allows pl_sync_keep(). */
@@ -84,8 +87,8 @@ PL_CHECKED pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile mea
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
 /* After a pull: writes the record to all vaults if one that answers lacks it or its pin, or if
- * an interrupted command of this desk has not sent its files. `holding` has the ids of the vaults
- * that have a copy, since no other takes a pin. */
+ * an interrupted command of this desk has not sent its files or ended its lease. `holding` has the
+ * ids of the vaults that have a copy, since no other takes a pin. */
 PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r, struct pl_span holding);
 /* Frees the name, and sets its files aside. STATE if a vault still has the key. */
 PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);

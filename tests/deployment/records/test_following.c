@@ -57,7 +57,8 @@ MOCK(pl_err, pl_register_swap_until,
       unsigned deadline_ms))
 {
     (void)reg, (void)cell, (void)deadline_ms;
-    written = *next;
+    if (next)
+        written = *next;
     return PL_OK;
 }
 
@@ -349,4 +350,29 @@ TEST(a_name_is_freed_only_when_its_key_is_gone)
     ROW(pulled(), copies_are(A | B, "deleted"), FAILS(pl_sync_remove(&record), STATE) && files.n);
     ROW(pulled(), copies_are(A | B | C, "deleted"), pin(PL_PINS_AGREE, &files),
         FAILS(pl_sync_remove(&record), STATE));
+}
+
+static void leased_by(char desk, int64_t left_s)
+{
+    begin();
+    record.cached.id[0] = 6;
+    record.cell.value.payload = payload_of(&files);
+    record.lease = (struct pl_lease){.desk = {(uint8_t)desk}, .until_s = NOW_S + left_s};
+    record.pulled = true;
+}
+
+static bool takes_lease(void)
+{
+    bool has_written = false;
+    CHECK_OK(pl_sync_spread(&has_written, &record, (struct pl_span){0}));
+    return has_written && record.held;
+}
+
+/* Closing the record then ends the lease, for which colleagues would otherwise have to wait. */
+TEST(a_repair_takes_over_the_lease_that_an_interrupted_command_of_its_folder_has_left)
+{
+    ROW(leased_by('a', 30), takes_lease());
+    ROW(leased_by('a', 0), !takes_lease());
+    ROW(leased_by('b', 30), !takes_lease());
+    ROW(leased_by('a', 30), record.held = true, !takes_lease());
 }
