@@ -65,18 +65,22 @@ def test():
 
 
 def declined():
-    """The console's file for an owner who has declined this template, which has only its digest."""
+    """The console's file for an owner who has declined this template, which has only its digest.
+
+    Release 0.6.0 stores the same digest under another suffix if the owner has declined only the new vaults."""
     os.makedirs(f.path("data/bob"))
     shutil.copy(f.path("template.json"), f.path("data/note.template"))
     shutil.copy(os.path.join(HERE, "0.4.0", "note.declined"), f.path("data/bob"))
+    os.makedirs(f.path("data/dora"))
+    shutil.copy(f.path("data/bob/note.declined"), f.path("data/dora/note.vaults-declined"))
     os.environ.update(f.env)
     Console.address = f.address
     console = Console(0, "--dir", f.path("home"), "--data-owners", f.path("data"))
     try:
-        for name in "bob", "carol":
+        for name in "bob", "carol", "dora":
             link = f.must("console", "--invite", "data-owner", "--name", name).stdout.decode()
             answer = console.send("/api/own/grants/note/deliver", {}, console.sign_in(link))[1]
-            ok(f"the console knows whether {name} has declined", answer["declined"] == (name == "bob"))
+            ok(f"the console knows whether {name} has declined", answer["declined"] == (name != "carol"))
     finally:
         console.stop()
 

@@ -31,7 +31,7 @@ from write_fixture import HEADER_BYTES, POLICY
 HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT, KIND = sys.argv[1:3]
 FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "3709ba69": "0.4.0", "05ffe1e8": "0.4.0", "a4f3958b": "0.5.0",
-           "91459db2": "0.5.0"}
+           "91459db2": "0.5.0", "f73ebc0e": "0.6.0"}
 ARCHIVE = os.path.join(HERE, FOLDERS[COMMIT], KIND + ".tar.gz")
 IS_TEAM, IS_REFERENCE, IS_FULL = KIND != "owner", KIND in ("reference", "full"), KIND == "full"
 FORMATS = {"05ffe1e8": full_deployment.FORMATS, "a4f3958b": formats_050.FORMATS}.get(COMMIT)

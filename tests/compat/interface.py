@@ -19,7 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
 # The commit of each record, and its folder.
 RELEASES = {"49fe2ed": "0.1.0/initial", "5eb86461": "0.1.0", "bbe2c74c": "0.2.0", "b91f6dae": "0.3.0",
-            "05ffe1e8": "0.4.0", "91459db2": "0.5.0"}
+            "05ffe1e8": "0.4.0", "91459db2": "0.5.0", "f73ebc0e": "0.6.0"}
 DAEMONS = ["daemons/vaultd/pleiad-vaultd", "daemons/vaultd/pleiad-vaultd-sim", "daemons/registryd/pleiad-registryd",
            "daemons/witnessd/pleiad-witnessd", "daemons/simd/pleiad-simd", "integrations/locksmith/pleiad-locksmithd",
            "integrations/locksmith/pleiad-keymakerd", "integrations/locksmith/pleiad-locksmith-oneshot"]

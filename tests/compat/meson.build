@@ -31,6 +31,8 @@ compat_tests = {
                                 'also': [pleiad_agent, pleiad_secret]},
   'compat_reference_91459db2': {'script': 'deployments.py', 'args': ['91459db2', 'reference'],
                                 'also': [pleiad_agent, pleiad_secret]},
+  'compat_reference_f73ebc0e': {'script': 'deployments.py', 'args': ['f73ebc0e', 'reference'],
+                                'also': [pleiad_agent, pleiad_secret]},
 
   # Keys and secrets
   'compat_typed_c95443a': {'script': 'typed.py', 'args': ['c95443a'], 'suite': 'e2e'},
@@ -92,6 +94,7 @@ compat_tests = {
   'compat_unlinkable': {'script': 'unlinkable_secret.py'},
   'compat_archive': {'script': 'archive.py', 'args': ['0.4.0'], 'also': [pleiad_agent]},
   'compat_archive_chained': {'script': 'archive.py', 'args': ['0.5.0'], 'also': [pleiad_agent]},
+  'compat_team_log': {'script': 'team_log.py'},
   'compat_collateral': {'script': 'collateral.py'},
   'compat_vault_list': {'script': 'vault_list.py'},
   'compat_unlock': {'script': 'unlock.py', 'direct': true, 'also': [pleiad_secret]},
@@ -112,6 +115,7 @@ compat_tests = {
   'compat_luks_token': {'script': 'luks_token.py', 'direct': true, 'only': [pleiad], 'timeout': 60},
   'compat_small_files': {'script': 'small_files.py', 'direct': true, 'also': [pleiad_agent, age_plugin],
                          'env': {'AGE_PLUGIN': age_plugin.full_path()}},
+  'compat_additions': {'script': 'additions.py', 'also': [pleiad_agent]},
   'compat_other_files': {'script': 'other_files.py', 'also': [pleiad_secret, locksmithd, witnessd],
                          'env': {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()}},
 }
