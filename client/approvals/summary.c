@@ -166,6 +166,14 @@ static const char *oldest_version(const struct row *row)
     return *number && !number[strspn(number, "0123456789")] ? number : NULL;
 }
 
+/* A reshare needs the permission for a hand-over, so only its parameters tell the two apart. */
+static bool is_reshare(const struct row *row)
+{
+    const struct pl_act *act = &row->request->content->file.at[0].act;
+    return !row->for_scripts && act->op == PL_OP_HAND_OVER &&
+           pl_span_starts(pl_span_str(act->params.summary), "reshare it ");
+}
+
 /* The length of the parameters without the digests at their end, which only programs can check. */
 static int readable_length(const struct pl_act *act)
 {
@@ -259,6 +267,8 @@ static void put_wish(struct pl_wr *w, const struct row *row)
     else if (oldest)
         pl_wr_all(w, (const char *const[]){"retire the versions below ", oldest,
                                            ", and to revive any other retired ones, of", NULL});
+    else if (is_reshare(row))
+        pl_wr_str(w, "reshare");
     else if (row->for_scripts || op != PL_OP_UPDATE_POLICY || !put_grant(w, row->request))
         pl_wr_str(w, acts[op].verb);
     pl_wr_u8(w, ' ');
@@ -485,7 +495,9 @@ static void put_body(struct pl_wr *w, const struct row *row)
     const enum pl_op op = a->content->file.statement.op;
     if (!acts[op].verb)
         pl_display_line(w, "  %s", a->content->info.display);
-    if (acts[op].effect)
+    if (is_reshare(row))
+        pl_display_line(w, "  The vaults below would then have new shares of the same key.");
+    else if (acts[op].effect)
         pl_display_line(w, "  %s", acts[op].effect);
     put_gift(w, a);
     if (!row->for_scripts && is_standard_gift(a))

@@ -341,10 +341,54 @@ static size_t first_difference(struct pl_span words)
     return n;
 }
 
-static void put_words(struct pl_wr *w, struct pl_span words)
+/* Vaults of every release compare the signed words byte for byte, so only a summary can reword. */
+static const struct {
+    const char *signed_words, *plain;
+} rewordings[] = {
+    {" Who joins is meant here:", " The new policy says this about the principals that it adds:"},
+    {" replicas, each of which counts its own quotas",
+     " replicas, each with its own quotas (this number does not limit shares)"},
+};
+
+/* Appends the first rewording or character of `words`, and returns how many bytes that covers. */
+static size_t reword_start(struct pl_wr *w, struct pl_span words)
 {
+    for (size_t i = 0; i < sizeof(rewordings) / sizeof(*rewordings); i++)
+        if (pl_span_starts(words, rewordings[i].signed_words)) {
+            pl_wr_str(w, rewordings[i].plain);
+            return strlen(rewordings[i].signed_words);
+        }
+    pl_wr_u8(w, words.p[0]);
+    return 1;
+}
+
+/* If the passage begins " It WIDENS /pointer. Gone:", rewords that and returns its length. */
+static size_t reword_removal(struct pl_wr *w, struct pl_span words)
+{
+    static const char start[] = " It WIDENS ", gone[] = ". Gone:";
+    const struct pl_span rest = without_first(words, strlen(start));
+    size_t n = 0;
+    while (n + 1 < rest.n && rest.p[n + 1] != ' ')
+        n++;
+    if (!pl_span_starts(words, start) || !pl_span_starts(without_first(rest, n), gone))
+        return 0;
+    pl_wr_str(w, " It removes ");
+    pl_wr_bytes(w, pl_span(rest.p, n));
+    pl_wr_str(w, ", which may WIDEN access. The old policy says:");
+    return strlen(start) + n + strlen(gone);
+}
+
+static void put_words(const struct rights *out, struct pl_span words)
+{
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_STATEMENT_WORDS);
+    if (out->for_people) {
+        for (size_t at = reword_removal(&plain, words); at < words.n;)
+            at += reword_start(&plain, without_first(words, at));
+        out->w->bad |= plain.bad;
+        words = pl_wr_span(&plain);
+    }
     if (words.n)
-        pl_display_line(w, " %.*s", (int)words.n, (const char *)words.p);
+        pl_display_line(out->w, " %.*s", (int)words.n, (const char *)words.p);
 }
 
 static void put_untold(void *arg, const struct pl_difference *d)
@@ -354,7 +398,7 @@ static void put_untold(void *arg, const struct pl_difference *d)
     const size_t n = first_difference(c->unread);
     if (!(rule_at(&member, c->is.p, d->pointer) & c->told_rules) &&
         !(principal_at(c->is.p, d->pointer) & c->told_principals))
-        put_words(c->is.w, pl_span(c->unread.p, n));
+        put_words(&c->is, pl_span(c->unread.p, n));
     c->unread = without_first(c->unread, n);
 }
 
@@ -372,12 +416,12 @@ static void tell_rest(struct change *c, struct pl_span words)
     if (passages != c->differences ||
         pl_policy_owner_quorum(c->was) != pl_policy_owner_quorum(c->is.p)) {
         for (; words.n; words = without_first(words, first_difference(words)))
-            put_words(c->is.w, pl_span(words.p, first_difference(words)));
+            put_words(&c->is, pl_span(words.p, first_difference(words)));
         return;
     }
     pl_policy_change(c->was, c->is.p, put_untold, c);
     if (c->added != c->told_principals)
-        put_words(c->is.w, without_first(words, end));
+        put_words(&c->is, without_first(words, end));
 }
 
 static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
@@ -386,10 +430,17 @@ static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
 }
 
 /* Where the signed words say WIDENS, they do not say which values are dropped. */
-static void put_losses(void *w, const struct pl_difference *d)
+static void put_losses(void *arg, const struct pl_difference *d)
 {
+    const struct rights *out = arg;
+    struct pl_wr *w = out->w;
     if (d->narrows || !d->was.n)
         return;
+    if (out->for_people && d->was.p[0] != '[' && d->is.n) {
+        pl_display_line(w, "replaces   %s, which was %.*s", d->pointer, (int)d->was.n,
+                        (const char *)d->was.p);
+        return;
+    }
     if (d->was.p[0] != '[' || !d->is.n) {
         put_loss(w, d->was, d->pointer);
         return;
@@ -409,7 +460,7 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
     tell_gains(&c);
     tell_says(&c);
     tell_rest(&c, pl_wr_span(&words));
-    pl_policy_change(was, is, put_losses, w);
+    pl_policy_change(was, is, put_losses, &c.is);
 }
 
 uint64_t pl_put_grantees(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
@@ -441,7 +492,9 @@ bool pl_warn_of_key_loss(struct pl_wr *w, const struct pl_policy *was, const str
         pl_display_line(w, "WARNING: keys with this policy are LEFT OUT OF BACKUPS, so they are "
                            "lost for good with their vaults.");
     if (after->replicas < before->replicas)
-        pl_display_line(w, "WARNING: at most %u vault%s may hold such a key, so it is LOST sooner.",
+        pl_display_line(w,
+                        "WARNING: at most %u vault%s may hold a replica, so a key with replicas is "
+                        "LOST sooner.",
                         (unsigned)after->replicas, after->replicas == 1 ? "" : "s");
     if (after->expires_s < before->expires_s)
         pl_display_line(w, "WARNING: keys with this policy become UNUSABLE FOR GOOD at %s.",

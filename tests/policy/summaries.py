@@ -100,6 +100,14 @@ def is_in_plain_words(summary, was, now, pointer, display):
     return all(tells(summary, now, *right) for right in gained)
 
 
+def reworded(passage):
+    """A signed passage as a person reads it."""
+    passage = re.sub(r'^It WIDENS (\S*)\. Gone:', r'It removes \1, which may WIDEN access. The old policy says:',
+                     passage)
+    return passage.replace('each of which counts its own quotas',
+                           'each with its own quotas (this number does not limit shares)')
+
+
 def main():
     asked = list(pairs(random.Random(1)))
     lines = ''.join(f'{canonical(was)}\n{update(was, now)}\n' for was, now in asked)
@@ -113,7 +121,7 @@ def main():
         passages = re.findall(r'(It WIDENS (/\S*)\.(?: .*?)??)(?= It WIDENS /| It takes | Who joins |$)', display)
         assert len(passages) == display.count('It WIDENS /'), display
         for passage, pointer in passages:
-            if passage in summary.replace('"', "'"):
+            if reworded(passage) in summary.replace('"', "'"):
                 signed += 1
             elif is_in_plain_words(summary, was, now, pointer, display):
                 plain += 1

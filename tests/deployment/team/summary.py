@@ -91,6 +91,20 @@ def one_key():
     reads('an operation without plain words has the signed ones', shown(ask('profile', 'revoke', '--key', 'a', 'v2')),
           'ann asks for `revoke` on the key a.', 'Pleiad approval 1: revoke', '\nproposal  ')
     hostile_text()
+    threshold_key()
+
+
+def threshold_key():
+    create('c')
+    reads('a reshare is not called a hand-over', shown(ask('key', 'reshare', '--key', 'c', '--threshold', '3')),
+          'ann asks to reshare the key c.', 'new shares of the same key', 'any 3 of these vaults')
+    team.does('ann', 'policy', 'new', 'signing', '--client', 'ben', '--out', 'signing.json')
+    text = shown(ask('policy', 'set', '--key', 'c', 'signing.json'))
+    for unclear, plain in (('each of which counts', 'does not limit shares'),
+                           ('Who joins', 'about the principals that it adds: [use]'),
+                           ('Gone:', 'It removes /principals/managers/admins, which may WIDEN access.'),
+                           ('removes    1 from', 'replaces   /lifecycle/replicas, which was 1')):
+        ok(f'"{unclear}" is said plainly', plain in text and unclear not in text, text)
 
 
 def hostile_text():
