@@ -103,10 +103,7 @@ static bool joins(const struct change *x, unsigned i)
 
 static const char *successor_of(const struct dev *d, unsigned i)
 {
-    unsigned next = d->replaced_by[i];
-    while (next && d->dropped[next])
-        next = d->replaced_by[next];
-    next = d->successor[i] ? d->successor[i] : next;
+    const unsigned next = d->successor[i] ? d->successor[i] : tool_dev_replacement(d, i);
     return next ? d->v[next - 1].id : NULL;
 }
 

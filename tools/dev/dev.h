@@ -127,6 +127,8 @@ PL_CHECKED pl_err tool_dev_dropped_write(struct dev *d);
 bool tool_dev_is(const struct dev *d, unsigned i, enum tool_dev_role role); /* and not dropped */
 unsigned tool_dev_members(const struct dev *d); /* vaults that are neither dropped nor spare */
 unsigned tool_dev_number(const struct dev *d, const char *vault_id); /* 0: it is not the folder's */
+/* The last vault in the chain of those that have replaced vault i, or 0. */
+unsigned tool_dev_replacement(const struct dev *d, unsigned i);
 /* Applies --drop, --replace and --successor. Returns 0, or the exit code of a usage error. */
 int tool_dev_members_choose(struct dev *d);
 PL_CHECKED pl_err tool_dev_remove(struct dev *d, const char *name); /* a subfolder, whole */

@@ -199,11 +199,36 @@ static int choose_successors(struct dev *d)
     return 0;
 }
 
-/* `dev lose` has left a spare vault at the lost one's address, which is its replacement. */
+unsigned tool_dev_replacement(const struct dev *d, unsigned i)
+{
+    unsigned next = d->replaced_by[i];
+    while (next && next <= d->n && d->dropped[next])
+        next = d->replaced_by[next];
+    return next;
+}
+
+/* The spare vault that `dev lose` has left at the address of vault i, or 0. */
+static unsigned spare_for(const struct dev *d, unsigned i)
+{
+    const unsigned next = tool_dev_replacement(d, i);
+    return next && next <= d->n && d->role[next] == TOOL_DEV_SPARE ? next : 0;
+}
+
 static void admit_spare(struct dev *d, unsigned i)
 {
-    if (i && i <= d->n && d->role[i] == TOOL_DEV_SPARE)
-        d->role[i] = TOOL_DEV_JOINING;
+    const unsigned spare = spare_for(d, i);
+    if (spare)
+        d->role[spare] = TOOL_DEV_JOINING;
+}
+
+/* A change of the members removes every lost vault from the roster, so each needs a successor. */
+static int check_lost(const struct dev *d)
+{
+    for (unsigned i = 1; d->members_change && i <= d->n; i++)
+        if (!d->left[i] && !d->successor[i] && d->role[i] != TOOL_DEV_SPARE && spare_for(d, i))
+            return tool_usage(
+                d->t, "vault %u is lost, and this change would remove it; add --replace %u", i, i);
+    return 0;
 }
 
 int tool_dev_members_choose(struct dev *d)
@@ -219,18 +244,20 @@ int tool_dev_members_choose(struct dev *d)
             if (o == 1 && !d->dropped[i])
                 d->replaced_by[i] = d->n + ++added;
             if (o == 1)
-                admit_spare(d, d->replaced_by[i]);
+                admit_spare(d, i);
             d->dropped[i] = true;
         }
     const int code = choose_successors(d);
     d->n += added;
     d->members_change = tool_text(d->t, "add") || tool_nth(d->t, "drop", 0) ||
                         tool_nth(d->t, "replace", 0) || tool_nth(d->t, "successor", 0);
-    if (code == 0 && d->n > TOOL_DEV_VAULTS_MAX)
+    if (code != 0)
+        return code;
+    if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(d->t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
-    if (code == 0 && tool_dev_members(d) == 0)
+    if (tool_dev_members(d) == 0)
         return tool_usage(d->t, "at least one vault must remain");
-    return code;
+    return check_lost(d);
 }
 
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)

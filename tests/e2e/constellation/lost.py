@@ -151,6 +151,22 @@ def dev(*options):
     ok("and the team creates keys again", done.returncode == 0 and signs().returncode == 0, done.stderr)
 
 
+def spares():
+    """`dev lose` leaves a spare vault, which can be lost in turn."""
+    c.must("team", "init", "ann", "--no-passphrase")
+    c.must("dev", "up")
+    for lost, replaced in (("2", "5"), ("2",)), (("1", "3"), ("1", "3")):
+        for number in lost:
+            c.must("dev", "lose", number)
+        for change in ("--add", "1"), ("--drop", replaced[-1]), ("--replace", "4"):
+            done = c.run("dev", "up", *change)
+            ok(f"{change[0]} names a lost vault", done.returncode == 2 and
+               f"add --replace {lost[0]}".encode() in done.stderr, done.stderr)
+        done = c.run("dev", "up", *[word for number in replaced for word in ("--replace", number)])
+        ok(f"the loss of {' and '.join(lost)} is repaired", done.returncode == 0 and len(roster()["vaults"]) == 4,
+           done.stderr)
+
+
 # ---- Hosts
 
 def running():
@@ -362,5 +378,6 @@ def stop():
 
 
 SCENARIOS = {"dev": lambda: dev("--witnesses"), "dev_unwitnessed": dev, "running": running, "restarted": restarted,
-             "pending": pending, "rolled_back": rolled_back, "pinned": pinned, "killed": killed, "unsaved": unsaved}
+             "pending": pending, "rolled_back": rolled_back, "pinned": pinned, "killed": killed, "unsaved": unsaved,
+             "spares": spares}
 play(SCENARIOS[sys.argv[1]], stop)

@@ -26,7 +26,7 @@ endforeach
 test('constellation_threshold', simulated, args: files('threshold.py'), depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
 foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed',
-                'unsaved']
+                'unsaved', 'spares']
   test('lost_quorum_' + name, simulated, args: [files('lost.py'), name], depends: typed_programs,
     suite: ['e2e', 'plain'],
     env: members_env, protocol: 'tap', timeout: 600)
