@@ -1,6 +1,8 @@
-# Everything that is installed without being compiled. Folders are installed whole, so a new header,
-# manual page, example or unit needs no line here.
+# Everything that is installed without being compiled. list-sources names each folder's files, so a new header,
+# manual page, example or unit needs no line here, but only `git add` and `meson setup --reconfigure`.
 source_root = meson.project_source_root()
+list_sources = find_program('list-sources')
+fs = import('fs')
 data_dir = get_option('datadir') / 'pleiad'
 doc_dir = get_option('datadir') / 'doc/pleiad'
 
@@ -11,25 +13,38 @@ foreach part, words : {'simulator': ['simd'], 'registry': ['registryd'], 'witnes
   left_out += get_option(part) ? [] : words
 endforeach
 listed = {}
-foreach folder : ['../docs/man', 'systemd', 'systemd/user', 'sysusers', 'tmpfiles']
+foreach folder : ['docs/man', 'packaging/systemd', 'packaging/systemd/user', 'packaging/sysusers', 'packaging/tmpfiles']
   paths = []
-  foreach path : run_command('sh', '-c', 'for f in "$0"/*; do [ ! -f "$f" ] || echo "$f"; done', folder,
-                             check: true).stdout().split()
-    wanted = true
+  foreach path : run_command(list_sources, folder, check: true).stdout().strip().split('\n')
+    wanted = fs.parent(path) == folder
     foreach word : left_out
       wanted = wanted and not path.contains(word)
     endforeach
-    paths += wanted ? [path] : []
+    paths += wanted ? ['..' / path] : []
   endforeach
-  listed += {folder: paths}
+  listed += {folder.replace('packaging/', ''): paths}
 endforeach
 
-install_subdir(source_root / 'include/pleiad', install_dir: get_option('includedir'))
-install_man(listed['../docs/man'])
+install_man(listed['docs/man'])
 install_data(source_root / 'README.md', source_root / 'SECURITY.md', source_root / 'CHANGELOG.md',
   install_dir: doc_dir)
-install_subdir(source_root / 'docs', install_dir: doc_dir, exclude_directories: 'man')
-install_subdir(source_root / 'examples', install_dir: data_dir, exclude_files: 'meson.build')
+
+# install_subdir() would also take stray files, such as the private keys of a development folder.
+trees = {'include/pleiad': get_option('includedir') / 'pleiad', 'docs': doc_dir / 'docs',
+         'examples': data_dir / 'examples', 'packaging/gramine': data_dir / 'gramine',
+         'packaging/prometheus': data_dir / 'prometheus',
+         'packaging/systemd/pleiad-vaultd.service.d': data_dir / 'systemd'}
+if get_option('agent')
+  trees += {'packaging/systemd/pleiad-agent.service.d': data_dir / 'agent'}
+endif
+foreach folder, destination : trees
+  foreach path : run_command(list_sources, folder, check: true).stdout().strip().split('\n')
+    if not path.startswith('docs/man/') and path != 'examples/meson.build'
+      install_data(source_root / path, rename: ('^' + path).replace('^' + folder + '/', ''),
+        install_dir: destination)
+    endif
+  endforeach
+endforeach
 
 # The units name programs as the Debian packages install them; other prefixes are substituted.
 relocate = ['sed', '-E',
@@ -44,18 +59,12 @@ foreach unit : listed['systemd/user'] # may have the name of a system unit
   install_data(configure_file(input: unit, output: 'user-' + name, command: relocate, capture: true),
     rename: name, install_dir: 'lib/systemd/user')
 endforeach
-install_subdir('systemd/pleiad-vaultd.service.d', install_dir: data_dir / 'systemd', strip_directory: true)
-if get_option('agent')
-  install_subdir('systemd/pleiad-agent.service.d', install_dir: data_dir / 'agent', strip_directory: true)
-endif
 install_data(listed['sysusers'], install_dir: 'lib/sysusers.d')
 install_data(listed['tmpfiles'], install_dir: 'lib/tmpfiles.d')
 if get_option('luks')
   subdir('boot')
   subdir('stage')
 endif
-install_subdir('gramine', install_dir: data_dir)
-install_subdir('prometheus', install_dir: data_dir)
 install_data('pleiad-service', 'pleiad-hold', install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')
 
 # Completion is printed by the program that was just built.

@@ -2,7 +2,8 @@
 
 The site has the layout of the source tree, so a relative link means the same on a git host and here. It contains
 docs/ and whatever a page links to. A linked source file becomes a page that shows it, and a linked folder becomes
-its README.md or a list of its files. Each warning fails the build.
+its README.md or a list of its files. Only what packaging/list-sources names is part of the tree. Each warning fails the
+build.
 """
 import html
 import logging
@@ -20,6 +21,8 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.toc import get_toc
 
 ROOT = Path(__file__).resolve().parents[2]
+SOURCES = set(subprocess.check_output([ROOT / 'packaging/list-sources'], encoding='utf-8').splitlines())
+FOLDERS = {str(folder) for path in SOURCES for folder in Path(path).parents[:-1]}
 HOME, INDEX, MANUAL_PAGES, SEARCH = 'README.md', 'docs/README.md', 'docs/man', 'search.md'
 PICTURES = ('.svg', '.png')
 UNUSED_THEME_FILES = re.compile(r'\.map$|/lunr/|/workers/|^assets/images/')
@@ -34,10 +37,20 @@ pages: list[Any] = []
 
 def resolve(page: str, link: str) -> str | None:
     """The file or folder of the tree that a page's link opens, or None if there is none."""
-    path = (ROOT / page).parent.joinpath(link).resolve()
-    if (path / 'README.md').exists():
-        path /= 'README.md'
-    return str(path.relative_to(ROOT)) if path.exists() and ROOT in path.parents else None
+    path = os.path.relpath((ROOT / page).parent.joinpath(link).resolve(), ROOT)
+    if (readme := os.path.normpath(f'{path}/README.md')) in SOURCES:
+        return readme
+    return path if path in SOURCES or path in FOLDERS else None
+
+
+def names_in(folder: Path) -> list[str]:
+    return sorted(name for name in os.listdir(folder) if str((folder / name).relative_to(ROOT)) in SOURCES | FOLDERS)
+
+
+def is_stray(file: str) -> bool:
+    """Whether a file that MkDocs has found is in the project's theme, but is none of the sources."""
+    path = Path(os.path.abspath(file))
+    return ROOT / 'packaging/site/theme' in path.parents and str(path.relative_to(ROOT)) not in SOURCES
 
 
 def linked(page: str, text: str) -> list[str]:
@@ -54,7 +67,8 @@ def page_name(path: str) -> str:
 
 
 def manual_pages() -> list[Path]:
-    return sorted((ROOT / MANUAL_PAGES).glob('*.[1-8]'), key=lambda page: (page.suffix, page.stem))
+    found = [ROOT / path for path in SOURCES if re.fullmatch(rf'{MANUAL_PAGES}/.*\.[1-8]', path)]
+    return sorted(found, key=lambda page: (page.suffix, page.stem))
 
 
 def manual_sources() -> list[str]:
@@ -89,7 +103,7 @@ def navigation() -> list[Any]:
         return {read(path).partition('\n')[0].removeprefix('# '): [{'Contents': path}, *others]}
 
     by_reader = [{title: [with_folder(path) for path in paths]} for title, paths in sections.items() if paths]
-    for path in sorted({str(page.relative_to(ROOT)) for page in ROOT.glob('docs/**/*.md')} - listed):
+    for path in sorted({page for page in SOURCES if re.fullmatch(r'docs/.*\.md', page)} - listed):
         log.warning(f'{path} is missing from the navigation; link to it from {INDEX}')
     manual = [{'Contents': page_name(MANUAL_PAGES)}, *map(page_name, manual_sources())]
     return [{'Overview': HOME}, {'Contents': INDEX}, *first, *by_reader, {'Manual pages': manual}]
@@ -106,8 +120,8 @@ def on_files(files: Any, config: Any) -> Any:
     for path in paths:  # The list grows until it contains everything that its pages link to.
         if path.endswith('.md') and path != SEARCH:
             paths += [new for new in dict.fromkeys(linked(path, read(path))) if new not in paths]
-    theme = [file for file in files
-             if not file.abs_src_path.startswith(config.docs_dir) and not UNUSED_THEME_FILES.search(file.src_uri)]
+    theme = [file for file in files if not is_stray(file.abs_src_path)
+             and not file.abs_src_path.startswith(config.docs_dir) and not UNUSED_THEME_FILES.search(file.src_uri)]
     return Files(theme + [File(page_name(path), str(ROOT), config.site_dir, False) for path in paths])
 
 
@@ -141,7 +155,7 @@ def on_page_read_source(page: Any, config: Any) -> str:
 
     if name == SEARCH:
         return '---\ntemplate: results.html\n---\n# Search'
-    if (ROOT / name).exists():
+    if name in SOURCES:
         return from_github(LINK.sub(to_page, read(name)))
     if path == MANUAL_PAGES:
         return list_of_manual_pages()
@@ -180,11 +194,11 @@ def with_mandoc(page: Any, source: Path) -> str:
 def on_page_content(content: str, page: Any, config: Any, files: Any) -> str:
     pages.append(page)
     source = ROOT / page.file.src_uri.removesuffix('.md')
-    if page.file.src_uri in (SEARCH, page_name(MANUAL_PAGES)) or (ROOT / page.file.src_uri).exists():
+    if page.file.src_uri in (SEARCH, page_name(MANUAL_PAGES)) or page.file.src_uri in SOURCES:
         return content
     if source.parent == ROOT / MANUAL_PAGES:
         return content + with_mandoc(page, source)
-    shown = '\n'.join(sorted(os.listdir(source))) if source.is_dir() else source.read_text(encoding='utf-8')
+    shown = '\n'.join(names_in(source)) if source.is_dir() else source.read_text(encoding='utf-8')
     return f'{content}<pre><code>{html.escape(shown)}</code></pre>'
 
 
@@ -200,7 +214,7 @@ def check_links(site: Path) -> None:
             path, _, anchor = unquote(link).partition('#')
             target = Path(os.path.normpath(here.parent / path)) if path else here
             if site not in target.parents or not target.is_file():
-                log.warning(f'{name} links to {link}, which does not exist')
+                log.warning(f'{name} links to {link}, which does not exist or which git does not track')
             elif anchor and anchor not in anchors.get(target, ()):
                 log.warning(f'{name} links to {link}, but that page has no such anchor')
 
@@ -210,7 +224,7 @@ def on_post_build(config: Any) -> None:
     check_links(site)
     index = SearchIndex(indexing='full', prebuild_index=False)
     for page in pages:
-        if page.parent or (ROOT / page.file.src_uri).exists():  # The search leaves out the pages of source files.
+        if page.parent or page.file.src_uri in SOURCES:  # The search leaves out the pages of source files.
             page.content = INLINE_TAG.sub('', page.content)  # The index would have a space for each.
             index.add_entry_from_context(page)
     # A page under file:// may load a script, but may not fetch JSON.

@@ -31,13 +31,43 @@ refuses 'a script from the network' SECURITY.md '<script src="https://example.in
 refuses 'a style that the theme takes from the network' packaging/site/mkdocs.yml \
     'extra_css: [//example.invalid/far.css]' far.css
 
-# No page links to these files, so the site must show neither their names nor their contents.
-mkdir -p .pleiad
-for folder in . .pleiad docs docs/guides docs/man; do echo stray-secret >"$folder/stray-secret.pem"; done
-result='not ok'
-if packaging/build-site >output 2>&1 && ! grep -rl stray-secret build/site >>output; then
-    result=ok
-fi
-echo "$result $((++count)) - the site has none of a checkout's stray files"
-[[ $result == ok ]] || sed 's/^/# /' output
+# passes NAME COMMAND...
+passes() {
+    local result=ok
+    "${@:2}" >output 2>&1 || result='not ok'
+    echo "$result $((++count)) - $1"
+    [[ $result == ok ]] || sed 's/^/# /' output
+}
+
+prints_usage() { rm -rf build/site && packaging/build-site --help | grep ^usage: && [[ ! -e build/site ]]; }
+site_is_clean() { packaging/build-site && ! grep -rl stray-secret build/site && ! find build/site | grep stray-secret; }
+sources_are_clean() { packaging/list-sources >listed && grep -qx README.md listed && ! grep stray-secret listed; }
+installation_is_clean() {
+    rm -rf build/stray && meson setup build/stray -Dtests=false -Dbenchmarks=false >listed &&
+        meson introspect build/stray --installed --indent >listed && grep -qF examples/billing.c listed &&
+        ! grep stray-secret listed && ! grep -n '^ *install_subdir' packaging/meson.build
+}
+
+leaves_out_strays() {
+    passes "$1, the site has no stray file" site_is_clean
+    passes "$1, the packages' sources have none" sources_are_clean
+    passes "$1, an installation has none" installation_is_clean
+    refuses "$1, a link to a private key" SECURITY.md '[Text](.pleiad/identity.pem)' identity.pem
+}
+
+passes '--help prints the usage, and builds nothing' prints_usage
+
+# The site must show neither the names nor the contents of these files, although a page links to examples/.
+printf '\n[Text](examples)\n' >>SECURITY.md
+git init -q && git add -A && mv .git .hidden
+folders=(. docs docs/guides docs/man examples include/pleiad packaging/{gramine,prometheus,site/theme,systemd})
+for folder in "${folders[@]}"; do
+    mkdir -p "$folder"/{.pleiad,ben}
+    for file in {.pleiad,ben}/{identity.pem,stray-secret} stray-secret.pem; do echo stray-secret >"$folder/$file"; done
+done
+leaves_out_strays 'without git'
+
+mv .hidden .git
+for folder in "${folders[@]}"; do echo stray-secret | tee "$folder"/stray-secret.{txt,md} >"$folder/stray-secret.1"; done
+leaves_out_strays 'in a checkout'
 echo "1..$count"
