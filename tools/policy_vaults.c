@@ -342,6 +342,6 @@ const struct tool_opt tool_policy_set_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "HEX",
      .help = "refuse unless the current policy has this digest, which `policy show` prints"},
-    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
+    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation or wait for approvals"},
     {0},
 };

@@ -28,7 +28,8 @@ static const char usage[] =
     "or:    pleiad-simd --new-authority DIR\n"
     "                     make a development authority with fresh keys, and end\n"
     "or:    pleiad-simd --dir DIR --authority DIR --reseal VAULT --builds FILE --to HEX\n"
-    "                     seal a vault's directory for the build with this measurement, and end\n";
+    "                     seal a vault's directory for the build with this measurement, and end\n"
+    "\nmore: man pleiad-simd\n";
 
 enum {
     O_DIR = 1,

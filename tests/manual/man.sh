@@ -23,6 +23,9 @@ for noun in $(pleiad --help --all | sed -n 's/^  pleiad \([a-z-]*\) .*/\1/p'); d
 done
 tr -s ' \n' ' ' < "$work/help" | grep -oP '\bman \Kpleiad[\w-]*|[\w-]*pleiad[\w-]*\(\d\)' | sort -u > "$work/named"
 ok "the help names pages" grep -qx pleiad-key "$work/named"
+for program in "$root"/build/bin/pleiad-*; do
+    ok "${program##*/} --help ends with its page" grep -q 'more: man pleiad' <("$program" --help 2>&1 | tail -n 1)
+done
 while IFS='()' read -r name section _; do
     ok "a help names $name${section:+($section)}, which man finds" finds ${section:+"$section"} "$name"
 done < "$work/named"

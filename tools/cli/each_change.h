@@ -125,7 +125,7 @@ int tool_request_save(struct tool *t, const char *subject, pl_err e,
     TOOL_CLAIM_OPTS, \
     {.name = "approval", .arg = TOOL_FILE, .meta = "PATH", .repeats = true, \
      .help = "a signed request, or a folder of them; the caller must be their requester"}
-#define TOOL_YES_OPT {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"}
+#define TOOL_YES_OPT {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation or wait for approvals"}
 #define TOOL_MANY_SEATS_OPTS \
     TOOL_KEYS_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_DEADLINE_OPT, \
     TOOL_AS_OPT("owner"), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
