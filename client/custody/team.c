@@ -38,6 +38,13 @@ static pl_err pull_and_take(struct pl_custody *c, unsigned patience_ms)
     return o->urgent && pl_err_code(taken) != PL_E_DESCRIPTOR_BUSY ? PL_OK : taken;
 }
 
+/* Whether the run's synchronisation makes a read of this record unnecessary. */
+static bool is_synced(const struct pl_custody *c)
+{
+    return c->run->synced && !c->order.rereads && !pl_sync_is_leased(c->record) &&
+           !pl_sync_has_abandoned_lease(c->record);
+}
+
 pl_err pl_custody_open_record(struct pl_custody *c)
 {
     const struct pl_custody_order *o = &c->order;
@@ -56,9 +63,7 @@ pl_err pl_custody_open_record(struct pl_custody *c)
         pl_sync_displace(c->record);
     if (pl_custody_seeks_formers(c))
         PL_TRY(pl_store_leftovers(&c->run->files, c->path, pl_sync_note_leftover, c->record));
-    const bool is_synced = c->run->synced && !o->rereads && !pl_sync_is_leased(c->record) &&
-                           !pl_sync_has_abandoned_lease(c->record);
-    const bool fresh = o->unread || (o->lazy && is_synced);
+    const bool fresh = o->unread || (o->lazy && is_synced(c));
     return fresh ? PL_OK : pull_and_take(c, patience_ms);
 }
 
