@@ -442,8 +442,6 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
                               "a threshold key cannot be made in this way; use `pleiad key create` "
                               "or `pleiad key import`");
-    if (spec->replicas > 1 && !request->has_import)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(prepare(&created, hsm, p, *request, has_others, (struct pl_meanwhile){0}));
     return finish(out, hsm, spec, p, created, &first);
 }
@@ -685,33 +683,63 @@ static pl_err place_child(struct pl_placement *out, struct pl_hsm_key *parent,
     return pl_hsm_place_exactly(out, parent->hsm, spec->name, &vault->place, m.policy);
 }
 
+/* A key that is being made from its parent, at one of the parent's vaults. */
+struct keeping {
+    struct pl_hsm_key *parent;
+    struct pl_encoded use;
+    struct pl_hsm_key_spec spec;
+    struct pl_placement placement;
+    struct pl_hsm_result *created;
+};
+
+static void keeping_free(struct keeping *k)
+{
+    pl_result_cleanup(&k->created);
+    pl_placement_free(&k->placement);
+    pl_encoded_free(&k->use);
+}
+
+/* This can be repeated at another vault, because a key that was only prepared lapses. */
+static pl_err prepare_kept(void *arg, const struct pl_replica *vault)
+{
+    struct pl_hsm_result *ticket PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct keeping *k = arg;
+    struct pl_hsm *hsm = k->parent->hsm;
+    pl_hsm_result_free(k->created);
+    pl_placement_free(&k->placement);
+    k->created = NULL;
+    k->placement = (struct pl_placement){0};
+    k->use.vault = vault;
+    PL_TRY(k->use.op == PL_HSM_DERIVE ? place_child(&k->placement, k->parent, vault, &k->spec)
+                                      : pl_hsm_place(&k->placement, hsm, &k->spec, &vault->place));
+    PL_TRY(pl_hsm_run_encoded(k->parent, &k->use, &ticket));
+    struct pl_api_create request = pl_placement_request(&k->placement, &k->spec);
+    request.has_ticket = true;
+    request.ticket = pl_span(ticket->bytes, ticket->n);
+    return prepare(&k->created, hsm, &k->placement, request, false, (struct pl_meanwhile){0});
+}
+
 pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
                        const struct pl_hsm_call *call, const struct pl_hsm_key_spec *spec)
 {
-    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
-    struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
-    struct pl_hsm_result *ticket PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_hsm_key_spec s;
+    struct keeping k PL_CLEANUP(keeping_free) = {.parent = parent};
+    struct pl_first_replicas first PL_CLEANUP(pl_first_replicas_free) = {0};
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(call->op == PL_HSM_DERIVE || call->op == PL_HSM_UNWRAP, CALL_ARGUMENT);
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
-    if (parent->threshold || s.threshold > 1)
+    PL_TRY(pl_hsm_copy_sized(&k.spec, sizeof(k.spec), spec));
+    if (parent->threshold || k.spec.threshold > 1)
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
                               "a wrapped_blob and the key that wraps it must be whole; create both "
                               "with --threshold 1");
-    PL_TRY(pl_encode(&e, parent, call, 1, false));
-    PL_TRY(check_spec(parent->hsm, &s));
-    PL_TRY(pl_hsm_choose_replica(&e.vault, parent, &e.options));
-    PL_TRY(call->op == PL_HSM_DERIVE ? place_child(&p, parent, e.vault, &s)
-                                     : pl_hsm_place(&p, parent->hsm, &s, &e.vault->place));
-    e.item->has_keep = true;
-    e.item->keep = s.type;
-    PL_TRY(pl_hsm_run_encoded(parent, &e, &ticket));
-    struct pl_api_create request = pl_placement_request(&p, &s);
-    request.has_ticket = true;
-    request.ticket = pl_span(ticket->bytes, ticket->n);
-    PL_TRY(pl_hsm_create_at(out, parent->hsm, &s, &p, &request, false));
-    (*out)->why_whole = pl_why_never_shared(&s, PL_SOURCE_KEPT);
+    if (k.spec.replicas > 1)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
+    PL_TRY(pl_encode(&k.use, parent, call, 1, false));
+    PL_TRY(check_spec(parent->hsm, &k.spec));
+    k.use.item->has_keep = true;
+    k.use.item->keep = k.spec.type;
+    PL_TRY(pl_hsm_at_one_replica(parent, &k.use.options, prepare_kept, &k));
+    PL_TRY(finish(out, parent->hsm, &k.spec, &k.placement, k.created, &first));
+    (*out)->why_whole = pl_why_never_shared(&k.spec, PL_SOURCE_KEPT);
     return PL_OK;
 }

@@ -1,4 +1,4 @@
-/* Creating a typed key in steps, for creations that bring their own material: imports and tickets.
+/* Creating a typed key in steps, for imports, which bring their own material.
  *
  *     pl_hsm_candidates()   which vaults may take the key
  *     pl_hsm_place()        its policy and certificate at one of them

@@ -104,28 +104,42 @@ pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_
     return pl_hsm_exchange_with(hsm, x, (struct pl_meanwhile){0}, out);
 }
 
-pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,
-                             const struct pl_hsm_options *o)
+/* Finds the first of the untried replicas that answers, so that a silent one causes little delay.
+ */
+static pl_err choose_replica(size_t *out, const struct pl_hsm_key *key, uint64_t tried)
+{
+    struct pl_replica vault[PL_VAULTS_MAX];
+    size_t number[PL_VAULTS_MAX];
+    struct pl_exchange x = {.replica = vault, .method = "GET", .path = "/v1/status"};
+    for (size_t i = 0; i < key->replicas; i++) {
+        if (tried >> i & 1)
+            continue;
+        x.avoid |= (key->lagging >> i & 1) << x.replicas;
+        number[x.replicas] = i;
+        vault[x.replicas++] = (struct pl_replica){.place = key->replica[i].place,
+                                                  .successor = key->replica[i].successor};
+    }
+    PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));
+    *out = number[x.at];
+    return PL_OK;
+}
+
+pl_err pl_hsm_at_one_replica(const struct pl_hsm_key *key, const struct pl_hsm_options *o,
+                             pl_replica_step *step, void *arg)
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
-    struct pl_replica vault[PL_VAULTS_MAX];
-    *out = key->replica;
     if (key->replicas == 1)
-        return PL_OK;
+        return step(arg, key->replica);
     if (o && o->approvals) {
         PL_TRY(pl_statements_read(&s, key, o));
-        *out = s.vault;
-        return PL_OK;
+        return step(arg, s.vault);
     }
-    for (size_t i = 0; i < key->replicas; i++)
-        vault[i] = (struct pl_replica){.place = key->replica[i].place,
-                                       .successor = key->replica[i].successor};
-    struct pl_exchange x = {.replica = vault,
-                            .replicas = key->replicas,
-                            .avoid = key->lagging,
-                            .method = "GET",
-                            .path = "/v1/status"};
-    PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));
-    *out = &key->replica[x.at];
-    return PL_OK;
+    for (uint64_t tried = 0;;) {
+        size_t chosen;
+        PL_TRY(choose_replica(&chosen, key, tried));
+        const pl_err e = step(arg, &key->replica[chosen]);
+        tried |= UINT64_C(1) << chosen;
+        if (e == PL_OK || !pl_err_is_outage(e) || pl_count_bits(tried) == key->replicas)
+            return e;
+    }
 }

@@ -276,9 +276,12 @@ void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsign
  * x->at is then the replica that answered, and x->signer its attestation key. */
 PL_CHECKED pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x,
                                   struct pl_hsm_result **out);
-/* The replica that a call would use now: the one that its approvals name, or else the first that
- * answers. `o` may be NULL. */
-PL_CHECKED pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,
-                                        const struct pl_hsm_options *o);
+/* Runs a step whose requests must all go to one replica: the one that the approvals in `o` name, or
+ * else the first that can serve. After an outage the step runs again at another replica, so it must
+ * be safe to repeat. `o` may be NULL. */
+typedef pl_err pl_replica_step(void *arg, const struct pl_replica *vault);
+PL_CHECKED pl_err pl_hsm_at_one_replica(const struct pl_hsm_key *key,
+                                        const struct pl_hsm_options *o, pl_replica_step *step,
+                                        void *arg);
 
 #endif

@@ -95,25 +95,43 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
     return pl_first_failure(pl_approval_request(out_json, app, &order, report), report);
 }
 
+struct asking {
+    struct pl_hsm_key *key;
+    struct pl_encoded *encoded;
+    struct pl_approval_order order;
+    struct pl_params rotation;
+    char **out_json;
+};
+
+/* With `vault` NULL, the request is for all of the key's vaults. */
+static pl_err ask_at(void *arg, const struct pl_replica *vault)
+{
+    struct asking *a = arg;
+    a->encoded->vault = vault;
+    struct pl_app *app = pl_hsm_lock(a->key->hsm);
+    return pl_hsm_unlock(a->key->hsm,
+                         request(a->out_json, app, a->key, a->encoded, &a->rotation, a->order));
+}
+
 pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
                                const uint8_t *requester, int64_t life_s, struct pl_hsm_result **out)
 {
     struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
     char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
-    const struct pl_approval_order order = {.requester = requester, .life_s = life_s};
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
     key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_encode(&e, key, calls, n, n > 1));
-    /* Each vault records on its own that an approval is spent, so a use is approved at one. */
-    if (!key->threshold && (e.op != PL_HSM_ROTATE || key->replicas == 1))
-        PL_TRY(pl_hsm_choose_replica(&e.vault, key, NULL));
-    struct pl_params rotation = {0};
+    struct asking a = {.key = key,
+                       .encoded = &e,
+                       .order = {.requester = requester, .life_s = life_s},
+                       .out_json = &json};
     if (e.op == PL_HSM_ROTATE && key->threshold && !e.options.min_version)
-        PL_TRY(pl_members_rotation_params(&rotation, key, e.options.fresh));
-    struct pl_app *app = pl_hsm_lock(key->hsm);
-    PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, &rotation, order)));
+        PL_TRY(pl_members_rotation_params(&a.rotation, key, e.options.fresh));
+    /* Each vault records on its own that an approval is spent, so a use is approved at one. */
+    const bool at_one = !key->threshold && (e.op != PL_HSM_ROTATE || key->replicas == 1);
+    PL_TRY(at_one ? pl_hsm_at_one_replica(key, NULL, ask_at, &a) : ask_at(&a, NULL));
     if (!e.options.reason && !e.options.file_name)
         return pl_result_deliver(out, pl_result_new(pl_span_str(json), 0));
     struct pl_approval *claimed PL_CLEANUP(pl_approval_cleanup) = NULL;

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import simulator_control as control
 from harness.constellation import holders, vaults
-from harness.reference import Host, Reference, end, ok, play, read, said
+from harness.reference import Host, Reference, end, ok, play, read, said, write
 
-DEADLINE_S, REST_S, LEASE_S = 15, 12, 60
+DEADLINE_S, REST_S, LEASE_S, TROUBLE_S = 15, 12, 60, 90
 
 
 class Team(Reference):
@@ -153,6 +153,36 @@ def moved_during_restriction(team):
                done.returncode == 0 and not may_sign('agent1') and may_sign('agent2'), said(done))
 
 
+def first_replica_cannot_serve(team):
+    """These commands send all their requests to one replica. The first one answers a status, but nothing else."""
+    for kind, name in ('ed25519', 'whole'), ('bip32_seed', 'wallet'), ('aes256_gcm', 'kek'):
+        team.does('ann', 'key', 'create', '--name', name, '--type', kind, '--threshold', '1', '--replicas', '3')
+    policy = json.loads(team.does('ann', 'policy', 'show', '--key', 'wallet', '--json'))[0]['policy']
+    policy['operations'].append({'id': 'keep', 'allow': ['keep'], 'to': ['clients/ann']})
+    allow = 'policy', 'set', '--key', 'wallet', write('keeps.json', json.dumps(policy))
+    team.does('ann', *allow, '--yes', *team.approval('ann', 'approval', 'request', '--op', 'update-policy', '--key',
+                                                     'wallet', '--policy', 'keeps.json'))
+    write('blob', os.fsencode(team.does('ann', 'wrap', '--key', 'kek', input='a secret')))
+    commands = {
+        'whole': lambda name: ('approval', 'request', '--op', 'sign', '--key', 'whole', '--out', name, 'blob'),
+        'wallet': lambda name: ('derive', '--key', 'wallet', '--path', 'm/0h', '--name', name),
+        'kek': lambda name: ('key', 'create', '--type', 'wrapped_blob', '--kek', 'kek', '--name', name, 'blob'),
+    }
+    troubles = {'a stalled disk': lambda node: [f'slow-write on={node}'],
+                'no witnesses': lambda node: [f'partition on={node} to={host.node}' for host in team.hosts]}
+    for key, command in commands.items():
+        for trouble, faults in troubles.items():
+            first = f'vault-{vaults()[holders(key)[0]]["number"]}'
+            for fault in faults(first):
+                control.arm(f'{fault} for={TROUBLE_S * 1000}')
+            time.sleep(REST_S)
+            args = command(team.new_name('kept'))
+            done = team.traced(*args)
+            ok(f'{" ".join(args[:2])} passes over a replica with {trouble}',
+               done.returncode == 0 and done.sent(f'{first}:*:/v1/keys/*') > 0, said(done))
+            time.sleep(TROUBLE_S)
+
+
 def silent_during_repair(team):
     """Another host has been replaced, so both secrets lack a share."""
     for name in 'cold', 'warm':
@@ -178,7 +208,8 @@ def test():
     team = Team()
     team.does('ann', 'key', 'create', '--name', 'signer', '--type', 'ed25519')
     for case in (final_errors, vault_stays_away, stuck_split, unrecorded_activation, abandoned_source,
-                 silent_during_rotation, interrupted_unfreeze, moved_during_restriction, silent_during_repair):
+                 silent_during_rotation, interrupted_unfreeze, moved_during_restriction,
+                 first_replica_cannot_serve, silent_during_repair):
         case(team)
 
 
