@@ -26,6 +26,10 @@ static pl_err parse_operation(enum pl_op *out, struct pl_app *app, struct pl_spa
         return pl_admin_refuse(app, PL_FAIL(POLICY_VALUE),
                                "no rule governs `%s`; change `mutability` with `pleiad policy set`",
                                word);
+    if (*out == PL_OP_KEEP)
+        return pl_admin_refuse(app, PL_FAIL(POLICY_VALUE),
+                               "the first rule for `keep` also affects everyone else who may "
+                               "derive; change such rules with `pleiad policy set`");
     return PL_OK;
 }
 
@@ -38,8 +42,7 @@ static pl_err parse_operations(uint64_t *out, uint64_t *out_unfit, struct pl_adm
     for (struct pl_span word; pl_text_item(&word, &list, ",");) {
         enum pl_op op;
         PL_TRY(parse_operation(&op, a->app, pl_trimmed(word)));
-        if (pl_op_row(op)->event == PL_EVENT_LOOK ||
-            (pl_type_operations(d.type, true) & PL_OP_BIT(op)))
+        if (pl_op_fits(op, d.type) || op == PL_OP_EXPORT)
             *out |= PL_OP_BIT(op);
         else
             *out_unfit |= PL_OP_BIT(op);

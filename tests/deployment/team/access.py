@@ -2,9 +2,12 @@
 """Giving and taking away the right to use a key, and what a request tells its approvers."""
 import json
 import os
+import re
 
 from harness.desks import (PLEIAD, at, change, end, found, join, ok, play, pleiad, policy_file, policy_of, read,
                            refused, run, said, write)
+
+OPERATIONS = os.path.join(os.path.dirname(os.path.realpath(__file__)), '../../../core/key/op.def')
 
 
 def signs(member, key):
@@ -55,6 +58,30 @@ def all_keys():
     ok('the group loses both keys', not done.returncode and not signs('ci', 'a') and not signs('ci', 'b'), said(done))
 
 
+def every_operation():
+    """Each operation that rules govern can be given and taken for a type that has it."""
+    types = {'rsa2048': 'sign verify wrap unwrap unwrap_pkcs1 export rotate describe list read_policy audit',
+             'hmac_sha256': 'mac mac_verify', 'x25519': 'agree', 'bip32_seed': 'derive'}
+    tried = {'keep'}
+    for kind, operations in types.items():
+        pleiad('key', 'create', '--type', kind, '--name', kind)
+        for op in operations.split():
+            before = policy_of(kind)
+            given = access('allow', 'eve.pub', '--key', kind, op=op)
+            is_given = policy_of(kind) != before
+            taken = access('disallow', 'eve.pub', '--key', kind, op=op)
+            ok(f'{op} is given and taken', is_given and not given.returncode and not taken.returncode, said(given),
+               said(taken))
+            tried.add(op)
+    for verb in 'allow', 'disallow':
+        refused(f'{verb} leaves keep to a whole policy', access(verb, 'eve.pub', '--key', 'bip32_seed', op='keep'),
+                'pleiad policy set')
+    refused('a type without the padding is refused', access('allow', 'eve.pub', '--key', 'x25519', op='unwrap_pkcs1'),
+            'cannot do that')
+    governed = set(re.findall(r'^PL_OP\(\w+, +"(\w+)".* OPERATIONS,', read(OPERATIONS), re.MULTILINE))
+    ok('that was every such operation', tried == governed, tried ^ governed)
+
+
 def attestation():
     pleiad('key', 'attest', '--key', 'a', '--out', 'a.attestation')
     report = pleiad('key', 'verify-attestation', 'a.attestation')
@@ -103,6 +130,7 @@ def test():
     pleiad('dev', 'down')
     os.rename('.pleiad', 'team')
     sole_owner()
+    every_operation()
     claims()
 
 
