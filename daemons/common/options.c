@@ -18,8 +18,7 @@ static void print_help(const struct pl_dopt *opts, const char *program, const ch
     }
     printf("  %-24s %s\n  %-24s %s\n", "--help", "print this help", "--version",
            "print the version");
-    if (strcmp(program, "pleiad-enrold") != 0) /* which runs only in the image, and has no page */
-        printf("\nmore: man %s\n", program);
+    printf("\nmore: man %s\n", program);
 }
 
 static struct pl_dopt *find(struct pl_dopt *opts, const char *arg)
