@@ -170,8 +170,7 @@ static const char *oldest_version(const struct row *row)
 static bool is_reshare(const struct row *row)
 {
     const struct pl_act *act = &row->request->content->file.at[0].act;
-    return !row->for_scripts && act->op == PL_OP_HAND_OVER &&
-           pl_span_starts(pl_span_str(act->params.summary), "reshare it ");
+    return !row->for_scripts && act->op == PL_OP_HAND_OVER && pl_params_are_reshare(&act->params);
 }
 
 /* The length of the parameters without the digests at their end, which only programs can check. */

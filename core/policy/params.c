@@ -331,6 +331,13 @@ static void say_vault(struct pl_wr *w, const uint8_t *vault_id)
     say_hex(w, " ", pl_span(vault_id, 6));
 }
 
+static const char reshare_start[] = "reshare it so that any ";
+
+bool pl_params_are_reshare(const struct pl_params *p)
+{
+    return memcmp(p->summary, reshare_start, sizeof(reshare_start) - 1) == 0;
+}
+
 pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
                             const struct pl_api_terms *terms)
 {
@@ -339,7 +346,7 @@ pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
     pl_wr_str(&covered, "pleiad reshare 1");
     pl_wr_u8(&covered, (uint8_t)terms->threshold);
     pl_wr_vec(&covered, pl_span_str(terms->has_owner_name ? terms->owner_name : ""));
-    pl_wr_str(&w, "reshare it so that any ");
+    pl_wr_str(&w, reshare_start);
     pl_wr_decimal(&w, terms->threshold);
     pl_wr_str(&w, " of these vaults can use it:");
     for (uint64_t number = 1; number <= terms->participants.n; number++)

@@ -31,6 +31,7 @@ PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out
  * with their owner's keys, and the members that the owners do without. */
 PL_CHECKED pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
                                        const struct pl_api_terms *terms);
+bool pl_params_are_reshare(const struct pl_params *p);
 
 /* The summary of a batch has no room for its items, and its parameter digest covers data that an
  * approver does not get. So approvers read one line for each item, and the summary has the digest
