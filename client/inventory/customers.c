@@ -181,7 +181,7 @@ static pl_err add_found(struct pl_sources *s, const struct found *f)
                        anchor->customer ? "" : "/", d.m.name, id);
     e->key.descriptor = pl_bytes_of(f->text);
     e->key.outside = true;
-    const int64_t age_s = pl_app_now().earliest_s - pl_creation_time(d.m.vaults.v);
+    const int64_t age_s = pl_app_now().earliest_s - pl_creation_of(d.m.vaults.v).likely_s;
     e->fresh = age_s < ACTIVATING_S && age_s > -ACTIVATING_S; /* the operator has the clocks */
     if (!e->senders)
         return PL_OK;

@@ -210,7 +210,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         struct pl_copy_health *c = pl_entry_add_copy(e, vault);
         c->is->successor = at_successor;
         if (at_successor)
-            c->got_key_s = pl_earliest_creation_time(&d->m.vaults.v[i]);
+            c->got_key_s = pl_creation_of(&d->m.vaults.v[i]).earliest_s;
         c->at_restored = pl_roster_may_have_restored(pl_anchor_roster(h->hsm->anchor),
                                                      at.place.vault_id, at_successor);
         memcpy(c->is->vault_id, d->m.vaults.v[i].vault_id, PL_ID_BYTES);
@@ -229,7 +229,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     if (d->type == PL_KEY_RAW_SHARE)
         e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
     else if (n)
-        e->created_s = pl_creation_time(d->m.vaults.v);
+        e->created_s = pl_creation_of(d->m.vaults.v).likely_s;
     memcpy(e->history.origin, d->m.origin, sizeof(d->m.origin));
     e->has_recovery_copy = d->m.has_recovery;
     e->takes_cards = pl_descriptor_takes_cards(h->hsm->anchor, d);

@@ -13,8 +13,9 @@
 static void write_descriptor(struct pl_wr *w, const struct pl_descriptor *d,
                              const uint8_t sha256[static PL_SHA256_BYTES])
 {
+    const struct pl_creation first = pl_creation_of(d->m.vaults.v);
     pl_wr_bytes(w, pl_span(sha256, PL_SHA256_BYTES));
-    pl_wr_be64(w, (uint64_t)pl_creation_time(d->m.vaults.v));
+    pl_wr_be64(w, (uint64_t)first.likely_s);
     pl_wr_u8(w, (uint8_t)d->type);
     pl_wr_u8(w, (uint8_t)d->m.k);
     pl_wr_u8(w, (uint8_t)d->vacancies);
@@ -25,7 +26,7 @@ static void write_descriptor(struct pl_wr *w, const struct pl_descriptor *d,
         const char *endpoint = v->endpoints.n ? (const char *)v->endpoints.v->p : "";
         pl_wr_bytes(w, PL_ARR(v->vault_id));
         pl_wr_bytes(w, PL_ARR(v->handle));
-        pl_wr_be64(w, (uint64_t)pl_earliest_creation_time(v));
+        pl_wr_be64(w, (uint64_t)(i ? pl_creation_of(v) : first).earliest_s);
         pl_wr_vec(w, pl_span(endpoint, strlen(endpoint) + 1));
     }
 }

@@ -16,7 +16,7 @@ PL_CHECKED pl_err pl_abridge(struct pl_wr *out, struct pl_crypto *c, const struc
 struct pl_abridged {
     uint8_t sha256[PL_SHA256_BYTES]; /* of the whole descriptor */
     int64_t created_s;
-    int64_t got_key_s[PL_VAULTS_MAX]; /* pl_earliest_creation_time() of each holder */
+    int64_t got_key_s[PL_VAULTS_MAX]; /* the earliest time of each holder; see lineage.h */
 };
 /* *out borrows from the name and the file. Free a zeroed *out in any case. RECORD_ALTERED. */
 PL_CHECKED pl_err pl_abridged_read(struct pl_descriptor *out, struct pl_abridged *out_rest,

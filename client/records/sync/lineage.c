@@ -38,39 +38,23 @@ enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other)
     return pl_kinship(&first, &second);
 }
 
-/* The middle of the interval in a typed key's statement. Copies keep the original's time. */
-/* The vault's bounds of the time at which it got the key, or zeros. */
-struct period {
-    int64_t earliest_s, latest_s;
-};
-
-static struct period creation_period(const struct pl_api_descriptor_vault *v)
+struct pl_creation pl_creation_of(const struct pl_api_descriptor_vault *v)
 {
     const struct pl_span statement = pl_json_member(v->statement, "statement");
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
     if (pl_parse(&parsed, PL_API_key_statement, &m, statement) != PL_OK || !m.has_created_earliest)
-        return (struct period){0};
-    return (struct period){m.created_earliest,
-                           m.has_created_latest ? m.created_latest : m.created_earliest};
-}
-
-int64_t pl_creation_time(const struct pl_api_descriptor_vault *v)
-{
-    const struct period p = creation_period(v);
-    return (p.earliest_s + p.latest_s) / 2;
-}
-
-int64_t pl_earliest_creation_time(const struct pl_api_descriptor_vault *v)
-{
-    return creation_period(v).earliest_s;
+        return (struct pl_creation){0};
+    const int64_t latest_s = m.has_created_latest ? m.created_latest : m.created_earliest;
+    return (struct pl_creation){.earliest_s = m.created_earliest,
+                                .likely_s = (m.created_earliest + latest_s) / 2};
 }
 
 static int64_t creation_of(struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const bool readable = pl_descriptor_read(&d, NULL, descriptor) == PL_OK && d.m.vaults.n;
-    return readable ? pl_creation_time(d.m.vaults.v) : 0;
+    return readable ? pl_creation_of(d.m.vaults.v).likely_s : 0;
 }
 
 bool pl_was_created_before(struct pl_span descriptor, struct pl_span other)

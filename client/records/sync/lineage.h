@@ -26,10 +26,13 @@ enum pl_kinship pl_kinship(const struct pl_descent *known, const struct pl_desce
 /* The same for two files. Any descriptor counts as the same key as a damaged `known`. */
 enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other);
 
-/* When a typed key was created, as its vault has signed it. 0 for a share. */
-int64_t pl_creation_time(const struct pl_api_descriptor_vault *v);
-/* The earliest time at which this vault can have got the key. 0 for a share. */
-int64_t pl_earliest_creation_time(const struct pl_api_descriptor_vault *v);
+/* When a vault got a typed key, as that vault has signed it. Copies keep the original's time. Both
+ * members are 0 for a share. */
+struct pl_creation {
+    int64_t earliest_s;
+    int64_t likely_s; /* the middle of the interval that the vault has signed */
+};
+struct pl_creation pl_creation_of(const struct pl_api_descriptor_vault *v);
 /* False if either time is not known. */
 bool pl_was_created_before(struct pl_span descriptor, struct pl_span other);
 
