@@ -144,7 +144,9 @@ source_install() {
     git clone -q "$work/repository" "$clone"
     ok "the optional parts can be left out" run 0 meson setup "$clone/build/least" "$clone" \
         -D{tests,benchmarks,simulator,registry,witness,agent,pkcs11,luks,locksmith,console}=false
-    meson introspect --installed "$clone/build/least" | grep -oE '"/usr/local/[^"]*"' > "$work/least"
+    # The manual is always installed whole, because its pages link to each other.
+    meson introspect --installed "$clone/build/least" | grep -oE '"/usr/local/[^"]*"' |
+        grep -v /share/doc/pleiad/docs/ > "$work/least"
     ok "and none of them is then installed" \
         test -s "$work/least" -a -z "$(grep -E 'simd|-sim\.(so|pc)|vaultd-sim|registryd|witnessd|agent|pkcs11|locksmith|console|bin/pleiad-secret' "$work/least")"
     ok "the clone builds" run 0 sh -c "cd '$clone' && meson setup build/release -Dtests=false -Dbenchmarks=false $quickly &&
