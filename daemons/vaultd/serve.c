@@ -438,7 +438,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     bool later = hand_on(c, stream, call, &p, &e);
     if (e != PL_OK && !later)
         refuse(c, stream, w, &p, e);
-    pay_for_pass(c, w, call, shown, p.problem);
+    pay_for_pass(c, w, call, (struct pass){.shown = shown, .refused = p.problem, .later = later});
     if (w->place)
         history_release(w->vd);
     p.on.witnessed |= next->witnessed;

@@ -15,30 +15,35 @@ unsigned work_sent(const struct pl_call *call)
  * or changed something is free; all else that was answered pays beyond the time of a plain request:
  * a long policy, or many of them, make a short request dear, and so does one that was answered
  * before. */
-static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call *call, bool shown,
-                bool refused)
+static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call *call,
+                struct pass pass)
 {
+    const bool shown = pass.shown;
     if (shown && (pl_op_is_use(call->op) || call->op == PL_OP_EXPORT || pl_turn_made(w->turn)))
         pl_conn_allowed(c);
     if (shown && (pl_op_is_use(call->op) || pl_turn_is_inventory(w->turn)))
         return; /* the work that the vault is there for */
     const bool timed = shown ? !pl_turn_made(w->turn) : pl_turn_known(w->turn);
-    const unsigned sent = shown && !call->explain ? 0 : work_sent(call);
+    /* A request that waits has not been read yet, or pays for the time that reading it took. Its
+     * size counts only if it is refused afterwards, or else the budget would pace every ceremony.
+     */
+    const bool waits = pass.later && (timed || pl_wait_foreseen(w->turn));
+    const unsigned sent = waits || (shown && !call->explain) ? 0 : work_sent(call);
     struct client *cl = pl_conn_user(c);
     const int64_t took_ns = timed ? pl_clock_cpu_ns() - w->began_ns : 0,
-                  free_ns = refused ? 0 : PL_WORK_NS;
+                  free_ns = pass.refused ? 0 : PL_WORK_NS;
     cl->used_ns += took_ns > free_ns ? took_ns - free_ns : 0;
     const unsigned used = (unsigned)(cl->used_ns / PL_WORK_NS);
     cl->used_ns %= PL_WORK_NS;
     pl_conn_budget(c, used > sent ? used : sent);
 }
 
-/* A genuine parcel that waits for its source pays for its size only if it is refused afterwards. */
-void pay_for_pass(struct pl_conn *c, const struct worker *w, const struct pl_call *call, bool shown,
-                  bool refused)
+/* A genuine parcel that waits for its source does not pay for the time that opening it took. */
+void pay_for_pass(struct pl_conn *c, const struct worker *w, const struct pl_call *call,
+                  struct pass pass)
 {
-    if (!shown && !refused && pl_confirm_is_due(w->turn))
+    if (!pass.shown && pass.later && pl_confirm_is_due(w->turn))
         pl_conn_budget(c, 1);
     else
-        pay(c, w, call, shown, refused);
+        pay(c, w, call, pass);
 }

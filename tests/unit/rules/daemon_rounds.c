@@ -86,3 +86,43 @@ TEST(a_waiting_export_is_withheld_after_a_new_hold_or_roster)
     NO(add_hold(PL_API_HOLD_FROZEN));
     NO(roster->m.serial++);
 }
+
+static struct pass pass;
+
+static void large_request_waits(void)
+{
+    enum { BYTES = 1 << 20 };
+    start_daemon();
+    t.call.body = pl_span(row_memory(BYTES), BYTES);
+    t.principal = true;
+    pass = (struct pass){.later = true};
+}
+
+static void unread(enum person who, enum pl_op op)
+{
+    as(who);
+    asks(op);
+    t.principal = false;
+}
+
+static bool pays_for_size(void)
+{
+    work_charged = 0;
+    worker.began_ns = pl_clock_cpu_ns();
+    pay_for_pass(NULL, &worker, &t.call, pass);
+    return work_charged >= work_of(t.call.body.n);
+}
+
+TEST(a_request_that_waits_pays_for_its_size_only_if_it_is_refused)
+{
+    answers_of(large_request_waits, pays_for_size);
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
+        NO(asks(op));
+        YES(asks(op), pass = (struct pass){.refused = true});
+    }
+    NO(unread(MAINTAINER, PL_OP_CEREMONY));
+    NO(unread(CREATOR, PL_OP_CREATE));
+    YES(unread(OUTSIDER, PL_OP_CEREMONY));
+    YES(unread(MAINTAINER, PL_OP_CEREMONY), pass = (struct pass){.refused = true});
+    YES(asks(PL_OP_LIST), pass = (struct pass){0});
+}

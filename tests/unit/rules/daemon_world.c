@@ -5,6 +5,7 @@ struct worker worker;
 struct client client;
 struct disk disk;
 uint64_t worker_ms;
+unsigned work_charged;
 
 static const struct pl_tee_self hardware = {.tee = "sim-sgx"};
 
@@ -17,7 +18,7 @@ STAND_IN(struct pl_worker *, pl_conn_worker, NULL, UNUSED const struct pl_conn *
 STAND_IN(pl_conn_id, pl_conn_id_of, 0, UNUSED const struct pl_conn *c)
 STAND_IN(void *, pl_worker_arg, &worker, UNUSED const struct pl_worker *of)
 STAND_IN(void, pl_worker_timer, , UNUSED struct pl_worker *of, UNUSED uint64_t at_ms)
-STAND_IN(bool, pl_conn_budget, true, UNUSED struct pl_conn *c, UNUSED unsigned cost)
+STAND_IN(bool, pl_conn_budget, (work_charged += cost, true), UNUSED struct pl_conn *c, unsigned cost)
 STAND_IN(void, pl_conn_allowed, , UNUSED struct pl_conn *c)
 STAND_IN(unsigned, pl_conn_address, 0, UNUSED const struct pl_conn *c)
 STAND_IN(void, pl_address_charge, , UNUSED struct pl_worker *by, UNUSED unsigned to, UNUSED unsigned n)

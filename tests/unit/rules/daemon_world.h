@@ -14,6 +14,7 @@ extern struct disk {
     uint64_t durable, resumed;
 } disk;
 extern uint64_t worker_ms;
+extern unsigned work_charged; /* by all calls of pl_conn_budget() */
 
 /* Starts a base case. The witnesses answer, and the whole log is durable and cosigned. */
 void start_daemon(void);
