@@ -33,7 +33,8 @@ TESTS = ('tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/tes
          'tests/unit/test_staged', DRIVER, 'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter')
 LIMIT = {}  # seconds of a processor for each test: five times what it takes here without a mutant
 FAULTS = 'tests/fault/test_fault_paths'   # without memory
-RULES = 'tests/unit/rules/vault_rules'    # It covers the policies of customers, and does not run with sanitizers.
+# These cover the policies of teams and customers. They are slow, so they run late, and only without sanitizers.
+RULES = ('tests/deployment/team/rules/test_team_rules', 'tests/unit/rules/vault_rules')
 SANITIZERS = ['-fsanitize=address,undefined', '-fno-sanitize-recover=all']
 TOKEN = re.compile(r'//[^\n]*|/\*.*?\*/|^[ \t]*#(?:\\\n|[^\n])*|"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'|[A-Za-z_]\w*'
                    r'|0[xX][0-9a-fA-F]+[uUlL]*|\d+[uUlL]*|<<=|>>=|->|\+\+|--|&&|\|\||[-+*/%&|^!=<>]=|<<|>>|\S', re.S | re.M)
@@ -300,7 +301,7 @@ def build():
     """The tests as they are, and how they are made."""
     if not os.path.exists(os.path.join(BUILD, 'build.ninja')):
         subprocess.run([os.path.join(ROOT, 'ci/meson.py'), 'build', 'gcc'], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run(['ninja', '-C', BUILD, *TESTS, RULES, FAULTS], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(['ninja', '-C', BUILD, *TESTS, *RULES, FAULTS], check=True, stdout=subprocess.DEVNULL)
 
 
 def mutated(files, chosen, pool):
@@ -308,7 +309,7 @@ def mutated(files, chosen, pool):
     work = [(path, flags_of(path), source, functions, [m for m in chosen if m.path == path]) for path, source, functions in files]
     plain = list(pool.map(lambda w: compiled(*w), work))
     sane = list(pool.map(lambda w, p: compiled(w[0], w[1] + SANITIZERS, w[2], w[3], p[1]), work, plain))
-    tests = programs(OUT, (*TESTS, RULES, FAULTS), [o for o, _ in plain], [])
+    tests = programs(OUT, (*TESTS, *RULES, FAULTS), [o for o, _ in plain], [])
     tests[-1:-1] = programs(os.path.join(OUT, 'sane'), TESTS, [o for o, _ in sane], SANITIZERS)
     some = {m for _, mine in plain for m in mine}
     return tests, [m for m in chosen if m in some]
