@@ -42,7 +42,7 @@ static pl_err parse_operations(uint64_t *out, uint64_t *out_unfit, struct pl_adm
     for (struct pl_span word; pl_text_item(&word, &list, ",");) {
         enum pl_op op;
         PL_TRY(parse_operation(&op, a->app, pl_trimmed(word)));
-        if (pl_op_fits(op, d.type) || op == PL_OP_EXPORT)
+        if (pl_op_fits(op, d.type) || op == PL_OP_EXPORT) /* a blob's policy may name it too */
             *out |= PL_OP_BIT(op);
         else
             *out_unfit |= PL_OP_BIT(op);

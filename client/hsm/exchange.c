@@ -104,8 +104,7 @@ pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_
     return pl_hsm_exchange_with(hsm, x, (struct pl_meanwhile){0}, out);
 }
 
-/* Finds the first of the untried replicas that answers, so that a silent one causes little delay.
- */
+/* Finds the first untried replica that answers, so that a silent one causes little delay. */
 static pl_err choose_replica(size_t *out, const struct pl_hsm_key *key, uint64_t tried)
 {
     struct pl_replica vault[PL_VAULTS_MAX];

@@ -26,8 +26,8 @@ enum pl_kinship pl_kinship(const struct pl_descent *known, const struct pl_desce
 /* The same for two files. Any descriptor counts as the same key as a damaged `known`. */
 enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other);
 
-/* When a vault got a typed key, as that vault has signed it. Copies keep the original's time. Both
- * members are 0 for a share. */
+/* When a typed key was created, as this vault has signed it. A copy keeps the original's time, so
+ * the vault cannot have got the key before earliest_s. Both members are 0 for a share. */
 struct pl_creation {
     int64_t earliest_s;
     int64_t likely_s; /* the middle of the interval that the vault has signed */
