@@ -11,6 +11,15 @@ unsigned work_sent(const struct pl_call *call)
     return work_of(call->body.n + call->authorization.n) + list;
 }
 
+/* A request that waits has not been read yet, or pays for the time that reading it took. Its size
+ * counts only if it is refused afterwards, or else the budget would pace every ceremony. */
+static bool pays_for_size(const struct worker *w, const struct pl_call *call, struct pass pass)
+{
+    if (pass.shown)
+        return call->explain;
+    return !pass.later || !(pl_turn_known(w->turn) || pl_wait_foreseen(w->turn));
+}
+
 /* What came of nothing is paid by its size, or by the time that it took, if that is more. What made
  * or changed something is free; all else that was answered pays beyond the time of a plain request:
  * a long policy, or many of them, make a short request dear, and so does one that was answered
@@ -24,11 +33,7 @@ static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call 
     if (shown && (pl_op_is_use(call->op) || pl_turn_is_inventory(w->turn)))
         return; /* the work that the vault is there for */
     const bool timed = shown ? !pl_turn_made(w->turn) : pl_turn_known(w->turn);
-    /* A request that waits has not been read yet, or pays for the time that reading it took. Its
-     * size counts only if it is refused afterwards, or else the budget would pace every ceremony.
-     */
-    const bool waits = pass.later && (timed || pl_wait_foreseen(w->turn));
-    const unsigned sent = waits || (shown && !call->explain) ? 0 : work_sent(call);
+    const unsigned sent = pays_for_size(w, call, pass) ? work_sent(call) : 0;
     struct client *cl = pl_conn_user(c);
     const int64_t took_ns = timed ? pl_clock_cpu_ns() - w->began_ns : 0,
                   free_ns = pass.refused ? 0 : PL_WORK_NS;
