@@ -26,10 +26,6 @@ static pl_err parse_operation(enum pl_op *out, struct pl_app *app, struct pl_spa
         return pl_admin_refuse(app, PL_FAIL(POLICY_VALUE),
                                "no rule governs `%s`; change `mutability` with `pleiad policy set`",
                                word);
-    if (*out == PL_OP_KEEP)
-        return pl_admin_refuse(app, PL_FAIL(POLICY_VALUE),
-                               "the first rule for `keep` also affects everyone else who may "
-                               "derive; change such rules with `pleiad policy set`");
     return PL_OK;
 }
 
@@ -47,9 +43,14 @@ static pl_err parse_operations(uint64_t *out, uint64_t *out_unfit, struct pl_adm
         else
             *out_unfit |= PL_OP_BIT(op);
     }
-    return *out ? PL_OK
-                : pl_admin_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",
-                                  pl_key_type_word(d.type));
+    if (*out)
+        return PL_OK;
+    if (*out_unfit & PL_OP_BIT(PL_OP_KEEP))
+        return pl_admin_refuse(a->app, PL_FAIL(KEY_TYPE),
+                               "the first rule for `keep` also affects everyone else who may "
+                               "derive; change such rules with `pleiad policy set`");
+    return pl_admin_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",
+                           pl_key_type_word(d.type));
 }
 
 uint64_t pl_admin_unfit_operations(struct pl_admin *admin, const char *list)

@@ -76,6 +76,10 @@ def every_operation():
     for verb in 'allow', 'disallow':
         refused(f'{verb} leaves keep to a whole policy', access(verb, 'eve.pub', '--key', 'bip32_seed', op='keep'),
                 'pleiad policy set')
+        before = policy_of('bip32_seed')
+        done = access(verb, 'eve.pub', '--key', 'bip32_seed', op='derive,keep')
+        ok(f'{verb} skips keep in a list, and warns of it', not done.returncode and '--op keep' in done.stderr
+           and policy_of('bip32_seed') != before, said(done))
     refused('a type without the padding is refused', access('allow', 'eve.pub', '--key', 'x25519', op='unwrap_pkcs1'),
             'cannot do that')
     governed = set(re.findall(r'^PL_OP\(\w+, +"(\w+)".* OPERATIONS,', read(OPERATIONS), re.MULTILINE))
