@@ -133,12 +133,16 @@ pl_err pl_hsm_at_one_replica(const struct pl_hsm_key *key, const struct pl_hsm_o
         PL_TRY(pl_statements_read(&s, key, o));
         return step(arg, s.vault);
     }
+    size_t chosen;
+    PL_TRY(choose_replica(&chosen, key, 0));
     for (uint64_t tried = 0;;) {
-        size_t chosen;
-        PL_TRY(choose_replica(&chosen, key, tried));
         const pl_err e = step(arg, &key->replica[chosen]);
         tried |= UINT64_C(1) << chosen;
         if (e == PL_OK || !pl_err_is_outage(e) || pl_count_bits(tried) == key->replicas)
             return e;
+        struct pl_failure at_replica;
+        pl_failure_keep(&at_replica, e);
+        if (choose_replica(&chosen, key, tried) != PL_OK)
+            return pl_failure_restore(&at_replica);
     }
 }

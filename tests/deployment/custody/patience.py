@@ -181,6 +181,17 @@ def first_replica_cannot_serve(team):
             ok(f'{" ".join(args[:2])} passes over a replica with {trouble}',
                done.returncode == 0 and done.sent(f'{first}:*:/v1/keys/*') > 0, said(done))
             time.sleep(TROUBLE_S)
+    del commands['whole']  # That command only reads metadata, for which a vault needs no witnesses.
+    for key, command in commands.items():
+        first, *others = (f'vault-{vaults()[holder]["number"]}' for holder in holders(key))
+        for fault in *troubles['no witnesses'](first), *(f'reset on={other}' for other in others):
+            control.arm(f'{fault} for={TROUBLE_S * 1000}')
+        time.sleep(REST_S)
+        args = command(team.new_name('kept'))
+        done = team.traced(*args)
+        ok(f'{" ".join(args[:2])} gives the cause at the only replica that answers',
+           done.returncode != 0 and 'witness' in done.stderr, said(done))
+        time.sleep(TROUBLE_S)
 
 
 def silent_during_repair(team):
