@@ -144,6 +144,8 @@ bool pl_turn_known(const struct pl_turn *t)
     return t->principal || t->call.op == PL_OP_LIST || t->call.op == PL_OP_CREATE;
 }
 
+bool pl_turn_is_from_manager(const struct pl_turn *t) { return t->roster && pl_team_manages(t); }
+
 bool pl_turn_made(const struct pl_turn *t)
 {
     return !t->answered && pl_op_row(t->call.op)->changes;

@@ -353,6 +353,8 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
 PL_CHECKED pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env);
 /* After prepare: how long that took tells the caller nothing that he may not know. */
 bool pl_turn_known(const struct pl_turn *t);
+/* After begin: the caller is one of the team's creators, administrators or maintainers. */
+bool pl_turn_is_from_manager(const struct pl_turn *t);
 /* After commit: something was made or changed, and not only told again. */
 bool pl_turn_made(const struct pl_turn *t);
 /* After prepare: may it hang on how late it is, by what was shown or by a key's policy? */

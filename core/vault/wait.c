@@ -55,8 +55,8 @@ bool pl_wait_roster(const struct pl_turn *t)
 bool pl_wait_foreseen(const struct pl_turn *t)
 {
     const enum pl_op op = t->call.op;
-    return (op == PL_OP_CREATE || op == PL_OP_CEREMONY) && !t->call.explain && t->roster &&
-           pl_team_manages(t) &&
+    return (op == PL_OP_CREATE || op == PL_OP_CEREMONY) && !t->call.explain &&
+           pl_turn_is_from_manager(t) &&
            (op == PL_OP_CEREMONY || !pl_span_contains(t->call.body, "\"parcel\""));
 }
 

@@ -11,13 +11,13 @@ unsigned work_sent(const struct pl_call *call)
     return work_of(call->body.n + call->authorization.n) + list;
 }
 
-/* A request that waits has not been read yet, or pays for the time that reading it took. Its size
- * counts only if it is refused afterwards, or else the budget would pace every ceremony. */
+/* A manager's request that waits pays for its size only if it is refused afterwards, or else the
+ * budget would pace every ceremony. Others pay at once, since they could leave meanwhile. */
 static bool pays_for_size(const struct worker *w, const struct pl_call *call, struct pass pass)
 {
     if (pass.shown)
         return call->explain;
-    return !pass.later || !(pl_turn_known(w->turn) || pl_wait_foreseen(w->turn));
+    return !pass.later || !pl_turn_is_from_manager(w->turn);
 }
 
 /* What came of nothing is paid by its size, or by the time that it took, if that is more. What made

@@ -94,6 +94,7 @@ static void large_request_waits(void)
     enum { BYTES = 1 << 20 };
     start_daemon();
     t.call.body = pl_span(row_memory(BYTES), BYTES);
+    as(MAINTAINER);
     t.principal = true;
     pass = (struct pass){.later = true};
 }
@@ -113,16 +114,20 @@ static bool pays_for_size(void)
     return work_charged >= work_of(t.call.body.n);
 }
 
-TEST(a_request_that_waits_pays_for_its_size_only_if_it_is_refused)
+TEST(only_a_manager_waits_without_paying_for_the_size_of_a_request)
 {
     answers_of(large_request_waits, pays_for_size);
     for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
         NO(asks(op));
         YES(asks(op), pass = (struct pass){.refused = true});
+        NO(unread(ADMIN, op));
+        NO(unread(CREATOR, op));
+        YES(unread(OUTSIDER, op));
+        YES(as(USER), asks(op), t.principal = true);
+        YES(as(APP), asks(op), t.principal = true);
+        YES(asks(op), t.roster = NULL);
     }
     NO(unread(MAINTAINER, PL_OP_CEREMONY));
-    NO(unread(CREATOR, PL_OP_CREATE));
-    YES(unread(OUTSIDER, PL_OP_CEREMONY));
     YES(unread(MAINTAINER, PL_OP_CEREMONY), pass = (struct pass){.refused = true});
     YES(asks(PL_OP_LIST), pass = (struct pass){0});
 }
