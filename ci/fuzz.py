@@ -201,8 +201,8 @@ def lines_run(program, seed, files, raw):
         os.symlink(seed, os.path.join(alone, 'seed'))
         subprocess.run([program, alone, 'seeds'], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                        env={**os.environ, 'LLVM_PROFILE_FILE': raw})
-    subprocess.run(['llvm-profdata', 'merge', '-sparse', '-o', raw + '.merged', raw], check=True)
-    shown = subprocess.run(['llvm-cov', 'export', '-format=lcov', program, f'-instr-profile={raw}.merged',
+    subprocess.run(['llvm-profdata-22', 'merge', '-sparse', '-o', raw + '.merged', raw], check=True)
+    shown = subprocess.run(['llvm-cov-22', 'export', '-format=lcov', program, f'-instr-profile={raw}.merged',
                             '-path-equivalence=.,' + ROOT, *files], check=True, capture_output=True, text=True).stdout
     file, out = '', set()
     for line in shown.splitlines():
@@ -296,9 +296,9 @@ def coverage(names):
                            stderr=subprocess.DEVNULL, env={**os.environ, 'LLVM_PROFILE_FILE': f'{raw}/{n}.raw'})
         for file, (by, least, functions) in sorted(table.items()):
             merged = f'{raw}/merged'
-            subprocess.run(['llvm-profdata', 'merge', '-o', merged, *(f'{raw}/{n}.raw' for n in by)], check=True)
+            subprocess.run(['llvm-profdata-22', 'merge', '-o', merged, *(f'{raw}/{n}.raw' for n in by)], check=True)
             objects = [a for n in by[1:] for a in ('-object', programs[n])]
-            shown = subprocess.run(['llvm-cov', 'show', programs[by[0]], *objects, f'-instr-profile={merged}',
+            shown = subprocess.run(['llvm-cov-22', 'show', programs[by[0]], *objects, f'-instr-profile={merged}',
                                     *(f'-name-regex={f}' for f in functions),
                                     '-path-equivalence=.,' + ROOT, os.path.join(ROOT, file)], check=True, capture_output=True, text=True)
             lines, bare = lines_of(shown.stdout)

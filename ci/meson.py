@@ -28,6 +28,8 @@ from passes import sources
 from tiers import is_sanitized, suites, tier_of, unknown_tests
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+COMPILER = subprocess.run([os.path.join(ROOT, 'packaging', 'compiler')], stdout=subprocess.PIPE, text=True).stdout.strip()
+CLANG = 'clang-22'
 # For builds that only tests run: a report needs lines, not variables, and lld links fastest.
 INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=lld -Wl,--threads=1,--build-id=none', '-Db_lundef=false',
                 '-Doptimization=1',
@@ -36,22 +38,21 @@ STRICT = ['-Dwerror=true', '-Db_pch=true']
 
 CONFIGS = {
     # Debug information costs the compiler time, and also each test that measures a program by hashing it.
-    'gcc': (shlex.quote(os.path.join(ROOT, 'ci', 'check-gcc')),
+    'gcc': (shlex.join([os.path.join(ROOT, 'ci', 'check-gcc'), COMPILER]),
             ['-Doptimization=g', '-Ddebug=false', '-Db_pch=true', '-Dct_check=true']),
     # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
-    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0', *STRICT]),
-    'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED, *STRICT]),
-    'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=0', '-Ddebug=false',
-                           '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
-                           '-Dc_link_args=-fprofile-instr-generate -fuse-ld=lld']),
-    'fuzz': ('clang', ['-Dfuzz=true', *INSTRUMENTED]),
-    **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dwerror=true',
-                             '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
-       for cc in ('gcc', 'clang') for o in (2, 3)},
+    'sanitize': (CLANG, ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0', *STRICT]),
+    'threads': (CLANG, ['-Db_sanitize=thread', *INSTRUMENTED, *STRICT]),
+    'coverage': (CLANG, ['-Db_lundef=false', '-Doptimization=0', '-Ddebug=false',
+                         '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
+                         '-Dc_link_args=-fprofile-instr-generate -fuse-ld=lld']),
+    'fuzz': (CLANG, ['-Dfuzz=true', *INSTRUMENTED]),
+    **{f'ct-{name}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dwerror=true',
+                               '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
+       for name, cc in (('gcc', 'gcc'), ('clang', CLANG)) for o in (2, 3)},
 }
-# Without intercept_tls_get_addr=0, the leak check of clang 14 crashes on the thread-local data of a library loaded on use.
 SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1:'
-                                f'intercept_tls_get_addr=0:suppressions={ROOT}/ci/asan.txt',
+                                f'suppressions={ROOT}/ci/asan.txt',
                 'UBSAN_OPTIONS': 'print_stacktrace=1', 'PL_ASAN': '1',
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}

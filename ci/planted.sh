@@ -61,7 +61,7 @@ prepare() {
     restore || return 1
     # At -O1, the least at which every warning is seen; building is most of the time here.
     [[ -e $tree/build/build.ninja ]] ||
-        (cd "$tree" && CC='ccache gcc' CC_LD=gold meson setup build -Doptimization=1 -Ddebug=false) >"$tree.out" 2>&1
+        (cd "$tree" && CC="ccache $(packaging/compiler)" CC_LD=gold meson setup build -Doptimization=1 -Ddebug=false) >"$tree.out" 2>&1
 }
 
 git_copy() { git -c user.name=check -c user.email=check@localhost "$@"; }

@@ -34,6 +34,7 @@ has_apt() { [[ -e /etc/debian_version ]] && has apt-get; }
 is_present() {
     case $1 in
     program) has "$2" ;;
+    compiler) packaging/compiler ;;
     library) pkg-config --exists "$2${3:+ >= $3}" ;;
     header) gcc -E - <<< "#include <$2>" ;;
     python) /usr/bin/python3 -c "import sys; sys.exit(sys.version_info < (${2/./, }))" ;;
@@ -59,6 +60,7 @@ describe() {
     local version=${4:+ $4 or later}
     case $2 in
     program) echo "  the program $3 (Debian's $1)" ;;
+    compiler) echo "  GCC 16 or later, as gcc (or else Debian's $1)" ;;
     library) ! has pkg-config || echo "  the library $3$version, with its development files (Debian's $1)" ;;
     header) ! has gcc || echo "  the header $3 (Debian's $1)" ;;
     python) echo "  Python $3 or later, as /usr/bin/python3" ;;

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the product with conda-forge's newest gcc and OpenSSL, with warnings as errors, and runs
+# Builds the product with conda-forge's newest OpenSSL, with warnings as errors, and runs
 # the tests that depend most on OpenSSL. All other libraries are the system's.
 # TOOLCHAIN names an existing environment to use; OPENSSL is the version to install.
 set -euo pipefail
@@ -12,23 +12,19 @@ out=$PWD/build/toolchain
 prefix=${TOOLCHAIN:-$out/env}
 mkdir -p "$out/pkgconfig"
 [ -d "$prefix" ] || HOME=$out micromamba create -y -q -r "$out/root" -p "$prefix" --override-channels -c conda-forge \
-    "openssl${OPENSSL:->=3.4}" gcc_linux-64
+    "openssl${OPENSSL:->=3.4}"
 
-# Only OpenSSL comes from the environment. --sysroot=/ selects the system's C library, which the
-# other libraries were built against.
 ln -sf "$prefix"/lib/pkgconfig/{libssl,libcrypto}.pc "$out/pkgconfig/"
-arch=$(gcc -print-multiarch)
-cc=("$prefix"/bin/*-linux-gnu-gcc --sysroot=/ "-B/usr/lib/$arch" -idirafter "/usr/include/$arch")
-[ -f "$out/meson/build.ninja" ] || CC="${cc[*]}" PKG_CONFIG_PATH=$out/pkgconfig meson setup "$out/meson" \
-    -Dwerror=true -Ddebug=false "-Dc_link_args=-L/usr/lib/$arch -Wl,-rpath-link,/usr/lib/$arch" > "$out/setup.log"
+[ -f "$out/meson/build.ninja" ] || CC=$(packaging/compiler) PKG_CONFIG_PATH=$out/pkgconfig meson setup "$out/meson" \
+    -Dwerror=true -Ddebug=false > "$out/setup.log"
 
-versions="gcc $("${cc[0]}" -dumpversion), $("$prefix/bin/openssl" version | cut -d' ' -f1,2)"
+version=$("$prefix/bin/openssl" version | cut -d' ' -f1,2)
 mapfile -t product < <(meson introspect --targets "$out/meson" | python3 -c '
 import json, os, sys
 for target in json.load(sys.stdin):
     if target["installed"]:
         print(os.path.relpath(target["filename"][0], sys.argv[1]))' "$out/meson")
 ninja -C "$out/meson" --quiet -k 0 "${product[@]}"
-echo "ok - the product builds with $versions"
+echo "ok - the product builds with $version"
 meson test -C "$out/meson" --print-errorlogs crypto tls jwt public_witnesses late_vaults | tail -n 40 | sed 's/^/# /'
-echo "ok - its tests pass with $versions"
+echo "ok - its tests pass with $version"

@@ -79,7 +79,7 @@ def clang_tidy(names: list[str], quick: bool) -> list[list[str]]:
     if headers:
         options = [*options, f'--header-filter=(^|/)({"|".join(headers)})$']
     return [['clang-tidy-19', '--quiet', *options, *group[at:at + size],
-             '--', '-xc', '-std=gnu17', '-w', '-fno-caret-diagnostics', *own]
+             '--', '-xc', '-std=gnu23', '-w', '-fno-caret-diagnostics', *own]
             for own, group in groups.items() for at in range(0, len(group), size)]
 
 

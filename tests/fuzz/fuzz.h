@@ -5,7 +5,7 @@
  *                    from them; a test of every build
  *   -Dfuzz=true:     with libFuzzer, AddressSanitizer and UndefinedBehaviorSanitizer (clang only)
  *
- *     CC=clang meson setup build-fuzz -Dfuzz=true -Db_lundef=false
+ *     CC=clang-22 meson setup build-fuzz -Dfuzz=true -Db_lundef=false
  *     build-fuzz/tests/fuzz/fuzz_json -dict=tests/fuzz/json.dict -max_total_time=60 \
  *         NEW_INPUTS tests/fuzz/corpus/json
  *

@@ -1,6 +1,6 @@
 # A vault as a process, killed, lied to, flooded, searched; see siege.py. Memory and speed are a vault's own
-# only without sanitizers, and one compiler is enough. ci/suites.tsv has all at full size.
-if get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
+# only without sanitizers. ci/suites.tsv has all at full size.
+if get_option('b_sanitize') == 'none'
   # What must not be found in memory: memory.py.
   siege_search = executable('siege_search', 'search.c')
   vaultd_telling = executable('pleiad-vaultd-telling', ['telling.c', 'tell.c'], include_directories: root_inc,

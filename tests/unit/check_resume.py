@@ -11,7 +11,7 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parents[2]
 ENV = {'PATH': os.environ['PATH']}
 RUNNER = ('check', '.ci/run', 'ci/check-gcc', 'ci/check.py', 'ci/counts.py', 'ci/meson.py', 'ci/meson_tests.py',
-          'ci/passes.py', 'ci/setup.sh', 'ci/supervisor.py', 'ci/tiers.py')
+          'ci/passes.py', 'ci/setup.sh', 'ci/supervisor.py', 'ci/tiers.py', 'packaging/compiler')
 # Each suite and test notes that it ran, and then runs build/NAME.action. Git ignores that file, so an outcome can
 # change while the sources stay the same.
 STEP = '''#!/bin/bash
@@ -36,7 +36,7 @@ results = []
 
 
 def set_up():
-    for folder in '.ci', 'ci', 'build/bin', 'docs/man', 'tests/fuzz':
+    for folder in '.ci', 'ci', 'build/bin', 'docs/man', 'packaging', 'tests/fuzz':
         os.makedirs(folder)
     for name in RUNNER:
         shutil.copy(SOURCE / name, name)

@@ -9,7 +9,7 @@
 
 static struct pl_crypto *crypto;
 static struct passkey key[3]; /* one of each algorithm */
-static const uint8_t challenge[32] = "what the statement's digest is..";
+static const uint8_t challenge[] = "what the statement's digest is..";
 
 static bool ready(void)
 {

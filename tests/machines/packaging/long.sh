@@ -7,7 +7,8 @@ PLEIAD=none
 . tests/e2e/lib.sh
 . tests/machines/packaging/root.sh
 root=$work/root
-export CC=gcc # or meson would use an installed ccache, which writes to the home folder
+CC=$(packaging/compiler)
+export CC # or meson would use an installed ccache, which writes to the home folder
 
 # inside SCRIPT: runs it in a new folder of the root.
 inside() { run 0 in_root "$root" bash -euo pipefail -c "cd \$(mktemp -d); $1"; }

@@ -4,9 +4,10 @@ source=$(realpath "$(dirname "$0")/../../..")
 PLEIAD=none
 . "$source/tests/e2e/lib.sh"
 cd "$work" || exit 1
-mkdir -p tree/ci bin pkgconfig
+mkdir -p tree/{ci,packaging} bin pkgconfig
 cp -r "$source"/{demo,demos} tree
 cp "$source"/ci/{setup.sh,packages.txt} tree/ci
+cp "$source/packaging/compiler" tree/packaging
 echo 'open("../built", "w"); raise SystemExit(1)' > tree/ci/meson.py
 
 # A system that has this one's programs and libraries, but no package manager.
@@ -14,6 +15,7 @@ complete_system() {
     local folder folders
     rm -f built pkgconfig/*
     ln -sf /usr/bin/* bin
+    ln -sf "$(command -v gcc)" bin
     rm -f bin/{dpkg,apt,sudo}*
     IFS=: read -ra folders < <(pkg-config --variable pc_path pkg-config)
     for folder in "${folders[@]}"; do
@@ -42,6 +44,26 @@ complete_system
 rm bin/pkg-config
 ok "without pkg-config, no library is called missing" lacks 'program pkg-config'
 ok "and the reason is given" says 'libraries cannot be looked for'
+
+# gcc_is VERSION: the system's gcc calls itself so.
+gcc_is() {
+    rm -f bin/gcc
+    printf '#!/bin/sh\necho %s\n' "$1" > bin/gcc
+    chmod +x bin/gcc
+}
+chosen() { env PATH="$work/bin" tree/packaging/compiler "$@"; }
+
+complete_system
+ln -sf true bin/clang-22
+for row in 12:clang-22 15.2.0:clang-22 16.2.0:gcc 17:gcc; do
+    gcc_is "${row%:*}"
+    ok "beside GCC ${row%:*}, the compiler is ${row#*:}" test "$(chosen)" = "${row#*:}"
+done
+ok "a cross build without a cross GCC uses Clang" test "$(chosen absent-linux-gnu)" = 'clang-22 --target=absent-linux-gnu'
+rm bin/clang-22
+ok "GCC 16 is enough without Clang" builds
+gcc_is 15.2.0
+ok "an older GCC is not" lacks 'GCC 16 or later'
 
 complete_system
 printf '%s\tbuild\t%s\n' a 'header absent.h' b 'python 3.999' c 'module absent' >> tree/ci/packages.txt
