@@ -10,7 +10,7 @@ export PLEIAD_HOME=$work/home
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 cd "$work" || exit 99
 cp "$here"/package.json "$here"/package-lock.json "$here"/verify.mjs .
-ok "jose is installed as pinned" run 0 npm ci --cache cache --no-audit --no-fund --ignore-scripts
+ok "jose is installed as pinned" run 0 npm ci --engine-strict --cache cache --no-audit --no-fund --ignore-scripts
 "$PLEIAD" dev up --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 "$PLEIAD" identity new --dir alice > /dev/null

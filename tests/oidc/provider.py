@@ -30,8 +30,9 @@ def install(folder):
     for name in ('package.json', 'package-lock.json', 'provider.mjs'):
         with open(os.path.join(HERE, name), 'rb') as f, open(os.path.join(folder, name), 'wb') as out:
             out.write(f.read())
-    done = subprocess.run(['npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund', '--cache', 'cache'], cwd=folder, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+    done = subprocess.run(['npm', 'ci', '--engine-strict', '--ignore-scripts', '--no-audit', '--no-fund',
+                           '--cache', 'cache'],
+                          cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
     if done.returncode:
         raise SystemExit('not ok - npm ci\n# ' + done.stdout.replace('\n', '\n# '))
 

@@ -10,5 +10,5 @@ here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-test.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cp "$here"/package.json "$here"/package-lock.json "$here"/noble.mjs "$work"
-(cd "$work" && npm ci --cache cache --no-audit --no-fund --ignore-scripts >&2)
+(cd "$work" && npm ci --engine-strict --cache cache --no-audit --no-fund --ignore-scripts >&2)
 "$1" | node "$work/noble.mjs"

@@ -14,7 +14,7 @@ export PLEIAD_HOME=$work/home
 cd "$work"
 cp "$here"/package*.json "$here"/*.mjs "$here/forge.py" \
     "$here/../../../examples/notes/policy-passkey.json" "$here/../../../docs/guides/keys-for-each-user.md" .
-npm ci --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
+npm ci --engine-strict --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
 (($#)) || set -- browser grants owners qr roster sealed shared team upgrade waiting
 for name; do
     if [[ $name == grants || $name == sealed ]]; then # the guide starts the deployment
