@@ -1,6 +1,7 @@
 # name: further dependencies. Each is tests/unit/test_<name>.c with the runner.
 unit_tests = {
   'base': [],
+  'initializers': [],
   'attest': [],
   'crypto': [],
   'ledger': [],
@@ -70,7 +71,7 @@ foreach name, deps : unit_tests
     include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs,
     dependencies: deps + crypto_deps,
     link_args: name == 'net' ? ['-Wl,--wrap=getaddrinfo'] : [])
-  suites = {'net': ['unit', 'threads'], 'tree': 'sweep', 'transfer': ['unit', 'sweep']}
+  suites = {'initializers': ['unit', 'plain'], 'net': ['unit', 'threads'], 'tree': 'sweep', 'transfer': ['unit', 'sweep']}
   test(name, exe, suite: suites.get(name, 'unit'), protocol: 'tap')
   post_quantum_units += name == 'transfer' ? [exe] : []
 endforeach

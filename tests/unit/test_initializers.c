@@ -1,0 +1,44 @@
+/* The product relies on an initializer to clear every byte, which GCC does only with the build's
+ * -fzero-init-padding-bits. A byte that it leaves could be part of an earlier secret. */
+#include "test.h"
+
+#include <string.h>
+
+union either {
+    uint8_t flag;
+    uint8_t key[32];
+};
+
+struct padded {
+    uint8_t flag;
+    uint64_t number;
+};
+
+[[gnu::noinline]] static void clear_union(union either *out) { *out = (union either){0}; }
+
+[[gnu::noinline]] static void clear_struct(struct padded *out)
+{
+    *out = (struct padded){.flag = 0, .number = 0};
+}
+
+static const uint8_t zeros[sizeof(union either)];
+
+TEST(an_initializer_clears_the_whole_union)
+{
+    union either value;
+    memset(&value, 0xff, sizeof(value));
+    clear_union(&value);
+    CHECK(memcmp(value.key, zeros, sizeof(value.key)) == 0);
+}
+
+TEST(an_initializer_clears_the_padding_of_a_struct)
+{
+    struct padded value;
+    uint8_t bytes[sizeof(value)];
+    memset(&value, 0xff, sizeof(value));
+    clear_struct(&value);
+    memcpy(bytes, &value, sizeof(value));
+    CHECK(memcmp(bytes, zeros, sizeof(bytes)) == 0);
+}
+
+TEST_MAIN()
