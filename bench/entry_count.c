@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-__typeof__(pl_store_append) __real_pl_store_append, __wrap_pl_store_append;
+typeof(pl_store_append) __real_pl_store_append, __wrap_pl_store_append;
 
 uint64_t __wrap_pl_store_append(struct pl_store *s, enum pl_entry_kind kind, struct pl_span body)
 {

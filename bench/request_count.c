@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define REPLACES       __attribute__((visibility("default")))
-#define ORIGINAL(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
+#define ORIGINAL(name) ((typeof(name) *)dlsym(RTLD_NEXT, #name))
 
 static int tally = -1;
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static _Thread_local struct pl_failure last;
+static thread_local struct pl_failure last;
 
 const struct pl_failure *pl_failure_last(void) { return &last; }
 

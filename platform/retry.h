@@ -5,7 +5,6 @@
 #ifndef PL_PLATFORM_RETRY_H
 #define PL_PLATFORM_RETRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct pl_retry {

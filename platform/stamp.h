@@ -5,7 +5,6 @@
 #ifndef PL_PLATFORM_STAMP_H
 #define PL_PLATFORM_STAMP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns a number that changes when the file is written or replaced, or when the folder gains or

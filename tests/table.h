@@ -6,7 +6,7 @@
 
 /* The three clauses of a loop over an array. */
 #define EACH_ROW(row, table)                                                                       \
-    __typeof__(&*(table))(row) = (table);                                                          \
+    typeof(&*(table))(row) = (table);                                                          \
     (row) < (table) + sizeof(table) / sizeof(*(table));                                            \
     (row)++
 

@@ -26,7 +26,8 @@ CORE = {
     'fork vfork execve posix_spawn kill raise': 'core has no processes',
 }
 CORE_WORDS = {'FILE': 'core has no files', 'stderr': 'core does not print', 'stdout': 'core does not print',
-              'errno': 'core returns pl_err', '_Thread_local': 'core keeps no state', 'pthread_\\w+': 'core has no threads'}
+              'errno': 'core returns pl_err', '(?:_Thread|thread)_local': 'core keeps no state',
+              'pthread_\\w+': 'core has no threads'}
 TESTS_MAY = {'sscanf', 'stpcpy', 'signal', 'memset'}  # input and secrets are their own
 
 

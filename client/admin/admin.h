@@ -12,7 +12,7 @@
 struct pl_staged_list {
     struct pl_answer answer;
     struct pl_api_pending m; /* empty if anything went wrong */
-    _Alignas(max_align_t) uint8_t scratch[8192];
+    alignas(max_align_t) uint8_t scratch[8192];
 };
 
 struct pl_admin {

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert((int)PL_TEMPLATES_MAX == (int)PL_LIMIT_APPROVED_POLICIES, "a list has room for all");
+static_assert((int)PL_TEMPLATES_MAX == (int)PL_LIMIT_APPROVED_POLICIES, "a list has room for all");
 
 /* ---- Templates ------------------------------------------------------------------------------- */
 

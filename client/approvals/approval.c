@@ -19,7 +19,7 @@ enum {
     FILE_NAME_MAX = 255,
     ROSTER_REQUEST_S = 30 * 86400, /* after that, it is no longer offered for signing */
 };
-_Static_assert((int)PL_APPROVAL_BYTES_MAX == (int)PL_APPROVAL_FILE, "the documented limit");
+static_assert((int)PL_APPROVAL_BYTES_MAX == (int)PL_APPROVAL_FILE, "the documented limit");
 
 /* ---- Opening --------------------------------------------------------------------------------- */
 

@@ -27,7 +27,7 @@ enum {
     NAME_BYTES = 64 * 1024,
     INDEX_BYTES = 1 << 30,
 };
-_Static_assert(PL_VAULTS_MAX == 64, "the format has that many digests");
+static_assert(PL_VAULTS_MAX == 64, "the format has that many digests");
 
 static const struct {
     const char magic[sizeof(MAGIC)], *name;

@@ -2,7 +2,7 @@
 #include "api/api.h"
 #include "pleiad/logins.h"
 
-static _Thread_local char current[PL_LIMIT_ON_BEHALF_BYTES + 1];
+static thread_local char current[PL_LIMIT_ON_BEHALF_BYTES + 1];
 
 void pl_hsm_on_behalf_of(const char *name)
 {

@@ -10,7 +10,7 @@
 #include "private/cleanup.h"
 #include "private/explain.h"
 
-_Static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
+static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
 
 /* ---- result.c -------------------------------------------------------------------------------- */
 

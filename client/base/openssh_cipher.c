@@ -20,10 +20,10 @@ pl_err pl_openssh_decrypt(struct pl_wr *out, struct pl_span blob, struct pl_span
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)PL_IMPORT_KEY_FILE_MAX);
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(passphrase.n + 1);
-    __typeof__(ssh_pki_import_privkey_base64) *import = NULL;
-    __typeof__(ssh_pki_export_privkey_base64) *export = NULL;
-    __typeof__(ssh_key_free) *free_key = NULL;
-    __typeof__(ssh_string_free_char) *free_text = NULL;
+    typeof(ssh_pki_import_privkey_base64) *import = NULL;
+    typeof(ssh_pki_export_privkey_base64) *export = NULL;
+    typeof(ssh_key_free) *free_key = NULL;
+    typeof(ssh_string_free_char) *free_text = NULL;
     const struct pl_library_function functions[] = {
         {"ssh_pki_import_privkey_base64", (void *)&import},
         {"ssh_pki_export_privkey_base64", (void *)&export},

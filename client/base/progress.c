@@ -1,6 +1,6 @@
 #include "private/progress.h"
 
-static _Thread_local struct {
+static thread_local struct {
     pl_progress_watcher *hear;
     void *arg;
 } watching;

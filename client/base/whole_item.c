@@ -1,6 +1,6 @@
 #include "client/base/whole_item.h"
 
-static _Thread_local bool current;
+static thread_local bool current;
 
 void pl_mean_whole_item(bool is_meant) { current = is_meant; }
 

@@ -3,8 +3,6 @@
 #ifndef PL_CLIENT_BASE_WHOLE_ITEM_H
 #define PL_CLIENT_BASE_WHOLE_ITEM_H
 
-#include <stdbool.h>
-
 void pl_mean_whole_item(bool is_meant);
 bool pl_means_whole_item(void);
 

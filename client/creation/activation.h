@@ -2,7 +2,6 @@
 #ifndef PL_CLIENT_CREATION_ACTIVATION_H
 #define PL_CLIENT_CREATION_ACTIVATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Members that are in none of the three counts have lapsed, or their vaults have left the team. */

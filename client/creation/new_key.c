@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static _Thread_local struct pl_new_key *current;
+static thread_local struct pl_new_key *current;
 
 static uint64_t serial_of(const struct pl_hsm *hsm)
 {

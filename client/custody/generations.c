@@ -41,7 +41,7 @@ static pl_err take_inventory(struct pl_health **out, const struct pl_run *run)
 
 /* ---- One inventory for many keys ------------------------------------------------------------- */
 
-static _Thread_local struct {
+static thread_local struct {
     const struct pl_hsm *hsm;
     struct pl_health *inventory; /* NULL until a key needs it */
 } batch;

@@ -182,7 +182,7 @@ struct group {
     struct group *next;
 };
 
-static _Thread_local struct {
+static thread_local struct {
     const struct pl_hsm *hsm;
     struct group *groups;
 } batch;

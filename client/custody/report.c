@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static _Thread_local struct pl_hsm_change_report *current;
+static thread_local struct pl_hsm_change_report *current;
 
 void pl_hsm_report_changes(struct pl_hsm_change_report *report) { current = report; }
 

@@ -7,7 +7,7 @@
 
 enum { LONGEST_PAUSE_MS = 1500, LEASE_PAUSE_MS = 400 };
 
-static _Thread_local struct pl_attempts *innermost;
+static thread_local struct pl_attempts *innermost;
 
 void pl_attempts_begin(struct pl_attempts *a, unsigned deadline_ms)
 {

@@ -31,7 +31,7 @@ struct pl_engine {
     bool stop;
 };
 
-static _Thread_local const struct pl_engine *current;
+static thread_local const struct pl_engine *current;
 
 void pl_queue_push(struct pl_queue *q, struct pl_exchange *x)
 {

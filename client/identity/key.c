@@ -283,7 +283,7 @@ pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path)
 pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n, const char *name)
 {
     struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
-    _Static_assert(sizeof(key->spki) <= PL_PUBLIC_KEY_SPKI_MAX, "room for every type");
+    static_assert(sizeof(key->spki) <= PL_PUBLIC_KEY_SPKI_MAX, "room for every type");
     *out_n = 0;
     PL_TRY(enter_and_open(&key, name, PUBLIC_HALF));
     memcpy(out, key->spki, key->spki_n);

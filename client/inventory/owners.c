@@ -8,7 +8,7 @@
 
 enum { PROFILES_BYTES = 1 << 20 };
 
-_Static_assert(sizeof(struct pl_owned_state) == 136, "it must have no padding");
+static_assert(sizeof(struct pl_owned_state) == 136, "it must have no padding");
 
 /* ---- Keys ------------------------------------------------------------------------------------ */
 

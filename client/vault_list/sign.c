@@ -4,6 +4,7 @@
 #include "client/identity/signing_key.h"
 #include "client/vault_list/list.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,7 +158,7 @@ static pl_err set_terms(struct draft *d)
         return PL_OK;
     PL_TRY(pl_clock_wall(&now_s));
     d->m.has_not_after = true;
-    PL_REQUIRE(!__builtin_add_overflow(now_s, d->spec.valid_s, &d->m.not_after), CALL_ARGUMENT);
+    PL_REQUIRE(!ckd_add(&d->m.not_after, now_s, d->spec.valid_s), CALL_ARGUMENT);
     return PL_OK;
 }
 

@@ -11,7 +11,7 @@ enum pl_feature {
 #undef PL_FEATURE
     PL_FEATURE_COUNT
 };
-_Static_assert(PL_FEATURE_COUNT < 32, "a set of features has 32 bits");
+static_assert(PL_FEATURE_COUNT < 32, "a set of features has 32 bits");
 
 enum {
     PL_FEATURES_TEXT = sizeof(""

@@ -9,7 +9,7 @@
 #include <sodium.h>
 #include <string.h>
 
-_Static_assert(sizeof(secp256k1_keypair) == PL_BIP340_PAIR_BYTES, "a pair is a secp256k1_keypair");
+static_assert(sizeof(secp256k1_keypair) == PL_BIP340_PAIR_BYTES, "a pair is a secp256k1_keypair");
 
 /* Whether a secret scalar is valid is public: the caller reports it. */
 static bool succeeded(int result)

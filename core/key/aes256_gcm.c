@@ -13,7 +13,7 @@
 
 #define MAGIC PL_LIT("PLW\x01")
 enum { HEADER_BYTES = 8, CIPHERTEXT_AT = HEADER_BYTES + PL_GCM_IV_BYTES };
-_Static_assert(CIPHERTEXT_AT + PL_GCM_TAG_BYTES == PL_BLOB_OVERHEAD, "blob layout");
+static_assert(CIPHERTEXT_AT + PL_GCM_TAG_BYTES == PL_BLOB_OVERHEAD, "blob layout");
 
 struct cache {
     uint8_t ready, subkey[PL_AES_KEY_BYTES];

@@ -12,7 +12,7 @@ enum { SEED_MIN = 16, SEED_MAX = 64, SCALAR = 32, COMPRESSED = 33, DEPTH_MAX = 2
 struct node {
     uint8_t chain_code[32], depth, parent_fingerprint[4], child_number[4];
 };
-_Static_assert(sizeof(struct node) == 41, "a node is stored as it is laid out");
+static_assert(sizeof(struct node) == 41, "a node is stored as it is laid out");
 
 struct extended_key {
     uint8_t has_priv, has_pub; /* a point costs a multiplication, so it is computed on demand */
@@ -26,7 +26,7 @@ struct cache {
     struct extended_key child;
     struct pl_bip340_cache bip340;
 };
-_Static_assert(PL_PATH_TEXT_MAX <= UINT8_MAX, "path_n is a byte");
+static_assert(PL_PATH_TEXT_MAX <= UINT8_MAX, "path_n is a byte");
 
 static void compress(uint8_t out[static COMPRESSED], const uint8_t *pub)
 {

@@ -13,7 +13,7 @@
 /* A type's view of the open key's cache, which starts zeroed. Views consist of bytes only. */
 #define PL_KEY_CACHE(view, k)                                                                      \
     (__extension__({                                                                               \
-        _Static_assert(sizeof(view) <= sizeof((k)->cache) && _Alignof(view) == 1, "cache view");   \
+        static_assert(sizeof(view) <= sizeof((k)->cache) && alignof(view) == 1, "cache view");   \
         (view *)(k)->cache;                                                                        \
     }))
 

@@ -61,7 +61,7 @@ struct pl_open_key {
     struct pl_p256_signer *p256;
     struct pl_rsa *rsa;
     struct pl_ml_dsa *ml_dsa;
-    _Alignas(16) uint8_t cache[512];
+    alignas(16) uint8_t cache[512];
 };
 
 struct pl_sign_input {

@@ -8,7 +8,7 @@ enum {
     ROWS_BYTES = PL_PACK_TABLE_BYTES - CLEAR - PL_GCM_TAG_BYTES,
     SIZE_STEPS = 32, /* between two powers of two */
 };
-_Static_assert(PL_PACK_SECTIONS * sizeof(struct pl_section) <= ROWS_BYTES, "the table has room");
+static_assert(PL_PACK_SECTIONS * sizeof(struct pl_section) <= ROWS_BYTES, "the table has room");
 
 /* ---- The table ---- */
 

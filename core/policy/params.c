@@ -24,7 +24,7 @@ static const uint64_t create_layout = CREATE(commitment) | CREATE(exportable) |
 /* The other requests have no such extension, so a new member stops the build until it is listed
  * here: as covered by struct pl_params, or as one that cannot widen what was approved. */
 #define ACCOUNT_FOR(msg, covered, exempt)                                                          \
-    _Static_assert(PL_API_ALL(msg) == ((covered) | (exempt) | PL_API_BIT(msg, statements)),        \
+    static_assert(PL_API_ALL(msg) == ((covered) | (exempt) | PL_API_BIT(msg, statements)),        \
                    "say how statements cover the new member of " #msg)
 ACCOUNT_FOR(batch, PL_API_BIT(batch, items), 0);
 ACCOUNT_FOR(update, PL_API_BIT(update, policy), 0);

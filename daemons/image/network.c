@@ -121,7 +121,7 @@ bool network_apply_settings(const struct settings *s)
 static bool put_leased_name_servers(const struct lease *lease)
 {
     struct addresses dns = {0};
-    _Static_assert((int)LEASE_DNS_MAX <= (int)ADDRESSES_MAX, "each needs a place");
+    static_assert((int)LEASE_DNS_MAX <= (int)ADDRESSES_MAX, "each needs a place");
     for (; dns.n < LEASE_DNS_MAX && lease->dns[dns.n]; dns.n++)
         inet_ntop(AF_INET, &lease->dns[dns.n], dns.at[dns.n].text, sizeof(dns.at->text));
     return put_name_servers(&dns);

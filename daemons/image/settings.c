@@ -43,7 +43,7 @@ static const char *const vault_options[] = {"--operator",     "--metrics-from", 
                                             "--allowed-rate", "--rate",         "--work-rate",
                                             "--advertise",    "--label",        "--registry"};
 enum { PASSED_ON = sizeof(vault_options) / sizeof(*vault_options) };
-_Static_assert(2 * PASSED_ON < VAULT_OPTIONS_MAX, "each needs room for its value");
+static_assert(2 * PASSED_ON < VAULT_OPTIONS_MAX, "each needs room for its value");
 
 static bool refuse(const char *name, const char *problem)
 {

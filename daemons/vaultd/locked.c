@@ -31,7 +31,7 @@ struct locked {
 
 static pl_err take_share(struct locked *l, struct pl_crypto *c, struct pl_span text)
 {
-    _Alignas(max_align_t) uint8_t memory[2048];
+    alignas(max_align_t) uint8_t memory[2048];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_api_unlock_part m;
     PL_TRY(pl_api_read_unlock_part(&m, &(struct pl_api_in){.body = text, .scratch = &scratch}));

@@ -98,7 +98,7 @@ static bool matches(struct pl_span digits, const uint8_t mac[static PAIRED_MAC_B
 
 pl_err paired_ask(char out_query[static PAIRED_QUERY_SIZE], struct pairing *p, struct pl_span body)
 {
-    _Static_assert(sizeof(query_name) + DIGITS <= PAIRED_QUERY_SIZE, "the query fits");
+    static_assert(sizeof(query_name) + DIGITS <= PAIRED_QUERY_SIZE, "the query fits");
     PL_TRY(question_mac(p, body));
     memcpy(out_query, query_name, sizeof(query_name));
     pl_b64u(out_query + strlen(query_name), PL_ARR(p->question));

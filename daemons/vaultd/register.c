@@ -20,7 +20,7 @@ struct request {
     uint8_t vault_id[PL_VOTERS_MAX][32];
     struct pl_api_record_promise promise;
     struct pl_wr key_list, shown;
-    _Alignas(max_align_t) uint8_t scratch[];
+    alignas(max_align_t) uint8_t scratch[];
 };
 
 static void release_roster(struct request *q)

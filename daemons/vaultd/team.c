@@ -263,7 +263,7 @@ bool team_is_answer(const struct pl_response *a) { return a->status == STATUS_DI
 pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypto *c,
                      struct pl_span answer, const uint8_t claimed[static 32])
 {
-    _Alignas(max_align_t) uint8_t mem[64];
+    alignas(max_align_t) uint8_t mem[64];
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     struct pl_api_in in = {.body = answer, .scratch = &scratch};
     struct pl_api_roster_status m;

@@ -4,8 +4,6 @@
 
 #include "pleiad/key.h"
 
-#include <stdbool.h>
-
 static inline bool pl_may_be_new_name(const char *name) { return name[0] != '-'; }
 
 /* POLICY_NAME for a name that a command line would take for an option. Never apply it to a name

@@ -2,7 +2,6 @@
 #ifndef PL_PRIVATE_PROGRESS_H
 #define PL_PRIVATE_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* `doing` is a constant, and is NULL once the work has ended. */

@@ -20,7 +20,7 @@ struct handles {
     _Atomic uint64_t changes;
 };
 
-static _Thread_local const json_t *only, *not_awaited;
+static thread_local const json_t *only, *not_awaited;
 
 /* The folder's own time covers the files that are added, removed or replaced. */
 static uint64_t folder_stamp(const struct console *c)

@@ -26,7 +26,7 @@ void pl_ls_describe(pl_err e, const char *format, ...)
 
 const char *pl_ls_message(pl_err e)
 {
-    static _Thread_local char text[PL_LS_DETAIL_MAX + 400];
+    static thread_local char text[PL_LS_DETAIL_MAX + 400];
     char message[PL_LS_DETAIL_MAX + 320];
     pl_message(message, sizeof(message), pl_err_code(e), pl_failure_detail(e));
     snprintf(text, sizeof(text), "%s [%s]", message, pl_code_name(pl_err_code(e)));
@@ -35,7 +35,7 @@ const char *pl_ls_message(pl_err e)
 
 const char *pl_ls_errno(int error)
 {
-    static _Thread_local char text[128];
+    static thread_local char text[128];
     return strerror_r(error, text, sizeof(text));
 }
 

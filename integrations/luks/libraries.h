@@ -37,7 +37,7 @@
 
 #define PL_ZLIB_FUNCTIONS(X) X(compress2) X(uncompress)
 
-#define PL_LIBRARY_MEMBER(name) __typeof__(name) *(name);
+#define PL_LIBRARY_MEMBER(name) typeof(name) *(name);
 struct pl_cryptsetup {
     PL_CRYPTSETUP_FUNCTIONS(PL_LIBRARY_MEMBER)
 };

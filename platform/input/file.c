@@ -12,7 +12,7 @@ struct record {
 /* Looking for an optional file must not displace what is known about another file's content. */
 static struct record *record_for(pl_err e)
 {
-    static _Thread_local struct record missing, other;
+    static thread_local struct record missing, other;
     return pl_err_code(e) == PL_E_FILE_MISSING ? &missing : &other;
 }
 

@@ -10,7 +10,6 @@
 #define PL_PLATFORM_NET_SLOTS_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct pl_slot;

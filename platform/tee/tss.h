@@ -49,7 +49,7 @@ struct pl_tss {
     TSS2_TCTI_CONTEXT *tcti;
     ESYS_CONTEXT *esys;
 // NOLINTNEXTLINE(bugprone-macro-parentheses): the argument is the name being declared
-#define PL_TSS_MEMBER(library, name) __typeof__(name) *name;
+#define PL_TSS_MEMBER(library, name) typeof(name) *name;
     PL_TSS_FUNCTIONS(PL_TSS_MEMBER)
 #undef PL_TSS_MEMBER
 };

@@ -21,7 +21,7 @@ enum { KEY_BITS = 256, SECURITY_BITS = 128, SIGNATURE_MAX = 72 };
 
 static OSSL_LIB_CTX *library;
 static OSSL_PROVIDER *provider;
-static _Thread_local pl_err failure;
+static thread_local pl_err failure;
 
 pl_err pl_tls_signer_failure(void)
 {

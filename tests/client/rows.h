@@ -13,7 +13,7 @@
 bool has_code(pl_err result, enum pl_code code);
 /* Begins the function that takes the place of `name`, for which the linker needs --wrap. */
 #define MOCK(type, name, parameters)                                                               \
-    __typeof__(name) __wrap_##name;                                                                \
+    typeof(name) __wrap_##name;                                                                \
     type __wrap_##name parameters
 
 enum { LISTED = 4, NOW_S = 1800000000, NOW_MS = 1000000000, ONE_DAY_S = 86400 };

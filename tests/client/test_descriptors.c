@@ -177,7 +177,7 @@ TEST(a_listed_successor_stands_for_one_entry_whose_vault_has_left)
         vault_of_entry(0) == 4 && vault_of_entry(1) == 2);
 }
 
-__typeof__(pl_hsm_key_close) __real_pl_hsm_key_close;
+typeof(pl_hsm_key_close) __real_pl_hsm_key_close;
 
 /* The fourth vault has replaced the first, and has restored a backup with the date 1. */
 static bool successor_has_share(int64_t created_s)

@@ -15,8 +15,8 @@ static struct pl_known_version first_version;
 /* The key was created under the approved policy `shop`. */
 static void key_of(enum pl_key_type type, unsigned k)
 {
-    static const __typeof__(*client.roster.approved.v) approved[] = {
-        {.name = "other", .sha256 = {1}}, {.name = "shop"}};
+    static const typeof(*client.roster.approved.v) approved[] = {{.name = "other", .sha256 = {1}},
+                                                                 {.name = "shop"}};
     client_reset();
     client.roster.approved = (struct pl_approved_policies){approved, 2};
     draft_begin(&at_vaults, NAME, type, k, LISTED);

@@ -88,7 +88,7 @@ TEST(a_vault_signs_for_the_very_share_that_it_was_sent)
 
 static pl_err receipt(const char *state, bool pending)
 {
-    _Alignas(max_align_t) uint8_t memory[4096];
+    alignas(max_align_t) uint8_t memory[4096];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_wr *body = client_buffer();
     CHECK_OK(

@@ -50,7 +50,7 @@ static void read_file(struct pl_crypto *crypto, struct pl_span text)
 
 static void read_items(struct pl_crypto *crypto, struct pl_span plain)
 {
-    static _Alignas(max_align_t) uint8_t memory[PL_TURN_SECRETS];
+    static alignas(max_align_t) uint8_t memory[PL_TURN_SECRETS];
     static struct pl_restore_secrets secrets;
     static const struct pl_vault_keys keys;
     struct pl_arena arena = pl_arena(memory, sizeof(memory));

@@ -27,7 +27,7 @@ static void try_holders(struct pl_crypto *crypto, const struct pl_parts *parts,
 
 static void check_parts(struct pl_crypto *crypto, const struct pl_parts *parts)
 {
-    static _Alignas(max_align_t) uint8_t memory[PL_PARTS_SCRATCH];
+    static alignas(max_align_t) uint8_t memory[PL_PARTS_SCRATCH];
     struct pl_arena secrets = pl_arena(memory, sizeof(memory));
     const struct pl_shares all = {.peers.have = (UINT32_C(1) << parts->m.peers.n) - 1,
                                   .custodians.have = (UINT32_C(1) << parts->m.custodians.n) - 1};

@@ -21,11 +21,11 @@ __attribute__((constructor)) static void find_marker(int argc, char **argv)
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
-__typeof__(pl_features_read) __real_pl_features_read, __wrap_pl_features_read;
-__typeof__(pl_features_write) __real_pl_features_write, __wrap_pl_features_write;
-__typeof__(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
-__typeof__(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
-__typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
+typeof(pl_features_read) __real_pl_features_read, __wrap_pl_features_read;
+typeof(pl_features_write) __real_pl_features_write, __wrap_pl_features_write;
+typeof(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
+typeof(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
+typeof(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
 
 static bool has_marker(const char *extension)
 {

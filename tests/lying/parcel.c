@@ -40,7 +40,7 @@ static void alter_uses(struct pl_wr *out, struct pl_span own)
     free(u);
 }
 
-__typeof__(pl_parcel_send) __real_pl_parcel_send, __wrap_pl_parcel_send;
+typeof(pl_parcel_send) __real_pl_parcel_send, __wrap_pl_parcel_send;
 
 pl_err __wrap_pl_parcel_send(const struct pl_turn *t, const struct pl_env *env,
                              const struct permit *p, struct pl_span plain, struct pl_wr *body)

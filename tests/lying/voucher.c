@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
-__typeof__(pl_policy_voucher_offer) __real_pl_policy_voucher_offer, __wrap_pl_policy_voucher_offer;
+typeof(pl_policy_voucher_offer) __real_pl_policy_voucher_offer, __wrap_pl_policy_voucher_offer;
 
 pl_err __wrap_pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t,
                                       const struct pl_env *env)

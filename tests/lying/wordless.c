@@ -2,7 +2,7 @@
 #include "api/api.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
-__typeof__(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
+typeof(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
 
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 {

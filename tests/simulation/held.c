@@ -13,7 +13,7 @@ struct envelope {
     uint64_t socket;
     struct iovec part;
     struct msghdr header;
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
 };
 
 static struct msghdr *prepare(struct envelope *e)

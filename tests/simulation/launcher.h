@@ -16,7 +16,7 @@ struct binding {
 /* ---- namespaces.c ---- */
 
 /* Prints the step that failed with errno's text, and exits with the status. */
-_Noreturn void fail(int status, const char *step);
+[[noreturn]] void fail(int status, const char *step);
 /* Keeps this process and its children on the processor that has the fewest simulations. */
 void take_processor(void);
 /* Gives the caller's next child namespaces of its own, in which it is process 1. */

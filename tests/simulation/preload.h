@@ -13,13 +13,13 @@
 #include <time.h>
 
 #define EXPORT       __attribute__((visibility("default")))
-#define THREAD_LOCAL _Thread_local __attribute__((tls_model("initial-exec")))
+#define THREAD_LOCAL thread_local __attribute__((tls_model("initial-exec")))
 /* Exports `old` under another name too, such as its fortified form with a further argument. */
 #define ALIAS(new, old) __asm__(".globl " #new "\n.type " #new ", @function\n.set " #new ", " #old)
 /* The function that this library has replaced. */
 #define REAL(name)                                                                                 \
     (__extension__({                                                                               \
-        static __typeof__(&(name)) real_;                                                          \
+        static typeof(&(name)) real_;                                                          \
         if (!real_)                                                                                \
             real_ = dlsym(RTLD_NEXT, #name);                                                       \
         real_;                                                                                     \
@@ -46,7 +46,7 @@ static inline int status(long raw) { return (int)result(raw); }
 /* Joins the world, unless that is done. Other libraries' constructors may run before ours. */
 void attach(void);
 /* Ends the process with a message, for a mistake in the use of the simulator. */
-_Noreturn void give_up(const char *what, const char *detail);
+[[noreturn]] void give_up(const char *what, const char *detail);
 
 /* ---- baton.c ---- */
 

@@ -81,7 +81,7 @@ EXPORT int execvp(const char *name, char *const words[])
 
 /* Waits until the child has attached, or has ended without loading any library, as `ld.so --list`
  * and static programs do. */
-static int spawn(__typeof__(&posix_spawn) real, pid_t *out, const char *path,
+static int spawn(typeof(&posix_spawn) real, pid_t *out, const char *path,
                  const posix_spawn_file_actions_t *files, const posix_spawnattr_t *attributes,
                  char *const *const lists[2])
 {

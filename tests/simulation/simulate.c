@@ -28,7 +28,7 @@ static const char usage_text[] =
     "                [--detail 1-4] [--bind NAME=FOLDER]... [--optional] PROGRAM [WORD]...\n"
     "tests/simulation/README.md describes the options.\n";
 
-static _Noreturn void usage(const char *problem)
+[[noreturn]] static void usage(const char *problem)
 {
     fprintf(stderr, "simulate: %s\n%s", problem, usage_text);
     _exit(2);
@@ -129,7 +129,7 @@ static char *find_library(void)
     return path;
 }
 
-static _Noreturn void execute(char **words, const char *folder)
+[[noreturn]] static void execute(char **words, const char *folder)
 {
     sigset_t none;
     sigemptyset(&none);

@@ -5,7 +5,6 @@
 #ifndef PL_SIMULATION_WORLD_H
 #define PL_SIMULATION_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/syscall.h>

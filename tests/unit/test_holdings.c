@@ -169,7 +169,7 @@ static void act(struct key k, const char *op)
 
 static pl_err ask(const struct pl_peer *who, const char *path)
 {
-    static _Alignas(max_align_t) uint8_t memory[1 << 20];
+    static alignas(max_align_t) uint8_t memory[1 << 20];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     page = (struct pl_api_holdings_page){0};
     PL_TRY(world_call(&w, who, "GET", path, NULL, NULL));

@@ -57,7 +57,7 @@ static pid_t await_hello(const struct tool *t, const struct trial *r)
     struct pollfd fds[] = {{.fd = r->ends[0], .events = POLLIN},
                            {.fd = r->pidfd, .events = POLLIN}};
     struct ucred sender = {0};
-    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(sender))];
+    alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(sender))];
     uint8_t byte;
     struct iovec data = {&byte, 1};
     struct msghdr m = {.msg_iov = &data,

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static _Thread_local struct pl_acting *innermost;
+static thread_local struct pl_acting *innermost;
 
 /* ---- Templates ------------------------------------------------------------------------------- */
 

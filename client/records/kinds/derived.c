@@ -2,8 +2,8 @@
 #include "client/records/kinds/wanted.h"
 
 enum { SERIAL_BITS = 53, NUMBER_BITS = 10, NUMBER_MASK = 0x3ff };
-_Static_assert(PL_WANTED_COUNTER_BITS + PL_DERIVED_EPOCHS * 2 * NUMBER_BITS == SERIAL_BITS,
-               "they must fit");
+static_assert(PL_WANTED_COUNTER_BITS + PL_DERIVED_EPOCHS * 2 * NUMBER_BITS == SERIAL_BITS,
+              "they must fit");
 
 static unsigned shift_of(unsigned range) { return SERIAL_BITS - (range + 1) * 2 * NUMBER_BITS; }
 

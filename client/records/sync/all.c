@@ -258,7 +258,7 @@ static pl_err sync_due(void *arg, struct pl_register *reg, size_t item)
 
 static pl_err note_kind(void *arg, const struct pl_store_entry *file)
 {
-    _Static_assert(PL_STORE_KINDS <= 32, "each kind needs a bit");
+    static_assert(PL_STORE_KINDS <= 32, "each kind needs a bit");
     ((struct pl_cache *)arg)->absent_kinds &= ~(UINT32_C(1) << file->kind);
     return PL_OK;
 }

@@ -24,7 +24,7 @@ enum {
     ANCHOR_BYTES = 64 * 1024,
 };
 
-static _Thread_local struct pl_sync *innermost;
+static thread_local struct pl_sync *innermost;
 
 /* ---- Which folders are caches ---------------------------------------------------------------- */
 

@@ -286,7 +286,7 @@ struct verdict {
     int64_t from_s;    /* at an earlier time, CRLs count that had expired by then */
     struct pl_pck pck;
 };
-_Static_assert(sizeof(struct verdict) <= PL_CHAIN_CACHE_BYTES, "it fits a slot of the cache");
+static_assert(sizeof(struct verdict) <= PL_CHAIN_CACHE_BYTES, "it fits a slot of the cache");
 
 pl_err pl_pck_verify(const struct pl_verifier *v, struct pl_pck *out,
                      const struct pl_collateral **out_coll, enum pl_tee tee, struct pl_span pem)

@@ -8,7 +8,7 @@ enum { HEADER_SCRATCH = 1024 };
 static pl_err read_header(struct pl_page *out, struct pl_crypto *c, struct pl_pub *out_signer,
                           struct pl_span header)
 {
-    _Alignas(max_align_t) uint8_t memory[HEADER_SCRATCH];
+    alignas(max_align_t) uint8_t memory[HEADER_SCRATCH];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_api_in in = {.scratch = &scratch};
     out->header = header;

@@ -25,7 +25,7 @@ static bool lists(struct pl_spans ids, const uint8_t id[static 32])
 pl_err pl_drills_add(struct pl_drills *drills, struct pl_crypto *c, const struct pl_roster *roster,
                      struct pl_span envelope, int64_t latest_s)
 {
-    _Alignas(max_align_t) uint8_t memory[8192];
+    alignas(max_align_t) uint8_t memory[8192];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_api_in in = {.scratch = &scratch};
     struct pl_api_custodian_drill m;
@@ -48,7 +48,7 @@ pl_err pl_drills_add(struct pl_drills *drills, struct pl_crypto *c, const struct
 void pl_drills_merge(struct pl_drills *drills, struct pl_crypto *c, const struct pl_roster *roster,
                      struct pl_span list, int64_t latest_s)
 {
-    _Alignas(max_align_t) uint8_t memory[1024];
+    alignas(max_align_t) uint8_t memory[1024];
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_api_custodian_drills m;
     if (pl_api_read_custodian_drills(&m, &(struct pl_api_in){.body = list, .scratch = &scratch}) !=

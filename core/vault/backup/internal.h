@@ -14,9 +14,9 @@ enum {
     BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN,
     CONTENTS_BYTES = 2 * BATCH_BYTES,
 };
-_Static_assert(SEALED_MAX + PL_POLICY_BYTES + USES_BYTES + 4096 <= BATCH_BYTES,
-               "a batch holds the largest key");
-_Static_assert(2 * PL_LIMIT_RECORD_BYTES + 4096 <= BATCH_BYTES, "and a record with its pin");
+static_assert(SEALED_MAX + PL_POLICY_BYTES + USES_BYTES + 4096 <= BATCH_BYTES,
+              "a batch holds the largest key");
+static_assert(2 * PL_LIMIT_RECORD_BYTES + 4096 <= BATCH_BYTES, "and a record with its pin");
 
 /* ---- backup.c -------------------------------------------------------------------------------- */
 

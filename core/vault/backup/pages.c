@@ -11,7 +11,7 @@ enum {
     CLOCK_SKEW_S = 600,
     ANSWER_BYTES = 640 * 1024, /* of items and repeated values, so that the response has 1 MiB */
 };
-_Static_assert(3 * PL_LIMIT_RECORD_BYTES + ITEM_OVERHEAD <= ANSWER_BYTES, "any record fits");
+static_assert(3 * PL_LIMIT_RECORD_BYTES + ITEM_OVERHEAD <= ANSWER_BYTES, "any record fits");
 
 /* The cursor of an open backup after its first pass. */
 #define AFTER_ALL_KEYS PL_U53_MAX

@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-_Static_assert(sizeof(((struct round *)NULL)->random) == PL_ECDSA_SALT_BYTES, "it is the salt");
-_Static_assert(MEMBER_SECRET_ROOM >= PL_ECDSA_MEMBERS_MAX * PL_ECDSA_PAIR_KEY_BYTES,
-               "a share and its pair keys fit");
+static_assert(sizeof(((struct round *)NULL)->random) == PL_ECDSA_SALT_BYTES, "it is the salt");
+static_assert(MEMBER_SECRET_ROOM >= PL_ECDSA_MEMBERS_MAX * PL_ECDSA_PAIR_KEY_BYTES,
+              "a share and its pair keys fit");
 
 /* The input that the log and the ticket have for this item is also the digest that is signed. A
  * digest of another size would be hashed for the log, and so is refused. */

@@ -13,7 +13,7 @@ enum {
     PLAIN_BYTES = 8 + PL_HANDLE_BYTES + HOLDER_BYTES + STATE_BYTES,
     STAMP_LIFE_S = 3600,
 };
-_Static_assert(SALT_BYTES + PLAIN_BYTES + PL_GCM_TAG_BYTES == PL_STAMP_BYTES, "a stamp's size");
+static_assert(SALT_BYTES + PLAIN_BYTES + PL_GCM_TAG_BYTES == PL_STAMP_BYTES, "a stamp's size");
 static const uint8_t zero_iv[PL_GCM_IV_BYTES];
 
 struct stamp_keys {

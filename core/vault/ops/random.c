@@ -5,8 +5,8 @@
 #include <string.h>
 
 enum { SEED_BYTES = 32 };
-_Static_assert(PL_HANDLE_BYTES + SEED_BYTES + PL_NUMBER_BYTES <= PL_TURN_ENTROPY,
-               "the seed overlaps neither");
+static_assert(PL_HANDLE_BYTES + SEED_BYTES + PL_NUMBER_BYTES <= PL_TURN_ENTROPY,
+              "the seed overlaps neither");
 
 static struct pl_span seed_of(const struct pl_env *env)
 {

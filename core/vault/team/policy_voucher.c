@@ -100,7 +100,7 @@ pl_err pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t, const
 /* `m` borrows from the text and from the memory. */
 struct parsed {
     struct pl_api_policy_voucher m;
-    _Alignas(max_align_t) uint8_t memory[256];
+    alignas(max_align_t) uint8_t memory[256];
 };
 
 static pl_err parse(struct parsed *out, struct pl_span voucher)

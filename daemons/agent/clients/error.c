@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static _Thread_local char thread_detail[AGENT_DETAIL_SIZE];
+static thread_local char thread_detail[AGENT_DETAIL_SIZE];
 static const char *folder = "/";
 
 void agent_detail_set(const char *format, ...)

@@ -142,7 +142,7 @@ static pl_err wrap(struct call *call, struct pl_span plaintext)
  * key's policy forbids that. This tries it once for each connection and key id. */
 static pl_err check_unwrap(const struct call *wrapped)
 {
-    static _Thread_local char checked[KEY_ID_SIZE]; /* a connection has its own thread */
+    static thread_local char checked[KEY_ID_SIZE]; /* a connection has its own thread */
     struct call back = {.client = wrapped->client};
     if (strcmp(checked, wrapped->key_id) == 0)
         return PL_OK;

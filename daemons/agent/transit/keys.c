@@ -11,7 +11,7 @@ enum { NOT_FOUND = 404, KEY_BYTES = 32 };
 #define ML_DSA_PARAMETER_SET "65"
 
 /* The creation or rotation of this thread's request, until its response has been sent. */
-static _Thread_local struct {
+static thread_local struct {
     struct pl_hsm_change_report report;
     struct agent_key *key; /* keeps the session open for the report */
     int64_t created_s;     /* of the key that the request has generated; 0: none */

@@ -28,13 +28,13 @@ enum { HTTP_OK = 200, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 static struct sockaddr_in server = {.sin_family = AF_INET};
 static char host[INET_ADDRSTRLEN];
 
-static _Noreturn void give_up(int status, const char *cause)
+[[noreturn]] static void give_up(int status, const char *cause)
 {
     (void)fputs(cause, stdout);
     exit(status);
 }
 
-static _Noreturn void connection_failed(void)
+[[noreturn]] static void connection_failed(void)
 {
     char buffer[128];
     const bool silent = errno == EAGAIN || errno == EINPROGRESS;

@@ -3,7 +3,6 @@
 #define PL_DAEMONS_IMAGE_HELPERS_LEASE_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 
 enum { LEASE_DNS_MAX = 3, LEASE_ROUTES_MAX = 64, MTU_MIN = 1280, MTU_MAX = 65535 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-_Static_assert(sizeof(struct lease) <= PIPE_BUF, "a lease must arrive in one piece");
+static_assert(sizeof(struct lease) <= PIPE_BUF, "a lease must arrive in one piece");
 
 int main(int argc, char **argv)
 {

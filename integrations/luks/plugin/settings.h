@@ -3,7 +3,6 @@
 #define PL_LUKS_PLUGIN_SETTINGS_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 struct plugin_settings {
     const char *folder;          /* PLEIAD_HOME, or /etc/pleiad */

@@ -228,16 +228,16 @@ void shelf_fill(const struct backup *backup, size_t n)
 
 /* ---- What the linker replaces ---------------------------------------------------------------- */
 
-__typeof__(pl_team_list_read) __wrap_pl_team_list_read;
-__typeof__(pl_chains_agree) __wrap_pl_chains_agree;
-__typeof__(pl_parts_load) __wrap_pl_parts_load;
-__typeof__(pl_page_load) __wrap_pl_page_load;
-__typeof__(pl_round_run) __wrap_pl_round_run;
-__typeof__(pl_clock_wall) __wrap_pl_clock_wall;
-__typeof__(pl_hsm_borrow) __wrap_pl_hsm_borrow;
-__typeof__(pl_hsm_close) __wrap_pl_hsm_close;
-__typeof__(pl_register_exists) __wrap_pl_register_exists;
-__typeof__(pl_engine_is_current) __wrap_pl_engine_is_current;
+typeof(pl_team_list_read) __wrap_pl_team_list_read;
+typeof(pl_chains_agree) __wrap_pl_chains_agree;
+typeof(pl_parts_load) __wrap_pl_parts_load;
+typeof(pl_page_load) __wrap_pl_page_load;
+typeof(pl_round_run) __wrap_pl_round_run;
+typeof(pl_clock_wall) __wrap_pl_clock_wall;
+typeof(pl_hsm_borrow) __wrap_pl_hsm_borrow;
+typeof(pl_hsm_close) __wrap_pl_hsm_close;
+typeof(pl_register_exists) __wrap_pl_register_exists;
+typeof(pl_engine_is_current) __wrap_pl_engine_is_current;
 
 static size_t number_in(struct pl_span text, const char *name)
 {

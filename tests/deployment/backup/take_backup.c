@@ -30,8 +30,8 @@ static const char *pass_of(struct pl_span request)
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier, cert-dcl37-c, cert-dcl51-cpp): the linker's names. */
-__typeof__(pl_round_run) __real_pl_round_run, __wrap_pl_round_run;
-__typeof__(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
+typeof(pl_round_run) __real_pl_round_run, __wrap_pl_round_run;
+typeof(pl_api_write) __real_pl_api_write, __wrap_pl_api_write;
 
 pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
 {

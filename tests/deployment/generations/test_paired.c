@@ -13,7 +13,7 @@ static struct side {
     struct pl_vault_line peer;
     struct pairing pairing;
     uint8_t roster[32];
-    _Alignas(max_align_t) uint8_t secrets[8192];
+    alignas(max_align_t) uint8_t secrets[8192];
 } vault, witness;
 static char query[2 * PAIRED_QUERY_SIZE];
 

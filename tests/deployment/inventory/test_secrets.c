@@ -12,7 +12,7 @@ static struct pl_named path, key;
 static struct pl_kv_slot value[2];
 static struct pl_listed record, part;
 
-__typeof__(pl_sources_find) __real_pl_sources_find;
+typeof(pl_sources_find) __real_pl_sources_find;
 
 MOCK(struct pl_named *, pl_sources_find, (const struct pl_sources *s, const char *name))
 {

@@ -13,7 +13,7 @@ static struct pl_api_team_custodian custodian[2];
 static const char *sought;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name */
-__typeof__(pl_health_note) __wrap_pl_health_note;
+typeof(pl_health_note) __wrap_pl_health_note;
 void __wrap_pl_health_note(const struct pl_health *h, const char *name, const char *format, ...)
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 {
@@ -28,7 +28,7 @@ void __wrap_pl_health_note(const struct pl_health *h, const char *name, const ch
         sought = NULL;
 }
 
-static bool warns(__typeof__(pl_health_limits) *source, const char *of)
+static bool warns(typeof(pl_health_limits) *source, const char *of)
 {
     sought = of;
     source(report);

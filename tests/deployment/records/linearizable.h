@@ -3,7 +3,6 @@
 #ifndef PL_TESTS_RECORDS_LINEARIZABLE_H
 #define PL_TESTS_RECORDS_LINEARIZABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { OPERATIONS = 512, MOVES = 32 };

@@ -27,7 +27,7 @@ static sem_t finished;
 static const char text[CALLS + 1] = "abcdefgh";
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
-__typeof__(pl_link_request) __real_pl_link_request, __wrap_pl_link_request;
+typeof(pl_link_request) __real_pl_link_request, __wrap_pl_link_request;
 
 pl_err __wrap_pl_link_request(struct pl_link *l, uint32_t *id, const struct pl_request *r,
                               unsigned timeout_ms)

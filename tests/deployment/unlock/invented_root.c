@@ -23,7 +23,7 @@ static const uint8_t key[PL_PART_BYTES] = {1}, any[32] = {2};
 
 static pl_err make_parts(struct pl_wr *out, const struct pl_vault_root *root)
 {
-    static _Alignas(max_align_t) uint8_t memory[2 * PL_PARTS_SCRATCH];
+    static alignas(max_align_t) uint8_t memory[2 * PL_PARTS_SCRATCH];
     struct pl_wr key_list PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KEY_LIST_BYTES);
     struct pl_arena secrets = pl_arena(memory, sizeof(memory));
     struct pl_api_team_custodian custodian[HOLDERS] = {0};

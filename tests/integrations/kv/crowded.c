@@ -4,7 +4,7 @@
 enum { RECORDS = 16 };
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
-__typeof__(pl_vault_register) __real_pl_vault_register, __wrap_pl_vault_register;
+typeof(pl_vault_register) __real_pl_vault_register, __wrap_pl_vault_register;
 
 pl_err __wrap_pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
                                 const struct pl_log *log, const struct pl_register_call *call)

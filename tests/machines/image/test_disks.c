@@ -18,7 +18,7 @@ static struct machine m;
 static bool is_attached;
 static int mounts;
 
-__typeof__(mount) __wrap_mount;
+typeof(mount) __wrap_mount;
 int __wrap_mount(const char *disk, const char *at, const char *type, unsigned long flags,
                  const void *data)
 {
@@ -28,7 +28,7 @@ int __wrap_mount(const char *disk, const char *at, const char *type, unsigned lo
     return is_attached ? 0 : -1;
 }
 
-__typeof__(umount) __wrap_umount;
+typeof(umount) __wrap_umount;
 int __wrap_umount(const char *at)
 {
     (void)at;

@@ -42,7 +42,7 @@ DOUBLE(pl_err, pl_audit_open, struct pl_audit_reader **out, UNUSED struct pl_adm
 }
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
-__typeof__(pl_audit_seek) __wrap_pl_audit_seek;
+typeof(pl_audit_seek) __wrap_pl_audit_seek;
 pl_err __wrap_pl_audit_seek(UNUSED struct pl_audit_reader *reader, size_t vault, uint64_t next,
                             UNUSED uint64_t size, UNUSED const uint8_t root[32])
 {

@@ -10,7 +10,7 @@
 #define MUST(call) (CHECK_OK(call) ? (void)0 : exit(EXIT_FAILURE))
 
 /* Begins the definition of a function's double, whose type the compiler checks. */
-#define DOUBLE(type, name, ...) __typeof__(name) __wrap_##name; type __wrap_##name(__VA_ARGS__)
+#define DOUBLE(type, name, ...) typeof(name) __wrap_##name; type __wrap_##name(__VA_ARGS__)
 #define UNUSED __attribute__((unused))
 
 static inline const char *text_or(const char *text, const char *otherwise)

@@ -7,7 +7,7 @@
 /* The arena of relay.h is larger than that of a vault's worker. */
 static void use_real_arena(void)
 {
-    static _Alignas(16) uint8_t arena[PL_TURN_SECRETS];
+    static alignas(16) uint8_t arena[PL_TURN_SECRETS];
     for (unsigned v = 0; v < VAULTS; v++)
         vault[v].secrets = pl_arena(arena, sizeof(arena));
 }

@@ -112,7 +112,7 @@ TEST(a_certified_ceremony_is_finished_in_later_generations)
 /* What vault 1 says of an offer of vault 0 with these keys. */
 static pl_err check_target(struct pl_offered keys)
 {
-    static _Alignas(max_align_t) uint8_t memory[8192];
+    static alignas(max_align_t) uint8_t memory[8192];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(sizeof(memory));
     struct pl_arena scratch = pl_arena(memory, sizeof(memory));
     struct pl_api_in in = {.scratch = &scratch};

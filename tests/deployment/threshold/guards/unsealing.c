@@ -20,7 +20,7 @@ static bool lies_in(const void *p, const void *start, size_t n)
 }
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
-__typeof__(pl_gcm_open) __real_pl_gcm_open, __wrap_pl_gcm_open;
+typeof(pl_gcm_open) __real_pl_gcm_open, __wrap_pl_gcm_open;
 
 /* Counts what the vault decrypts from the key's record. The relay uses other memory. */
 pl_err __wrap_pl_gcm_open(struct pl_crypto *c, uint8_t *out,

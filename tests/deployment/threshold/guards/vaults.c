@@ -13,7 +13,7 @@ uint8_t handle[PL_HANDLE_BYTES];
 
 enum { SECRET_BYTES = 32, BUILD = 0xab };
 
-static _Alignas(16) uint8_t memory[128 << 20];
+static alignas(16) uint8_t memory[128 << 20];
 static struct pl_arena pool;
 static struct pl_wr heard, honest_secrets, broken_secrets;
 

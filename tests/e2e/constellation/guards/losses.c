@@ -77,7 +77,7 @@ DOUBLE(pl_err, pl_inventory_take, struct pl_health **out, UNUSED struct pl_hsm *
 }
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
-__typeof__(pl_inventory_judge) __wrap_pl_inventory_judge;
+typeof(pl_inventory_judge) __wrap_pl_inventory_judge;
 struct pl_judgement __wrap_pl_inventory_judge(UNUSED const struct pl_health *h,
                                               const struct pl_key_health *item,
                                               const struct pl_place *without, size_t n,
@@ -97,7 +97,7 @@ struct pl_judgement __wrap_pl_inventory_judge(UNUSED const struct pl_health *h,
 }
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
-__typeof__(pl_inventory_each_unrestorable) __wrap_pl_inventory_each_unrestorable;
+typeof(pl_inventory_each_unrestorable) __wrap_pl_inventory_each_unrestorable;
 void __wrap_pl_inventory_each_unrestorable(UNUSED struct pl_health *h,
                                            UNUSED const struct pl_place *leaving, size_t n,
                                            pl_unrestorable_callback *found, void *arg)
@@ -121,7 +121,7 @@ DOUBLE(pl_err, pl_inventory_remember_owners, UNUSED const struct pl_health *h,
 DOUBLE(bool, pl_team_has_customers, UNUSED const struct pl_team *team) { return false; }
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name
-__typeof__(pl_inventory_shares_left) __wrap_pl_inventory_shares_left;
+typeof(pl_inventory_shares_left) __wrap_pl_inventory_shares_left;
 struct pl_shares_left __wrap_pl_inventory_shares_left(UNUSED const struct pl_key_health *item,
                                                       UNUSED const struct pl_vaults_change *change,
                                                       UNUSED size_t vaults)

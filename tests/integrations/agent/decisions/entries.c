@@ -9,7 +9,7 @@ static uint64_t era;
 #include "client/kv/mount.c" // NOLINT(bugprone-suspicious-include)
 
 static struct pl_roster roster;
-static __typeof__(pl_guarded_edit) edit_in_attempts;
+static typeof(pl_guarded_edit) edit_in_attempts;
 #define pl_guarded_edit          edit_in_attempts
 #define pl_anchor_roster(anchor) ((void)(anchor), &roster)
 #include "client/kv/writer.c" // NOLINT(bugprone-suspicious-include)
@@ -172,7 +172,7 @@ TEST(settings_are_foreign_under_another_policy_or_before_their_migration)
         {"empty", {.metadata.n = 0}, PL_KV_WRAPPED, false},
         {"an old mount", {.metadata.n = 1}, PL_KV_SPLIT, false},
     };
-    static __typeof__(*roster.approved.v) approved = {.name = "kv"};
+    static typeof(*roster.approved.v) approved = {.name = "kv"};
     static struct pl_hsm hsm;
     struct pl_kv kv = {.hsm = &hsm};
     struct pl_kv_entry e = {.kv = &kv};

@@ -5,7 +5,7 @@ static bool is_mount_foreign;
 #define pl_kv_beside_is_foreign(entry) (is_mount_foreign || pl_kv_beside_is_foreign(entry))
 #include "daemons/agent/kv/data.c" // NOLINT(bugprone-suspicious-include)
 
-static __typeof__(pl_kv_change_beside) change_after_rival;
+static typeof(pl_kv_change_beside) change_after_rival;
 #define pl_kv_change_beside change_after_rival
 #include "daemons/agent/kv/secret.c" // NOLINT(bugprone-suspicious-include)
 #undef pl_kv_change_beside

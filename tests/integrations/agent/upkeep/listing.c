@@ -16,7 +16,7 @@ static bool awaits_restore;
 TEST(a_listing_is_refused_during_a_restore)
 {
     struct transit_exchange x = {.prefix = ""};
-    __typeof__(*x.http) request = {0};
+    typeof(*x.http) request = {0};
     x.http = &request;
     CHECK(transit_list(&x) == PL_OK && x.status == NOT_FOUND);
     awaits_restore = true;
