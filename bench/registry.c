@@ -41,7 +41,7 @@ static pl_err time_pages(struct store *st, int64_t now_s)
         PL_REQUIRE(body.n > REGISTRY_PAGE_BYTES - ENTRY_BYTES, ENTRY_NONE);
         begin_ns = i == 0 ? pl_clock_mono_ns() : begin_ns;
     }
-    printf("%.2f\n", (double)(pl_clock_mono_ns() - begin_ns) / 1e6 / PAGES);
+    printf("%.2f\n", (double)(pl_clock_mono_ns() - begin_ns) / 1e6 / (double)PAGES);
     return PL_OK;
 }
 

@@ -426,7 +426,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct change c = {.admin = admin, .change = change};
-    struct pl_warning warning;
+    struct pl_warning warning = {};
     const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();
     PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);

@@ -186,7 +186,7 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
 pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
 {
     struct pl_span credential[CREDENTIALS_MAX];
-    struct pl_warning warning;
+    struct pl_warning warning = {};
     PL_TRY(pl_hsm_check_suspension(hsm, member));
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     const struct pl_roster_member *who =
@@ -219,7 +219,7 @@ struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
 pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
                            const uint8_t sha256[32])
 {
-    struct pl_warning warning;
+    struct pl_warning warning = {};
     pl_hsm_enter();
     PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
     PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
