@@ -1,11 +1,11 @@
 """An HPKE sender (RFC 9180, base mode, X25519, HKDF-SHA256, AES-256-GCM) that shares no code with Pleiad's."""
 import ctypes
-import ctypes.util
 import hmac
 import os
 
-sodium = ctypes.CDLL(ctypes.util.find_library("sodium"))
-openssl = ctypes.CDLL(ctypes.util.find_library("crypto"))
+# ctypes.util.find_library would run ldconfig, a static program that blocks the simulator if its output fills a pipe.
+sodium = ctypes.CDLL("libsodium.so")
+openssl = ctypes.CDLL("libcrypto.so")
 openssl.EVP_CIPHER_CTX_new.restype = openssl.EVP_aes_256_gcm.restype = ctypes.c_void_p
 KEM, HPKE = b"KEM\x00\x20", b"HPKE\x00\x20\x00\x01\x00\x02"
 BASE_POINT = (9).to_bytes(32, "little")
