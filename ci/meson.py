@@ -49,7 +49,7 @@ CONFIGS = {
     'fuzz': (CLANG, ['-Dfuzz=true', *INSTRUMENTED]),
     **{f'ct-{name}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dwerror=true',
                                '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
-       for name, cc in (('gcc', 'gcc'), ('clang', CLANG)) for o in (2, 3)},
+       for name, cc in (('gcc', COMPILER), ('clang', CLANG)) for o in (2, 3)},
 }
 SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1:'
                                 f'suppressions={ROOT}/ci/asan.txt',

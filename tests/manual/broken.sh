@@ -43,7 +43,7 @@ prints_usage() { rm -rf build/site && packaging/build-site --help | grep ^usage:
 site_is_clean() { packaging/build-site && ! grep -rl stray-secret build/site && ! find build/site | grep stray-secret; }
 sources_are_clean() { packaging/list-sources >listed && grep -qx README.md listed && ! grep stray-secret listed; }
 installation_is_clean() {
-    rm -rf build/stray && meson setup build/stray -Dtests=false -Dbenchmarks=false >listed &&
+    rm -rf build/stray && CC=$(packaging/compiler) meson setup build/stray -Dtests=false -Dbenchmarks=false >listed &&
         meson introspect build/stray --installed --indent >listed && grep -qF examples/billing.c listed &&
         ! grep stray-secret listed && ! grep -n '^ *install_subdir' packaging/meson.build
 }

@@ -22,6 +22,9 @@ base_root() {
     mkdir -p build
     unshare --mount debootstrap --variant=minbase "$release" build/debroot.new "$mirror" > build/debroot.log 2>&1 ||
         { tail -n 5 build/debroot.log | sed 's/^/# /' && return 1; }
+    # As in an ordinary installation, apt also knows the security updates. Debian 12 has Clang 22 only there.
+    apt-get indextargets --format "deb \$(REPO_URI) $release-security main" 'Origin: Debian' \
+        "Codename: $release-security" | sed -n 1p >> build/debroot.new/etc/apt/sources.list
     printf '#!/bin/sh\nexit 101\n' > build/debroot.new/usr/sbin/policy-rc.d
     chmod +x build/debroot.new/usr/sbin/policy-rc.d
     echo force-unsafe-io > build/debroot.new/etc/dpkg/dpkg.cfg.d/unsafe-io
