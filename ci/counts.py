@@ -24,7 +24,7 @@ def environment() -> dict[str, str]:
     if gramine and os.path.dirname(gramine) not in folders:
         folders.append(os.path.dirname(gramine))
     return {'PATH': ':'.join(folders), 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
-            'PYTHONDONTWRITEBYTECODE': '1',
+            'PYTHONDONTWRITEBYTECODE': '1', 'NODE_DISABLE_COMPILE_CACHE': '1',
             'GIT_CONFIG_COUNT': '1', 'GIT_CONFIG_KEY_0': 'safe.directory', 'GIT_CONFIG_VALUE_0': '*',
             **{name: os.environ[name] for name in passed_on if name in os.environ}}
 
