@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <valgrind/valgrind.h>
 
 #define MUST(call) PL_ASSERT((call) == PL_OK)
 /* NOLINTBEGIN(bugprone-macro-parentheses): the arguments are parts of declarations. */
@@ -116,12 +117,8 @@ WRAP(int, BN_mask_bits, (BIGNUM * number, int bits))
 
 /* ---- What is traced ------------------------------------------------------------------------- */
 
-/* Valgrind writes its trace to the same descriptor. */
-static void begin_section(const char *line)
-{
-    if (is_replaying)
-        PL_ASSERT(write(STDERR_FILENO, line, strlen(line)) > 0);
-}
+/* Writes a line into this process's trace. */
+static void begin_section(const char *line) { VALGRIND_PRINTF("%s", line); }
 
 static struct pl_ecdsa_member member_at(size_t at)
 {

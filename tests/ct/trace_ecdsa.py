@@ -7,12 +7,12 @@ OpenSSL promises none of this, so the result holds only for the installed versio
 """
 import hashlib
 import itertools
-import mmap
 import re
 import subprocess
 import sys
 import tempfile
 from collections import defaultdict
+from pathlib import Path
 
 LACKEY = ['valgrind', '-q', '--tool=lackey', '--basic-counts=no', '--trace-mem=yes']
 SECTIONS = ['round 2', 'round 3', 'a wrong tag', 'the dealer', 'the receiver']
@@ -22,12 +22,14 @@ SAMPLES = 8
 def trace(samples, *mode):
     """Maps each section to the digest and the number of instructions of its trace, for each sample."""
     traces = defaultdict(list)
-    with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as log:
+    with tempfile.TemporaryFile() as given, tempfile.TemporaryDirectory() as logs:
         given.write(samples)
         given.seek(0)
-        subprocess.run([*LACKEY, sys.argv[1], 'run', *mode], stdin=given, stderr=log, check=True)
-        with mmap.mmap(log.fileno(), 0) as whole:
-            for start, end in itertools.pairwise(re.finditer(rb'@(.*)\n', whole)):
+        # Each process has its own log. In a shared one, a delayed parent would write into its child's first section.
+        subprocess.run([*LACKEY, f'--log-file={logs}/%p', sys.argv[1], 'run', *mode], stdin=given, check=True)
+        for log in Path(logs).iterdir():
+            whole = log.read_bytes()
+            for start, end in itertools.pairwise(re.finditer(rb'\*\*\d+\*\* @(.*)\n', whole)):
                 text = whole[start.end():end.start()]
                 traces[start[1].decode()].append((hashlib.sha256(text).digest(), text.count(b'I')))
     return traces
