@@ -51,12 +51,12 @@ void pl_failure_qualify(enum pl_caveat caveat) { last.diagnosis.caveat = caveat;
 void pl_warning_add(struct pl_warning *w, enum pl_caveat caveat, const char *format, ...)
 {
     char clause[PL_DETAIL_SIZE];
-    const size_t n = strlen(w->text);
+    const size_t n = strlen(w->text), room = sizeof(w->text) - n;
     va_list ap;
     va_start(ap, format);
     (void)vsnprintf(clause, sizeof(clause), format, ap);
     va_end(ap);
-    (void)snprintf(w->text + n, sizeof(w->text) - n, "%s%s", n && *clause ? "; " : "", clause);
+    (void)snprintf(w->text + n, room, "%s%.*s", n && *clause ? "; " : "", (int)room, clause);
     if (w->caveat == PL_CAVEAT_NONE)
         w->caveat = caveat;
 }

@@ -18,7 +18,7 @@ const char *pl_import_key_left_out(const struct pl_import_key *key) { return key
 void pl_material_leave_out(struct pl_import_key *key, const char *kind, struct pl_span name)
 {
     char item[PL_LEFT_OUT_BYTES];
-    const size_t used = strlen(key->left_out);
+    const size_t used = strlen(key->left_out), room = sizeof(key->left_out) - used;
     if (name.n > NAME_SHOWN_MAX)
         name = PL_LIT("with a long name");
     snprintf(item, sizeof(item), "%s%s%.*s", kind, name.n ? " " : "", (int)name.n,
@@ -27,7 +27,7 @@ void pl_material_leave_out(struct pl_import_key *key, const char *kind, struct p
     for (struct pl_span listed; pl_text_item(&listed, &list, ",");)
         if (pl_span_is(pl_trimmed(listed), item))
             return;
-    snprintf(key->left_out + used, sizeof(key->left_out) - used, "%s%s", used ? ", " : "", item);
+    snprintf(key->left_out + used, room, "%s%.*s", used ? ", " : "", (int)room, item);
 }
 
 /* A certificate begins with its signed part, and then has an algorithm and a signature. Returns
