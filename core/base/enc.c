@@ -6,7 +6,7 @@
 /* Keys and shares go through these encodings, so a digit is computed, not looked up: no table is
  * indexed and no branch taken by a byte of the value. Masks are all ones for true, else 0; all
  * operands are below 2^31. */
-static uint32_t at_least(uint32_t a, uint32_t b) { return ((a - b) >> 31) - 1; }
+static uint32_t at_least(uint32_t a, uint32_t b) { return ~pl_ct_mask((a - b) >> 31); }
 static uint32_t between(uint32_t c, uint32_t low, uint32_t high)
 {
     return at_least(c, low) & at_least(high, c);

@@ -7,6 +7,15 @@
 /* True when the n bytes are equal. Time depends on n alone. */
 PL_CHECKED bool pl_ct_eq(const uint8_t *a, const uint8_t *b, size_t n);
 
+/* All ones if `bit` is 1, and zero if it is 0. Make a mask from a secret only here: a compiler that
+ * knows a mask to have just these two values may turn its uses into branches. */
+static inline uint32_t pl_ct_mask(uint32_t bit)
+{
+    uint32_t mask = 0U - bit;
+    __asm__("" : "+r"(mask));
+    return mask;
+}
+
 /* Overwrites n bytes with zeros; no compiler removes it. The only wipe in the tree. */
 void pl_wipe(void *p, size_t n);
 

@@ -19,13 +19,8 @@ struct secrets {
 
 static void wipe_secrets(struct secrets *s) { pl_wipe(s, sizeof(*s)); }
 
-/* All ones if a < b, and otherwise zero. Both are below 2^31. The volatile keeps a compiler from
- * turning the uses of the mask into branches. */
-static uint32_t mask_if_less(uint32_t a, uint32_t b)
-{
-    const volatile uint32_t mask = 0U - ((a - b) >> 31);
-    return mask;
-}
+/* All ones if a < b, and otherwise zero. Both are below 2^31. */
+static uint32_t mask_if_less(uint32_t a, uint32_t b) { return pl_ct_mask((a - b) >> 31); }
 
 static uint32_t choose(uint32_t mask, uint32_t if_set, uint32_t if_clear)
 {

@@ -41,17 +41,17 @@ pl_err pl_pack(struct pl_crypto *c, uint8_t *out, const struct pl_split *s, stru
     return e;
 }
 
-/* 1 when v is 0, else 0, for v below 2^31. */
-static uint32_t is_zero(uint32_t v) { return (v - 1) >> 31; }
+/* All ones when v is 0, else 0, for v below 2^31. */
+static uint32_t is_zero(uint32_t v) { return pl_ct_mask((v - 1) >> 31); }
 
 /* Length before the padding, or 0 when the last 32 bytes are no padding. Every byte is looked at,
  * in the same order, whatever they are. */
 static size_t unpadded(struct pl_span packed)
 {
-    uint32_t pad = 0, only_zeros = 1; /* pad: bytes from the 0x80 to the end */
+    uint32_t pad = 0, only_zeros = UINT32_MAX; /* pad: bytes from the 0x80 to the end */
     for (uint32_t i = 1; i <= PL_PACK_UNIT; i++) {
         uint32_t byte = packed.p[packed.n - i];
-        pad |= i * (only_zeros & is_zero(byte ^ 0x80));
+        pad |= i & only_zeros & is_zero(byte ^ 0x80);
         only_zeros &= is_zero(byte);
     }
     /* How long the secret is: known to whoever gets it, and the check hashes that many bytes. */

@@ -53,7 +53,7 @@ static void append_word(struct pl_wr *out, uint32_t index)
 {
     uint8_t word[WORD_BYTES] = {0};
     for (uint32_t i = 0; i < WORDS; i++) {
-        uint8_t mask = (uint8_t)(((i ^ index) - 1) >> 24);
+        uint8_t mask = (uint8_t)pl_ct_mask(((i ^ index) - 1) >> 31);
         for (size_t j = 0; j < WORD_BYTES; j++)
             word[j] |= (uint8_t)words[i][j] & mask;
     }

@@ -9,8 +9,8 @@ static uint8_t multiply(uint8_t left, uint8_t right)
 {
     unsigned a = left, b = right, product = 0;
     for (int bit = 0; bit < 8; bit++) {
-        product ^= a & (0u - (b >> bit & 1u));
-        a = a << 1 ^ (0x11du & (0u - (a >> 7)));
+        product ^= a & pl_ct_mask(b >> bit & 1u);
+        a = a << 1 ^ (0x11du & pl_ct_mask(a >> 7));
     }
     return (uint8_t)product;
 }

@@ -4,6 +4,7 @@
 ct_link_args = {
   'base': [],
   'shamir': [],
+  'locksmith': [],
   'export': ['-Wl,--wrap=pl_gcm_open'],
   'rsa_pkcs1': ['-Wl,--wrap=RSA_private_decrypt,--wrap=BN_bn2binpad'],
 }
@@ -17,7 +18,8 @@ endif
 foreach name, link_args : ct_link_args
   if get_option('ct_check')
     exe = executable('ct_' + name, 'test_' + name + '.c', c_args: optimised_args,
-      include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps,
+      include_directories: test_inc, link_with: core_libs,
+      dependencies: name == 'locksmith' ? locksmith_dep : crypto_deps,
       objects: lib_test.extract_objects('test.c', name == 'export' ? ['unit/vault_world.c'] : []),
       link_args: link_args)
     test('ct_' + name, exe, suite: 'ct', protocol: 'tap', timeout: 120)
