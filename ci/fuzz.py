@@ -193,6 +193,10 @@ def run_due(names, seconds):
     return not left
 
 
+# The programs name their sources relative to the build folder.
+BUILT_IN = '-compilation-dir=' + os.path.join(ROOT, 'build', 'coverage')
+
+
 # ---- seeds --------------------------------------------------------------------------------------
 
 def lines_run(program, seed, files, raw):
@@ -203,7 +207,7 @@ def lines_run(program, seed, files, raw):
                        env={**os.environ, 'LLVM_PROFILE_FILE': raw})
     subprocess.run(['llvm-profdata-22', 'merge', '-sparse', '-o', raw + '.merged', raw], check=True)
     shown = subprocess.run(['llvm-cov-22', 'export', '-format=lcov', program, f'-instr-profile={raw}.merged',
-                            '-path-equivalence=.,' + ROOT, *files], check=True, capture_output=True, text=True).stdout
+                            BUILT_IN, *files], check=True, capture_output=True, text=True).stdout
     file, out = '', set()
     for line in shown.splitlines():
         if line.startswith('SF:'):
@@ -300,7 +304,7 @@ def coverage(names):
             objects = [a for n in by[1:] for a in ('-object', programs[n])]
             shown = subprocess.run(['llvm-cov-22', 'show', programs[by[0]], *objects, f'-instr-profile={merged}',
                                     *(f'-name-regex={f}' for f in functions),
-                                    '-path-equivalence=.,' + ROOT, os.path.join(ROOT, file)], check=True, capture_output=True, text=True)
+                                    BUILT_IN, os.path.join(ROOT, file)], check=True, capture_output=True, text=True)
             lines, bare = lines_of(shown.stdout)
             part = 100 * (lines - len(bare)) / lines if lines else 0
             good = good and part >= least
