@@ -303,13 +303,20 @@ static pl_err sign(struct pl_wr *out, struct transit_exchange *x, struct agent_k
     return transit_decode(out, strrchr(signature, ':') + 1, "signature", false);
 }
 
+/* OpenSSL 3 drops the trailing zero bits of a bit string, unless it has parsed it from DER. */
 static pl_err set_signature(X509_REQ *request, const struct pl_wr *signature)
 {
-    ASN1_BIT_STRING *bits = ASN1_BIT_STRING_new();
+    enum { OVERHEAD = 8 };
+    struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(signature->n + OVERHEAD);
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(signature->n + OVERHEAD);
+    pl_wr_u8(&contents, 0); /* the number of unused bits */
+    pl_wr_bytes(&contents, pl_wr_span(signature));
+    pl_der_put(&der, PL_DER_BITS, pl_wr_span(&contents));
+    PL_REQUIRE(!contents.bad && !der.bad, NO_MEMORY);
+    const uint8_t *next = der.p;
+    ASN1_BIT_STRING *bits = d2i_ASN1_BIT_STRING(NULL, &next, (long)der.n);
     PL_REQUIRE(bits, NO_MEMORY);
     X509_REQ_set0_signature(request, bits);
-    PL_REQUIRE(ASN1_BIT_STRING_set(bits, signature->p, (int)signature->n) == 1, NO_MEMORY);
-    bits->flags = ASN1_STRING_FLAG_BITS_LEFT; /* or OpenSSL would drop the trailing zero bits */
     return PL_OK;
 }
 
