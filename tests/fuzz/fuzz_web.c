@@ -239,14 +239,17 @@ FUZZ_DOUBLE(pl_err, pl_entropy, (void *out, size_t n))
 
 FUZZ_DOUBLE(struct handle *, handle_take, (const struct console *c))
 {
+    static struct handle without_vaults;
     (void)c;
-    return NULL;
+    return &without_vaults;
 }
 
-FUZZ_DOUBLE(pl_err, pl_hsm_folder_find,
-            (char *out_path, bool *out_named, const char *folder, const char *name))
+FUZZ_DOUBLE(void, handle_release, (struct handle * *handle)) { *handle = NULL; }
+
+FUZZ_DOUBLE(pl_err, pl_hsm_key_find,
+            (char *out_path, bool *out_named, struct pl_hsm *hsm, const char *name))
 {
-    (void)out_path, (void)out_named, (void)folder;
+    (void)out_path, (void)out_named, (void)hsm;
     FUZZ_CHECK(!strchr(name, '/') && *name != '.');
     return PL_FAIL(NAME_UNKNOWN);
 }
@@ -266,6 +269,12 @@ FUZZ_DOUBLE(json_t *, vaults_down, (const struct console *c))
 {
     (void)c;
     return json_object();
+}
+
+/* The console serves only a connection that has a slot, for which any address will do here. */
+FUZZ_DOUBLE(void, pl_slot_set_authenticated, (struct pl_slot * slot, bool authenticated))
+{
+    (void)slot, (void)authenticated;
 }
 
 /* Without a secret, only the page, a sign-in and a request with a known id are served. */
@@ -296,7 +305,7 @@ static void read_console(struct pl_span in)
     console_digest(c.token_id, PL_LIT("secret-requester"));
     snprintf(c.url, sizeof(c.url), "https://c");
     for (size_t i = 0; i < REQUESTS_MAX && in.n; i++)
-        serve(&(struct callbacks){on_request, on_end, &c}, NULL, fuzz_until(&in, PL_LIT("\n--\n")),
+        serve(&(struct callbacks){on_request, on_end, &c}, &c, fuzz_until(&in, PL_LIT("\n--\n")),
               check_console);
     json_decref(c.inbox);
     json_decref(c.decisions);
