@@ -307,12 +307,12 @@ static pl_err sign(struct pl_wr *out, struct transit_exchange *x, struct agent_k
 static pl_err set_signature(X509_REQ *request, const struct pl_wr *signature)
 {
     enum { OVERHEAD = 8 };
-    struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(signature->n + OVERHEAD);
     struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(signature->n + OVERHEAD);
-    pl_wr_u8(&contents, 0); /* the number of unused bits */
-    pl_wr_bytes(&contents, pl_wr_span(signature));
-    pl_der_put(&der, PL_DER_BITS, pl_wr_span(&contents));
-    PL_REQUIRE(!contents.bad && !der.bad, NO_MEMORY);
+    const size_t opened = pl_der_open(&der, PL_DER_BITS);
+    pl_wr_u8(&der, 0); /* the number of unused bits */
+    pl_wr_bytes(&der, pl_wr_span(signature));
+    pl_der_close(&der, opened);
+    PL_TRY(pl_wr_end(&der));
     const uint8_t *next = der.p;
     ASN1_BIT_STRING *bits = d2i_ASN1_BIT_STRING(NULL, &next, (long)der.n);
     PL_REQUIRE(bits, NO_MEMORY);
