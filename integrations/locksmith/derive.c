@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-enum { WORDS = 2048, WORD_BYTES = 9, OPENPGP_PURPOSE = 7366512 };
+enum { WORDS = 2048, OPENPGP_PURPOSE = 7366512 };
 #define HARDENED 0x80000000u
 
-static const char words[WORDS][WORD_BYTES] = {
+static const char words[WORDS][PL_LS_WORD_BYTES] = {
 #include "integrations/locksmith/bip39_english.inc"
 };
 
@@ -47,16 +47,22 @@ bool pl_ls_path_within(const struct pl_ls_path *path, const struct pl_ls_path *a
            memcmp(path->index, ancestor->index, ancestor->depth * sizeof(*path->index)) == 0;
 }
 
-/* Reads the whole list, so that the memory access pattern does not reveal the index. The length
- * of the word remains observable, as it is in every implementation of BIP-39. */
-static void append_word(struct pl_wr *out, uint32_t index)
+/* Reads the whole list, so that the memory access pattern does not reveal the index. */
+void pl_ls_word(uint8_t out[static PL_LS_WORD_BYTES], uint32_t index)
 {
-    uint8_t word[WORD_BYTES] = {0};
+    memset(out, 0, PL_LS_WORD_BYTES);
     for (uint32_t i = 0; i < WORDS; i++) {
         uint8_t mask = (uint8_t)pl_ct_mask(((i ^ index) - 1) >> 31);
-        for (size_t j = 0; j < WORD_BYTES; j++)
-            word[j] |= (uint8_t)words[i][j] & mask;
+        for (size_t j = 0; j < PL_LS_WORD_BYTES; j++)
+            out[j] |= (uint8_t)words[i][j] & mask;
     }
+}
+
+/* The length of the word is observable, as it is in every implementation of BIP-39. */
+static void append_word(struct pl_wr *out, uint32_t index)
+{
+    uint8_t word[PL_LS_WORD_BYTES];
+    pl_ls_word(word, index);
     pl_wr_str(out, (const char *)word);
     pl_wipe(word, sizeof(word));
 }

@@ -5,7 +5,8 @@
 
 #include "integrations/locksmith/util.h"
 
-enum { PL_LS_ROOT_BYTES = 32, PL_LS_PATH_DEPTH = 16, PL_LS_MNEMONIC_MAX = 24 * 9 };
+enum { PL_LS_ROOT_BYTES = 32, PL_LS_PATH_DEPTH = 16 };
+enum { PL_LS_WORD_BYTES = 9, PL_LS_MNEMONIC_MAX = 24 * PL_LS_WORD_BYTES };
 
 /* The account whose children are the OpenPGP keys of the quorum. */
 #define PL_LS_QUORUM_PATH "m/7366512'/0'"
@@ -27,6 +28,8 @@ PL_CHECKED pl_err pl_ls_path_parse(struct pl_ls_path *out, struct pl_span text);
 /* True if `path` equals `ancestor` or lies below it. */
 bool pl_ls_path_within(const struct pl_ls_path *path, const struct pl_ls_path *ancestor);
 
+/* Gives the word with this index, which is below 2,048, padded with zeros. Constant time. */
+void pl_ls_word(uint8_t out[static PL_LS_WORD_BYTES], uint32_t index);
 /* Appends the 24 words, separated by spaces. */
 void pl_ls_mnemonic(struct pl_wr *out, const uint8_t root[static PL_LS_ROOT_BYTES]);
 PL_CHECKED pl_err pl_ls_bip39_seed(uint8_t out[static 64],

@@ -1,5 +1,7 @@
-/* The locksmith's own Shamir scheme, which has another polynomial than the vaults'. */
+/* The locksmith's own Shamir scheme, which has another polynomial than the vaults', and its choice
+ * of a root's words. */
 #include "ct.h"
+#include "integrations/locksmith/derive.h"
 #include "integrations/locksmith/shares.h"
 
 TEST(splitting_and_interpolating_a_root)
@@ -17,6 +19,19 @@ TEST(splitting_and_interpolating_a_root)
     ct_public(root, sizeof(root));
     ct_public(back, sizeof(back));
     CHECK_BYTES(PL_ARR(back), PL_ARR(root));
+}
+
+TEST(choosing_a_word)
+{
+    uint8_t word[PL_LS_WORD_BYTES];
+    uint32_t index = 2047;
+    CT_BEGIN();
+    ct_secret(&index, sizeof(index));
+    pl_ls_word(word, index);
+    CT_END();
+    CHECK(ct_is_secret(word, sizeof(word)));
+    ct_public(word, sizeof(word));
+    CHECK_BYTES(PL_ARR(word), PL_LIT("zoo\0\0\0\0\0\0"));
 }
 
 TEST_MAIN()
