@@ -21,14 +21,12 @@ struct padded {
     *out = (struct padded){.flag = 0, .number = 0};
 }
 
-static const uint8_t zeros[sizeof(union either)];
-
 TEST(an_initializer_clears_the_whole_union)
 {
     union either value;
     memset(&value, 0xff, sizeof(value));
     clear_union(&value);
-    CHECK(memcmp(value.key, zeros, sizeof(value.key)) == 0);
+    CHECK(pl_span_zero(PL_ARR(value.key)));
 }
 
 TEST(an_initializer_clears_the_padding_of_a_struct)
@@ -38,7 +36,7 @@ TEST(an_initializer_clears_the_padding_of_a_struct)
     memset(&value, 0xff, sizeof(value));
     clear_struct(&value);
     memcpy(bytes, &value, sizeof(value));
-    CHECK(memcmp(bytes, zeros, sizeof(bytes)) == 0);
+    CHECK(pl_span_zero(PL_ARR(bytes)));
 }
 
 TEST_MAIN()
