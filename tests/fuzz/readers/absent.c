@@ -1,4 +1,5 @@
-/* What the included files link against and no target reaches. A target may define one itself. */
+/* What the included files link against and no target reaches. A target may define one itself.
+ * Link this file after such a definition, because llvm-cov counts only the first of a name. */
 #include <stdlib.h>
 
 #define ABSENT(name)                                                                               \

@@ -44,14 +44,20 @@ void fuzz_read_agent_options(void)
 /* ---- pleiad policy --------------------------------------------------------------------------- */
 
 /* A name is written into JSON without escapes. */
-void fuzz_read_members(void)
+static void check_members(struct draft *d, const struct group *g)
 {
-    struct draft d = {0};
     struct member m;
-    for (unsigned i = 0; i < count(&d, &clients); i++)
-        if (parse_member(&d, &m, &clients, i) < 0)
+    for (unsigned i = 0; i < count(d, g); i++)
+        if (parse_member(d, &m, g, i) < 0)
             FUZZ_CHECK(*m.name &&
                        !m.name[strspn(m.name, "abcdefghijklmnopqrstuvwxyz0123456789-_")]);
+}
+
+void fuzz_read_members(void)
+{
+    struct draft d = {.reads_options = true, .application = "billing"};
+    check_members(&d, &clients);
+    check_members(&d, &apps);
 }
 
 /* ---- pleiad tee predict ---------------------------------------------------------------------- */
