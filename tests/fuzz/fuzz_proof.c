@@ -1,6 +1,10 @@
 /* What a rented machine and a provider's web server say to `pleiad image enrol`. The input is named
  * files: the request and the key, the machine's answers, the root, the downloads, and the id that
- * the provider's option gives. */
+ * the provider's option gives.
+ *
+ * If any signature is valid, the root has signed every certificate, and no issuer is downloaded.
+ * Signatures are therefore verified if the input has a file named `strict`. */
+#include "any_signature.h"
 #include "named_files.h"
 
 #include "platform/platform.h"
@@ -69,6 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct pl_crypto *crypto;
     FUZZ_CHECK(crypto || pl_crypto_new(&crypto) == PL_OK);
     named_files = pl_span(data, size);
+    any_signature = !named_file("strict").p;
     struct pl_provider_proof proof = {.spki = named_file("key")};
     if (pl_proof_read_request(&proof, named_file("request")) != PL_OK)
         return 0;
