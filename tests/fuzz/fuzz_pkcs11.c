@@ -4,15 +4,17 @@
  *     u8 function, u8 slot, u8 object, u8 index of a mechanism, bytes parameter, bytes data,
  *     u8 number of attributes, and for each: be16 type, bytes value
  *
- * where `bytes` has a be16 length. Each further part is a response of the agent: its status and its
- * data, or 0xff and a whole frame. */
+ * where `bytes` has a be16 length, and a type's highest bit stands for CKF_ARRAY_ATTRIBUTE. Each
+ * further part is a response of the agent: its status and its data, or 0xff and a whole frame.
+ *
+ * The handle of a session object does not fit a byte, so the object 0xff is the last one made. */
 #include "fuzz.h"
 
 #include "integrations/pkcs11/internal.h"
 
 #include <sys/socket.h>
 
-enum { CALLS_MAX = 12, ATTRIBUTES_MAX = 8, FOUND_MAX = 4, RAW_FRAME = 0xff };
+enum { CALLS_MAX = 12, ATTRIBUTES_MAX = 8, FOUND_MAX = 4, RAW_FRAME = 0xff, LAST_MADE = 0xff };
 
 /* ---- The agent ------------------------------------------------------------------------------- */
 
@@ -51,6 +53,8 @@ FUZZ_DOUBLE(ssize_t, recv, (int fd, void *out, size_t room, int flags))
 
 /* ---- The application ------------------------------------------------------------------------- */
 
+static CK_OBJECT_HANDLE last_made;
+
 /* Every buffer is an allocation of its exact size. */
 struct call {
     CK_SESSION_HANDLE session;
@@ -70,6 +74,13 @@ static CK_ATTRIBUTE read_bytes(struct pl_rd *r, CK_ATTRIBUTE_TYPE type)
     const struct pl_span bytes = pl_rd_bytes(r, pl_rd_be16(r));
     void *copy = bytes.n ? malloc(bytes.n) : NULL;
     return (CK_ATTRIBUTE){type, copy ? memcpy(copy, bytes.p, bytes.n) : NULL, copy ? bytes.n : 0};
+}
+
+static CK_ATTRIBUTE read_attribute(struct pl_rd *r)
+{
+    constexpr CK_ATTRIBUTE_TYPE array = 0x8000;
+    const CK_ATTRIBUTE_TYPE type = pl_rd_be16(r);
+    return read_bytes(r, type & array ? (type & ~array) | CKF_ARRAY_ATTRIBUTE : type);
 }
 
 /* A parameter that holds pointers gets the input's bytes as what they point to. */
@@ -175,6 +186,8 @@ static CK_OBJECT_HANDLE change(struct call *c, uint8_t function)
         C_CopyObject(c->session, c->object, t, n, &made);
     if (function == 'x')
         C_DestroyObject(c->session, c->object);
+    if (made != CK_INVALID_HANDLE)
+        last_made = other != CK_INVALID_HANDLE ? other : made;
     if (function == 't' && C_SetAttributeValue(c->session, c->object, t, n) == CKR_OK)
         made = c->object;
     return made;
@@ -202,13 +215,14 @@ static void read_call(struct pl_rd *r, const CK_SESSION_HANDLE sessions[static P
     struct call c = {0};
     const uint8_t function = pl_rd_u8(r);
     c.session = sessions[pl_rd_u8(r) % P11_SLOTS];
-    c.object = pl_rd_u8(r);
+    const uint8_t object = pl_rd_u8(r);
+    c.object = object == LAST_MADE ? last_made : object;
     const uint8_t mechanism = pl_rd_u8(r);
     c.parameter = read_bytes(r, 0);
     c.data = read_bytes(r, 0);
     c.attributes = pl_rd_u8(r) % (ATTRIBUTES_MAX + 1);
     for (CK_ULONG i = 0; i < c.attributes; i++)
-        c.attribute[i] = read_bytes(r, pl_rd_be16(r));
+        c.attribute[i] = read_attribute(r);
     set_mechanism(&c, mechanism);
     perform(&c, function);
     for (CK_ULONG i = 0; i < c.attributes; i++)
@@ -222,6 +236,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CK_SESSION_HANDLE sessions[P11_SLOTS];
     responses = pl_span(data, size);
     struct pl_rd calls = pl_rd(fuzz_until(&responses, PL_LIT("\n--\n")));
+    last_made = CK_INVALID_HANDLE;
     frame = pl_wr_heap(PL_AGENT_RESPONSE_MAX);
     FUZZ_CHECK(C_Initialize(NULL) == CKR_OK);
     for (CK_SLOT_ID slot = 0; slot < P11_SLOTS; slot++)
