@@ -5,6 +5,7 @@
 
 #include "client/records/register/abridged.h"
 #include "client/records/register/kept_slots.h"
+#include "client/records/kinds/kv_entry.h"
 #include "client/records/kinds/kv_label.h"
 #include "client/records/kinds/retirement.h"
 #include "client/records/kinds/template.h"
@@ -55,6 +56,27 @@ static void read_kept(struct pl_span bytes)
     FUZZ_CHECK(memcmp(kept.cursor, again.cursor, sizeof(kept.cursor)) == 0);
 }
 
+/* A guarded record of a KV secret or mount, under the name that its path requires. */
+static void read_guarded_entry(struct pl_crypto *c, struct pl_span payload)
+{
+    struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_wr second PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_kv_entry entry = {.reg.crypto = c};
+    struct pl_value v = {.policy = "kv", .payload = payload};
+    struct pl_rd head = pl_rd(payload);
+    pl_rd_u8(&head); /* the format */
+    FUZZ_CHECK(pl_kv_entry_name(v.name, c, pl_rd_vec(&head, PL_KV_PATH_MAX)) == PL_OK);
+    if (pl_kv_entry_parse(&entry, &v) == PL_OK) {
+        FUZZ_CHECK(pl_kv_entry_write_as_read(&first, &entry) == PL_OK);
+        v.payload = pl_wr_span(&first);
+        FUZZ_CHECK(pl_kv_entry_parse(&entry, &v) == PL_OK);
+        FUZZ_CHECK(pl_kv_entry_write_as_read(&second, &entry) == PL_OK);
+        FUZZ_CHECK(pl_span_eq(pl_wr_span(&first), pl_wr_span(&second)));
+    }
+    pl_wr_free(&entry.metadata);
+    free(entry.slots.at);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *c;
@@ -66,6 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     read_change(c, pl_span(data, size));
     read_kept(pl_span(data, size));
+    read_guarded_entry(c, pl_span(data, size));
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
     struct pl_tracked tracked;
     struct pl_template_memo memo;
