@@ -165,6 +165,19 @@ static void record_p256_key(void)
     FUZZ_CHECK(run(&r, OPEN, CERTIFY) == PL_OK);
 }
 
+/* A member whose minimum version passes an epoch notes the time in its state. */
+static void record_retirement(void)
+{
+    struct relay r;
+    recorded = NULL;
+    plan_key(&r, "ed25519", 2, "012");
+    FUZZ_CHECK(run_all(&r) == PL_OK);
+    plan_rotation(&r, 2, "012");
+    FUZZ_CHECK(run_all(&r) == PL_OK);
+    recorded = &vault[0];
+    FUZZ_CHECK(post(0, "/rotate", "{\"min_version\":2}") == PL_OK);
+}
+
 static pl_err claims_of(void *arg, struct pl_claims *out, struct pl_span certificate)
 {
     (void)arg;
@@ -183,6 +196,7 @@ static void set_up(void)
     record_encryption_key();
     record_rsa_key();
     record_p256_key();
+    record_retirement();
     recorded = NULL;
     for (size_t i = 0; i < recordings; i++)
         recording[i].entries = recording[i].w->entries;

@@ -50,6 +50,7 @@ static void answer(struct side *s, uint32_t stream)
         r.body = PL_LIT("{}");
     if (stream & 8)
         r.etag = PL_LIT("\"1\"");
+    r.spread = stream & 2;
     pl_err e = pl_h2_respond(s->h2, stream, &r);
     FUZZ_CHECK(e == PL_OK || (s->flags & (F_SHORT | F_LARGE)) ||
                pl_err_code(e) == PL_E_NET_STREAM_GONE);
@@ -64,6 +65,7 @@ static void on_request(void *arg, uint32_t stream, const struct pl_request *r)
     FUZZ_CHECK(r->method.n + r->path.n <= PL_NET_HEAD_MAX);
     FUZZ_CHECK(r->authorization.n <= PL_NET_HEADER_LIST_MAX);
     FUZZ_CHECK(!place_of(s, stream) && !(s->flags & F_REFUSE));
+    (void)pl_h2_features(s->h2, stream);
     if (!(s->flags & F_PARK)) {
         answer(s, stream);
         return;

@@ -1,5 +1,5 @@
 /* What programs and devices on the same machine say: age to its plugin, an ssh-agent, and the Nitro
- * Secure Module. The first byte selects one. */
+ * Secure Module. The plugin also reads a file with a passphrase. The first byte selects one. */
 #include "fuzz.h"
 
 /* The plugin is one file with a main(). */
@@ -11,6 +11,7 @@ int plugin_main(int argc, char **argv);
 #include "client/identity/identity.h"
 #include "platform/tee/internal.h"
 
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -43,6 +44,18 @@ static void read_age(struct pl_span in)
             FUZZ_CHECK(try_identity(&s, (const char *)s.identity[i].p) != PL_OK);
         pl_wr_free(&s.identity[i]);
     }
+}
+
+static void read_passphrase_file(struct pl_span in)
+{
+    char path[32], passphrase[64];
+    size_t n = 0;
+    const int fd = memfd_create("passphrase", MFD_CLOEXEC);
+    FUZZ_CHECK(fd >= 0 && pl_fd_write(fd, in) == PL_OK);
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    if (read_passphrase(passphrase, sizeof(passphrase), &n, path) == PL_OK)
+        FUZZ_CHECK(n <= sizeof(passphrase) && !memchr(passphrase, '\n', n));
+    close(fd);
 }
 
 /* ---- ssh-agent ------------------------------------------------------------------------------- */
@@ -126,7 +139,10 @@ static void read_nitro(struct pl_span in)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct fuzz_parser parsers[] = {
-        {'a', read_age}, {'s', read_ssh_agent}, {'n', read_nitro}, {0}};
+    static const struct fuzz_parser parsers[] = {{'a', read_age},
+                                                 {'p', read_passphrase_file},
+                                                 {'s', read_ssh_agent},
+                                                 {'n', read_nitro},
+                                                 {0}};
     return fuzz_one_of(parsers, data, size);
 }

@@ -87,15 +87,32 @@ static struct pl_config config = {.authority.is_team = true};
 static struct pl_vault_keys keys;
 static struct vaultd vd = {.opt.dir = "/dev/null", .keys = &keys, .config = &config};
 
+#define KNOWN_LOG "cdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcd"
+
+/* Makes a vault that has cosigned a checkpoint of one log, whose id is KNOWN_LOG. */
+static void make_vault(void)
+{
+    static const struct pl_vault_self self;
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
+    struct change cosigned = {.kind = PL_ENTRY_COSIGNED,
+                              .now = PL_TIME_UNKNOWN,
+                              .page = PL_LIT("log\n1\nAAAA\n\n\u2014 witness AAAA\n")};
+    FUZZ_CHECK(pl_unhex(cosigned.log, sizeof(cosigned.log), PL_LIT(KNOWN_LOG)) == PL_OK);
+    FUZZ_CHECK(pl_change_write(&body, &cosigned) == PL_OK);
+    const struct pl_entry entry = {.kind = cosigned.kind, .body = pl_wr_span(&body)};
+    FUZZ_CHECK(pl_vault_new(&vd.vault, &self, (const uint8_t[16]){1}) == PL_OK);
+    FUZZ_CHECK(pl_vault_replay(vd.vault, crypto, &entry) == PL_OK);
+}
+
 /* Finds any request's route, and serves those that read their path and need no keys. */
 static void read_vault_route(struct pl_span in)
 {
     static struct worker w = {.vd = &vd};
-    static const struct pl_vault_self self;
     const struct pl_request r = request_line(&in);
     struct routed q = {.w = &w, .r = &r};
     struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
-    FUZZ_CHECK(vd.vault || pl_vault_new(&vd.vault, &self, (const uint8_t[16]){1}) == PL_OK);
+    if (!vd.vault)
+        make_vault();
     w.env.crypto = crypto;
     worker_arg = &w;
     has_budget = true;
@@ -103,7 +120,9 @@ static void read_vault_route(struct pl_span in)
     const struct route route = route_find(&q);
     route_handler *const serve = route.serve;
     FUZZ_CHECK(!route.path || pl_span_is(r.method, route.method));
-    if (serve == serve_cosign || serve == serve_cosigned)
+    if (serve == serve_cosigned && pl_span_is(q.argument, KNOWN_LOG "/checkpoint"))
+        FUZZ_CHECK(serve(&q, &p) == PL_OK && p.status == 200);
+    else if (serve == serve_cosign || serve == serve_cosigned)
         FUZZ_CHECK(serve(&q, &p) == PL_OK && p.status >= 400 && p.status < 600);
     else if (!route.path || serve == serve_rosters || serve == serve_survivor ||
              serve == serve_generation || serve == serve_new_vault_list)

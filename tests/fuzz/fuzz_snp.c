@@ -9,6 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char path[PL_SNP_KDS_PATH_MAX];
     const char *product = "Milan";
     const bool accepted = vendor_check(in);
+    FUZZ_CHECK(!pl_snp_evidence_is_stale(in) || !accepted);
     if (pl_snp_kds_path(path, in, &product) == PL_OK)
         FUZZ_CHECK(path[0] == '/');
     if (size < PL_SNP_REPORT_BYTES)
