@@ -17,6 +17,7 @@ from harness.waiting import CODE, approve
 
 VALUE = 'password'
 STALL_S = 150
+UNDONE = 'a restore has undone changes of its policy'
 SECRETS = {'ordinary': (), 'unlinkable': ('--unlinkable',)}
 KEYS = {'threshold': (), 'replicas': ('--replicas', '3')}
 # Each ends Ben's access.
@@ -229,10 +230,10 @@ def unfreeze(team, name, kind):
     ok(f'the quorum unfreezes {name}', until(lambda: serves(team, 'ann', name, kind)))
 
 
-def unfreeze_narrowed(team, name, kind):
+def unfreeze_narrowed(team, name, kind, refusal='missed a change of its policy'):
     done = approved(team, 'ann', 'key', 'unfreeze', '--key', name)
     ok(f'an unfreeze does not bring the earlier policy of {name} back',
-       done.returncode and 'missed a change of its policy' in said(done), said(done))
+       done.returncode and refusal in said(done), said(done))
     works('the narrowing is repeated', restrict(team, 'ann', name, kind, 'narrow'))
     unfreeze(team, name, kind)
     ok('Ben stays excluded', not serves(team, 'ben', name, kind))
@@ -293,6 +294,42 @@ def forgetful_restore():
         unfreeze_retired(team, kind + '-retired')
 
 
+def remembered_restore():
+    """No vault or backup has the holds, and only the record in a signer's folder shows the restrictions."""
+    team = Reference()
+    kinds = *KEYS, *SECRETS
+    for kind in kinds:
+        create(team, kind + '-narrow', kind)
+    for kind in KEYS:
+        create(team, kind + '-retired', kind)
+        team.does('ann', 'key', 'rotate', '--key', kind + '-retired')
+    create(team, 'regretted', 'replicas')
+    earlier = shutil.copy('policy.json', 'earlier.json')
+    backup = back_up(team)
+    for name, kind in *((kind + '-narrow', kind) for kind in kinds), ('regretted', 'replicas'):
+        works(f'{name} is restricted', restrict(team, 'ann', name, kind, 'narrow'))
+    for kind in KEYS:
+        team.does('ann', 'key', 'rotate', '--key', kind + '-retired', '--min-version', '2')
+    team.does('ann', 'dev', 'lose', '1', '2', '3', '4')
+    team.does('ann', 'restore', backup, '--yes', *team.quorum())
+    open_backup(team)
+    text = works('the backup is restored', team.at('ann', 'restore', backup, '--yes', *team.quorum()))
+    team.at('maintainer', 'maintain', '--once')
+    team.at('cy', 'repair', '--all')
+    for kind in kinds:
+        done = approved(team, 'cy', 'key', 'unfreeze', '--key', kind + '-narrow')
+        ok('somebody who took no part cannot unfreeze it after a repair', done.returncode and UNDONE in said(done), said(done))
+    for kind in kinds:
+        ok('the record shows the policy', f"{kind}-narrow stays frozen, because the team's record" in text, text)
+        unfreeze_narrowed(team, kind + '-narrow', kind, UNDONE)
+    for kind in KEYS:
+        unfreeze_retired(team, kind + '-retired')
+    works("the quorum can choose the backup's policy",
+          approved(team, 'ann', 'policy', 'set', '--yes', '--key', 'regretted', earlier))
+    unfreeze(team, 'regretted', 'replicas')
+    ok('which lets Ben sign', serves(team, 'ben', 'regretted', 'replicas'))
+
+
 def listed_restore():
     """The keys' records have gone with them, so only the vaults' holds know what preceded their destruction."""
     team = Reference()
@@ -319,4 +356,4 @@ def listed_restore():
 
 
 play({each.__name__: each for each in (stalled_reshares, old_descriptors, unlinkable_outage, old_approvals,
-                                       forgetful_restore, listed_restore)}[sys.argv[1]], end)
+                                       forgetful_restore, remembered_restore, listed_restore)}[sys.argv[1]], end)
