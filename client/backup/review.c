@@ -705,7 +705,7 @@ static pl_err review_copies(struct review *r, const struct pl_review_order *coun
         review_item(r, &e->key);
     warn_of_tracked(r);
     review_owners(r);
-    return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
+    return pl_review_unrecorded(r->run.hsm, counted, &r->later, &r->recorded);
 }
 
 /* Whether the quorum has signed already, and the vaults are only still unfreezing keys. */

@@ -1,10 +1,12 @@
-/* The review of keys without a record, such as a disk's, by comparing the vaults' lists.
+/* The review of keys without a record, such as a disk's, by the numbered holds and by comparing the
+ * vaults' lists.
  *
  * Replicas have one handle. Only the descriptor ties the shares of a split together, but they have
  * one generation, were created at one time, and had one policy. Shares that agree in these are
  * called alike. A restored share stays frozen if all that are alike in the survivors have changed.
  * If only some have, a person must decide. */
 #include "client/inventory/health.h"
+#include "client/backup/later.h"
 #include "client/backup/unrecorded.h"
 #include "client/vault_list/list.h"
 
@@ -16,7 +18,7 @@ enum { HANDLE = 16, SPLIT_S = 120, LIST_BYTES = 1 << 30 };
 struct copy {
     uint8_t handle[HANDLE]; /* first, for by_handle() */
     uint8_t policy[32];     /* zeros: the caller may not read it */
-    uint64_t policy_version, min_version;
+    uint64_t policy_version, version, min_version;
     const struct pl_replica *vault;
     bool share, restored, awaits, frozen, deleted;
 
@@ -28,6 +30,7 @@ struct copy {
 struct lists {
     struct pl_hsm *hsm;
     const struct pl_review_order *order;
+    const struct pl_later *later;
     const struct pl_wr *recorded;
     struct pl_replica *vault;
     struct pl_wr memory;
@@ -82,6 +85,7 @@ static void add_copy(struct lists *l, const struct pl_replica *vault,
     const bool frozen = strcmp(item->state, "frozen") == 0;
     const char *by = item->has_frozen_by ? item->frozen_by : NULL;
     struct copy c = {.policy_version = item->policy_version,
+                     .version = item->version,
                      .min_version = item->min_version,
                      .vault = vault,
                      .share = strcmp(item->type, "raw_share") == 0,
@@ -207,10 +211,36 @@ static pl_err find_alike(const struct copy **out, const struct lists *l, struct 
     return PL_OK;
 }
 
+/* What the numbered holds are compared with. */
+static struct pl_copy terms_of(const struct copy *c)
+{
+    struct pl_copy copy = {.version = (uint32_t)c->version,
+                           .min_version = (uint32_t)c->min_version};
+    memcpy(copy.policy, c->policy, sizeof(copy.policy));
+    return copy;
+}
+
+/* `min_version` is that of a survivor's copy, or 0. */
+static pl_err keep_frozen(const struct lists *l, const struct copy *c, uint64_t min_version,
+                          const char *name, const char *why)
+{
+    const struct pl_replica at = replica_of(c);
+    const struct pl_copy copy = terms_of(c);
+    const struct pl_api_operation freeze =
+        pl_later_freeze(l->later, PL_ARR(c->handle), &copy, (uint32_t)min_version);
+    PL_TRY(pl_review_freeze(l->hsm, &at, &freeze));
+    l->order->report(l->order->arg, name, why, NULL);
+    return PL_OK;
+}
+
 static pl_err review_copy(const struct lists *l, struct copy *c, const char *name)
 {
     const struct copy *changed = changed_replica(l, c), *unchanged = NULL;
+    const struct pl_copy copy = terms_of(c);
     char handle[PL_B64U_LEN(HANDLE) + 1], fact[128], note[256];
+    const char *why = changed ? NULL : pl_review_by_numbers(l->later, PL_ARR(c->handle), &copy);
+    if (why)
+        return keep_frozen(l, c, 0, name, why);
     if (!changed && c->share) {
         PL_TRY(find_alike(&changed, l, c, true));
         PL_TRY(changed ? find_alike(&unchanged, l, c, false) : PL_OK);
@@ -225,12 +255,9 @@ static pl_err review_copy(const struct lists *l, struct copy *c, const char *nam
                               "%s, and may be of the same secret; freeze that secret again with "
                               "its disk or descriptor, and then use --force",
                               fact);
-    const struct pl_replica at = replica_of(c);
-    PL_TRY(pl_review_freeze(l->hsm, &at, NULL));
     snprintf(note, sizeof(note), "stays frozen, because the %s %s",
              c->share ? "matching share" : "replica", fact);
-    l->order->report(l->order->arg, name, note, NULL);
-    return PL_OK;
+    return keep_frozen(l, c, changed->min_version, name, note);
 }
 
 static void review(const struct lists *l, struct copy *c)
@@ -246,11 +273,12 @@ static void review(const struct lists *l, struct copy *c)
 }
 
 pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *order,
-                            struct pl_wr *recorded)
+                            const struct pl_later *later, struct pl_wr *recorded)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     struct lists l PL_CLEANUP(lists_free) = {.hsm = hsm,
                                              .order = order,
+                                             .later = later,
                                              .recorded = recorded,
                                              .vault = pl_backup_vaults(hsm, roster),
                                              .memory = pl_wr_heap(LIST_BYTES)};

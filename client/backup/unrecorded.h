@@ -7,16 +7,18 @@
 #include "client/backup/backup.h"
 #include "pleiad/admin.h"
 
+struct pl_copy;
+struct pl_later;
+
 bool pl_review_is_restored(const struct pl_review_order *order, const uint8_t vault_id[static 32]);
 /* Both return why a restored copy stays frozen, or NULL. The second takes the key's wanted state.
  */
-struct pl_copy;
 const char *pl_review_by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy);
 const char *pl_review_by_record(enum pl_hsm_change state, const uint8_t policy[static 32],
                                 uint64_t min_version, const struct pl_copy *copy);
 /* Reviews the keys that the vaults list, apart from those with the handles in `recorded`, which it
  * sorts. order->report must be set, and hears of every failure that concerns one key or vault. */
 PL_CHECKED pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *order,
-                                       struct pl_wr *recorded);
+                                       const struct pl_later *later, struct pl_wr *recorded);
 
 #endif

@@ -10,14 +10,17 @@ struct survivor {
     int64_t created_later_s, uncertain_s; /* the second lengthens both times of creation */
     bool share, other_handle, other_policy, unreadable_policy, unreadable_own_policy;
     bool has_unchanged_twin, freeze_is_pending;
+    struct pl_numbered hold; /* of a later backup, about the restored copy */
 };
 
 static bool is_pending, is_frozen;
+static char told[200]; /* the body of the freeze */
 
 static pl_err respond(struct pl_wr *out, struct pl_round *round, size_t i)
 {
     (void)i;
     is_frozen = strcmp(round->path, "/freeze") == 0 && round->replica->place.vault_id[0] == 11;
+    (void)snprintf(told, sizeof(told), "%.*s", (int)round->body.n, (const char *)round->body.p);
     pl_wr_str(out, is_pending ? "{\"pending\":true}" : "{\"pending\":false}");
     return PL_OK;
 }
@@ -33,8 +36,12 @@ static pl_err review_beside(struct survivor s)
                             surviving = {.place.vault_id = {4}};
     const struct pl_review_order order = {
         .vault = &(struct pl_restored){.vault_id = {11}}, .vaults = 1, .report = ignore};
-    struct lists l PL_CLEANUP(lists_free) = {
-        .order = &order, .recorded = &(struct pl_wr){0}, .memory = pl_wr_heap(4096)};
+    s.hold.tag[0] = 5;
+    const struct pl_later later = {.stored = {&s.hold, s.hold.number}, .vaults_remember = true};
+    struct lists l PL_CLEANUP(lists_free) = {.order = &order,
+                                             .later = &later,
+                                             .recorded = &(struct pl_wr){0},
+                                             .memory = pl_wr_heap(4096)};
     const struct pl_api_key_item own = {.handle = {5},
                                         .type = s.share ? "raw_share" : "ed25519",
                                         .state = "frozen",
@@ -43,6 +50,7 @@ static pl_err review_beside(struct survivor s)
                                         .has_policy_common = !s.unreadable_own_policy,
                                         .policy_common = {1},
                                         .policy_version = (uint64_t)(2 - s.lower_policy),
+                                        .version = 4,
                                         .min_version = (uint64_t)(2 - s.lower_minimum)};
     struct pl_api_key_item other = own, twin = own;
     other.handle[0] = s.share || s.other_handle ? 4 : 5;
@@ -88,6 +96,31 @@ TEST(an_unrecorded_replica_follows_the_survivor)
     STAYS_FROZEN(.later_minimum = 1);
     SERVES(.later_minimum = -1);
     CHECK_ERR(REVIEW(.state = "frozen", .freeze_is_pending = true), WITNESSES_AWAY);
+}
+
+#define HOLD(about, ...) .hold = {.subject = PL_NUMBERED_##about, .number = 1, .result = {__VA_ARGS__}}
+
+TEST(an_unrecorded_copy_follows_the_numbered_holds)
+{
+    for (int share = 0; share < 2; share++) {
+        STAYS_FROZEN(.share = share, HOLD(FROZEN, [3] = 1));
+        SERVES(.share = share, HOLD(FROZEN, 0));
+        STAYS_FROZEN(.share = share, HOLD(DELETED, [3] = 1));
+        SERVES(.share = share, HOLD(POLICY, 1));
+        STAYS_FROZEN(.share = share, HOLD(POLICY, 2));
+        CHECK(strstr(told, "\"missed_policy\":\"02"));
+    }
+    SERVES(HOLD(MIN_VERSION, [3] = 2));
+    STAYS_FROZEN(HOLD(MIN_VERSION, [3] = 3));
+    CHECK(strstr(told, "\"missed_min_version\":3"));
+}
+
+TEST(the_vault_is_told_of_the_versions_that_a_survivor_has_retired)
+{
+    STAYS_FROZEN(.later_minimum = 1);
+    CHECK(strstr(told, "\"missed_min_version\":3"));
+    STAYS_FROZEN(.state = "frozen");
+    CHECK(!strstr(told, "missed"));
 }
 
 #define FROZEN_SHARE .share = true, .state = "frozen"

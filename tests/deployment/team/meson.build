@@ -51,7 +51,8 @@ foreach name : ['suspension', 'missed', 'guards', 'old_approval', 'other_owner',
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach
-foreach name : ['stalled_reshares', 'old_descriptors', 'unlinkable_outage', 'old_approvals', 'forgetful_restore', 'remembered_restore', 'listed_restore']
+foreach name : ['stalled_reshares', 'old_descriptors', 'unlinkable_outage', 'old_approvals', 'forgetful_restore',
+    'remembered_restore', 'unrecorded_restore', 'listed_restore']
   test('numbered_' + name, simulated, args: [files('numbered_holds.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

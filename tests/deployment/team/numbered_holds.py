@@ -12,7 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.held_team import Team
 from harness.killing import can_kill
 from harness.parcel import Courier, copies
-from harness.reference import CUSTODIANS, Failed, Reference, end, ok, play, read, refused, said, until, works, write
+from harness.reference import (APP, CUSTODIANS, Failed, Reference, end, ok, play, policy, read, refused, said, until, works,
+                               write)
 from harness.waiting import CODE, approve
 
 VALUE = 'password'
@@ -37,6 +38,8 @@ STAGES = {
 def approved(team, who, *command):
     """Runs a command, and has a colleague approve it if it needs the quorum. Returns the last of the two."""
     done = team.at(who, *command)
+    if 'the request cannot wait in the vaults' in done.stderr:  # The key has no record.
+        return team.at(who, *command, *team.approval(who, *command))
     waits = done.returncode and CODE.search(done.stderr)
     return approve(team, team.colleague(who), waits[1]) if waits else done
 
@@ -48,13 +51,14 @@ def agree(team, who, *command):
 
 
 def create(team, name, kind):
-    """Ann and Ben can use the item."""
+    """Ann and Ben can use the item. If its name is a path, it has only that descriptor and no record."""
+    naming = ('--name', os.path.basename(name), '--descriptor', name) if '/' in name else ('--name', name)
     template = 'secret' if kind in SECRETS else 'signing'
-    policy = write('policy.json', team.does('ann', 'policy', 'new', template, '--client', 'ann', '--client', 'ben'))
+    file = write('policy.json', team.does('ann', 'policy', 'new', template, '--client', 'ann', '--client', 'ben'))
     if kind in SECRETS:
-        team.does('ann', 'key', 'split', '--name', name, '--policy', policy, *SECRETS[kind], input=VALUE)
+        team.does('ann', 'key', 'split', *naming, '--policy', file, *SECRETS[kind], input=VALUE)
     else:
-        team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name, '--policy', policy, *KEYS[kind])
+        team.does('ann', 'key', 'create', '--type', 'ed25519', *naming, '--policy', file, *KEYS[kind])
 
 
 def restrict(team, who, name, kind, how):
@@ -330,6 +334,42 @@ def remembered_restore():
     ok('which lets Ben sign', serves(team, 'ben', 'regretted', 'replicas'))
 
 
+def unrecorded_restore():
+    """The items have no records, and only a later backup knows of their restrictions. Through a descriptor file, a freeze or
+    deletion leaves a hold only for a threshold key or a disk, since the file may otherwise name just some of the copies."""
+    team = Reference()
+    cells = [(f'./{kind}-{how}', kind, how) for kind in (*KEYS, *SECRETS)
+             for how in ('untouched', *(RESTRICTIONS if kind == 'threshold' else ['narrow']))]
+    retired = [(f'./{kind}-retired', kind) for kind in KEYS]
+    for name, kind, *_ in cells + retired:
+        create(team, name, kind)
+    for name, _ in retired:
+        team.does('ann', 'key', 'rotate', '--key', name)
+    for image in 'frozen.img', 'untouched.img':
+        team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', image)
+    older = back_up(team)
+    team.does('cy', 'key', 'freeze', '--key', 'frozen.img')
+    for name, kind, how in cells:
+        if how in RESTRICTIONS:
+            works(f'{name} is restricted', restrict(team, 'cy', shutil.copy(name, name + '.copy'), kind, how))
+    for name, _ in retired:
+        team.does('cy', 'key', 'rotate', '--key', shutil.copy(name, name + '.copy'), '--min-version', '2')
+    back_up(team)
+    team.does('ann', 'dev', 'lose', '1', '2', '3', '4')
+    team.does('ann', 'restore', older, '--yes', *team.quorum())
+    open_backup(team)
+    text = works('the older backup is restored', team.at('ann', 'restore', older, '--yes', *team.quorum()))
+    for name, kind, how in cells:
+        ok(f'{name} has the later state', serves(team, 'ben', name, kind) == (how not in RESTRICTIONS), text)
+        if how == 'narrow':
+            unfreeze_narrowed(team, name, kind)
+    for name, kind in retired:
+        ok('retired versions do not return', not serves(team, 'ben', name, kind), text)
+        unfreeze_retired(team, name)
+    refused('the frozen disk does not open', team.at(APP, 'luks', 'open', '--test', 'frozen.img'), 'frozen')
+    works('the other disk does', team.at(APP, 'luks', 'open', '--test', 'untouched.img'))
+
+
 def listed_restore():
     """The keys' records have gone with them, so only the vaults' holds know what preceded their destruction."""
     team = Reference()
@@ -356,4 +396,5 @@ def listed_restore():
 
 
 play({each.__name__: each for each in (stalled_reshares, old_descriptors, unlinkable_outage, old_approvals,
-                                       forgetful_restore, remembered_restore, listed_restore)}[sys.argv[1]], end)
+                                       forgetful_restore, remembered_restore, unrecorded_restore,
+                                       listed_restore)}[sys.argv[1]], end)
