@@ -220,27 +220,44 @@ static struct pl_copy terms_of(const struct copy *c)
     return copy;
 }
 
-/* `min_version` is that of a survivor's copy, or 0. */
-static pl_err keep_frozen(const struct lists *l, const struct copy *c, uint64_t min_version,
-                          const char *name, const char *why)
+/* `survivor` is a copy of the same key in a surviving vault, or NULL. */
+static struct pl_api_operation freeze_of(const struct lists *l, const struct copy *c,
+                                         const struct copy *survivor)
+{
+    const struct pl_copy copy = terms_of(c);
+    const uint32_t min_version = survivor ? (uint32_t)survivor->min_version : 0;
+    return pl_later_freeze(l->later, PL_ARR(c->handle), &copy, min_version);
+}
+
+static pl_err keep_frozen(const struct lists *l, const struct copy *c,
+                          struct pl_api_operation freeze, const char *name, const char *why)
 {
     const struct pl_replica at = replica_of(c);
-    const struct pl_copy copy = terms_of(c);
-    const struct pl_api_operation freeze =
-        pl_later_freeze(l->later, PL_ARR(c->handle), &copy, (uint32_t)min_version);
     PL_TRY(pl_review_freeze(l->hsm, &at, &freeze));
     l->order->report(l->order->arg, name, why, NULL);
     return PL_OK;
 }
 
+/* The confirmation leaves this copy frozen, but its vault must know what an unfreeze would undo. */
+static pl_err review_frozen(const struct lists *l, const struct copy *c, const char *name)
+{
+    const struct pl_api_operation freeze = freeze_of(l, c, changed_replica(l, c));
+    if (!freeze.has_missed_policy && !freeze.has_missed_min_version)
+        return PL_OK;
+    return keep_frozen(l, c, freeze, name,
+                       "stays frozen, and lacks a later policy or minimum version");
+}
+
 static pl_err review_copy(const struct lists *l, struct copy *c, const char *name)
 {
+    if (!c->awaits)
+        return review_frozen(l, c, name);
     const struct copy *changed = changed_replica(l, c), *unchanged = NULL;
     const struct pl_copy copy = terms_of(c);
     char handle[PL_B64U_LEN(HANDLE) + 1], fact[128], note[256];
     const char *why = changed ? NULL : pl_review_by_numbers(l->later, PL_ARR(c->handle), &copy);
     if (why)
-        return keep_frozen(l, c, 0, name, why);
+        return keep_frozen(l, c, freeze_of(l, c, NULL), name, why);
     if (!changed && c->share) {
         PL_TRY(find_alike(&changed, l, c, true));
         PL_TRY(changed ? find_alike(&unchanged, l, c, false) : PL_OK);
@@ -257,7 +274,7 @@ static pl_err review_copy(const struct lists *l, struct copy *c, const char *nam
                               fact);
     snprintf(note, sizeof(note), "stays frozen, because the %s %s",
              c->share ? "matching share" : "replica", fact);
-    return keep_frozen(l, c, changed->min_version, name, note);
+    return keep_frozen(l, c, freeze_of(l, c, changed), name, note);
 }
 
 static void review(const struct lists *l, struct copy *c)
@@ -292,7 +309,7 @@ pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *or
     if (l.copies)
         qsort(l.copy, l.copies, sizeof(*l.copy), by_handle);
     for (size_t i = 0; i < l.copies; i++)
-        if (l.copy[i].awaits)
+        if (l.copy[i].awaits || (l.copy[i].restored && l.copy[i].frozen))
             review(&l, &l.copy[i]);
     return PL_OK;
 }

@@ -340,14 +340,20 @@ def unrecorded_restore():
     team = Reference()
     cells = [(f'./{kind}-{how}', kind, how) for kind in (*KEYS, *SECRETS)
              for how in ('untouched', *(RESTRICTIONS if kind == 'threshold' else ['narrow']))]
-    retired = [(f'./{kind}-retired', kind) for kind in KEYS]
+    cells += [(f'./{kind}-cold-narrow', kind, 'narrow') for kind in (*KEYS, *SECRETS)]
+    retired = [(f'./{kind}{state}-retired', kind) for kind in KEYS for state in ('', '-cold')]
+    cold = [name for name, *_ in cells + retired if '-cold-' in name]  # These are frozen in the earlier backup.
     for name, kind, *_ in cells + retired:
         create(team, name, kind)
     for name, _ in retired:
         team.does('ann', 'key', 'rotate', '--key', name)
     for image in 'frozen.img', 'untouched.img':
         team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', image)
+    for name in cold:
+        team.does('ann', 'key', 'freeze', '--key', name)
     older = back_up(team)
+    for name in cold:
+        agree(team, 'ann', 'key', 'unfreeze', '--key', name)
     team.does('cy', 'key', 'freeze', '--key', 'frozen.img')
     for name, kind, how in cells:
         if how in RESTRICTIONS:
