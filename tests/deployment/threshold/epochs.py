@@ -99,7 +99,8 @@ def other_keys(team):
     done = rotate(team, 'whole', '--fresh')
     ok('replicas refuse --fresh', done.returncode and len(versions(team, 'whole')) == 1, said(done))
     done = team.at('ben', 'key', 'reshare', '--key', 'orders', '--diversity', 'vendor:1')
-    ok('one administrator cannot lower the rule on vendors', 'DENIED' in done.stderr, said(done))
+    ok('one administrator cannot lower the rule on vendors',
+       done.returncode and 'waits until 1 colleague' in done.stderr, said(done))
 
 
 def restore(team, early):

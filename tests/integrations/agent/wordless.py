@@ -10,7 +10,7 @@ from harness.reference import Agent, WithVaults, constellation, end, ok, play, r
 
 def approval(team):
     policy = json.loads(team.does('ann', 'policy', 'new', 'signing', '--client', 'agent1', '--approver', 'ben'))
-    rule, = [rule for rule in policy['operations'] if 'approvals' in rule.get('when', {})]
+    rule, = [rule for rule in policy['operations'] if 'sign' in rule['allow']]
     rule['when'] = {'any': [{'time': {'until': '2025-01-01T00:00:00Z'}}, rule['when']]}
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'tag', '--policy',
               write('policy.json', json.dumps(policy)))
