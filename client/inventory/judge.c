@@ -132,6 +132,7 @@ static struct pl_judgement judgement_of(const struct pl_health_entry *e)
 
 void pl_entry_unite(struct pl_health_entry *item, struct pl_health_entry *parts)
 {
+    PL_ASSERT(parts);
     const struct pl_health_entry *weakest = parts;
     for (const struct pl_health_entry *e = parts; e; e = e->next)
         if (is_worse(judgement_of(e), judgement_of(weakest)) &&

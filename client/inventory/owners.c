@@ -286,6 +286,7 @@ static pl_err add_application(size_t *at, struct pl_cohort **missing, struct pl_
     struct pl_health_entry *parts = NULL;
     PL_REQUIRE(totals, NO_MEMORY);
     const bool is_shown = *at < h->owned.keys;
+    PL_ASSERT(is_shown || *missing);
     const struct pl_owned_terms *terms =
         &(is_shown ? h->owned.key[*at] : (*missing)->first)->is.terms;
     const size_t end = is_shown ? end_of_run(h, *at, sizeof(terms->app)) : *at;

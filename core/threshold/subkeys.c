@@ -13,6 +13,7 @@ unsigned pl_subkey_count(unsigned k, unsigned n)
 /* The next greater set with as many members. */
 static pl_member_set next_set(pl_member_set set)
 {
+    PL_ASSERT(set != 0);
     const pl_member_set lowest = set & -set, carried = set + lowest;
     return carried | ((set ^ carried) / lowest) >> 2;
 }

@@ -33,7 +33,7 @@ int tool_key_recover_copy(struct tool *t)
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    struct tool_found found;
+    struct tool_found found = {.given = ""};
     bool is_confirmed;
     const int code = read_descriptor(&descriptor, &found, t, &hsm);
     if (code >= 0)
@@ -68,7 +68,7 @@ int tool_key_revive(struct tool *t)
     static struct pl_report report;
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = {0}, policy PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    struct tool_found found;
+    struct tool_found found = {.given = ""};
     char out[PATH_MAX];
     if (!pl_customer_is_folder(tool_home_name(t)))
         return tool_usage(t, "--recovery needs a customer's folder; give that with --dir");

@@ -84,8 +84,8 @@ static pl_err prepare_folder(struct maintainer *m)
         maintain_measure_room(m);
     if ((mkdir(folder, 0700) != 0 && errno != EEXIST) || stat(folder, &own) != 0)
         return pl_hsm_explain(pl_file_err(errno), "%s", folder);
-    if (m->room.is_known && m->room.backups < RESERVED_BACKUPS && stat(m->folder, &backups) == 0 &&
-        backups.st_dev == own.st_dev)
+    if (m->folder && m->room.is_known && m->room.backups < RESERVED_BACKUPS &&
+        stat(m->folder, &backups) == 0 && backups.st_dev == own.st_dev)
         return pl_hsm_explain(PL_FAIL(DISK_FULL), "%s leaves the rest of its disk to the backups",
                               folder);
     return PL_OK;

@@ -50,12 +50,8 @@ pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
 
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 {
-    const union {
-        const void *given;
-        struct pl_api_backup_manifest *manifest;
-    } message = {m};
     if (kind == PL_API_backup_manifest)
-        message.manifest->date -= behind_s;
+        ((struct pl_api_backup_manifest *)(uintptr_t)m)->date -= behind_s;
     return __real_pl_api_write(kind, w, m);
 }
 /* NOLINTEND(bugprone-reserved-identifier, cert-dcl37-c, cert-dcl51-cpp) */

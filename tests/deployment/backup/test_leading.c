@@ -52,6 +52,7 @@ static bool gives_up(pl_err third, unsigned new_hosts, bool force)
     (void)replace_lost(&(struct lead){.t = &(struct tool){.args = args, .n_args = 1 + new_hosts},
                                       .order.force = force},
                        &c);
+    c.team.courier = (struct tool_courier){0}; /* it points into this stack frame */
     return has_replaced;
 }
 

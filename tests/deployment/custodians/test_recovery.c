@@ -130,7 +130,7 @@ TEST(only_a_verified_locked_vault_gets_a_part)
 static pl_err drill(struct vault second, bool first_is_silent)
 {
     struct pl_custodian custodian = custodian_of(second);
-    struct pl_custodian_vault row[PL_VAULTS_MAX];
+    struct pl_custodian_vault row[PL_VAULTS_MAX] = {0};
     size_t n;
     drilled = 0;
     described[0].silent = first_is_silent;

@@ -165,11 +165,12 @@ static uint64_t targets_of_repair(const struct new_key *k)
                            .order.goals = PL_GOAL_ALL,
                            .stored.d.m.vaults = {&entry, 1},
                            .plan.kind = pl_kind_of(PL_KEY_ED25519, 1)};
-    struct pl_copy *next;
+    struct pl_copy *next = NULL;
     uint64_t targets = 0;
     memcpy(entry.handle, k->handle, sizeof(entry.handle));
-    if (CHECK_OK(pl_custody_add(&next, &c, &place[k->source], k->handle)))
-        next->role = PL_ROLE_HOLDER;
+    CHECK_OK(pl_custody_add(&next, &c, &place[k->source], k->handle));
+    PL_ASSERT(next);
+    next->role = PL_ROLE_HOLDER;
     CHECK_OK(add_candidates(&c));
     PL_EACH_COPY(copy, &c.plan) {
         copy->state = PL_COPY_ABSENT;

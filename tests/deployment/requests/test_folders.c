@@ -36,6 +36,7 @@ TEST(a_folder_keeps_its_team)
     struct pl_team_state *theirs PL_CLEANUP(pl_team_state_free) = NULL;
     struct pl_team_state *refused PL_CLEANUP(pl_team_state_free) = NULL;
     NEED(CHECK_OK(found(&ours, "ours")) && CHECK_OK(found(&theirs, "theirs")));
+    PL_ASSERT(ours && theirs);
     CHECK_ERR(found(&refused, "ours"), TEAM_FOLDER);
     CHECK_ERR(pl_team_state_read(&refused, "theirs", ours->info.team), ROSTER_TEAM);
     theirs->has_instance = false;
@@ -58,6 +59,7 @@ TEST(a_folder_learns_the_instance_id_once)
 {
     struct pl_team_state *state PL_CLEANUP(pl_team_state_free) = NULL;
     NEED(CHECK_OK(found(&state, "first")) && CHECK(mkdir("second", 0700) == 0));
+    PL_ASSERT(state);
     state->has_instance = false;
     CHECK_OK(pl_team_state_learn("second", state));
     CHECK_ERR(pl_team_require_instance("second"), TEAM_FOLDER);

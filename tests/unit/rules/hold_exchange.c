@@ -176,6 +176,7 @@ TEST(the_log_and_a_snapshot_keep_a_holds_date_and_its_free_copies)
             &ch, &(struct pl_entry){.kind = w.entry[i].kind, .body = w.entry[i].body}));
         NEED(CHECK_OK(pl_holds_replay(v, w.c, &ch)));
     }
+    PL_ASSERT(v->holds.n > 0);
     pl_obeyed_write(&output, v->holds.at[0]);
     forget_holds();
     struct pl_rd in = pl_rd(pl_wr_span(&output));

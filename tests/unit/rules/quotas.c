@@ -7,6 +7,11 @@
     "'quotas':[{'id':'a','ops':['unwrap'],'max':9,'per':'1h','by':'key'}," \
     "{'id':'b','ops':['unwrap'],'max':9,'per':'2h','by':'principal'}],'mutability'"
 
+/* Clang's analyzer does not follow calls through these pointers. In pl_code_uses it would assume
+ * that a call into code.c can turn a reading coder into a writing one, and report null pointers. */
+static typeof(pl_code_uses) *volatile code_uses = pl_code_uses;
+static typeof(pl_uses_limit) *volatile uses_limit = pl_uses_limit;
+
 /* Each window of the policy begins at `begin_s`. A passkey's counter follows them. */
 static struct pl_wr counts_from(const struct pl_policy *p, int64_t begin_s)
 {
@@ -21,7 +26,7 @@ static struct pl_wr counts_from(const struct pl_policy *p, int64_t begin_s)
         CHECK_OK(window_id(env.crypto, id, q, i ? pl_policy_principal(p, i - 1) : NULL));
         charge(u, id, begin_s + q->per_s, 0);
     }
-    pl_code_uses(&(struct coder){.w = &out}, (void *)&u);
+    code_uses(&(struct coder){.w = &out}, (void *)&u);
     return out;
 }
 
@@ -31,7 +36,7 @@ static bool is_limited_to(int64_t given_s, int64_t expected_s)
     begin_row();
     const struct pl_policy *p = policy_with("'mutability'", TWO_QUOTAS)->policy;
     struct pl_wr given = counts_from(p, given_s), expected = counts_from(p, expected_s);
-    return pl_uses_limit(&given, &env, p) == PL_OK &&
+    return uses_limit(&given, &env, p) == PL_OK &&
            pl_span_eq(pl_wr_span(&given), pl_wr_span(&expected));
 }
 

@@ -59,7 +59,7 @@ static size_t next_required(const struct grub *g)
 static bool is_named(struct pl_span command, const char *name)
 {
     const size_t n = strlen(name);
-    return pl_span_has_prefix(command, pl_span(name, n)) && (command.n == n || command.p[n] == ' ');
+    return pl_span_has_prefix(command, pl_span(name, n)) && (command.n <= n || command.p[n] == ' ');
 }
 
 static int quoted_bytes(struct pl_span text)

@@ -165,8 +165,10 @@ TEST(a_withdrawal_ends_every_version_and_no_earlier_request_undoes_it)
     struct pl_approval *again PL_CLEANUP(pl_approval_cleanup) = NULL;
     world_start(NULL, APPROVES(VERSION("01") "," VERSION("02")));
     MUST(request_change(&replacement, approval_of("shop", OWNER(TEAM_ID))));
+    PL_ASSERT(replacement);
     CHECK(replacement->content->roster.next->approved.n == 1);
     MUST(request_change(&withdrawal, PL_TEAM_CHANGE(.policy_name = "shop", .remove = true)));
+    PL_ASSERT(withdrawal);
     CHECK(withdrawal->content->roster.next->approved.n == 0);
     pl_roster_draft_free(&world.team.draft);
 

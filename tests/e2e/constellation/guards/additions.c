@@ -90,6 +90,7 @@ TEST(a_successor_stays_and_an_address_has_one_vault)
 {
     struct constellation *change = planned_change("sssssd");
     struct member *m = change->r.member;
+    PL_ASSERT(m);
     CHECK(plan_removal(change, &m[0], m[0].id) >= 0);
     CHECK(plan_removal(change, &m[0], HEX("99")) >= 0);
     CHECK(plan_removal(change, &m[5], m[0].id) < 0 && !m[5].retires && !is_refused(change));

@@ -43,10 +43,13 @@ static const struct pl_kv_slot old_slot = {.version = 1, .sealed.id = {1}};
 
 static pl_err convert_to(const char *text)
 {
-    struct conversion c PL_CLEANUP(conversion_free) = {0};
+    static const struct pl_kv_writer writer;
+    static struct pl_kv_entry entry;
+    struct conversion c PL_CLEANUP(conversion_free) = {.writer = &writer, .entry = &entry};
     read_back = text;
     const pl_err e = convert_value(&c, &old_slot);
     CHECK((replacement(&c, &old_slot) != NULL) == (e == PL_OK));
+    c.entry = NULL; /* so that conversion_free does not free it */
     return e;
 }
 
