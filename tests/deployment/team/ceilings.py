@@ -116,8 +116,8 @@ def fill(team):
     ok('whose elements do not each repeat its path',
        team.does('ben', 'approval', 'show', 'list').count('/logins/main/policies/' + 'p' * 63) == 1)
     works('200 roles are approved', add_logins(team, logins(200)))
-    ok('a team below the old limits has no supplement', set(annex_of(team)) == {'holds', 'logins', 'strict', 'typ'},
-       list(annex_of(team)))
+    ok('a team below the old limits has no supplement',
+       set(annex_of(team)) == {'holds', 'logins', 'numbered_holds', 'strict', 'typ'}, list(annex_of(team)))
     ok('and no warning', warnings(team) == '', warnings(team))
     team.hosts[3].kill()
     refused('it stays below them while a vault is silent', add_logins(team, logins(300)), 'its release is unknown')
@@ -176,7 +176,8 @@ def full():
     use_role(team, 'and so does the last role', 1999, 'agent2')
 
     works('the team goes back to 200 roles', add_logins(team, logins(200)))
-    ok('which return to the annex', set(annex_of(team)) == {'holds', 'logins', 'policies_sha256', 'strict', 'typ'})
+    ok('which return to the annex',
+       set(annex_of(team)) == {'holds', 'logins', 'numbered_holds', 'policies_sha256', 'strict', 'typ'})
 
 
 def restore():

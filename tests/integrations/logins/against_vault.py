@@ -36,12 +36,12 @@ OLD = 'one that was issued more than a day ago'
 PURPOSE = 'accepts a JWT of any type'
 HOLDER = 'one that is bound to a key'
 SALT = 'a PSS salt of any length'
-ENTRY = 'uses the entries that the agent skips'
-PINNED = 'uses a key with other algorithms than its own'
-INDEX = 'selects an element of a list by its index'
+ENTRY = 'uses the entries of a key set that the agent skips'
+PINNED = 'does not limit a key to the algorithm in its'
+INDEX = 'select an element of a list by its index'
 CASE = "ignores the case of a role's name"
 CAUSES = DENIAL, ROUTES, LEEWAY, ENDLESS, OLD, PURPOSE, HOLDER, SALT, ENTRY, PINNED, INDEX, CASE
-UNREADABLE = 'Vault refuses a whole set for an entry that it cannot parse'
+UNREADABLE = 'Vault refuses a whole key set if it cannot parse one entry'
 
 In = collections.namedtuple('In', 'seconds')  # a date, counted from the login
 # `jwt` is a function that signs one, and `causes` are those for which only Vault may allow it.
