@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/backup/unrecorded.h"
 #include "client/backup/restore_report.h"
+#include "client/inventory/health.h"
 #include "client/shares/tracking.h"
 #include "private/aftermath.h"
 
@@ -42,6 +43,40 @@ static pl_err keep_frozen(struct pl_hsm *hsm, const struct pl_replica *at,
     return pl_review_freeze(hsm, at, pl_hsm_numbers_holds(hsm) ? &freeze : NULL);
 }
 
+/* Whether the copy serves, or is frozen only until its vault has carried out the confirmation. Only
+ * a vault's list of keys says why a copy is frozen. */
+static pl_err will_serve(bool *out, const struct pl_custody *c, const struct pl_copy *copy)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_health_vault *v;
+    struct pl_held *held;
+    *out = copy->state == PL_COPY_ACTIVE;
+    if (copy->state != PL_COPY_FROZEN)
+        return PL_OK;
+    PL_TRY(pl_health_new(&h, c->run->hsm, c->run->hsm->deadline_ms));
+    PL_TRY(pl_health_vault(&v, h, &pl_location_of(c, copy)->replica.place));
+    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
+    PL_TRY(pl_held_find(&held, h, v, copy->handle));
+    *out = held && pl_freeze_cause_of(held->frozen_by) == PL_FROZEN_BY_RESTORE;
+    return PL_OK;
+}
+
+/* Whether the quorum has undone a freeze or deletion that only `missing` holders had not confirmed.
+ * More copies than those then serve, and none is stopped. */
+static pl_err was_undone(bool *out, const struct pl_custody *c, size_t missing)
+{
+    size_t holders = 0;
+    bool all_serve = true;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!all_serve || copy->role != PL_ROLE_HOLDER || copy->gone)
+            continue;
+        PL_TRY(will_serve(&all_serve, c, copy));
+        holders++;
+    }
+    *out = all_serve && holders > missing;
+    return PL_OK;
+}
+
 static pl_err review_file(struct pl_run *run, const struct pl_review_order *order, const char *path,
                           const char *name)
 {
@@ -57,10 +92,16 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
                                                       .insists = true,
                                                       .as = PL_AS_OWNER}));
     PL_TRY(pl_wanted_read(&wanted, c.crypto, run->hsm->app, run->anchor, path, pl_wr_span(&c.ids)));
-    const bool finished = !wanted.m.state_due.n && !wanted.m.versions_due.n && !wanted.m.has_change;
-    if (finished && pl_position_is_saved(path, pl_anchor_roster(run->anchor), order))
+    const bool is_saved = !wanted.m.versions_due.n && !wanted.m.has_change &&
+                          pl_position_is_saved(path, pl_anchor_roster(run->anchor), order);
+    bool is_undone = false;
+    if (is_saved && !wanted.m.state_due.n)
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));
+    if (is_saved)
+        PL_TRY(was_undone(&is_undone, &c, wanted.m.state_due.n));
+    if (is_undone)
+        return PL_OK;
     pl_plan_take_state(&c.plan, &wanted.m);
     PL_EACH_COPY(copy, &c.plan) {
         const struct pl_location *at = pl_location_of(&c, copy);

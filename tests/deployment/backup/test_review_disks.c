@@ -4,11 +4,14 @@
 #include "client/backup/restore_report.h"
 #include "client/backup/unrecorded.h"
 #include "client/custody/custody.h"
+#include "client/inventory/health.h"
 
 /* Vault 3 has survived, and the vaults 11 and 12 have restored frozen shares. */
 static struct disk {
     struct pl_api_wanted wanted;
     bool in_backup, last_is_silent, last_is_hidden, is_confirmed;
+    unsigned serving; /* this many of the copies are frozen only by the restore */
+    bool last_is_gone;
     unsigned frozen;
     struct pl_api_operation told;
 } disk;
@@ -20,7 +23,10 @@ static pl_err open_disk(struct pl_custody *c)
     for (uint8_t i = 0; i < 3; i++)
         copy[i] = (struct pl_copy){.vault_id = {i ? 10 + i : 3},
                                    .state = disk.is_confirmed ? PL_COPY_ACTIVE : PL_COPY_FROZEN,
+                                   .role = PL_ROLE_HOLDER,
+                                   .handle = {i},
                                    .policy = {1}};
+    copy[2].gone = disk.last_is_gone;
     if (disk.last_is_silent || disk.last_is_hidden)
         copy[2].state = disk.last_is_silent ? PL_COPY_UNKNOWN : PL_COPY_HIDDEN;
     location[2].seen.error = PL_FAIL(NET_DEADLINE);
@@ -30,6 +36,21 @@ static pl_err open_disk(struct pl_custody *c)
 
 static void leave_open(void *unowned) { (void)unowned; }
 
+static struct pl_health inventory;
+
+static pl_err find_listed(struct pl_held **out, const uint8_t *handle)
+{
+    static struct pl_held held;
+    held.frozen_by = handle[0] < disk.serving ? "restore" : "request";
+    *out = &held;
+    return PL_OK;
+}
+
+#define pl_health_new(out, hsm, deadline) (*(out) = &inventory, PL_OK)
+#define pl_health_cleanup leave_open
+#define pl_health_vault(out, ...) (*(out) = NULL, PL_OK)
+#define pl_holdings_read(...) PL_OK
+#define pl_held_find(out, h, v, handle) find_listed(out, handle)
 #define pl_file_read(...) PL_OK
 #define pl_custody_open(c, ...) open_disk(c)
 #define pl_custody_close leave_open
@@ -145,4 +166,20 @@ TEST(a_disk_stays_frozen_unless_the_backup_has_the_finished_change)
     FREEZES(2, {.state = "freeze", .has_change = true}, .in_backup = true);
     CHECK_ERR(review_disk((struct disk){.wanted.state = "freeze", .last_is_silent = true}),
               NET_DEADLINE);
+}
+
+TEST(an_unfinished_freeze_counts_unless_the_backup_shows_that_it_was_undone)
+{
+    const struct pl_span due[3] = {0};
+    for (size_t missing = 1; missing <= 3; missing++) {
+        const struct pl_api_wanted freeze = {.state = "freeze", .state_due = {due, missing}};
+        const unsigned unless_undone = missing < 3 ? 0 : 2;
+        FREEZES(unless_undone, freeze, .in_backup = true, .serving = 3);
+        FREEZES(unless_undone, freeze, .in_backup = true, .is_confirmed = true);
+        FREEZES(2, freeze, .serving = 3);
+        FREEZES(2, freeze, .in_backup = true, .serving = 2);
+        FREEZES(2, freeze, .in_backup = true, .is_confirmed = true, .last_is_hidden = true);
+        FREEZES(missing < 2 ? 0 : 1, freeze, .in_backup = true, .serving = 2, .last_is_gone = true,
+                .last_is_silent = true);
+    }
 }
