@@ -204,8 +204,9 @@ def faulty_vaults(ann, laptop):
     first, *others = vaults()
     shutil.rmtree(laptop.file(''))
     ok('one altered record is outvoted', alter(NAME, first) and laptop.signs(NAME))
+    os.remove(ann.file('.records/.plain'))  # A folder lists unchanged records only once a day.
     done = ann.run('repair', '--all')
-    ok('and replaced by a repair', done.returncode == 0 and 'records' in done.stdout, said(done))
+    ok('and replaced by a repair that lists all records', done.returncode == 0 and 'records' in done.stdout, said(done))
     before = contents(laptop)
     for vault in vaults():
         alter(NAME, vault)

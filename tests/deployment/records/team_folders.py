@@ -102,12 +102,14 @@ def memory(vault_id):
 
 def alter(name, vault_id):
     """Flips a bit of the record and of its pin in the vault's memory, where they follow their `struct cell`."""
-    wanted, found_at, cell = address(name, vault_id), [], struct.Struct('168xQ72xQ32x')
+    wanted, found_at = address(name, vault_id), []
+    tail = struct.Struct('Q72xQ32x')  # of the struct, from its member `value` on
     for low, data in memory(vault_id):
         for match in re.finditer(re.escape(wanted), data):
-            value, pinned = cell.unpack(data[match.start():match.start() + cell.size].ljust(cell.size, b'\0'))
-            if value == low + match.start() + cell.size:
-                found_at += {value, pinned or value}
+            for at in range(match.start(), min(match.start() + 256, len(data) - tail.size), 8):
+                value, pinned = tail.unpack_from(data, at)
+                if value == low + at + tail.size:
+                    found_at += {value, pinned or value}
     with open(f'/proc/{vaults()[vault_id]["vault_pid"]}/mem', 'r+b', 0) as mem:
         for at in found_at:
             mem.seek(at + 100)
