@@ -83,7 +83,8 @@ def policy(lost=4):
     ok('but cannot unfreeze the key', team.at('ann', 'key', 'unfreeze', '--key', 'narrowed').returncode)
     ok('or give a right', team.at('ann', *right('allow', 'widened', 'agent1')).returncode)
     done = by_quorum(team, *right('allow', 'widened', 'agent1'), option='--out')
-    ok('the quorum must wait five minutes, as for any frozen key', 'STATEMENT_FROZEN' in said(done), said(done))
+    ok('the quorum can, and the key stays frozen', done.returncode == 0 and not signs(team, 'agent1', 'widened'),
+       said(done))
     done = team.at('ann', *saved) if lost == 4 else team.at('ann', *right('disallow', 'chosen', 'agent1'))
     ok('a policy can be chosen', done.returncode == 0, said(done))
     done = [unfreeze(team, key) for key in ('narrowed', 'chosen', 'paused')]
