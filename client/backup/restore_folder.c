@@ -56,13 +56,15 @@ static pl_err will_serve(bool *out, const struct pl_custody *c, const struct pl_
     PL_TRY(pl_health_new(&h, c->run->hsm, c->run->hsm->deadline_ms));
     PL_TRY(pl_health_vault(&v, h, &pl_location_of(c, copy)->replica.place));
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
+    PL_TRY(pl_hsm_explain(v->error, "vault %s", pl_short_id(&v->place).text));
     PL_TRY(pl_held_find(&held, h, v, copy->handle));
     *out = held && pl_freeze_cause_of(held->frozen_by) == PL_FROZEN_BY_RESTORE;
     return PL_OK;
 }
 
 /* Whether the quorum has undone a freeze or deletion that only `missing` holders had not confirmed.
- * More copies than those then serve, and none is stopped. */
+ * All copies then serve. Two of them must have confirmed it, since one vault's word is not enough,
+ * and the others must be too few to have rebuilt those two. */
 static pl_err was_undone(bool *out, const struct pl_custody *c, size_t missing)
 {
     size_t holders = 0;
@@ -73,7 +75,7 @@ static pl_err was_undone(bool *out, const struct pl_custody *c, size_t missing)
         PL_TRY(will_serve(&all_serve, c, copy));
         holders++;
     }
-    *out = all_serve && holders > missing;
+    *out = all_serve && holders >= missing + 2 && missing < c->plan.needed;
     return PL_OK;
 }
 

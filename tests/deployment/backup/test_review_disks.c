@@ -11,7 +11,8 @@ static struct disk {
     struct pl_api_wanted wanted;
     bool in_backup, last_is_silent, last_is_hidden, is_confirmed;
     unsigned serving; /* this many of the copies are frozen only by the restore */
-    bool last_is_gone;
+    unsigned needed;
+    bool last_is_gone, listing_fails;
     unsigned frozen;
     struct pl_api_operation told;
 } disk;
@@ -30,13 +31,15 @@ static pl_err open_disk(struct pl_custody *c)
     if (disk.last_is_silent || disk.last_is_hidden)
         copy[2].state = disk.last_is_silent ? PL_COPY_UNKNOWN : PL_COPY_HIDDEN;
     location[2].seen.error = PL_FAIL(NET_DEADLINE);
-    *c = (struct pl_custody){.location = location, .plan = {.copy = copy, .n = 3}};
+    *c = (struct pl_custody){.location = location,
+                             .plan = {.copy = copy, .n = 3, .needed = disk.needed}};
     return PL_OK;
 }
 
 static void leave_open(void *unowned) { (void)unowned; }
 
 static struct pl_health inventory;
+static struct pl_health_vault listed_vault;
 
 static pl_err find_listed(struct pl_held **out, const uint8_t *handle)
 {
@@ -48,8 +51,8 @@ static pl_err find_listed(struct pl_held **out, const uint8_t *handle)
 
 #define pl_health_new(out, hsm, deadline) (*(out) = &inventory, PL_OK)
 #define pl_health_cleanup leave_open
-#define pl_health_vault(out, ...) (*(out) = NULL, PL_OK)
-#define pl_holdings_read(...) PL_OK
+#define pl_health_vault(out, ...) (*(out) = &listed_vault, PL_OK)
+#define pl_holdings_read(...) (listed_vault.error = FAILS_IF(disk.listing_fails, NET_DEADLINE), PL_OK)
 #define pl_held_find(out, h, v, handle) find_listed(out, handle)
 #define pl_file_read(...) PL_OK
 #define pl_custody_open(c, ...) open_disk(c)
@@ -170,16 +173,19 @@ TEST(a_disk_stays_frozen_unless_the_backup_has_the_finished_change)
 
 TEST(an_unfinished_freeze_counts_unless_the_backup_shows_that_it_was_undone)
 {
-    const struct pl_span due[3] = {0};
-    for (size_t missing = 1; missing <= 3; missing++) {
-        const struct pl_api_wanted freeze = {.state = "freeze", .state_due = {due, missing}};
-        const unsigned unless_undone = missing < 3 ? 0 : 2;
-        FREEZES(unless_undone, freeze, .in_backup = true, .serving = 3);
-        FREEZES(unless_undone, freeze, .in_backup = true, .is_confirmed = true);
-        FREEZES(2, freeze, .serving = 3);
-        FREEZES(2, freeze, .in_backup = true, .serving = 2);
-        FREEZES(2, freeze, .in_backup = true, .is_confirmed = true, .last_is_hidden = true);
-        FREEZES(missing < 2 ? 0 : 1, freeze, .in_backup = true, .serving = 2, .last_is_gone = true,
-                .last_is_silent = true);
-    }
+    const struct pl_span due[2] = {0};
+    const struct pl_api_wanted freeze = {.state = "freeze", .state_due = {due, 1}};
+    const struct pl_api_wanted by_one_vault = {.state = "freeze", .state_due = {due, 2}};
+    FREEZES(0, freeze, .in_backup = true, .needed = 2, .serving = 3);
+    FREEZES(0, freeze, .in_backup = true, .needed = 2, .is_confirmed = true);
+    FREEZES(2, freeze, .needed = 2, .serving = 3);
+    FREEZES(2, freeze, .in_backup = true, .needed = 1, .serving = 3);
+    FREEZES(2, by_one_vault, .in_backup = true, .needed = 3, .serving = 3);
+    FREEZES(2, freeze, .in_backup = true, .needed = 2, .serving = 2);
+    FREEZES(2, freeze, .in_backup = true, .needed = 2, .is_confirmed = true,
+            .last_is_hidden = true);
+    FREEZES(1, freeze, .in_backup = true, .needed = 2, .serving = 2, .last_is_gone = true,
+            .last_is_silent = true);
+    CHECK_ERR(review_disk((struct disk){freeze, .in_backup = true, .listing_fails = true}),
+              NET_DEADLINE);
 }
