@@ -12,8 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.held_team import Team
 from harness.killing import can_kill
 from harness.parcel import Courier, copies
-from harness.reference import (APP, CUSTODIANS, Failed, Reference, end, ok, play, policy, read, refused, said, until, works,
-                               write)
+from harness.reference import (APP, CUSTODIANS, Failed, Reference, end, ok, play, policy, read, refused, said, until,
+                               works, write)
 from harness.waiting import CODE, approve
 
 VALUE = 'password'
@@ -322,7 +322,8 @@ def remembered_restore():
     team.at('cy', 'repair', '--all')
     for kind in kinds:
         done = approved(team, 'cy', 'key', 'unfreeze', '--key', kind + '-narrow')
-        ok('somebody who took no part cannot unfreeze it after a repair', done.returncode and UNDONE in said(done), said(done))
+        ok('somebody who took no part cannot unfreeze it after a repair',
+           done.returncode and UNDONE in said(done), said(done))
     for kind in kinds:
         ok('the record shows the policy', f"{kind}-narrow stays frozen, because the team's record" in text, text)
         unfreeze_narrowed(team, kind + '-narrow', kind, UNDONE)
@@ -335,8 +336,9 @@ def remembered_restore():
 
 
 def unrecorded_restore():
-    """The items have no records, and only a later backup knows of their restrictions. Through a descriptor file, a freeze or
-    deletion leaves a hold only for a threshold key or a disk, since the file may otherwise name just some of the copies."""
+    """The items have no records, and only a later backup knows of their restrictions. Through a descriptor file,
+    a freeze or deletion leaves a hold only for a threshold key or a disk, since the file may otherwise name just some
+    of the copies."""
     team = Reference()
     cells = [(f'./{kind}-{how}', kind, how) for kind in (*KEYS, *SECRETS)
              for how in ('untouched', *(RESTRICTIONS if kind == 'threshold' else ['narrow']))]
