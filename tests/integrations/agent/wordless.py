@@ -14,7 +14,8 @@ def approval(team):
     rule['when'] = {'any': [{'time': {'until': '2025-01-01T00:00:00Z'}}, rule['when']]}
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'tag', '--policy',
               write('policy.json', json.dumps(policy)))
-    refused = team.at('agent1', 'sign', '--key', 'tag', '--json', input='text')
+    # This use can leave no request, so the command reports the vaults' denial.
+    refused = team.at('agent1', 'sign', '--key', 'tag', '--format', 'openpgp', input='text')
     ok('the refusals have no meaningful words', 'lorem ipsum' in refused.stderr, said(refused))
     agent = Agent('run', '--dir', team.folder('agent1'))
     call = ThreadPoolExecutor().submit(agent.put, 'sign/tag', input='')
