@@ -44,20 +44,20 @@ static pl_err keep_frozen(struct pl_hsm *hsm, const struct pl_replica *at,
 }
 
 /* Whether the copy serves, or is frozen only until its vault has carried out the confirmation. Only
- * a vault's list of keys says why a copy is frozen. */
-static pl_err will_serve(bool *out, const struct pl_custody *c, const struct pl_copy *copy)
+ * a vault's list of keys says why a copy is frozen. `lists` is read when a disk first needs it. */
+static pl_err will_serve(bool *out, struct pl_health **lists, const struct pl_custody *c,
+                         const struct pl_copy *copy)
 {
-    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_health_vault *v;
     struct pl_held *held;
     *out = copy->state == PL_COPY_ACTIVE;
     if (copy->state != PL_COPY_FROZEN)
         return PL_OK;
-    PL_TRY(pl_health_new(&h, c->run->hsm, c->run->hsm->deadline_ms));
-    PL_TRY(pl_health_vault(&v, h, &pl_location_of(c, copy)->replica.place));
-    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
+    if (!*lists)
+        PL_TRY(pl_review_read_lists(lists, c->run->hsm));
+    PL_TRY(pl_health_vault(&v, *lists, &pl_location_of(c, copy)->replica.place));
     PL_TRY(pl_hsm_explain(v->error, "vault %s", pl_short_id(&v->place).text));
-    PL_TRY(pl_held_find(&held, h, v, copy->handle));
+    PL_TRY(pl_held_find(&held, *lists, v, copy->handle));
     *out = held && pl_freeze_cause_of(held->frozen_by) == PL_FROZEN_BY_RESTORE;
     return PL_OK;
 }
@@ -65,22 +65,23 @@ static pl_err will_serve(bool *out, const struct pl_custody *c, const struct pl_
 /* Whether the quorum has undone a freeze or deletion that only `missing` holders had not confirmed.
  * All copies then serve. Two of them must have confirmed it, since one vault's word is not enough,
  * and the others must be too few to have rebuilt those two. */
-static pl_err was_undone(bool *out, const struct pl_custody *c, size_t missing)
+static pl_err was_undone(bool *out, struct pl_health **lists, const struct pl_custody *c,
+                         size_t missing)
 {
     size_t holders = 0;
     bool all_serve = true;
     PL_EACH_COPY(copy, &c->plan) {
         if (!all_serve || copy->role != PL_ROLE_HOLDER || copy->gone)
             continue;
-        PL_TRY(will_serve(&all_serve, c, copy));
+        PL_TRY(will_serve(&all_serve, lists, c, copy));
         holders++;
     }
     *out = all_serve && holders >= missing + 2 && missing < c->plan.needed;
     return PL_OK;
 }
 
-static pl_err review_file(struct pl_run *run, const struct pl_review_order *order, const char *path,
-                          const char *name)
+static pl_err review_file(struct pl_run *run, struct pl_health **lists,
+                          const struct pl_review_order *order, const char *path, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -101,7 +102,7 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));
     if (is_saved)
-        PL_TRY(was_undone(&is_undone, &c, wanted.m.state_due.n));
+        PL_TRY(was_undone(&is_undone, lists, &c, wanted.m.state_due.n));
     if (is_undone)
         return PL_OK;
     pl_plan_take_state(&c.plan, &wanted.m);
@@ -142,11 +143,12 @@ static pl_err track_if_later(struct pl_hsm *hsm, const struct pl_health *h, cons
     return label ? pl_review_track(hsm, pl_wr_span(&text), label) : PL_OK;
 }
 
-static void review_path(struct pl_run *run, const struct pl_health *h,
+static void review_path(struct pl_run *run, const struct pl_health *h, struct pl_health **lists,
                         const struct pl_review_order *order, const char *path, const char *name)
 {
     pl_hsm_enter();
-    pl_err e = pl_store_has(path, PL_STORE_WANTED) ? review_file(run, order, path, name) : PL_OK;
+    pl_err e =
+        pl_store_has(path, PL_STORE_WANTED) ? review_file(run, lists, order, path, name) : PL_OK;
     if (e == PL_OK && h)
         e = track_if_later(run->hsm, h, path);
     if (e != PL_OK)
@@ -158,6 +160,7 @@ static void review_path(struct pl_run *run, const struct pl_health *h,
 pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
                        const struct pl_review_order *order)
 {
+    struct pl_health *lists PL_CLEANUP(pl_health_cleanup) = NULL;
     char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(directory, run->hsm->folder, "/disks/"));
     DIR *d PL_CLEANUP(pl_dir_cleanup) = opendir(directory);
@@ -171,7 +174,7 @@ pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
         (void)snprintf(name, sizeof(name), "%.*s", digest ? (int)(digest - file->d_name) : 0,
                        file->d_name);
         PL_TRY(pl_hsm_join(path, directory, file->d_name));
-        review_path(run, h, order, path, digest ? name : path);
+        review_path(run, h, &lists, order, path, digest ? name : path);
     }
     return PL_OK;
 }

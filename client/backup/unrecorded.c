@@ -113,17 +113,32 @@ static void add_copies(struct lists *l, const struct pl_replica *vault,
     l->order->report(l->order->arg, "(keys without a record)", pl_hsm_detail(), e);
 }
 
-/* The review needs handles and policies, so it reads the lists and not the digests. */
-static pl_err read_lists(struct lists *l, size_t vaults)
+pl_err pl_review_read_lists(struct pl_health **out, struct pl_hsm *hsm)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    PL_TRY(pl_health_new(&h, hsm, hsm->deadline_ms));
+    for (size_t i = 0; i < roster->m.vaults.n; i++) {
+        const struct pl_place place = pl_newest_place(pl_roster_place(&roster->m.vaults.v[i]),
+                                                      hsm->given_place, hsm->given_places);
+        struct pl_health_vault *v;
+        PL_TRY(pl_health_vault(&v, h, &place));
+    }
+    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
+    *out = h;
+    h = NULL;
+    return PL_OK;
+}
+
+static pl_err read_copies(struct lists *l, size_t vaults)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    struct pl_health_vault *v[PL_VAULTS_MAX];
-    PL_TRY(pl_health_new(&h, l->hsm, l->hsm->deadline_ms));
-    for (size_t i = 0; i < vaults; i++)
-        PL_TRY(pl_health_vault(&v[i], h, &l->vault[i].place));
-    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
-    for (size_t i = 0; i < vaults; i++)
-        add_copies(l, &l->vault[i], v[i]);
+    PL_TRY(pl_review_read_lists(&h, l->hsm));
+    for (size_t i = 0; i < vaults; i++) {
+        struct pl_health_vault *v;
+        PL_TRY(pl_health_vault(&v, h, &l->vault[i].place));
+        add_copies(l, &l->vault[i], v);
+    }
     return pl_wr_end(&l->memory);
 }
 
@@ -303,7 +318,7 @@ pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *or
     PL_TRY(pl_wr_end(recorded));
     if (recorded->n)
         qsort(recorded->p, recorded->n / HANDLE, HANDLE, by_handle);
-    PL_TRY(read_lists(&l, roster->m.vaults.n));
+    PL_TRY(read_copies(&l, roster->m.vaults.n));
     l.copy = (void *)l.memory.p;
     l.copies = l.memory.n / sizeof(*l.copy);
     if (l.copies)

@@ -13,7 +13,7 @@ static struct disk {
     unsigned serving; /* this many of the copies are frozen only by the restore */
     unsigned needed;
     bool last_is_gone, listing_fails;
-    unsigned frozen;
+    unsigned frozen, listings;
     struct pl_api_operation told;
 } disk;
 
@@ -49,10 +49,17 @@ static pl_err find_listed(struct pl_held **out, const uint8_t *handle)
     return PL_OK;
 }
 
-#define pl_health_new(out, hsm, deadline) (*(out) = &inventory, PL_OK)
+static pl_err read_lists(struct pl_health **out)
+{
+    *out = &inventory;
+    listed_vault.error = FAILS_IF(disk.listing_fails, NET_DEADLINE);
+    disk.listings++;
+    return PL_OK;
+}
+
+#define pl_review_read_lists(out, hsm) read_lists(out)
 #define pl_health_cleanup leave_open
 #define pl_health_vault(out, ...) (*(out) = &listed_vault, PL_OK)
-#define pl_holdings_read(...) (listed_vault.error = FAILS_IF(disk.listing_fails, NET_DEADLINE), PL_OK)
 #define pl_held_find(out, h, v, handle) find_listed(out, handle)
 #define pl_file_read(...) PL_OK
 #define pl_custody_open(c, ...) open_disk(c)
@@ -145,8 +152,9 @@ static void check_report(void *arg, const char *key, const char *text, pl_err e)
 static pl_err review_disk(struct disk facts)
 {
     const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
+    struct pl_health *lists = NULL;
     disk = facts;
-    return review_file(&(struct pl_run){0},
+    return review_file(&(struct pl_run){0}, &lists,
                        &PL_REVIEW_ORDER(.vault = vault, .vaults = 2, .report = check_report),
                        "disk.key", "disk");
 }
@@ -177,7 +185,9 @@ TEST(an_unfinished_freeze_counts_unless_the_backup_shows_that_it_was_undone)
     const struct pl_api_wanted freeze = {.state = "freeze", .state_due = {due, 1}};
     const struct pl_api_wanted by_one_vault = {.state = "freeze", .state_due = {due, 2}};
     FREEZES(0, freeze, .in_backup = true, .needed = 2, .serving = 3);
+    CHECK(disk.listings == 1);
     FREEZES(0, freeze, .in_backup = true, .needed = 2, .is_confirmed = true);
+    CHECK(disk.listings == 0);
     FREEZES(2, freeze, .needed = 2, .serving = 3);
     FREEZES(2, freeze, .in_backup = true, .needed = 1, .serving = 3);
     FREEZES(2, by_one_vault, .in_backup = true, .needed = 3, .serving = 3);
