@@ -15,8 +15,9 @@ mkdir -p "$out/pkgconfig"
     "openssl${OPENSSL:->=3.4}"
 
 ln -sf "$prefix"/lib/pkgconfig/{libssl,libcrypto}.pc "$out/pkgconfig/"
+# Meson's own search path is relative, and does not lead to the library once the simulator has moved the build folder.
 [ -f "$out/meson/build.ninja" ] || CC=$(packaging/compiler) PKG_CONFIG_PATH=$out/pkgconfig meson setup "$out/meson" \
-    -Dwerror=true -Ddebug=false > "$out/setup.log"
+    -Dwerror=true -Ddebug=false -Dc_link_args="-Wl,-rpath,$prefix/lib" > "$out/setup.log"
 
 version=$("$prefix/bin/openssl" version | cut -d' ' -f1,2)
 mapfile -t product < <(meson introspect --targets "$out/meson" | python3 -c '
