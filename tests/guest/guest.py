@@ -126,6 +126,7 @@ def initramfs(path, init, programs, modules):
         c.put('bin/' + os.path.basename(program), read(program))
     for library in libraries(programs):
         c.put(library, read(library))
+    c.put('etc/ld.so.cache', read('/etc/ld.so.cache'), 0o644)  # for libraries outside the loader's default folders
     for i, module in enumerate(modules):
         c.put(f'modules/{i}.ko', module, 0o644)
     c.put('disk.json', read(os.path.join(ROOT, 'examples', 'disk.json')), 0o644)
