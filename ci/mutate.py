@@ -15,6 +15,7 @@ import concurrent.futures
 import fnmatch
 import glob
 import hashlib
+import itertools
 import os
 import re
 import shlex
@@ -233,8 +234,9 @@ def flags_of(path):
                               text=True, check=True).stdout.splitlines()
     line = next(c for c in commands if c.endswith(f'/{os.path.basename(path)}') and 'policy' in c)
     words = shlex.split(line)
-    return words[:1 + (words[0] == 'ccache')] + [w for w in words[1:] if w.startswith(('-I', '-D', '-std', '-f')) and
-                                                 not re.search('FORTIFY|diagnostics|prefix-map', w)]
+    compiler = itertools.takewhile(lambda w: not w.startswith('-'), words)  # with any wrapper before it
+    return [*compiler, *(w for w in words if w.startswith(('-I', '-D', '-std', '-f')) and
+                         not re.search('FORTIFY|diagnostics|prefix-map', w))]
 
 
 def link(target, objects, out, more):
