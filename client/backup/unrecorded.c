@@ -116,13 +116,13 @@ static void add_copies(struct lists *l, const struct pl_replica *vault,
 pl_err pl_review_read_lists(struct pl_health **out, struct pl_hsm *hsm)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = pl_backup_vaults(hsm, roster);
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    PL_REQUIRE(vault, NO_MEMORY);
     PL_TRY(pl_health_new(&h, hsm, hsm->deadline_ms));
     for (size_t i = 0; i < roster->m.vaults.n; i++) {
-        const struct pl_place place = pl_newest_place(pl_roster_place(&roster->m.vaults.v[i]),
-                                                      hsm->given_place, hsm->given_places);
         struct pl_health_vault *v;
-        PL_TRY(pl_health_vault(&v, h, &place));
+        PL_TRY(pl_health_vault(&v, h, &vault[i].place));
     }
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
     *out = h;
@@ -272,7 +272,7 @@ static pl_err review_copy(const struct lists *l, struct copy *c, const char *nam
     char handle[PL_B64U_LEN(HANDLE) + 1], fact[128], note[256];
     const char *why = changed ? NULL : pl_review_by_numbers(l->later, PL_ARR(c->handle), &copy);
     if (why)
-        return keep_frozen(l, c, freeze_of(l, c, NULL), name, why);
+        return keep_frozen(l, c, pl_later_freeze(l->later, PL_ARR(c->handle), &copy, 0), name, why);
     if (!changed && c->share) {
         PL_TRY(find_alike(&changed, l, c, true));
         PL_TRY(changed ? find_alike(&unchanged, l, c, false) : PL_OK);
