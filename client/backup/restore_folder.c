@@ -62,6 +62,11 @@ static pl_err will_serve(bool *out, struct pl_health **lists, const struct pl_cu
     return PL_OK;
 }
 
+static bool is_present_holder(const struct pl_copy *copy)
+{
+    return copy->role == PL_ROLE_HOLDER && !copy->gone;
+}
+
 /* Whether the quorum has undone a freeze or deletion that only `missing` holders had not confirmed.
  * All copies then serve. Two of them must have confirmed it, since one vault's word is not enough,
  * and the others must be too few to have rebuilt those two. */
@@ -69,14 +74,13 @@ static pl_err was_undone(bool *out, struct pl_health **lists, const struct pl_cu
                          size_t missing)
 {
     size_t holders = 0;
-    bool all_serve = true;
-    PL_EACH_COPY(copy, &c->plan) {
-        if (!all_serve || copy->role != PL_ROLE_HOLDER || copy->gone)
-            continue;
-        PL_TRY(will_serve(&all_serve, lists, c, copy));
-        holders++;
-    }
-    *out = all_serve && holders >= missing + 2 && missing < c->plan.needed;
+    PL_EACH_COPY(copy, &c->plan)
+        holders += is_present_holder(copy);
+    bool is_undone = holders >= missing + 2 && missing < c->plan.needed;
+    PL_EACH_COPY(copy, &c->plan)
+        if (is_undone && is_present_holder(copy))
+            PL_TRY(will_serve(&is_undone, lists, c, copy));
+    *out = is_undone;
     return PL_OK;
 }
 
@@ -86,6 +90,7 @@ static pl_err review_file(struct pl_run *run, struct pl_health **lists,
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     struct pl_wanted wanted PL_CLEANUP(pl_wanted_free) = {0};
+    struct pl_failure failure = {.error = PL_OK};
     const char *reason = NULL;
     PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_DESCRIPTOR_MAX), "%s", path));
     PL_TRY(pl_custody_open(&c, run,
@@ -102,7 +107,7 @@ static pl_err review_file(struct pl_run *run, struct pl_health **lists,
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));
     if (is_saved)
-        PL_TRY(was_undone(&is_undone, lists, &c, wanted.m.state_due.n));
+        pl_review_keep_failure(&failure, was_undone(&is_undone, lists, &c, wanted.m.state_due.n));
     if (is_undone)
         return PL_OK;
     pl_plan_take_state(&c.plan, &wanted.m);
@@ -112,12 +117,14 @@ static pl_err review_file(struct pl_run *run, struct pl_health **lists,
         if (!pl_review_is_restored(order, copy->vault_id))
             continue;
         if (copy->state == PL_COPY_UNKNOWN && !copy->gone)
-            return pl_hsm_explain(at->seen.error, "vault %s", pl_short_id(&at->replica.place).text);
+            pl_review_keep_failure(&failure, pl_hsm_explain(at->seen.error, "vault %s",
+                                                            pl_short_id(&at->replica.place).text));
         if (!why || (!pl_copy_is_live(copy) && copy->state != PL_COPY_HIDDEN))
             continue;
-        PL_TRY(keep_frozen(run->hsm, &at->replica, &wanted.m, copy));
+        pl_review_keep_failure(&failure, keep_frozen(run->hsm, &at->replica, &wanted.m, copy));
         reason = why;
     }
+    PL_TRY(pl_failure_restore(&failure));
     if (reason)
         order->report(order->arg, name, reason, NULL);
     return PL_OK;

@@ -175,6 +175,7 @@ static const char *verdict(const struct review *r, const struct pl_custody *c,
 static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const char *why)
 {
     const uint32_t min_version = pl_later_minimum(&c->plan, c->wanted.m.min_version);
+    struct pl_failure failure = {.error = PL_OK};
     bool any = false;
     PL_EACH_COPY(copy, &c->plan) {
         if (!why || !awaits(r, copy))
@@ -182,9 +183,11 @@ static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const ch
         uint8_t room[HANDLES_BYTES];
         const struct pl_api_operation freeze =
             pl_later_freeze(&r->later, handles_of(room, c, copy), copy, min_version);
-        PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica, &freeze));
+        pl_review_keep_failure(
+            &failure, pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica, &freeze));
         any = true;
     }
+    PL_TRY(pl_failure_restore(&failure));
     if (any)
         report(r, c->name, why, PL_OK);
     return PL_OK;
@@ -469,6 +472,7 @@ static pl_err deliver_freeze(struct review *r, const char *name, const struct pl
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_failure failure = {.error = PL_OK};
     struct pl_api_wanted m;
     if (!wanted ||
         pl_parse(&memory, PL_API_wanted, &m,
@@ -482,11 +486,13 @@ static pl_err deliver_freeze(struct review *r, const char *name, const struct pl
     PL_EACH_COPY(copy, &c.plan) {
         if (!pl_is_narrowing(c.plan.state) || !copy->state_due || copy->state != PL_COPY_ACTIVE)
             continue;
-        PL_TRY(pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica, NULL));
-        report(r, name, "is now frozen in a surviving vault that missed its freeze or deletion",
-               PL_OK);
+        const pl_err e = pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica, NULL);
+        pl_review_keep_failure(&failure, e);
+        if (e == PL_OK)
+            report(r, name, "is now frozen in a surviving vault that missed its freeze or deletion",
+                   PL_OK);
     }
-    return PL_OK;
+    return pl_failure_restore(&failure);
 }
 
 /* A creator's record in the backup keeps its policy, since nothing else shows that a folder's is

@@ -276,3 +276,10 @@ pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
     PL_REQUIRE(pl_span_is(pl_json_member(pl_result_span(a), "pending"), "false"), WITNESSES_AWAY);
     return PL_OK;
 }
+
+void pl_review_keep_failure(struct pl_failure *kept, pl_err e)
+{
+    if (e != PL_OK && (kept->error == PL_OK || pl_err_may_pass(e)))
+        pl_failure_keep(kept, e);
+    pl_failure_clear();
+}

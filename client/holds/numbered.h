@@ -4,6 +4,7 @@
 #define PL_CLIENT_HOLDS_NUMBERED_H
 
 #include "client/holds/holds.h"
+#include "platform/failure.h"
 #include "policy/holds/numbered.h"
 
 #define PL_NUMBERED_FILE PL_HOLDS_DIRECTORY "/numbered"
@@ -37,5 +38,9 @@ PL_CHECKED pl_err pl_numbered_set_keep(const struct pl_numbered_set *set, const 
  * makes holds of those. */
 PL_CHECKED pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy,
                                    const struct pl_api_operation *freeze);
+/* One vault's failure must not keep an item's other copies from being frozen, so a review calls
+ * this after each vault and goes on. `kept` starts with PL_OK. It prefers a failure that may pass,
+ * because the review is then repeated. */
+void pl_review_keep_failure(struct pl_failure *kept, pl_err e);
 
 #endif

@@ -242,13 +242,11 @@ pl_err pl_sync_freeze(const struct pl_sync *r, const struct pl_descriptor *d,
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     PL_REQUIRE(vault, NO_MEMORY);
     const size_t n = locate_holders(vault, r, d);
-    pl_err failure = n ? PL_OK : PL_FAIL(RESTORE_LOST);
-    for (size_t i = 0; i < n; i++) {
-        const pl_err e = pl_review_freeze(r->hsm, &vault[i], freeze);
-        if (e != PL_OK && (failure == PL_OK || pl_err_may_pass(e)))
-            failure = e;
-    }
-    return failure;
+    struct pl_failure failure = {.error = PL_OK};
+    PL_REQUIRE(n, RESTORE_LOST);
+    for (size_t i = 0; i < n; i++)
+        pl_review_keep_failure(&failure, pl_review_freeze(r->hsm, &vault[i], freeze));
+    return pl_failure_restore(&failure);
 }
 
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)

@@ -199,6 +199,7 @@ TEST(a_restriction_in_a_surviving_vault_outlasts_the_restore)
     KEY(SERVES, .survivor = PL_COPY_HANDED_OVER);
     KEY(SERVES, .survivor = PL_COPY_DELETED, .former = true);
     KEY(UNCHECKED, .survivor = PL_COPY_FROZEN, .freeze_fails = true);
+    CHECK(frozen == 2); /* the second vault is asked although the first has refused */
     KEY(UNCHECKED, .silent = true);
     KEY(SERVES, .silent = true, .gone = true);
     KEY(SERVES, .silent = true, .former = true);
@@ -446,19 +447,25 @@ TEST(the_review_fails_with_any_of_its_steps)
     CHECK(review_all(&h, (struct saved_record){0}) == UNCHECKED);
 }
 
-/* The backup's record says that vault 4 has missed this change. Returns the number of freezes. */
-static unsigned delivered(const char *state, struct later facts)
+/* The backup's record says that vault 4 has missed this change, and also vault 3 if `missing` is 2.
+ * Returns the number of freezes. */
+static unsigned delivered_to(size_t missing, const char *state, struct later facts)
 {
     uint8_t text[1024];
     struct pl_bundled file = {.bytes = pl_wr_fixed(text, sizeof(text))};
-    const struct pl_span due = pl_span(ID(4), PL_ID_BYTES);
+    const struct pl_span due[] = {pl_span(ID(4), PL_ID_BYTES), pl_span(ID(3), PL_ID_BYTES)};
     given = facts;
     pl_wr_str(&file.bytes, "{\"wanted\":");
     CHECK_OK(pl_api_write_wanted(
         &file.bytes,
-        &(struct pl_api_wanted){.has_state = true, .state = state, .state_due = {&due, 1}}));
+        &(struct pl_api_wanted){.has_state = true, .state = state, .state_due = {due, missing}}));
     pl_wr_str(&file.bytes, "}");
     return RECORD(.wanted = &file);
+}
+
+static unsigned delivered(const char *state, struct later facts)
+{
+    return delivered_to(1, state, facts);
 }
 
 TEST(a_survivor_gets_the_freeze_that_it_has_missed)
@@ -468,6 +475,9 @@ TEST(a_survivor_gets_the_freeze_that_it_has_missed)
     CHECK(delivered("unfreeze", (struct later){0}) == 0);
     CHECK(delivered("freeze", (struct later){.wanted = PL_HSM_UNFREEZE}) == 0);
     CHECK(delivered("freeze", (struct later){.survivor = PL_COPY_DELETED}) == 0);
+    CHECK(delivered_to(2, "freeze", (struct later){0}) == 2);
+    CHECK(delivered_to(2, "freeze", (struct later){.freeze_fails = true}) == UNCHECKED);
+    CHECK(frozen == 2);
 }
 
 /* A copy with the minimum 0 has shown no versions. */

@@ -13,14 +13,16 @@ static struct disk {
     unsigned serving; /* this many of the copies are frozen only by the restore */
     unsigned needed;
     bool last_is_gone, listing_fails;
+    pl_err silence[3], refusal[3]; /* of each vault, or NULL */
     unsigned frozen, listings;
     struct pl_api_operation told;
 } disk;
 
+static struct pl_location location[3];
+
 static pl_err open_disk(struct pl_custody *c)
 {
     static struct pl_copy copy[3];
-    static struct pl_location location[3];
     for (uint8_t i = 0; i < 3; i++)
         copy[i] = (struct pl_copy){.vault_id = {i ? 10 + i : 3},
                                    .state = disk.is_confirmed ? PL_COPY_ACTIVE : PL_COPY_FROZEN,
@@ -31,6 +33,12 @@ static pl_err open_disk(struct pl_custody *c)
     if (disk.last_is_silent || disk.last_is_hidden)
         copy[2].state = disk.last_is_silent ? PL_COPY_UNKNOWN : PL_COPY_HIDDEN;
     location[2].seen.error = PL_FAIL(NET_DEADLINE);
+    for (size_t i = 0; i < 3; i++) {
+        if (!disk.silence[i])
+            continue;
+        copy[i].state = PL_COPY_UNKNOWN;
+        location[i].seen.error = disk.silence[i];
+    }
     *c = (struct pl_custody){.location = location,
                              .plan = {.copy = copy, .n = 3, .needed = disk.needed}};
     return PL_OK;
@@ -57,6 +65,16 @@ static pl_err read_lists(struct pl_health **out)
     return PL_OK;
 }
 
+static pl_err freeze_copy(const struct pl_replica *at, const struct pl_api_operation *freeze)
+{
+    for (size_t i = 0; i < 3; i++)
+        if (at == &location[i].replica && disk.refusal[i])
+            return pl_hsm_explain(disk.refusal[i], "copy %zu", i);
+    disk.frozen++;
+    disk.told = *freeze;
+    return PL_OK;
+}
+
 #define pl_review_read_lists(out, hsm) read_lists(out)
 #define pl_health_cleanup leave_open
 #define pl_health_vault(out, ...) (*(out) = &listed_vault, PL_OK)
@@ -68,7 +86,7 @@ static pl_err read_lists(struct pl_health **out)
 #define pl_wanted_read(out, ...) ((out)->m = disk.wanted, PL_OK)
 #define pl_position_is_saved(...) disk.in_backup
 #define pl_hsm_numbers_holds(hsm) true
-#define pl_review_freeze(hsm, at, freeze) (disk.frozen++, disk.told = *(freeze), PL_OK)
+#define pl_review_freeze(hsm, at, freeze) freeze_copy(at, freeze)
 #include "client/backup/restore_folder.c" // NOLINT(bugprone-suspicious-include)
 #undef pl_position_is_saved
 
@@ -191,11 +209,37 @@ TEST(an_unfinished_freeze_counts_unless_the_backup_shows_that_it_was_undone)
     FREEZES(2, freeze, .needed = 2, .serving = 3);
     FREEZES(2, freeze, .in_backup = true, .needed = 1, .serving = 3);
     FREEZES(2, by_one_vault, .in_backup = true, .needed = 3, .serving = 3);
+    CHECK(disk.listings == 0);
     FREEZES(2, freeze, .in_backup = true, .needed = 2, .serving = 2);
     FREEZES(2, freeze, .in_backup = true, .needed = 2, .is_confirmed = true,
             .last_is_hidden = true);
     FREEZES(1, freeze, .in_backup = true, .needed = 2, .serving = 2, .last_is_gone = true,
             .last_is_silent = true);
-    CHECK_ERR(review_disk((struct disk){freeze, .in_backup = true, .listing_fails = true}),
-              NET_DEADLINE);
+}
+
+TEST(a_vault_that_fails_keeps_no_other_copy_of_a_disk_from_being_frozen)
+{
+    const struct pl_span due = {0};
+    const pl_err passing = PL_FAIL(NET_DEADLINE), lasting = PL_FAIL(VAULT_ANSWER);
+    const struct {
+        struct disk facts;
+        enum pl_code code;
+        unsigned frozen;
+        const char *detail; /* how it begins */
+    } row[] = {
+        {{.in_backup = true, .needed = 2, .serving = 3, .listing_fails = true},
+         PL_E_NET_DEADLINE, 2, "vault"},
+        {{.silence[1] = lasting}, PL_E_VAULT_ANSWER, 1, "vault"},
+        {{.silence[2] = lasting}, PL_E_VAULT_ANSWER, 1, "vault"},
+        {{.refusal[1] = lasting}, PL_E_VAULT_ANSWER, 1, "copy 1"},
+        {{.refusal[2] = lasting}, PL_E_VAULT_ANSWER, 1, "copy 2"},
+        {{.refusal = {[1] = lasting, [2] = passing}}, PL_E_NET_DEADLINE, 0, "copy 2"},
+        {{.refusal = {[1] = passing, [2] = lasting}}, PL_E_NET_DEADLINE, 0, "copy 1"},
+    };
+    for (size_t i = 0; i < sizeof(row) / sizeof(*row); i++) {
+        struct disk facts = row[i].facts;
+        facts.wanted = (struct pl_api_wanted){.state = "freeze", .state_due = {&due, 1}};
+        CHECK(pl_err_code(review_disk(facts)) == row[i].code && disk.frozen == row[i].frozen);
+        CHECK(strncmp(pl_hsm_detail(), row[i].detail, strlen(row[i].detail)) == 0);
+    }
 }
