@@ -186,6 +186,26 @@ pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
     return PL_OK;
 }
 
+/* A tracked item's record has no wanted state. */
+void pl_review_warn_of_tracked(const struct pl_health *h, const struct pl_review_order *order)
+{
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        bool survives = false;
+        PL_EACH_HOLDER(c, e)
+            survives |=
+                !pl_holder_is_absent(c) && !pl_review_is_restored(order, c->vault->place.vault_id);
+        if (!e->key.outside || survives || e->key.verdict == PL_VERDICT_LOST)
+            continue;
+        order->report(
+            order->arg, "(tracked items)",
+            "that no survivor holds lose each later change that was made through a descriptor "
+            "file or by a member who does not sign; freeze those again",
+            NULL);
+        return;
+    }
+}
+
 /* ---- After the confirmation ------------------------------------------------------------------ */
 
 /* A disk that fails for good does not keep the folder from following the restore. */

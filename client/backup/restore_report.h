@@ -51,6 +51,8 @@ struct pl_run;
  * hears of each such key and of each failure that concerns one. */
 PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
                                   const struct pl_review_order *order);
+/* Warns once if a tracked item that is not lost has no copy in a surviving vault. */
+void pl_review_warn_of_tracked(const struct pl_health *h, const struct pl_review_order *order);
 
 /* ---- restore_holds.c ------------------------------------------------------------------------- */
 

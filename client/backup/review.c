@@ -644,25 +644,6 @@ static pl_err adopt_records(struct review *r, const struct pl_review_order *coun
     return note_reverted(r, r->losses.item, r->losses.n);
 }
 
-/* A tracked item's record has no wanted state. */
-static void warn_of_tracked(struct review *r)
-{
-    for (size_t i = 0; i < r->inventory->entries; i++) {
-        const struct pl_health_entry *e = r->inventory->entry[i];
-        bool survives = false;
-        PL_EACH_HOLDER(c, e)
-            survives |= !pl_holder_is_absent(c) &&
-                        !pl_review_is_restored(&r->order, c->vault->place.vault_id);
-        if (!e->key.outside || survives || e->key.verdict == PL_VERDICT_LOST)
-            continue;
-        report(r, "(tracked items)",
-               "that no survivor holds lose each later change that was made through a descriptor "
-               "file or by a member who does not sign; freeze those again",
-               PL_OK);
-        return;
-    }
-}
-
 /* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
 static void review_owners(struct review *r)
 {
@@ -709,7 +690,7 @@ static pl_err review_copies(struct review *r, const struct pl_review_order *coun
     PL_TRY(pl_parallel_run(&tracked, &reg));
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
         review_item(r, &e->key);
-    warn_of_tracked(r);
+    pl_review_warn_of_tracked(r->inventory, counted);
     review_owners(r);
     return pl_review_unrecorded(r->run.hsm, counted, &r->later, &r->recorded);
 }

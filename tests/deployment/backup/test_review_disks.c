@@ -228,7 +228,9 @@ TEST(a_vault_that_fails_keeps_no_other_copy_of_a_disk_from_being_frozen)
         const char *detail; /* how it begins */
     } row[] = {
         {{.in_backup = true, .needed = 2, .serving = 3, .listing_fails = true},
-         PL_E_NET_DEADLINE, 2, "vault"},
+         PL_E_NET_DEADLINE,
+         2,
+         "vault"},
         {{.silence[1] = lasting}, PL_E_VAULT_ANSWER, 1, "vault"},
         {{.silence[2] = lasting}, PL_E_VAULT_ANSWER, 1, "vault"},
         {{.refusal[1] = lasting}, PL_E_VAULT_ANSWER, 1, "copy 1"},
