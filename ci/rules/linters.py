@@ -90,8 +90,10 @@ def is_python(name: str) -> bool:
 
 
 def mypy(names: list[str]) -> list[list[str]]:
-    """One command for each file, since scripts in different folders may share a module name."""
-    return [['/usr/bin/python3', '-m', 'mypy', '--config-file=mypy.ini', '--strict', name] for name in names]
+    """One command for each folder, since scripts in different folders may share a module name."""
+    return [['/usr/bin/python3', '-m', 'mypy', '--config-file=mypy.ini', '--strict', '--scripts-are-modules',
+             *(name for name in names if os.path.dirname(name) == folder)]
+            for folder in sorted({os.path.dirname(name) for name in names})]
 
 
 def web(names: list[str]) -> dict[str, list[list[str]]]:
