@@ -2,7 +2,7 @@
 # only without sanitizers. ci/suites.tsv has all at full size.
 if get_option('b_sanitize') == 'none'
   # What must not be found in memory: memory.py.
-  siege_search = executable('siege_search', 'search.c')
+  siege_search = executable('siege_search', 'search.c', c_args: '-O2') # it reads gigabytes
   vaultd_telling = executable('pleiad-vaultd-telling', ['telling.c', 'tell.c'], include_directories: root_inc,
     link_whole: lib_vaultd, link_with: vaultd_libs, dependencies: vaultd_deps + [tee_sim_dep],
     link_args: ['-Wl,--wrap=pl_tee_seal_key', '-Wl,--wrap=pl_vault_keys', '-Wl,--wrap=pl_process_harden'])
