@@ -192,6 +192,7 @@ static int carry_out(struct constellation *c, const char *with)
 
 static int finish(struct constellation *c, enum proposal proposal)
 {
+    await_named_members(c);
     const int code = authorities_plan(c, proposal, NULL);
     return code < 0 ? carry_out(c, NULL) : code;
 }
@@ -200,15 +201,6 @@ static int unknown_member(const struct tool *t, const char *name)
 {
     return tool_fail_with(t, name, PL_FAIL(CONSTELLATION_MEMBER),
                           "no vault of this constellation has this address or id");
-}
-
-static bool is_argument(const struct tool *t, const struct member *m)
-{
-    char endpoint[128];
-    for (unsigned i = 0; i < t->n_args; i++)
-        if (endpoint_of(endpoint, t->args[i]) && strcmp(endpoint, m->endpoint) == 0)
-            return true;
-    return false;
 }
 
 /* The new vault at the address of `old`, or else the first one that succeeds no other; or NULL. */
@@ -228,13 +220,14 @@ static const char *successor_for(const struct record *r, const struct member *ol
 }
 
 /* A host that was rebuilt is both added and replaced. When that command is repeated, its address
- * already names the new vault, which must stay. */
+ * already names the new vault, which must stay. So must a vault that was only stopped, even while
+ * it waits for its witnesses. */
 static int replace(struct constellation *c, const char *name, bool resumed)
 {
     struct member *m = record_find(&c->r, name);
     if (!m)
         return resumed || !c->pending ? -1 : unknown_member(c->t, name);
-    if (is_argument(c->t, m) && member_health(c, m).error == PL_OK)
+    if (m->is_named)
         return m->joins ? unknown_member(c->t, name) : -1;
     return m->leaves ? -1 : plan_removal(c, m, successor_for(&c->r, m));
 }

@@ -383,6 +383,9 @@ int apply(struct constellation *c);
 /* Its steps: bringing every vault that stays to the record's configuration, and then the others. */
 int converge(struct constellation *c);
 void retire(const struct constellation *c);
+/* Gives each present member that this command was asked to add the time to reach its witnesses,
+ * since --ssh may just have started it. The caller reports one that still waits. */
+void await_named_members(const struct constellation *c);
 
 /* ---- roster.c: only for a team ---- */
 

@@ -19,7 +19,7 @@ test('constellation_adopt', simulated, args: files('adopt.py'), depends: typed_p
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_terms', simulated, args: files('terms.py'), depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
-foreach name : ['debug', 'derived']
+foreach name : ['debug', 'derived', 'restarted']
   test('constellation_' + name, simulated, args: files(name + '.py'), depends: reference_programs,
     suite: ['e2e', 'plain'], env: reference_env, protocol: 'tap', timeout: 300)
 endforeach
