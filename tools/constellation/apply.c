@@ -189,13 +189,17 @@ static void ask_peers(const struct constellation *c, pl_err *why, enum pl_code *
     }
 }
 
-/* Advances each vault whose `why` is not PL_OK, until it serves or the order's time is over. */
-static void wait_for_vaults(const struct constellation *c, pl_err *why, enum pl_code *reported)
+int converge(struct constellation *c)
 {
+    pl_err why[2 * MEMBERS_MAX];
+    enum pl_code reported[2 * MEMBERS_MAX] = {0};
     int64_t ask_ms = pl_clock_mono_ms() + ASK_PEERS_MS;
     const size_t n = c->r.members;
     int pause_ms = FIRST_POLL_MS;
     const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)c->order.wait_s;
+    size_t failed = 0;
+    for (size_t i = 0; i < n; i++)
+        why[i] = c->r.member[i].leaves || c->r.member[i].skipped ? PL_OK : PL_FAIL(NET_DEADLINE);
     for (size_t waiting; (waiting = advance_all(c, why)) > 0 && pl_clock_mono_ms() < until_ms;) {
         tool_progress(c->t, "waiting for the vaults to restart", n - waiting, n);
         (void)poll(NULL, 0, pause_ms);
@@ -206,31 +210,6 @@ static void wait_for_vaults(const struct constellation *c, pl_err *why, enum pl_
         }
     }
     tool_progress_end(c->t);
-}
-
-void await_named_members(const struct constellation *c)
-{
-    pl_err why[2 * MEMBERS_MAX];
-    enum pl_code reported[2 * MEMBERS_MAX] = {0};
-    if (c->quorum_lost) /* only the change can give them witnesses */
-        return;
-    for (size_t i = 0; i < c->r.members; i++) {
-        const struct member *m = &c->r.member[i];
-        const pl_err e = m->is_named && !m->joins ? member_health(c, m).error : PL_OK;
-        why[i] = pl_err_code(e) == PL_E_WITNESSES_AWAITED ? e : PL_OK;
-    }
-    wait_for_vaults(c, why, reported);
-}
-
-int converge(struct constellation *c)
-{
-    pl_err why[2 * MEMBERS_MAX];
-    enum pl_code reported[2 * MEMBERS_MAX] = {0};
-    const size_t n = c->r.members;
-    size_t failed = 0;
-    for (size_t i = 0; i < n; i++)
-        why[i] = c->r.member[i].leaves || c->r.member[i].skipped ? PL_OK : PL_FAIL(NET_DEADLINE);
-    wait_for_vaults(c, why, reported);
     for (size_t i = 0; i < n; i++) {
         failed += why[i] != PL_OK;
         if (why[i] != PL_OK && pl_err_code(why[i]) != reported[i])

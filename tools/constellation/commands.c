@@ -192,7 +192,6 @@ static int carry_out(struct constellation *c, const char *with)
 
 static int finish(struct constellation *c, enum proposal proposal)
 {
-    await_named_members(c);
     const int code = authorities_plan(c, proposal, NULL);
     return code < 0 ? carry_out(c, NULL) : code;
 }

@@ -160,6 +160,9 @@ struct health {
     uint64_t epoch;
 };
 struct health member_health(const struct constellation *c, const struct member *m);
+/* Returns the error of member_health(). A vault that has just started waits for its witnesses, and
+ * must not be taken for dead, so it gets the order's time unless the quorum is lost. */
+pl_err member_await(const struct constellation *c, const struct member *m);
 void constellation_has_waited(const struct constellation *c, pl_err failure);
 bool health_serves(const struct health *h);
 /* Sets the evidence and the id from the vault at m->endpoint. With `waiting`, also from one that
@@ -383,9 +386,6 @@ int apply(struct constellation *c);
 /* Its steps: bringing every vault that stays to the record's configuration, and then the others. */
 int converge(struct constellation *c);
 void retire(const struct constellation *c);
-/* Gives each present member that this command was asked to add the time to reach its witnesses,
- * since --ssh may just have started it. The caller reports one that still waits. */
-void await_named_members(const struct constellation *c);
 
 /* ---- roster.c: only for a team ---- */
 

@@ -86,9 +86,10 @@ static int add_known(struct constellation *c, struct member *known, const struct
         memcpy(known->evidence, seen->evidence, sizeof(known->evidence));
     known->unseen = 0;
     known->is_named = true;
+    const pl_err at_own_address = member_await(c, known); /* --ssh may just have started it */
     if (!has_moved)
         return -1;
-    if (member_health(c, known).error == PL_OK)
+    if (at_own_address == PL_OK)
         return tool_fail_with(c->t, seen->endpoint, PL_FAIL(CONSTELLATION_MEMBER),
                               "this is the same vault as %s", known->endpoint);
     tool_note(c->t, "vault %.8s has moved from %s to %s", known->id, known->endpoint,
@@ -233,7 +234,7 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     if (successor && (!next || next == m))
         return refuse(c, successor, "a successor must be another vault of this constellation");
     m->leaves = true;
-    m->retires = !m->unseen && member_health(c, m).error == PL_OK;
+    m->retires = !m->unseen && member_await(c, m) == PL_OK;
     snprintf(m->successor, sizeof(m->successor), "%s", next ? next->id : "");
     c->pending = true;
     return -1;
