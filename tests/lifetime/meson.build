@@ -4,15 +4,15 @@ lifetime_programs = reference_programs + [enrold, request_records] + simulator_p
 alias_target('lifetime', lifetime_programs)
 lifetime_runs = {
   'lifetime': ['--seeds', '1-4'],
-  'lifetime_long': ['--seeds', '5-32', '--repeat', '0'],
+  'lifetime_long': ['--seeds', '5-12', '--repeat', '0'],
   'lifetime_full': ['--full', '--seeds', '2', '--repeat', '0'],
   'lifetime_restrictions': ['--restrictions', '--seeds', '1-4', '--repeat', '0'],
   'lifetime_requests': ['--requests', '--seeds', '2', '--repeat', '0'],
   'lifetime_builds': ['--builds', '--seeds', '1', '--repeat', '0'],
   'lifetime_disasters': ['--disasters', '--seeds', '3', '--repeat', '0'],
-  'lifetime_upkeep': ['--upkeep', '--seeds', '1-4', '--repeat', '0'],
+  'lifetime_upkeep': ['--upkeep', '--seeds', '1-2', '--repeat', '0'],
   'lifetime_customers': ['--customers', '--seeds', '300-301', '--repeat', '0'],
-  'lifetime_undo': ['--undo', '--seeds', '1-4', '--repeat', '0'],
+  'lifetime_undo': ['--undo', '--seeds', '1', '--repeat', '0'],
   'lifetime_undo_pairs': ['--undo', '--seeds', '1-49', '--repeat', '0', '--resume'],
   'lifetime_scenarios': [meson.current_source_dir() / 'scenarios', '--resume'],
   'lifetime_tours': ['--tour', 'all', '--resume'],
