@@ -161,7 +161,8 @@ struct health {
 };
 struct health member_health(const struct constellation *c, const struct member *m);
 /* Returns the error of member_health(). A vault that has just started waits for its witnesses, and
- * must not be taken for dead, so it gets the order's time unless the quorum is lost. */
+ * must not be taken for dead, so it gets some time unless the quorum is lost. That time is short,
+ * because a vault that was rolled back waits for ever. */
 pl_err member_await(const struct constellation *c, const struct member *m);
 void constellation_has_waited(const struct constellation *c, pl_err failure);
 bool health_serves(const struct health *h);

@@ -13,7 +13,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-enum { ID_DIGITS_MIN = 8, WAIT_S = 120, POLL_MS = 250 };
+enum { ID_DIGITS_MIN = 8, WAIT_S = 120, WITNESSES_S = 30, POLL_MS = 250 };
 
 static const char typ[] = "pleiad-constellation-1";
 
@@ -408,13 +408,14 @@ struct health member_health(const struct constellation *c, const struct member *
 
 pl_err member_await(const struct constellation *c, const struct member *m)
 {
-    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)c->order.wait_s;
+    const unsigned wait_s = c->order.wait_s < WITNESSES_S ? c->order.wait_s : WITNESSES_S;
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
     pl_err e = member_health(c, m).error;
     if (pl_err_code(e) != PL_E_WITNESSES_AWAITED || c->quorum_lost)
         return e;
     if (!c->order.unattended)
         tool_note(c->t, "%s has not reached its witnesses yet; waiting for up to %u seconds",
-                  m->endpoint, c->order.wait_s);
+                  m->endpoint, wait_s);
     while (pl_err_code(e) == PL_E_WITNESSES_AWAITED && pl_clock_mono_ms() < until_ms) {
         (void)poll(NULL, 0, POLL_MS);
         e = member_health(c, m).error;

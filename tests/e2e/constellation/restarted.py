@@ -6,7 +6,7 @@ from harness.reference import Reference, end, ok, play, said, skip, until
 from harness.simulator_control import IS_SIMULATED, arm, end_faults, now
 from harness.vault_host import Host
 
-SOON_S, WAIT_S, NEVER_S = 5, 120, 3600
+SOON_S, WAIT_S, NEVER_S = 5, 30, 3600
 REFUSED, UNREACHABLE = 1, 3
 
 
