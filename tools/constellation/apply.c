@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 enum { FIRST_POLL_MS = 30, POLL_MS = 250, PUBLISH_MS = 3000, ASK_PEERS_MS = 2000 };
+enum { WITNESSES_S = 30 };
 
 /* ---- Files ----------------------------------------------------------------------------------- */
 
@@ -219,6 +220,23 @@ int converge(struct constellation *c)
         return -1;
     return tool_fail_with(c->t, c->r.name, PL_FAIL(CONSTELLATION_PENDING),
                           "%zu of the vaults do not serve under the new configuration yet", failed);
+}
+
+pl_err member_await(const struct constellation *c, const struct member *m)
+{
+    const unsigned wait_s = c->order.wait_s < WITNESSES_S ? c->order.wait_s : WITNESSES_S;
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
+    pl_err e = member_health(c, m).error;
+    if (pl_err_code(e) != PL_E_WITNESSES_AWAITED || c->quorum_lost)
+        return e;
+    if (!c->order.unattended)
+        tool_note(c->t, "%s has not reached its witnesses yet; waiting for up to %u seconds",
+                  m->endpoint, wait_s);
+    while (pl_err_code(e) == PL_E_WITNESSES_AWAITED && pl_clock_mono_ms() < until_ms) {
+        (void)poll(NULL, 0, POLL_MS);
+        e = member_health(c, m).error;
+    }
+    return e;
 }
 
 /* They were needed as witnesses until now. */

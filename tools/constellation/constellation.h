@@ -160,10 +160,6 @@ struct health {
     uint64_t epoch;
 };
 struct health member_health(const struct constellation *c, const struct member *m);
-/* Returns the error of member_health(). A vault that has just started waits for its witnesses, and
- * must not be taken for dead, so it gets some time unless the quorum is lost. That time is short,
- * because a vault that was rolled back waits for ever. */
-pl_err member_await(const struct constellation *c, const struct member *m);
 void constellation_has_waited(const struct constellation *c, pl_err failure);
 bool health_serves(const struct health *h);
 /* Sets the evidence and the id from the vault at m->endpoint. With `waiting`, also from one that
@@ -387,6 +383,10 @@ int apply(struct constellation *c);
 /* Its steps: bringing every vault that stays to the record's configuration, and then the others. */
 int converge(struct constellation *c);
 void retire(const struct constellation *c);
+/* Returns the error of member_health(). A vault that has just started waits for its witnesses, and
+ * must not be taken for dead, so it gets some time unless the quorum is lost. That time is short,
+ * because a vault that was rolled back waits for ever. */
+pl_err member_await(const struct constellation *c, const struct member *m);
 
 /* ---- roster.c: only for a team ---- */
 

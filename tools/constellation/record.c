@@ -7,13 +7,12 @@
 #include "policy/backup/unlock.h"
 #include "tools/constellation/ssh.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-enum { ID_DIGITS_MIN = 8, WAIT_S = 120, WITNESSES_S = 30, POLL_MS = 250 };
+enum { ID_DIGITS_MIN = 8, WAIT_S = 120 };
 
 static const char typ[] = "pleiad-constellation-1";
 
@@ -404,23 +403,6 @@ struct health member_health(const struct constellation *c, const struct member *
     tool_json_text(h.tcb, sizeof(h.tcb), evidence, "tcb");
     tool_json_text(h.state, sizeof(h.state), pl_json_member(pl_span_str(json), "status"), "state");
     return h;
-}
-
-pl_err member_await(const struct constellation *c, const struct member *m)
-{
-    const unsigned wait_s = c->order.wait_s < WITNESSES_S ? c->order.wait_s : WITNESSES_S;
-    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
-    pl_err e = member_health(c, m).error;
-    if (pl_err_code(e) != PL_E_WITNESSES_AWAITED || c->quorum_lost)
-        return e;
-    if (!c->order.unattended)
-        tool_note(c->t, "%s has not reached its witnesses yet; waiting for up to %u seconds",
-                  m->endpoint, wait_s);
-    while (pl_err_code(e) == PL_E_WITNESSES_AWAITED && pl_clock_mono_ms() < until_ms) {
-        (void)poll(NULL, 0, POLL_MS);
-        e = member_health(c, m).error;
-    }
-    return e;
 }
 
 bool health_serves(const struct health *h)
