@@ -9,6 +9,7 @@
  * evidence over this connection's exporter from both sides, verified. What is left out: HTTP, JSON,
  * policy, log, descriptor, anchor, and any judgement of what the evidence says. */
 #include "bench/floor.h"
+#include "crypto/verified.h"
 #include "platform/trust/trust.h"
 
 #include <openssl/x509.h>
@@ -42,6 +43,8 @@ struct side {
     uint8_t peer_spki[32], peer_claims[32];
 };
 
+static struct pl_verified verified;
+
 static void open_all(char **a)
 {
     const char *bad = "";
@@ -49,7 +52,7 @@ static void open_all(char **a)
     size_t n;
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(16384);
     kit_open(&g.kit, NULL, true);
-    MUST(pl_p256_keep_verified(g.kit.c));
+    pl_crypto_remember_in(g.kit.c, &verified);
     g.tls = floor_tls(&g.kit, strcmp(a[-1], "serve") == 0);
     g.roots = *pl_roots_builtin();
     MUST(pl_file_read(&pem, a[1], 16384));
@@ -161,7 +164,7 @@ static void *serve_one(void *arg)
     static const uint8_t share[SHARE] = {1, 2, 3};
     struct side s = {.ssl = arg};
     MUST(pl_crypto_new(&s.c));
-    MUST(pl_p256_keep_verified(s.c));
+    pl_crypto_remember_in(s.c, &verified);
     if (SSL_accept(s.ssl) == 1) {
         judge_leaf(&s);
         if (judge_session(&s, PL_ROLE_CALLER) && prove(&s, PL_ROLE_VAULT))
@@ -198,7 +201,7 @@ static void *get_one(void *address)
     uint8_t share[SHARE];
     struct side s = {.ssl = SSL_new(g.tls)};
     MUST(pl_crypto_new(&s.c));
-    MUST(pl_p256_keep_verified(s.c));
+    pl_crypto_remember_in(s.c, &verified);
     kit_need(s.ssl && SSL_set_fd(s.ssl, floor_connect(address)) == 1 && SSL_connect(s.ssl) == 1,
              "TLS");
     judge_leaf(&s);

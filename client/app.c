@@ -1,6 +1,7 @@
 /* This process: the TEE it runs in, what it believes, its key and certificate on the channel. */
 #include "client/approval.h"
 #include "client/base/common.h"
+#include "client/hsm/pool.h"
 #include "client/identity/chain.h"
 #include "platform/input/input.h"
 #include "client/internal.h"
@@ -8,6 +9,7 @@
 #include "platform/memory_limit.h"
 #include "pleiad/approval.h"
 #include "policy/team/roster.h"
+#include "private/verified.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,7 +131,7 @@ struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval 
  * No evidence is in them: that would cost a quote more, and what the session's evidence says, of
  * this key and of this very connection, says it all. */
 
-static pl_err make_key(struct pl_app *app, struct pl_priv *out)
+pl_err pl_app_make_key(struct pl_app *app, struct pl_priv *out)
 {
     uint8_t seed[PL_P256_SEED_BYTES], pub[PL_P256_PUB_BYTES];
     pl_err e = pl_entropy(seed, sizeof(seed));
@@ -174,25 +176,21 @@ static pl_err make_leaf(struct pl_app *app, struct pl_tls_ctx **out, const struc
 /* A vault recognises the creator of a prepared key, and a repeated request, by the key of the
  * connection. An attested caller therefore keeps one key for each vault, which tells that vault no
  * more than the caller's evidence does. */
-static pl_err choose_key(struct pl_priv *out, struct pl_app *app, const uint8_t *vault_id)
+static pl_err choose_key(struct pl_priv *out, struct pl_app *app, const struct pl_link_key *caller)
 {
-    struct pl_priv *root = &app->key[2];
-    if (!vault_id || (!app->owner && !app->tee))
-        return make_key(app, out);
-    if (app->owner)
-        return pl_app_owner_at(out, app, vault_id);
-    if (root->type == PL_PUB_NONE)
-        PL_TRY(make_key(app, root));
-    return pl_owner_derive(app->crypto, out, root, vault_id);
+    if (caller->key == PL_KEY_OF_OWNER)
+        return pl_app_owner_at(out, app, caller->salt);
+    if (caller->key == PL_KEY_OF_ATTESTED)
+        return pl_pool_attested_key(out, app, caller->salt);
+    return pl_app_make_key(app, out);
 }
 
-pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
-                   struct pl_tls_ctx **out)
+pl_err pl_leaf_new(struct pl_app *app, const struct pl_link_key *caller, struct pl_tls_ctx **out)
 {
-    if (by_client_key)
+    if (caller->key == PL_KEY_OF_CLIENT)
         return make_leaf(app, out, app->key);
     struct pl_priv *key = &app->key[1];
-    pl_err e = choose_key(key, app, vault_id);
+    pl_err e = choose_key(key, app, caller);
     if (e == PL_OK)
         e = make_leaf(app, out, key);
     pl_wipe(key, sizeof(*key)); /* TLS keeps its own copy */
@@ -205,7 +203,7 @@ pl_err pl_app_make_client_key(struct pl_app *app)
     if (app->own_key)
         return PL_OK;
     PL_REQUIRE(!app->busy, WORK_BUSY);
-    PL_TRY(make_key(app, app->key));
+    PL_TRY(pl_app_make_key(app, app->key));
     PL_TRY(pl_priv_public(app->crypto, &pub, app->key));
     PL_TRY(pl_pub_sha256(app->crypto, app->spki_sha256, &pub));
     app->own_key = true;
@@ -260,6 +258,7 @@ static pl_err open_owner(struct pl_app *app, const char *path)
     PL_REQUIRE(app->owner && app->owner_file, NO_MEMORY);
     PL_TRY(open_named_key(app, &app->opened_owner, path, true));
     *app->owner = *pl_signing_priv(app->opened_owner);
+    memcpy(app->owner_sha256, app->opened_owner->sha256, sizeof(app->owner_sha256));
     pl_app_say(app, path, "a sole owner's key must be P-256");
     PL_REQUIRE(app->owner->type == PL_PUB_P256, KEY_FORMAT);
     pl_app_say(app, "", "");
@@ -275,7 +274,7 @@ pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key)
     app->owner = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*app->owner));
     PL_REQUIRE(app->owner, NO_MEMORY);
     *app->owner = *pl_signing_priv(key);
-    pl_kept_drop(app);
+    memcpy(app->owner_sha256, key->sha256, sizeof(app->owner_sha256));
     return PL_OK;
 }
 
@@ -283,17 +282,17 @@ static pl_err open_app(struct pl_app *app, const struct pl_app_config *cfg)
 {
     PL_TRY(open_tee(app, cfg));
     PL_TRY(pl_crypto_new(&app->crypto));
-    PL_TRY(pl_p256_keep_verified(app->crypto));
+    pl_remember_verified(app->crypto);
     PL_TRY(pl_locked_map(&app->locked, PL_APP_SECRETS + 4096));
     app->secrets = pl_locked_arena(&app->locked);
-    app->key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, 3 * sizeof(*app->key));
+    app->key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, 2 * sizeof(*app->key));
     PL_ASSERT(app->key);
-    app->key[2] = (struct pl_priv){0};
     PL_TRY(load_trust(app, cfg));
     PL_TRY(open_key(app, cfg->client_key));
     PL_TRY(open_owner(app, cfg->owner_key));
     if (cfg->token)
         PL_TRY(pl_tokens_read(app, cfg->token));
+    PL_TRY(pl_pool_join(app, NULL));
     return pl_client_new(&app->loop, app->crypto);
 }
 
@@ -318,6 +317,7 @@ void pl_app_close(struct pl_app *app)
     if (!app)
         return;
     pl_client_free(app->loop);
+    pl_pool_leave(app);
     pl_tls_ctx_free(app->tls_settings);
     pl_trust_free(app->trust);
     for (size_t i = 0; i < PL_ROOTS_MAX; i++)

@@ -1,6 +1,6 @@
 /* Many vaults in one loop, and a quote for each. */
 #include "api/api.h"
-#include "client/internal.h"
+#include "client/hsm/pool.h"
 #include "client/vault_list/team.h"
 
 #include <poll.h>
@@ -18,7 +18,6 @@ pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, const struct pl_anchor 
     f->app = app;
     f->anchor = anchor;
     f->by_client_key = app->own_key && !app->owner_connects;
-    pl_client_step(app->loop); /* kept ones that vaults closed are gone after this */
     f->vc = calloc(n, sizeof(*f->vc));
     PL_REQUIRE(f->vc, NO_MEMORY);
     f->n = n;
@@ -84,7 +83,6 @@ static int64_t next_ms(const struct pl_fan *f)
 
 size_t pl_fan_poll(struct pl_fan *f, struct pollfd *fds, size_t cap, int *out_timeout_ms)
 {
-    pl_kept_drop(f->app); /* it counts links: those that this call has no use for */
     const int64_t spare_ms = pl_spare_next_ms(f); /* first, so that no wait ends unnoticed */
     size_t n = pl_client_poll(f->app->loop, fds, cap, out_timeout_ms);
     const int64_t due_ms = next_ms(f);
@@ -179,7 +177,6 @@ static bool caller_gives_up(const struct pl_vc *vc)
 
 void pl_fan_step(struct pl_fan *f)
 {
-    pl_kept_drop(f->app);
     go_on(f);
     pl_client_step(f->app->loop);
     bind_one(f);
@@ -209,8 +206,8 @@ void pl_fan_close(struct pl_fan *f)
 {
     for (size_t i = 0; i < f->n; i++) {
         struct pl_vc *vc = &f->vc[i];
-        if (pl_kept_put(vc))
-            vc->link = NULL;
+        if (vc->link)
+            pl_pool_put(vc);
         if (undecided(vc) && vc->refused)
             pl_vc_fail(vc, vc->wait_why);
         if (undecided(vc)) /* nobody waits for it any more; no failure either */

@@ -24,6 +24,7 @@ enum {
     PL_LEAF_BACK_S = 600,
     PL_KEPT_MS = 60000,                 /* less than a vault's patience with a silent connection */
     PL_KEPT_LIFE_MS = 12 * 3600 * 1000, /* less than the life of its certificates */
+    PL_SILENT_MS = 1000, /* without a response, after which a connection may be broken */
     PL_QUOTE_MS = 10000,
     PL_RECOVER_MS = 5000,
     PL_SPLIT_MS = 15000,
@@ -53,16 +54,19 @@ struct pl_app {
     uint64_t collateral_mark;
     uint8_t served_sha256[32];  /* of the vaults' collateral that `trust` was last given */
     uint64_t served_generation; /* of `trust` after that */
+    uint8_t trust_sha256[32];   /* see client/hsm/terms.c */
+    uint64_t trust_digested;    /* one more than the generation of that `trust`; 0: none */
     struct pl_chain_cache chains;
     struct pl_locked locked; /* key of the channel, then `secrets` */
     struct pl_arena secrets;
-    struct pl_priv *key;     /* own_key, that of the connection being made, and the root of those */
+    struct pl_priv *key;     /* own_key, and that of the connection being made */
     struct pl_wr tokens;     /* a line each, as `Authorization` has it */
     struct pl_wr leaf;       /* certificate of own_key, from its file; empty: one a connection */
     int64_t leaf_to_s;       /* it is good until then */
     bool own_key;            /* from a file, for all connections */
     uint8_t spki_sha256[32]; /* of that one */
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
+    uint8_t owner_sha256[32]; /* of its SPKI */
     char *owner_file;
     bool is_customers; /* it serves a customer's anchor, so `owner` is the key at every vault */
     struct pl_signing_key *opened_client, *opened_owner; /* the sources of key[0] and `owner` */
@@ -70,7 +74,7 @@ struct pl_app {
     bool owner_connects; /* for now, the owner's key at each vault takes the place of own_key */
     struct pl_tls_ctx *tls_settings; /* what all connections share; made on first use */
     struct pl_client *loop;
-    struct pl_kept *kept;  /* links of the loop that no call uses */
+    struct pl_pool *pool;  /* has the connections that no call uses */
     pl_progress *progress; /* NULL: nobody watches */
     void *progress_arg;
     /* A pl_give_up_callback of pleiad/key.h; NULL: none */
@@ -112,9 +116,14 @@ pl_err pl_for_now(pl_err e);
 struct pl_interval pl_app_now(void);
 struct pl_interval pl_app_tls_now(void *unused); /* the same, as channels ask for it */
 void pl_app_say(struct pl_app *app, const char *what, const char *more);
-/* Key and certificate of one connection to this vault; NULL: to one that is not known yet, which
- * learns nothing of the owner. */
-PL_CHECKED pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
+PL_CHECKED pl_err pl_app_make_key(struct pl_app *app, struct pl_priv *out); /* a random P-256 key */
+/* The key that a connection is made with. A random one tells a vault nothing. */
+struct pl_link_key {
+    enum { PL_KEY_OF_NOBODY, PL_KEY_OF_CLIENT, PL_KEY_OF_OWNER, PL_KEY_OF_ATTESTED } key;
+    uint8_t salt[32]; /* from which the last two are derived for one vault */
+};
+/* Key and certificate of one connection. */
+PL_CHECKED pl_err pl_leaf_new(struct pl_app *app, const struct pl_link_key *caller,
                               struct pl_tls_ctx **out);
 /* The private bytes of a key file, as an owner's key needs them. out is secret. */
 PL_CHECKED pl_err pl_key_file(struct pl_app *app, struct pl_priv *out, const char *path);
@@ -226,12 +235,20 @@ enum pl_vc_state {
     PL_VC_FAILED,
 };
 
+/* How a connection was made, which stays with it from call to call; see client/hsm/pool.h. */
+struct pl_link_terms {
+    uint8_t caller[32], trust[32]; /* digests of who has made it, and of what has verified it */
+    int64_t took_ms;               /* until it was first ready */
+};
+
 struct pl_fan;
 struct pl_vc {
     struct pl_fan *fan;
     struct pl_report_vault *seen;
     struct pl_place place;
     struct pl_link *link; /* NULL: closed */
+    struct pl_link_key caller;
+    struct pl_link_terms terms;
     int64_t born_ms;      /* when that began */
     int64_t moved_ms;     /* when it last came further */
     int64_t due_ms;       /* WAIT: until then */
@@ -264,6 +281,14 @@ void pl_vc_go_on(struct pl_vc *vc);            /* WAIT is over */
 void pl_vc_done(struct pl_vc *vc);             /* the answer is good */
 void pl_vc_fail(struct pl_vc *vc, pl_err why); /* closes; the first reason stays */
 
+/* For fetching what is needed to verify a vault. Gives `vc` a link with these events, whose user is
+ * `vc`. Unless the state is then CONNECTING, that link is open already. In the state BINDING, a
+ * response to an earlier request is still to come. The fan has `verifies_later`, and no anchor. */
+PL_CHECKED pl_err pl_vc_open_unverified(struct pl_vc *vc, const struct pl_link_events *events);
+/* Verifies such a link once it is open, with the body of that response, so that it can serve other
+ * calls. After an error the caller closes it. */
+PL_CHECKED pl_err pl_vc_verify_late(struct pl_vc *vc, struct pl_span session);
+
 /* Claims that the anchor accepts, and by which profile. */
 PL_CHECKED pl_err pl_vc_accept(struct pl_vc *vc, const struct pl_claims *claims);
 /* GENERATION_STALE if the vault may be an old disk that a former quorum can read. It is still asked
@@ -273,26 +298,6 @@ enum { PL_GENERATION_MS = 150, PL_GENERATION_TRIES = 12 };
 PL_CHECKED pl_err pl_anchor_accepts_request(const struct pl_anchor *a,
                                             const struct pl_session_state *session,
                                             struct pl_span path);
-
-/* ---- connections between calls ---- */
-
-/* Keeps the connection of a vault that is done with. False: it is the caller's to close. */
-bool pl_kept_put(struct pl_vc *vc);
-/* Takes one to this place that the fan's anchor accepts. */
-bool pl_kept_take(struct pl_vc *vc, const struct pl_link_events *events);
-/* Kept connections on their way from one app to another that has the same client key. They belong
- * to a loop, so that goes with them. */
-struct pl_kept_set {
-    struct pl_client *loop; /* NULL: the set is empty */
-    struct pl_kept *first;
-};
-/* Takes all of them from the app, if it has no other connection and each was made with its client
- * key. Otherwise the set is empty. */
-struct pl_kept_set pl_kept_give(struct pl_app *app);
-/* Gives a set that is not empty to an app that has no connection. */
-void pl_kept_receive(struct pl_app *app, struct pl_kept_set set);
-void pl_kept_drop(struct pl_app *app);   /* closes all; also before a loop that counts its links */
-void pl_link_abandon(struct pl_link *l); /* closes it; nobody is told */
 
 /* ---- many vaults ---- */
 
@@ -306,6 +311,8 @@ struct pl_fan {
     bool by_client_key;             /* connections are made with app->own_key */
     bool inspects;                  /* see PL_AS_INSPECTOR */
     bool accepts_unlisted;          /* see PL_AS_SURVEYOR */
+    bool probes; /* it tests whether a vault can be reached, so no earlier connection will do */
+    bool verifies_later; /* see pl_vc_open_unverified() */
     bool tolerates_refusals;        /* a refusal is only counted, and its vault is done */
     unsigned refusals;
     const struct pl_fan_events *events;

@@ -294,6 +294,8 @@ static pl_err show(struct pl_app *app, const char *endpoint, enum shown what, un
                    char **out_json)
 {
     const bool health = what == HEALTH;
+    /* The connection may be an earlier call's, so only a response shows that the vault is there. */
+    const char *path = health ? "/v1/status?post_quantum" : "/v1/attestation";
     const enum pl_connect_as as = what == EVIDENCE_OF_ANY ? PL_AS_INSPECTOR : PL_AS_OBSERVER;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_jw j = pl_jw(&w);
@@ -301,8 +303,8 @@ static pl_err show(struct pl_app *app, const char *endpoint, enum shown what, un
     struct pl_claims claims;
     struct pl_vault_self self;
     bool post_quantum = false;
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.method = health ? "GET" : NULL,
-                                                   .path = "/v1/status?post_quantum",
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.method = "GET",
+                                                   .path = path,
                                                    .deadline_ms = deadline_ms,
                                                    .as = as,
                                                    .claims = &claims,

@@ -1,7 +1,7 @@
 # libpleiad: one set of objects; with the table of hardware back ends (libpleiad) or, for
 # development and tests, with the one that also names simulated hardware (libpleiad-sim).
 client_sources = files('anchor.c', 'app.c', 'approval.c', 'approve.c', 'ask.c', 'change.c', 'update.c', 'descriptor.c', 'error.c', 'fan.c', 'grant.c',
-  'keys.c', 'list.c', 'place.c', 'recover.c', 'registry.c', 'report.c', 'resume.c', 'split.c', 'journal.c', 'kept.c',
+  'keys.c', 'list.c', 'place.c', 'recover.c', 'registry.c', 'report.c', 'resume.c', 'split.c', 'journal.c',
   'owner_grant.c', 'renew.c', 'token.c', 'use_document.c', 'vault.c', 'work.c')
 subdir('base')
 subdir('identity')

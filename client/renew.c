@@ -8,11 +8,8 @@ void pl_app_renew(struct pl_app *app)
     if (!app->collateral)
         return;
     uint64_t mark = pl_trust_mark(app->collateral);
-    const uint64_t before = app->trust->generation;
     if (mark == app->collateral_mark)
         return;
     if (pl_trust_renew(&app->trust, app->crypto, app->collateral, pl_app_now(), NULL) == PL_OK)
         app->collateral_mark = mark;
-    if (app->trust->generation != before) /* those were judged by what was believed then */
-        pl_kept_drop(app);
 }

@@ -2,6 +2,7 @@
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "api/api.h"
 #include "client/hsm/compat/older.h"
+#include "client/hsm/pool.h"
 #include "client/vault_list/list.h"
 #include "client/base/behalf.h"
 #include "client/vault_list/team.h"
@@ -43,16 +44,22 @@ static pl_err in_transition(const struct pl_anchor *anchor, pl_err why)
     return anchor && pl_anchor_follows_rosters(anchor) && may_pass ? pl_for_now(why) : why;
 }
 
-void pl_vc_fail(struct pl_vc *vc, pl_err why)
+/* The connection stays open, for another call. */
+static void fail_call(struct pl_vc *vc, pl_err why)
 {
-    if (vc->state == PL_VC_FAILED)
-        return;
     why = in_transition(vc->fan->anchor, why);
     pl_app_note_setback(vc->fan->app, why);
     vc->state = PL_VC_FAILED;
     vc->seen->why = why;
     pl_wr_free(&vc->body); /* it may hold a share */
     decided(vc);
+}
+
+void pl_vc_fail(struct pl_vc *vc, pl_err why)
+{
+    if (vc->state == PL_VC_FAILED)
+        return;
+    fail_call(vc, why);
     if (vc->link)
         pl_link_close(vc->link);
 }
@@ -78,13 +85,18 @@ static bool wait_until(struct pl_vc *vc, int64_t due_ms, pl_err why)
     return true;
 }
 
+static void on_gone(struct pl_link *, pl_err) {}
+
 /* On another connection: this one is of no use any more. */
 static bool start_anew(struct pl_vc *vc, int64_t due_ms, pl_err why)
 {
+    static const struct pl_link_events abandoned = {.on_closed = on_gone};
     if (!wait_until(vc, due_ms, why))
         return false;
-    if (vc->link)
-        pl_link_abandon(vc->link);
+    if (vc->link) {
+        pl_link_hand_over(vc->link, &abandoned, NULL);
+        pl_link_close(vc->link);
+    }
     vc->link = NULL;
     vc->anew = true;
     return true;
@@ -140,7 +152,8 @@ static void lost(struct pl_vc *vc, pl_err why)
         start_anew(vc, pl_now_ms() + PL_GENERATION_MS, why))
         return;
     bool outlived = vc->kept && !vc->anew && repeatable(vc);
-    bool late = pl_err_code(why) == PL_E_NET_DEADLINE;
+    /* A session that was asked for in an earlier call has that call's deadline. */
+    bool late = pl_err_code(why) == PL_E_NET_DEADLINE && vc->state != PL_VC_BINDING;
     if (!outlived || late || !start_anew(vc, pl_now_ms(), why))
         pl_vc_fail(vc, why);
 }
@@ -246,6 +259,7 @@ static pl_err judge(struct pl_vc *vc)
     PL_TRY(pl_link_begin_session(vc->link, &vc->session));
     PL_TRY(pl_session_leaf(&vc->session, &v, cert, nothing_yet));
     PL_TRY(judge_identity(vc, cert));
+    PL_TRY(pl_link_terms_set_trust(&vc->terms, app_of(vc), vc->session.leaf.tee));
     /* It was chosen for what it was: the same program on the same machine. */
     PL_REQUIRE(!vc->repeat || pl_claims_same_instance(&before, &vc->session.leaf),
                SESSION_INSTANCE);
@@ -367,6 +381,8 @@ static void ask_again(struct pl_vc *vc)
 
 void pl_vc_ready(struct pl_vc *vc)
 {
+    if (vc->state == PL_VC_BINDING)
+        vc->terms.took_ms = pl_now_ms() - vc->born_ms;
     vc->state = PL_VC_READY;
     if (vc->repeat)
         ask_again(vc);
@@ -387,8 +403,11 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     vc->features = r->features;
     if (vc->state == PL_VC_BINDING) {
         pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
-        if (e == PL_OK || (vc->fan->inspects && pl_err_code(e) == PL_E_WITNESSES_AWAITED))
+        const bool is_early = pl_err_code(e) == PL_E_WITNESSES_AWAITED; /* it can be asked again */
+        if (e == PL_OK || (vc->fan->inspects && is_early))
             pl_vc_ready(vc);
+        else if (is_early)
+            fail_call(vc, e);
         else if (good || !(busy(vc, r, e) || expired(vc, e)))
             pl_vc_fail(vc, e);
         return;
@@ -400,8 +419,10 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     pl_err e = read_body(vc, r->body, take_problem);
     if (again(vc, e) || busy(vc, r, e) || expired(vc, e))
         return;
+    if (pl_err_code(e) == PL_E_SESSION_EXPIRED && vc->link)
+        pl_link_close(vc->link);
     if (!vc->fan->tolerates_refusals) {
-        pl_vc_fail(vc, e);
+        fail_call(vc, e);
         return;
     }
     vc->fan->refusals++;
@@ -450,14 +471,17 @@ static bool handshake_waits(const void *user)
     return pl_spare_handshakes_wait(((const struct pl_vc *)user)->fan);
 }
 
-static pl_err connect_to(struct pl_vc *vc)
+static pl_err connect_to(struct pl_vc *vc, const struct pl_link_events *on)
 {
     struct pl_tls_ctx *tls;
-    PL_TRY(pl_leaf_new(app_of(vc), vc->fan->by_client_key,
-                       vc->fan->anchor ? vc->place.vault_id : NULL, &tls));
+    vc->state = PL_VC_CONNECTING;
+    vc->kept = false;
+    vc->born_ms = vc->moved_ms = pl_now_ms();
+    PL_TRY(pl_link_terms_set_caller(vc));
+    PL_TRY(pl_leaf_new(app_of(vc), &vc->caller, &tls));
     const struct pl_link_config cfg = {.address = vc->place.endpoint,
                                        .tls = tls,
-                                       .events = &events,
+                                       .events = on,
                                        .user = vc,
                                        .connect_ms = left_ms(vc),
                                        .handshake_waits = handshake_waits};
@@ -468,21 +492,20 @@ static pl_err connect_to(struct pl_vc *vc)
 
 static void connect_anew(struct pl_vc *vc)
 {
-    vc->state = PL_VC_CONNECTING;
     vc->seen->step = PL_STEP_CONNECT;
-    vc->kept = false;
-    vc->born_ms = vc->moved_ms = pl_now_ms();
-    pl_err e = connect_to(vc);
+    pl_err e = connect_to(vc, &events);
     if (e != PL_OK)
         pl_vc_fail(vc, e);
 }
 
 void pl_vc_go_on(struct pl_vc *vc)
 {
-    if (vc->link && vc->repeat)
+    if (vc->link && vc->repeat) {
         ask_again(vc);
-    else
-        connect_anew(vc);
+        return;
+    }
+    pl_pool_drop(app_of(vc), vc->place.endpoint);
+    connect_anew(vc);
 }
 
 void pl_fan_connect(struct pl_fan *f, size_t i)
@@ -493,11 +516,28 @@ void pl_fan_connect(struct pl_fan *f, size_t i)
         pl_vc_fail(vc, PL_FAIL(NET_DEADLINE));
         return;
     }
-    if (!pl_kept_take(vc, &events)) {
+    if (!f->probes && pl_pool_take(vc, &events)) /* if it is bound, the next step says so */
+        vc->seen->step = vc->state == PL_VC_CONNECTING ? PL_STEP_CONNECT : PL_STEP_SESSION;
+    else
         connect_anew(vc);
-        return;
+}
+
+pl_err pl_vc_open_unverified(struct pl_vc *vc, const struct pl_link_events *on)
+{
+    PL_ASSERT(vc->fan->verifies_later && !vc->fan->anchor);
+    return pl_pool_take(vc, on) ? PL_OK : connect_to(vc, on);
+}
+
+/* A link from the pool keeps the terms under which it was verified. */
+pl_err pl_vc_verify_late(struct pl_vc *vc, struct pl_span session)
+{
+    if (vc->state == PL_VC_CONNECTING) {
+        PL_TRY(judge(vc));
+    } else if (vc->state == PL_VC_BINDING) {
+        PL_REQUIRE(pl_link_terms_have_trust(&vc->terms, app_of(vc), vc->session.leaf.tee),
+                   SESSION_EXPIRED);
+        PL_TRY(read_body(vc, session, take_session));
     }
-    vc->state = PL_VC_BIND; /* it is bound: the next step says so */
-    vc->moved_ms = pl_now_ms();
-    vc->seen->step = PL_STEP_SESSION;
+    vc->state = PL_VC_BIND;
+    return PL_OK;
 }

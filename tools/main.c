@@ -1,5 +1,6 @@
 #include "crypto/crypto.h"
 #include "private/aftermath.h"
+#include "private/connections.h"
 #include "private/progress.h"
 #include "tools/cli/input.h"
 #include "tools/job.h"
@@ -37,11 +38,13 @@ int main(int argc, char **argv)
     pl_follow_restores_with(pl_hsm_follow_disks);
     pl_progress_watch(show_progress, &t);
     tool_keys_begin();
+    pl_connections_share();
     int code = tool_parse(&t, argc, argv);
     if (code < 0)
         code = tool_apply_defaults(&t);
     if (code < 0)
         code = t.cmd->run(&t);
+    pl_connections_end();
     tool_keys_end();
     tool_progress_end(&t);
     pl_err e = tool_out_end();

@@ -80,7 +80,7 @@ PUBLIC_TOO = {'core/api/route.def', 'core/attest/carrier.h', 'core/attest/entry.
               'core/attest/tpm/provider.h', 'core/attest/tpm/tpm.h', 'core/attest/x509.h', 'core/crypto/aead.h',
               'core/crypto/p256_math.h', 'core/threshold/ecdsa.h', 'core/threshold/ecdsa_sharing.h',
               'core/crypto/edwards.h', 'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/modular.h',
-              'core/crypto/montgomery.h', 'core/crypto/remembering.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h',
+              'core/crypto/montgomery.h', 'core/crypto/verified.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h',
               'core/crypto/signer.h', 'core/key/op.def', 'core/key/type.def', 'core/key/type.h', 'core/ledger/note.h',
               'core/ledger/pack.h', 'core/ledger/receipt.h', 'core/ledger/rounds.h', 'core/ledger/tree.h',
               'core/ledger/chained.h', 'core/ledger/witness.h',

@@ -11,7 +11,7 @@ CLIENT_ROWS = [
     'identity/ store/ descriptor.c error.c internal.h journal.c owner_grant.c owner_grant.h place.c place.h split.h '
     'use_document.c use_document.h',
     'hsm/ vault_list/ customers/ anchor.c app.c approval.c approval.h ask.c ask.h change.c change.h fan.c grant.c '
-    'kept.c keys.c list.c registry.c renew.c report.c token.c update.h vault.c work.c',
+    'keys.c list.c registry.c renew.c report.c token.c update.h vault.c work.c',
     'holds/ records/ approve.c update.c',
     'shares/ threshold/ recover.c resume.c split.c',
     'plan/',

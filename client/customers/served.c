@@ -8,15 +8,11 @@
 /* Expired collateral is of use if one of the profiles may accept it. */
 static pl_err merge(struct pl_app *app, const struct pl_anchor *a, struct pl_served served)
 {
-    const uint64_t before = app->trust->generation;
     uint32_t grace_s = 0;
     for (size_t i = 0; i < a->profiles; i++)
         if (a->profile[i].collateral_max_age_s > grace_s)
             grace_s = a->profile[i].collateral_max_age_s;
-    PL_TRY(pl_trust_merge(&app->trust, app->crypto, served, pl_app_now(), grace_s));
-    if (app->trust->generation != before)
-        pl_kept_drop(app); /* the new collateral may revoke their vaults */
-    return PL_OK;
+    return pl_trust_merge(&app->trust, app->crypto, served, pl_app_now(), grace_s);
 }
 
 static void note_merged(struct pl_app *app, const struct pl_anchor *a)

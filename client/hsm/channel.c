@@ -3,6 +3,7 @@
 #include "client/hsm/channel.h"
 #include "api/api.h"
 #include "client/hsm/failover.h"
+#include "client/hsm/pool.h"
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
@@ -15,7 +16,6 @@
 enum {
     TICK_MS = 50,             /* resolution of delays, and of deadlines in a queue */
     AUDIT_MS = 1000,          /* between checks that the vaults' evidence is still acceptable */
-    SILENT_MS = 1000,         /* without a response, after which requests move to another replica */
     SILENT_BACKOFF_MS = 5000, /* a vault that was silent or locked is avoided for this long */
     BUSY_STREAMS = 48,        /* another connection is opened when each has this many requests */
     TOGETHER_STREAMS = 4,
@@ -155,13 +155,20 @@ static void fail_over(struct pl_channels *all, struct pl_exchange *x,
 
 /* ---- Responses ------------------------------------------------------------------------------- */
 
+/* The idle connections to that vault have probably ended in the same way. */
+static void retire_broken(struct connection *c)
+{
+    c->retired = true;
+    pl_pool_drop(c->channel->all->app, c->channel->place.endpoint);
+}
+
 static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
 {
     struct pl_channels *all = c->channel->all;
     const enum pl_code code = pl_err_code(why);
     if (code == PL_E_NET_STREAMS && delay(all, x, TICK_MS, why)) /* refused unread */
         return;
-    c->retired = true; /* after a timeout too: the peer may be gone without a reset */
+    retire_broken(c); /* after a timeout too: the peer may be gone without a reset */
     if (all->stopping)
         fail(all, x, PL_FAIL(NET_CANCELLED));
     else if (code != PL_E_NET_DEADLINE && x->repeatable && x->repeats++ < REPEATS_MAX)
@@ -216,7 +223,8 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     const bool expired = code == PL_E_SESSION_EXPIRED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
     const int64_t retry_ms = 1000 * (int64_t)(r->retry_after_s ? r->retry_after_s : 1);
-    c->retired |= expired;
+    if (expired)
+        retire_broken(c);
     if (r->status == 429 && code != PL_E_GENERATION_AWAITED && pl_code_retry(code) &&
         delay(all, x, retry_ms, seen.why))
         return;
@@ -321,6 +329,7 @@ static void on_bound(struct pl_vc *vc)
     c->next = ch->first;
     c->channel = ch;
     c->link = vc->link;
+    c->terms = vc->terms;
     c->session = vc->session;
     c->self = vc->self;
     c->opened_ms = vc->born_ms;
@@ -328,7 +337,8 @@ static void on_bound(struct pl_vc *vc)
     c->retired = usable_connections(ch) >= ch->all->connections; /* it was only a probe */
     ch->first = c;
     ch->down = false;
-    pl_silence_connected(ch->silence, ch->attempt->begun_ms, NULL);
+    pl_silence_connected(ch->silence,
+                         vc->kept ? c->used_ms - c->terms.took_ms : ch->attempt->begun_ms, NULL);
     pl_link_hand_over(c->link, &events, c);
     vc->link = NULL;
     pl_vc_done(vc);
@@ -358,6 +368,66 @@ static const struct pl_anchor *anchor_of(const struct pl_channel *ch)
     return pl_only_observes(ch->as) ? NULL : ch->all->hsm->anchor;
 }
 
+static void end_attempt(struct pl_channel *ch)
+{
+    pl_fan_close(&ch->attempt->fan);
+    free(ch->attempt);
+    ch->attempt = NULL;
+}
+
+static bool is_idle(const struct connection *c)
+{
+    for (size_t i = 0; i < c->streams; i++)
+        if (c->stream[i].exchange)
+            return false;
+    return !c->retired;
+}
+
+static void put_into_pool(struct connection *c)
+{
+    struct pl_vc vc = {.fan = &(struct pl_fan){.app = c->channel->all->app},
+                       .place = c->channel->place,
+                       .link = c->link,
+                       .terms = c->terms,
+                       .born_ms = c->opened_ms,
+                       .state = PL_VC_DONE,
+                       .session = c->session,
+                       .self = c->self};
+    memcpy(vc.place.vault_id, c->self.vault_id, PL_ID_BYTES); /* an observer may not have known it */
+    pl_pool_put(&vc);
+    if (vc.link)
+        return;
+    c->streams = 0;
+    forget(c);
+}
+
+/* An attempt that has become a probe stays, because it measures the vault's silence. */
+static void release(struct pl_channel *ch)
+{
+    if (ch->waiting.first)
+        return;
+    for (struct connection *c = ch->first, *next; c; c = next) {
+        next = c->next;
+        if (is_idle(c))
+            put_into_pool(c);
+    }
+    if (!ch->attempt || ch->down || ch->watches || pl_fan_settled(&ch->attempt->fan) ||
+        pl_now_ms() - ch->attempt->fan.vc->born_ms >= PL_SILENT_MS)
+        return;
+    end_attempt(ch);
+    if (!ch->silence->down)
+        pl_silence_end(ch->silence);
+}
+
+/* Another channel may have a connection that serves this one too. */
+static void release_siblings(const struct pl_channel *ch)
+{
+    for (struct pl_channel *other = ch->all->first; other; other = other->next)
+        if (other != ch && other->silence == ch->silence &&
+            by_client_key(other) == by_client_key(ch))
+            release(other);
+}
+
 static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
 {
     static const struct pl_fan_events events = {.ready = on_bound};
@@ -374,18 +444,13 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         a->fan.anchor = NULL; /* an observer takes only the authorities from it */
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
+    a->fan.probes = !ch->waiting.first && (ch->down || ch->watches);
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;
     a->begun_ms = pl_now_ms();
     ch->attempt = a;
+    release_siblings(ch);
     pl_fan_place(&a->fan, 0, &ch->place);
     pl_fan_connect(&a->fan, 0);
-}
-
-static void end_attempt(struct pl_channel *ch)
-{
-    pl_fan_close(&ch->attempt->fan);
-    free(ch->attempt);
-    ch->attempt = NULL;
 }
 
 static void step_attempt(struct pl_channel *ch)
@@ -445,7 +510,6 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         *x->claims = *pl_session_leaf_claims(&c->session);
     PL_TRY(pl_replica_accepts(replica, c));
     c->used_ms = now_ms;
-    c->retired = pl_only_observes(c->channel->as); /* the next one is to see fresh evidence */
     if (!x->method) {
         c->channel->all->pending--;
         x->done(x, PL_OK, &(struct pl_api_in){0}, "");
@@ -466,6 +530,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         .content_type = x->body.n ? PL_LIT("application/json") : (struct pl_span){0},
         .idempotency_key = header_of(x->idempotency_key),
         .if_match = header_of(x->if_match),
+        .if_none_match = header_of(x->if_none_match),
         .authorization = anchor_of(c->channel)
                              ? pl_token_for(c->channel->all->app, replica->place.vault_id)
                              : (struct pl_span){0},
@@ -583,7 +648,7 @@ static void abandon(struct connection *c)
     struct pl_channels *all = c->channel->all;
     if (!c->channel->down)
         mark_down(c->channel, SILENT_BACKOFF_MS);
-    c->retired = true;
+    retire_broken(c);
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
         if (!is_dispensable(x) && (!can_move(x) || !pl_failover_has_alternative(all, x)))
@@ -598,10 +663,10 @@ static void detect_silence(struct pl_channel *ch, int64_t now_ms)
 {
     if (ch->attempt && !usable_connections(ch))
         pl_silence_begin(ch->silence);
-    if (ch->attempt && now_ms - ch->attempt->begun_ms >= SILENT_MS && !usable_connections(ch))
+    if (ch->attempt && now_ms - ch->attempt->begun_ms >= PL_SILENT_MS && !usable_connections(ch))
         ch->down = true;
     for (struct connection *c = ch->first; c; c = c->next)
-        if (now_ms - c->heard_ms >= SILENT_MS && has_movable(c))
+        if (now_ms - c->heard_ms >= PL_SILENT_MS && has_movable(c))
             abandon(c);
 }
 
@@ -616,17 +681,20 @@ static void suspect(struct connection *c, const struct pl_exchange *x, int64_t n
     pl_silence_begin(ch->silence);
 }
 
-/* Late responses are dropped. The connection is retired, as it is after a timeout. */
+/* Late responses are dropped. If they do not come soon, the connection is retired. */
 static void review_streams(struct connection *c, int64_t now_ms)
 {
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
         suspect(c, x, now_ms);
-        if (!x || !(x->cancelled || is_hopeless(c->channel, x)))
+        const bool hopeless = x && is_hopeless(c->channel, x);
+        const bool is_dropped = !x || x->cancelled || hopeless;
+        if (!c->retired && (hopeless || (is_dropped && now_ms - c->heard_ms >= PL_SILENT_MS)))
+            retire_broken(c);
+        if (!x || !is_dropped)
             continue;
         c->stream[i].exchange = NULL;
         c->body_bytes -= x->body.n;
-        c->retired = true;
         fail(c->channel->all, x, PL_FAIL(NET_DEADLINE));
     }
 }
@@ -652,7 +720,7 @@ static bool is_stale(const struct connection *c, int64_t now_ms)
 {
     const struct pl_anchor *anchor = anchor_of(c->channel);
     if (!anchor)
-        return now_ms - c->used_ms >= AUDIT_MS;
+        return now_ms - c->opened_ms >= PL_KEPT_LIFE_MS;
     const struct pl_session_profiles any = {anchor->profile, anchor->profiles};
     return (anchor->follows && !pl_vault_list_find(anchor->list, c->channel->place.vault_id)) ||
            now_ms - c->used_ms >= PL_KEPT_MS || now_ms - c->opened_ms >= PL_KEPT_LIFE_MS ||
@@ -686,6 +754,8 @@ void pl_channels_advance(struct pl_channels *all)
         send_waiting(ch, now_ms);
         probe_while_silent(ch, now_ms);
         connect_if_needed(ch, now_ms);
+        if (pl_only_observes(ch->as) && ch->first) /* the pool decides whether it is still fresh */
+            release(ch);
         for (struct connection *c = ch->first; c; c = c->next)
             if (c->retired && c->streams == 0)
                 pl_link_close(c->link);
@@ -716,10 +786,25 @@ int pl_channels_timeout_ms(const struct pl_channels *all)
     return all->watches_list ? AUDIT_MS : connected ? PL_KEPT_MS / 4 : -1;
 }
 
+bool pl_channels_are_connected(const struct pl_channels *all)
+{
+    for (const struct pl_channel *ch = all->first; ch; ch = ch->next)
+        if (ch->first || ch->attempt)
+            return true;
+    return false;
+}
+
+void pl_channels_release(struct pl_channels *all)
+{
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next)
+        release(ch);
+}
+
 static void close_channel(struct pl_channel *ch)
 {
     if (ch->attempt)
         end_attempt(ch);
+    release(ch);
     while (ch->first) {
         for (struct connection *c = ch->first; c; c = c->next)
             pl_link_close(c->link);
@@ -729,26 +814,9 @@ static void close_channel(struct pl_channel *ch)
         fail(ch->all, x, PL_FAIL(NET_CANCELLED));
 }
 
-static bool hand_to_app(struct connection *c)
-{
-    const struct pl_channel *ch = c->channel;
-    struct pl_fan fan = {
-        .app = ch->all->app, .anchor = anchor_of(ch), .by_client_key = by_client_key(ch)};
-    return !c->retired && c->streams == 0 &&
-           pl_kept_put(&(struct pl_vc){.fan = &fan,
-                                       .place = ch->place,
-                                       .link = c->link,
-                                       .born_ms = c->opened_ms,
-                                       .state = PL_VC_DONE,
-                                       .session = c->session,
-                                       .self = c->self});
-}
-
 void pl_channels_rest(struct pl_channels *all)
 {
     for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
-        if (ch->first && hand_to_app(ch->first))
-            forget(ch->first);
         if (!ch->silence->down) /* the wait was cut short */
             pl_silence_end(ch->silence);
         close_channel(ch);

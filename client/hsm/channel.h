@@ -30,6 +30,7 @@ struct connection {
     struct connection *next;
     struct pl_channel *channel;
     struct pl_link *link;
+    struct pl_link_terms terms;
     struct pl_session_state session;
     struct pl_vault_self self;
     int64_t opened_ms, used_ms;
@@ -89,9 +90,13 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x);
 void pl_channels_advance(struct pl_channels *all);
 /* How long the thread may sleep if no socket becomes ready; -1: indefinitely. */
 int pl_channels_timeout_ms(const struct pl_channels *all);
-/* Hands the idle connections to the app and closes the others. Nothing may be pending. */
+/* Whether it has a connection, or is opening one. */
+bool pl_channels_are_connected(const struct pl_channels *all);
+/* Puts the connections that no request is using into the pool, and goes on probing vaults. */
+void pl_channels_release(struct pl_channels *all);
+/* Puts them into the pool, and closes the others. Nothing may be pending. */
 void pl_channels_rest(struct pl_channels *all);
-/* Closes every connection and completes every exchange with NET_CANCELLED. */
+/* The same for good. It completes every exchange with NET_CANCELLED. */
 void pl_channels_close(struct pl_channels *all);
 
 /* exchange.c: ANCHOR_STATEMENT or GRANT_VAULT unless the connection's vault may get the request. */

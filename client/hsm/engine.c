@@ -2,6 +2,7 @@
 #include "client/hsm/channel.h"
 #include "client/base/behalf.h"
 #include "client/base/whole_item.h"
+#include "client/hsm/pool.h"
 #include "pleiad/access.h"
 
 #include <poll.h>
@@ -13,9 +14,13 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SCRATCH_BYTES = 2 * PL_NET_RESPONSE_MAX };
+enum {
+    SCRATCH_BYTES = 2 * PL_NET_RESPONSE_MAX,
+    RELEASE_MS = 250, /* for which another thread waits for this one's idle connections */
+};
 
 struct pl_engine {
+    struct pl_holder holder; /* first; it is in the pool while there is a thread */
     struct pl_channels channels;
     pthread_t thread;
     int wake_fd; /* -1: there is no thread */
@@ -25,10 +30,11 @@ struct pl_engine {
 
     pthread_mutex_t lock; /* guards the members below */
     struct pl_queue inbox;
-    bool is_used;                 /* an exchange has been submitted */
-    struct pl_kept_set inherited; /* until the thread has taken it */
-    bool woken;                   /* wake_fd was written since the inbox was emptied */
+    bool woken; /* wake_fd was written since the inbox was emptied */
     bool stop;
+    bool is_unconnected;     /* the thread sleeps, and has no connection */
+    bool must_release;       /* another thread waits for its idle connections */
+    pthread_cond_t released; /* is signalled when that ends */
 };
 
 static thread_local const struct pl_engine *current;
@@ -62,18 +68,30 @@ static void wake(const struct pl_engine *engine)
         eventfd_write(engine->wake_fd, 1);
 }
 
-/* Under the engine's lock, before its first exchange: takes over the connections on which the
- * roster was checked. If another thread is using them, the engine opens its own. */
-static void inherit_connections(struct pl_engine *engine)
+static struct timespec time_after(unsigned ms)
 {
-    struct pl_hsm *hsm = engine->channels.hsm;
-    if (engine->is_used || engine->wake_fd < 0)
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    const int64_t ns = now.tv_nsec + INT64_C(1000000) * ms;
+    return (struct timespec){now.tv_sec + ns / 1000000000, ns % 1000000000};
+}
+
+/* An engine that has requests keeps its connections. The wait is bounded because the thread may be
+ * in a callback that waits for the caller, who then opens a connection of its own. */
+static void ask_to_release(struct pl_holder *holder)
+{
+    struct pl_engine *engine = (struct pl_engine *)(void *)holder;
+    if (pl_engine_is_current(engine) || engine->channels.pending > 0)
         return;
-    engine->is_used = true;
-    if (pthread_mutex_trylock(&hsm->lock) != 0)
-        return;
-    engine->inherited = pl_kept_give(hsm->app);
-    pthread_mutex_unlock(&hsm->lock);
+    const struct timespec until = time_after(RELEASE_MS);
+    pthread_mutex_lock(&engine->lock);
+    if (!engine->is_unconnected) {
+        engine->must_release = true;
+        wake(engine);
+    }
+    for (int error = 0; engine->must_release && !error;)
+        error = pthread_cond_clockwait(&engine->released, &engine->lock, CLOCK_MONOTONIC, &until);
+    pthread_mutex_unlock(&engine->lock);
 }
 
 pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
@@ -92,7 +110,6 @@ pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
         e = PL_FAIL(CALL_QUEUE);
     const bool must_wake = e == PL_OK && !inside && !engine->woken;
     if (e == PL_OK) {
-        inherit_connections(engine);
         engine->channels.pending++;
         pl_queue_push(&engine->inbox, x);
     }
@@ -125,9 +142,7 @@ static bool admit(struct pl_engine *engine)
     struct pl_queue inbox = pl_queue_take(&engine->inbox);
     const bool stop = engine->stop;
     engine->woken = false;
-    if (engine->inherited.loop)
-        pl_kept_receive(engine->channels.app, engine->inherited);
-    engine->inherited.loop = NULL;
+    engine->is_unconnected = false;
     pthread_mutex_unlock(&engine->lock);
     engine->resubmitted = false;
     engine->channels.stopping = stop;
@@ -175,6 +190,22 @@ static void wait_for_work(struct pl_engine *engine, int most_ms)
         eventfd_read(engine->wake_fd, &count);
 }
 
+static void release_if_asked(struct pl_engine *engine)
+{
+    pthread_mutex_lock(&engine->lock);
+    const bool is_asked = engine->must_release;
+    engine->is_unconnected = !pl_channels_are_connected(&engine->channels);
+    pthread_mutex_unlock(&engine->lock);
+    if (!is_asked)
+        return;
+    pl_channels_release(&engine->channels);
+    pthread_mutex_lock(&engine->lock);
+    engine->must_release = false;
+    engine->is_unconnected = !pl_channels_are_connected(&engine->channels);
+    pthread_cond_broadcast(&engine->released);
+    pthread_mutex_unlock(&engine->lock);
+}
+
 static void *run(void *arg)
 {
     struct pl_engine *engine = arg;
@@ -183,6 +214,7 @@ static void *run(void *arg)
         pl_client_step(engine->channels.app->loop);
         if (!admit(engine))
             break;
+        release_if_asked(engine);
         wait_for_work(engine, -1);
     }
     pl_channels_close(&engine->channels);
@@ -206,12 +238,9 @@ static bool run_until(struct pl_engine *engine, sem_t *ready, int64_t until_ms)
 
 bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms)
 {
-    struct timespec until;
     if (engine->wake_fd < 0)
         return run_until(engine, ready, pl_now_ms() + timeout_ms);
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    const int64_t ns = until.tv_nsec + INT64_C(1000000) * timeout_ms;
-    until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
+    const struct timespec until = time_after(timeout_ms);
     /* ThreadSanitizer does not know sem_clockwait, and learns the order from sem_getvalue. */
     return sem_clockwait(ready, CLOCK_MONOTONIC, &until) == 0 &&
            sem_getvalue(ready, &(int){0}) == 0;
@@ -234,6 +263,8 @@ static pl_err start_thread(struct pl_engine *engine)
     const int error = pthread_create(&engine->thread, NULL, run, engine);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     PL_REQUIRE(error == 0, NET_SYSTEM);
+    engine->holder.release = ask_to_release;
+    pl_pool_add_holder(engine->channels.app, &engine->holder);
     return PL_OK;
 }
 
@@ -241,6 +272,7 @@ static void engine_free(struct pl_engine *engine)
 {
     if (engine->wake_fd >= 0)
         close(engine->wake_fd);
+    pthread_cond_destroy(&engine->released);
     pthread_mutex_destroy(&engine->lock);
     free(engine->channels.scratch.base);
     free(engine->fds);
@@ -263,6 +295,7 @@ pl_err pl_engine_borrow(struct pl_engine **out, struct pl_hsm *hsm)
     engine->channels.scratch = pl_arena(scratch, SCRATCH_BYTES);
     engine->wake_fd = -1;
     pthread_mutex_init(&engine->lock, NULL);
+    pthread_cond_init(&engine->released, NULL);
     *out = engine;
     return PL_OK;
 }
@@ -284,6 +317,8 @@ void pl_engine_stop(struct pl_engine *engine)
     if (!engine)
         return;
     PL_ASSERT(!pl_engine_is_current(engine));
+    if (engine->wake_fd >= 0)
+        pl_pool_remove_holder(engine->channels.app, &engine->holder);
     pthread_mutex_lock(&engine->lock);
     engine->stop = true;
     pthread_mutex_unlock(&engine->lock);

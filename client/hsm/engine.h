@@ -25,7 +25,7 @@ enum pl_connect_as {
     PL_AS_CALLER = 0, /* with the client key if there is one, else with the owner's */
     PL_AS_OWNER,      /* with the owner's key if there is one */
     /* The same, to ask a vault that has left the list what it still holds. It must satisfy the
-     * anchor's profiles. No other request shares these connections. */
+     * anchor's profiles. */
     PL_AS_SURVEYOR,
     /* To look at whatever vault is at the endpoint. Its evidence is verified, but no anchor
      * applies, so it is shown no token and no owner's key. */
@@ -66,6 +66,7 @@ struct pl_exchange {
     bool reusable;    /* a recent response will do; `path` must be static. See reuse.c. */
     bool any_version; /* a mismatch may mean that the replica lacks the version */
     const char *if_match;    /* NULL: none */
+    const char *if_none_match;    /* likewise */
     int64_t deadline_ms;     /* on the clock of pl_now_ms() */
     int64_t redial_until_ms; /* it fails then in an outage of all replicas; 0: at the deadline */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
@@ -144,8 +145,7 @@ PL_CHECKED pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange 
 void pl_engine_cancel(struct pl_engine *engine, struct pl_exchange *x);
 /* Waits until a callback has posted `ready`, and decrements it. False after timeout_ms. */
 bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms);
-/* Ends a wait. An engine without a thread hands its connections to the app, which keeps them for
- * its next call of any kind. */
+/* Ends a wait. An engine without a thread puts its connections into the app's pool. */
 void pl_engine_rest(struct pl_engine *engine);
 /* Whether the caller is a completion callback of this engine. */
 bool pl_engine_is_current(const struct pl_engine *engine);

@@ -1,4 +1,5 @@
 /* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
+#include "client/hsm/pool.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/team.h"
 #include "pleiad/data_owner.h"
@@ -47,6 +48,17 @@ static pl_err open_app(struct pl_app **out, const struct pl_app_config *cfg, con
     return pl_hsm_explain(e, "%s", pl_app_detail(NULL));
 }
 
+/* Opens a further app, which shares the TEE and the connections of the first. */
+static pl_err open_borrower(struct pl_app **out, const struct pl_app_config *cfg,
+                            const struct pl_hsm *hsm)
+{
+    PL_TRY(open_app(out, cfg, hsm->folder));
+    const pl_err e = pl_pool_join(*out, hsm->app);
+    PL_ASSERT(e == PL_OK); /* that pool exists */
+    (*out)->tee = hsm->app->tee;
+    return PL_OK;
+}
+
 static pl_err open_spare_apps(struct pl_hsm *hsm, const struct pl_app_config *cfg, unsigned n)
 {
     struct pl_spare_apps *s = &hsm->spare;
@@ -55,10 +67,8 @@ static pl_err open_spare_apps(struct pl_hsm *hsm, const struct pl_app_config *cf
                               PL_SPARE_APPS_MAX);
     *s = (struct pl_spare_apps){.lock = PTHREAD_MUTEX_INITIALIZER,
                                 .returned = PTHREAD_COND_INITIALIZER};
-    for (; s->n < n; s->idle = ++s->n) {
-        PL_TRY(open_app(&s->app[s->n], cfg, hsm->folder));
-        s->app[s->n]->tee = hsm->app->tee;
-    }
+    for (; s->n < n; s->idle = ++s->n)
+        PL_TRY(open_borrower(&s->app[s->n], cfg, hsm));
     return PL_OK;
 }
 
@@ -86,8 +96,7 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     PL_TRY(open_app(&hsm->app, &cfg, hsm->folder));
     cfg.no_tee = true;
     cfg.must_attest = false;
-    PL_TRY(open_app(&hsm->io_app, &cfg, hsm->folder));
-    hsm->io_app->tee = hsm->app->tee;
+    PL_TRY(open_borrower(&hsm->io_app, &cfg, hsm));
     PL_TRY(open_spare_apps(hsm, &cfg, config->parallel_values));
     hsm->app->give_up = config->give_up;
     hsm->app->give_up_arg = config->give_up_arg;

@@ -67,6 +67,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .path = own.path ? own.path : r->path,
                                 .body = own.body.n ? own.body : r->body,
                                 .if_match = own.if_match ? own.if_match : r->if_match,
+                                .if_none_match = r->if_none_match,
                                 .as = own.as ? own.as : r->as,
                                 .idempotent = r->idempotent,
                                 .repeatable = !r->once,

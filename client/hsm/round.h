@@ -17,7 +17,7 @@ struct pl_round {
     const struct pl_replica *replica;
     uint64_t vaults;
     const char *method; /* NULL: only connect */
-    const char *path, *if_match;
+    const char *path, *if_match, *if_none_match;
     struct pl_span body;
     const struct pl_round_request *each; /* may be NULL */
     unsigned deadline_ms;                /* of each request; 0: that of the pl_hsm */

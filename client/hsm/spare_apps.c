@@ -1,8 +1,7 @@
 /* Apps for splits and recoveries, which occupy an app until they end. */
 #include "client/hsm/hsm.h"
 
-/* Long calls leave half of the apps to short ones. The app that was used last goes first, since it
- * has connections. */
+/* Long calls leave half of the apps to short ones. */
 struct pl_app *pl_hsm_take_app(struct pl_hsm *hsm, bool is_long)
 {
     struct pl_spare_apps *s = &hsm->spare;

@@ -19,6 +19,7 @@ struct pl_broadcast {
      * newer list ends the call, and the caller frees it. */
     const struct pl_anchor *owner;
     uint64_t serial;
+    char known[PL_ROSTER_TAG_SIZE]; /* a vault with this roster does not send it; may be empty */
     struct pl_vault_list *newer;
     const uint8_t *shunned; /* the digest of a roster that is not taken; may be NULL */
     size_t same;            /* the vaults that have the anchor's newest roster */

@@ -31,6 +31,10 @@ void pl_broadcast_free(struct pl_broadcast **b)
 static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    if (*b->known && pl_span_is(body, PL_ROSTER_UNCHANGED)) {
+        b->same++;
+        return PL_OK;
+    }
     PL_TRY(pl_anchor_read_list(&list, b->app->crypto, b->owner, body));
     const struct pl_roster *head = pl_chain_head(&list->chain);
     if (head && b->shunned && memcmp(head->sha256, b->shunned, sizeof(head->sha256)) == 0)
@@ -70,6 +74,7 @@ pl_err pl_broadcast_run(struct pl_broadcast *b, struct pl_app *app)
                                                    .vaults = pl_first_vaults(b->places),
                                                    .method = b->method,
                                                    .path = b->path,
+                                                   .if_none_match = b->known,
                                                    .body = b->body,
                                                    .deadline_ms = b->deadline_ms ? b->deadline_ms
                                                                                  : PL_RECOVER_MS,
@@ -226,6 +231,8 @@ static pl_err request_list(struct search *s, struct pl_broadcast *b)
     if (has_rosters(s))
         snprintf(s->path, sizeof(s->path), "/v1/team/rosters/%llu",
                  (unsigned long long)known_serial(s));
+    if (pl_anchor_hosts(s->anchor) && !s->shuns)
+        pl_roster_tag(b->known, pl_anchor_hosts(s->anchor));
     b->shunned = s->shuns ? s->shunned : NULL;
     b->method = "GET";
     b->path = s->path;

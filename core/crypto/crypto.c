@@ -47,7 +47,7 @@ static void free_one(struct pl_crypto *c)
         return;
     if (c->secp256k1)
         c->secp256k1_free(c->secp256k1);
-    free(c->signatures);
+    free(c->own_verified);
     EC_KEY_free(c->spare_signer);
     for (size_t i = 0; i < PL_KEPT_KEYS; i++)
         EVP_PKEY_CTX_free(c->kept[i].verify);

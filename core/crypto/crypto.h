@@ -128,11 +128,6 @@ PL_CHECKED pl_err pl_p256_sign_as(struct pl_crypto *c, uint8_t out[static PL_P25
 PL_CHECKED pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES],
                                  const uint8_t digest[static PL_SHA256_BYTES],
                                  const uint8_t sig[static PL_P256_SIG_BYTES]);
-/* Makes pl_p256_verify remember its last 64 successes in this context and accept the same key,
- * digest and signature again without the arithmetic. A client meets the same root, intermediate and
- * CRL in its collateral and at every vault. Timing shows whether a signature was seen before, so a
- * server does not use this. Returns NO_MEMORY on failure. */
-PL_CHECKED pl_err pl_p256_keep_verified(struct pl_crypto *c);
 /* ECDSA-Sig-Value (RFC 3279) to r || s and back; DER when not strict. out holds up to 72 bytes. */
 PL_CHECKED pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_span der);
 void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES]);

@@ -14,12 +14,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 256, PL_KEPT_BLINDINGS = 8 };
-
-/* Every input of a P-256 verification that succeeded. */
-struct pl_kept_signature {
-    uint8_t sig[PL_P256_SIG_BYTES], digest[PL_SHA256_BYTES], pub[PL_P256_PUB_BYTES];
-};
+enum { PL_KEPT_KEYS = 16, PL_KEPT_BLINDINGS = 8 };
 
 struct pl_crypto {
     EVP_MD *sha256, *sha384, *sha512;
@@ -44,9 +39,9 @@ struct pl_crypto {
         BN_BLINDING *factor;
     } blindings[PL_KEPT_BLINDINGS];
     unsigned next_blinding;
-    struct pl_kept_signature *signatures; /* a ring; NULL until pl_p256_keep_verified */
-    size_t signatures_added;
+    struct pl_verified *verified;  /* NULL until pl_crypto_remember_in */
     struct pl_crypto *remembering; /* NULL until pl_crypto_remembering */
+    struct pl_verified *own_verified; /* the set of that context */
     EC_KEY *spare_signer;          /* has the group but no private key; saves copying the group */
     /* Set on first use, so that only programs that use libsecp256k1 link and start it. */
     struct secp256k1_context_struct *secp256k1;
@@ -64,6 +59,15 @@ static inline void pl_kept_blinding_free(struct pl_kept_blinding *kept)
     BN_BLINDING_free(kept->factor);
     *kept = (struct pl_kept_blinding){0};
 }
+
+/* Every input of a verification. With PL_SIG_NONE it is pl_p256_verify()'s, of a digest. */
+struct pl_signed {
+    enum pl_sig_alg alg;
+    struct pl_span key, message, sig;
+};
+/* Calls `verify`, unless the context remembers that these inputs have passed (verified.h). */
+PL_CHECKED pl_err pl_verify_once(struct pl_crypto *c, const struct pl_signed *s,
+                                 pl_err (*verify)(struct pl_crypto *c, const struct pl_signed *s));
 
 /* NULL without memory. */
 const EC_GROUP *pl_p256_group(struct pl_crypto *c);

@@ -88,12 +88,21 @@ size_t pl_pub_to_spki(uint8_t out[static PL_SPKI_MAX], const struct pl_pub *pub)
     return prefix + raw;
 }
 
+static pl_err verify_ed25519(struct pl_crypto *, const struct pl_signed *s)
+{
+    return pl_ed25519_verify(s->key.p, s->message, s->sig.p);
+}
+
 pl_err pl_pub_verify(struct pl_crypto *c, const struct pl_pub *pub, struct pl_span message,
                      const uint8_t sig[static 64])
 {
     uint8_t digest[PL_SHA256_BYTES];
     if (pub->type == PL_PUB_ED25519)
-        return pl_ed25519_verify(pub->raw, message, sig);
+        return pl_verify_once(c,
+                              &(struct pl_signed){PL_SIG_ED25519,
+                                                  pl_span(pub->raw, PL_ED25519_PUB_BYTES), message,
+                                                  pl_span(sig, PL_ED25519_SIG_BYTES)},
+                              verify_ed25519);
     PL_REQUIRE(pub->type == PL_PUB_P256, KEY_FORMAT);
     PL_TRY(pl_sha256_one(c, digest, message));
     return pl_p256_verify(c, pub->raw, digest, sig);

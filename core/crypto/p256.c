@@ -1,5 +1,4 @@
 #include "crypto/internal.h"
-#include "crypto/remembering.h"
 #include "crypto/signer.h"
 
 #include <stdlib.h>
@@ -166,9 +165,9 @@ bool pl_p256_on_curve(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_
     return k != NULL;
 }
 
-static pl_err verify(struct pl_crypto *c, const uint8_t *pub, const uint8_t *digest,
-                     const uint8_t *sig)
+static pl_err verify(struct pl_crypto *c, const struct pl_signed *inputs)
 {
+    const uint8_t *pub = inputs->key.p, *digest = inputs->message.p, *sig = inputs->sig.p;
     EC_KEY *k PL_CLEANUP(free_key) = public_key(c, pub);
     PL_REQUIRE(k, KEY_FORMAT);
     ECDSA_SIG *s PL_CLEANUP(free_sig) = ECDSA_SIG_new();
@@ -182,37 +181,14 @@ static pl_err verify(struct pl_crypto *c, const uint8_t *pub, const uint8_t *dig
     return PL_OK;
 }
 
-pl_err pl_p256_keep_verified(struct pl_crypto *c)
-{
-    if (!c->signatures)
-        c->signatures = calloc(PL_KEPT_SIGNATURES, sizeof(*c->signatures));
-    PL_REQUIRE(c->signatures, NO_MEMORY);
-    return PL_OK;
-}
-
-pl_err pl_crypto_remembering(struct pl_crypto *c, struct pl_crypto **out)
-{
-    PL_TRY(c->signatures || c->remembering ? PL_OK : pl_crypto_new(&c->remembering));
-    *out = c->signatures ? c : c->remembering;
-    return pl_p256_keep_verified(*out);
-}
-
 pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES],
                       const uint8_t digest[static PL_SHA256_BYTES],
                       const uint8_t sig[static PL_P256_SIG_BYTES])
 {
-    struct pl_kept_signature inputs;
-    if (!c->signatures)
-        return verify(c, pub, digest, sig);
-    memcpy(inputs.sig, sig, sizeof(inputs.sig));
-    memcpy(inputs.digest, digest, sizeof(inputs.digest));
-    memcpy(inputs.pub, pub, sizeof(inputs.pub));
-    for (size_t i = 0; i < c->signatures_added && i < PL_KEPT_SIGNATURES; i++)
-        if (memcmp(&c->signatures[i], &inputs, sizeof(inputs)) == 0)
-            return PL_OK;
-    PL_TRY(verify(c, inputs.pub, inputs.digest, inputs.sig));
-    c->signatures[c->signatures_added++ % PL_KEPT_SIGNATURES] = inputs;
-    return PL_OK;
+    const struct pl_signed inputs = {PL_SIG_NONE, pl_span(pub, PL_P256_PUB_BYTES),
+                                     pl_span(digest, PL_SHA256_BYTES),
+                                     pl_span(sig, PL_P256_SIG_BYTES)};
+    return pl_verify_once(c, &inputs, verify);
 }
 
 pl_err pl_ecdsa_from_der(uint8_t *out, size_t n, struct pl_span der)

@@ -105,6 +105,17 @@ static pl_err kept_verifier(struct pl_crypto *c, EVP_PKEY_CTX **out, struct pl_s
     return PL_OK;
 }
 
+static pl_err verify_with_evp(struct pl_crypto *c, const struct pl_signed *s)
+{
+    EVP_PKEY_CTX *verify = NULL;
+    uint8_t digest[PL_SHA512_BYTES];
+    const size_t digest_n = (size_t)EVP_MD_get_size(algs[s->alg].md());
+    PL_TRY(kept_verifier(c, &verify, s->key, s->alg));
+    PL_TRY(algs[s->alg].hash(c, digest, &s->message, 1));
+    PL_REQUIRE(EVP_PKEY_verify(verify, s->sig.p, s->sig.n, digest, digest_n) == 1, SIGNATURE);
+    return PL_OK;
+}
+
 pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg alg,
                       struct pl_span message, struct pl_span sig)
 {
@@ -123,13 +134,7 @@ pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg 
         PL_REQUIRE(sig.n == PL_ED25519_SIG_BYTES, SIGNATURE);
         return pl_pub_verify(c, &pub, message, sig.p);
     }
-    EVP_PKEY_CTX *verify = NULL;
-    uint8_t digest[PL_SHA512_BYTES];
-    const size_t digest_n = (size_t)EVP_MD_get_size(algs[alg].md());
-    PL_TRY(kept_verifier(c, &verify, spki, alg));
-    PL_TRY(algs[alg].hash(c, digest, &message, 1));
-    PL_REQUIRE(EVP_PKEY_verify(verify, sig.p, sig.n, digest, digest_n) == 1, SIGNATURE);
-    return PL_OK;
+    return pl_verify_once(c, &(struct pl_signed){alg, spki, message, sig}, verify_with_evp);
 }
 
 static bool rsa_fits(struct pl_span n, struct pl_span e)

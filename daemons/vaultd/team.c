@@ -108,10 +108,7 @@ pl_err serve_rosters(const struct routed *q, struct parked *p)
     PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
     pthread_mutex_lock(&vd->mutex);
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
-    const size_t at = pl_chain_from(chain, serial);
-    const pl_err e = chain->n
-                         ? pl_chain_write(&p->body, chain, at < chain->n ? at : at - 1, CHAIN_BYTES)
-                         : PL_FAIL(ROSTER_NONE);
+    const pl_err e = pl_chain_answer(&p->body, chain, serial, q->r->if_none_match, CHAIN_BYTES);
     p->on.size = pl_vault_roster_wait(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
     pl_conn_budget(q->c, (unsigned)(p->body.n >> 16));

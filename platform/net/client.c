@@ -27,6 +27,7 @@ struct pl_link {
     void *user;
     bool (*handshake_waits)(const void *user);
     uint64_t due_ms; /* to be open by then */
+    uint64_t heard_ms; /* its last response, or the first request after it was idle */
     bool closing;    /* pl_link_close was called */
     bool quiet;      /* poll() has found nothing to read since the last step */
 };
@@ -55,10 +56,21 @@ pl_err pl_client_new(struct pl_client **out, struct pl_crypto *c)
     return PL_OK;
 }
 
-void pl_client_set_crypto(struct pl_client *cl, struct pl_crypto *c) { cl->crypto = c; }
-
 /* ---- Links ------------------------------------------------------------------------------------
  */
+
+static void link_append(struct pl_link *l, struct pl_client *cl)
+{
+    l->client = cl;
+    l->prev = cl->last;
+    l->next = NULL;
+    if (cl->last)
+        cl->last->next = l;
+    else
+        cl->first = l;
+    cl->last = l;
+    cl->links++;
+}
 
 static void link_remove(struct pl_link *l)
 {
@@ -102,7 +114,9 @@ void pl_client_free(struct pl_client *cl)
 static void on_response(void *arg, uint32_t stream, const struct pl_response *r, pl_err why)
 {
     struct pl_link *l = arg;
-    l->events->on_response(l, stream, r, why);
+    l->heard_ms = pl_net_now_ms();
+    if (l->events->on_response)
+        l->events->on_response(l, stream, r, why);
 }
 
 static const struct pl_h2_events h2_events = {.on_response = on_response};
@@ -135,7 +149,6 @@ pl_err pl_link_open(struct pl_client *cl, struct pl_link **out, const struct pl_
     *out = NULL;
     struct pl_link *l = calloc(1, sizeof(*l));
     PL_REQUIRE(l, NO_MEMORY);
-    l->client = cl;
     l->events = cfg->events;
     l->user = cfg->user;
     l->handshake_waits = cfg->handshake_waits;
@@ -152,13 +165,7 @@ pl_err pl_link_open(struct pl_client *cl, struct pl_link **out, const struct pl_
         free(l);
         return e;
     }
-    l->prev = cl->last;
-    if (cl->last)
-        cl->last->next = l;
-    else
-        cl->first = l;
-    cl->last = l;
-    cl->links++;
+    link_append(l, cl);
     *out = l;
     return PL_OK;
 }
@@ -175,6 +182,43 @@ void pl_link_hand_over(struct pl_link *l, const struct pl_link_events *events, v
     l->events = events;
     l->user = user;
     l->handshake_waits = NULL;
+}
+
+bool pl_link_settle(struct pl_link *l)
+{
+    struct pl_h2 *h2 = l->wire.h2;
+    if (l->closing || (h2 && pl_h2_is_shut(h2)))
+        return false;
+    if (h2 && pl_h2_waiting(h2) &&
+        pl_wire_flush(&l->wire, l->client->scratch, pl_net_now_ms()) != PL_OK)
+        return false;
+    return !wire_blocked(&l->wire) && !(h2 && pl_h2_waiting(h2));
+}
+
+void pl_link_move(struct pl_link *l, struct pl_client *to, unsigned connect_ms)
+{
+    link_remove(l);
+    link_append(l, to);
+    pl_tls_set_crypto(l->wire.tls, to->crypto);
+    if (l->wire.h2)
+        pl_h2_set_pool(l->wire.h2, &to->pool);
+    l->due_ms = pl_net_now_ms() + connect_ms;
+    l->quiet = false;
+}
+
+void pl_link_forget_requests(struct pl_link *l) { pl_h2_forget_requests(l->wire.h2); }
+
+uint64_t pl_link_waited_ms(const struct pl_link *l)
+{
+    return pl_h2_open_streams(l->wire.h2) ? pl_net_now_ms() - l->heard_ms : 0;
+}
+
+void pl_link_disown(struct pl_link *l)
+{
+    if (l->wire.fd >= 0)
+        close(l->wire.fd);
+    l->wire.fd = -1;
+    l->closing = true;
 }
 
 void *pl_link_user(const struct pl_link *l) { return l->user; }
@@ -194,7 +238,10 @@ pl_err pl_link_request(struct pl_link *l, uint32_t *out_stream, const struct pl_
                        unsigned deadline_ms)
 {
     PL_REQUIRE(l->wire.h2 && !l->closing, NET_CLOSED);
-    return pl_h2_request(l->wire.h2, out_stream, r, pl_net_now_ms() + deadline_ms);
+    const uint64_t now_ms = pl_net_now_ms();
+    if (pl_h2_open_streams(l->wire.h2) == 0)
+        l->heard_ms = now_ms;
+    return pl_h2_request(l->wire.h2, out_stream, r, now_ms + deadline_ms);
 }
 
 /* ---- Steps ------------------------------------------------------------------------------------
@@ -266,15 +313,23 @@ static pl_err step(struct pl_link *l, uint64_t now_ms)
     return PL_OK;
 }
 
+/* Returns the next link, which may be one that the events of this one have opened. */
+static struct pl_link *step_or_end(struct pl_link *l, uint64_t now_ms)
+{
+    const pl_err e = l->closing ? PL_OK : step(l, now_ms);
+    struct pl_link *next = l->next;
+    if (e != PL_OK || l->closing)
+        link_end(l, l->closing ? PL_OK : e);
+    return next;
+}
+
+void pl_link_step(struct pl_link *l) { (void)step_or_end(l, pl_net_now_ms()); }
+
 void pl_client_step(struct pl_client *cl)
 {
-    uint64_t now = pl_net_now_ms();
-    for (struct pl_link *l = cl->first, *next; l; l = next) {
-        pl_err e = l->closing ? PL_OK : step(l, now);
-        next = l->next; /* links opened by events of this one are stepped too */
-        if (e != PL_OK || l->closing)
-            link_end(l, l->closing ? PL_OK : e);
-    }
+    const uint64_t now = pl_net_now_ms();
+    for (struct pl_link *l = cl->first; l;)
+        l = step_or_end(l, now);
 }
 
 static uint64_t next_ms(const struct pl_link *l)

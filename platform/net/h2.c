@@ -497,6 +497,26 @@ uint64_t pl_h2_weight(const struct pl_h2 *h, uint64_t now_ms)
     return h->body_bytes * (now_ms - born_ms + 1);
 }
 
+/* No stream is reset, since a server lets a client do that only so often. */
+void pl_h2_forget_requests(struct pl_h2 *h)
+{
+    for (struct h2_stream *s = h->first; s; s = s->next) {
+        s->told = true;
+        s->refused = PL_FAIL(NET_CANCELLED);
+        s->due_ms = UINT64_MAX;
+        pl_h2_block_drop(h, &s->in);
+    }
+}
+
+void pl_h2_set_pool(struct pl_h2 *h, struct pl_h2_pool *pool)
+{
+    h->cfg.pool->used -= h->body_bytes;
+    pool->used += h->body_bytes;
+    h->cfg.pool = pool;
+}
+
+bool pl_h2_is_shut(const struct pl_h2 *h) { return h->shut; }
+
 void pl_h2_shutdown(struct pl_h2 *h)
 {
     if (h->shut || h->err != PL_OK)

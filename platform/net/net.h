@@ -200,8 +200,6 @@ struct pl_link_events {
 };
 
 PL_CHECKED pl_err pl_client_new(struct pl_client **out, struct pl_crypto *c);
-/* For a loop that moves to another thread. None of its links may be in a handshake. */
-void pl_client_set_crypto(struct pl_client *cl, struct pl_crypto *c);
 void pl_client_free(struct pl_client *cl); /* closes what is open, with events. NULL allowed */
 
 struct pl_link_config {
@@ -223,6 +221,20 @@ void pl_link_close(struct pl_link *l); /* requests in flight end with NET_CLOSED
 void *pl_link_user(const struct pl_link *l);
 /* Who is told from now on. */
 void pl_link_hand_over(struct pl_link *l, const struct pl_link_events *events, void *user);
+/* Sends what is queued, outside the link's events. Returns whether it can now be left alone and
+ * used later: it has nothing more to send, and neither side has begun to close it. */
+bool pl_link_settle(struct pl_link *l);
+/* Moves it to another loop, outside the events of both. If it is not open yet, it gets connect_ms
+ * more to become so. A loop without a context of its own must not step such a link. */
+void pl_link_move(struct pl_link *l, struct pl_client *to, unsigned connect_ms);
+/* Its open requests get no on_response any more. */
+void pl_link_forget_requests(struct pl_link *l);
+/* For how long it has waited for any response, even to a forgotten request; 0 if none is due. */
+uint64_t pl_link_waited_ms(const struct pl_link *l);
+/* pl_link_close() without a word to the peer, for a link that was inherited through fork(). */
+void pl_link_disown(struct pl_link *l);
+/* pl_client_step() for this link alone. */
+void pl_link_step(struct pl_link *l);
 const struct pl_tls_peer *pl_link_peer(const struct pl_link *l);
 PL_CHECKED pl_err pl_link_begin_session(struct pl_link *l, struct pl_session_state *out);
 /* The newest session for resumption, the caller's to keep and free; NULL: none (yet). */

@@ -78,9 +78,9 @@ struct pl_tls {
     enum pl_tls_state state;
     pl_err err; /* what a callback found; PL_OK: nothing */
     struct pl_tls_peer peer;
-    uint8_t *leaf; /* until pl_tls_open, with its chain */
+    uint8_t *leaf; /* with its chain; a server has it until pl_tls_open */
     struct pl_span chain[PL_TLS_CHAIN_MAX];
-    struct pl_ratls *cert;   /* until pl_tls_open */
+    struct pl_ratls *cert;   /* likewise */
     struct pl_span *in;      /* during a call */
     struct pl_wr *out;       /* during a call */
     SSL_SESSION *ticket;     /* clients: the newest */

@@ -151,6 +151,8 @@ void pl_tls_free(struct pl_tls *t)
     free(t);
 }
 
+void pl_tls_set_crypto(struct pl_tls *t, struct pl_crypto *c) { t->crypto = c; }
+
 pl_err pl_tls_set_server_name(struct pl_tls *t, const char *host)
 {
     char *name = (char *)(uintptr_t)host; /* the macro casts away const; the name is copied */
@@ -268,7 +270,8 @@ pl_err pl_tls_handshake(struct pl_tls *t, struct pl_span *in, struct pl_wr *out)
 pl_err pl_tls_open(struct pl_tls *t, struct pl_wr *out, bool resumable)
 {
     PL_ASSERT(t->state == PL_TLS_VERDICT);
-    drop_leaf(t);
+    if (t->ctx->cfg.server)
+        drop_leaf(t);
     t->state = PL_TLS_OPEN;
     if (!resumable || !t->ctx->cfg.server || t->peer.resumed)
         return PL_OK;

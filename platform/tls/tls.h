@@ -117,11 +117,11 @@ struct pl_tls_peer {
         claims_sha256[PL_SHA256_BYTES]; /* of its evidence's claims, for bindings; zeros: none */
     bool evidence;                      /* the leaf carries evidence (judged by nobody yet) */
     int64_t not_before_s, not_after_s;
-    /* Until pl_tls_open: the leaf and what was parsed from it. Empty and NULL when a server resumes
-     * (the verdict is inherited by leaf_sha256) and after pl_tls_open. */
+    /* The leaf and what was parsed from it. Empty and NULL when a server resumes (the verdict is
+     * inherited by leaf_sha256), and at a server after pl_tls_open. */
     struct pl_span leaf;
     const struct pl_ratls *cert;
-    /* Until pl_tls_open, of a leaf that did not sign itself: it and what came behind it. */
+    /* Likewise, of a leaf that did not sign itself: it and what came behind it. */
     const struct pl_span *chain;
     size_t chained; /* 0: it signed itself */
 };
@@ -136,6 +136,8 @@ PL_CHECKED pl_err pl_tls_new(struct pl_tls **out, struct pl_tls_ctx *ctx, struct
 /* Keeps the session resumable when the connection was open. NULL allowed. */
 void pl_tls_free(struct pl_tls *t);
 
+/* For a connection that moves to another thread. */
+void pl_tls_set_crypto(struct pl_tls *t, struct pl_crypto *c);
 /* Client, before the handshake: sends this host name as SNI (RFC 6066 3). */
 PL_CHECKED pl_err pl_tls_set_server_name(struct pl_tls *t, const char *host);
 /* From VERDICT on: did the client choose HTTP/2? False only with pl_tls_config.http1. */

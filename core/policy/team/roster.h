@@ -230,6 +230,15 @@ PL_CHECKED pl_err pl_chain_copy(struct pl_chain *out, const struct pl_chain *cha
 /* Appends a roster_chain with the rosters from this index on: one, and more while they fit. */
 PL_CHECKED pl_err pl_chain_write(struct pl_wr *out, const struct pl_chain *chain, size_t from,
                                  size_t bytes);
+/* A roster's entity tag, which is its digest in hex and in quotes. */
+enum { PL_ROSTER_TAG_SIZE = 67 };
+void pl_roster_tag(char out[static PL_ROSTER_TAG_SIZE], const struct pl_roster *r);
+/* Appends a vault's answer to a client that has the roster with this serial: the rosters from that
+ * one on, or the newest alone. If `known` is the tag of the newest, it is PL_ROSTER_UNCHANGED.
+ * ROSTER_NONE. */
+#define PL_ROSTER_UNCHANGED "{\"rosters\":[]}"
+PL_CHECKED pl_err pl_chain_answer(struct pl_wr *out, const struct pl_chain *chain, uint64_t serial,
+                                  struct pl_span known, size_t bytes);
 bool pl_chain_has_basis(const struct pl_chain *chain, const uint8_t basis[static 32]);
 /* The index of the first roster with at least this serial; chain->n if there is none. */
 size_t pl_chain_from(const struct pl_chain *chain, uint64_t serial);

@@ -196,6 +196,27 @@ pl_err pl_chain_write(struct pl_wr *out, const struct pl_chain *chain, size_t fr
     return pl_wr_end(out);
 }
 
+void pl_roster_tag(char out[static PL_ROSTER_TAG_SIZE], const struct pl_roster *r)
+{
+    out[0] = '"';
+    pl_hex(out + 1, PL_ARR(r->sha256));
+    memcpy(out + PL_ROSTER_TAG_SIZE - 2, "\"", 2);
+}
+
+pl_err pl_chain_answer(struct pl_wr *out, const struct pl_chain *chain, uint64_t serial,
+                       struct pl_span known, size_t bytes)
+{
+    char newest[PL_ROSTER_TAG_SIZE];
+    PL_REQUIRE(chain->n, ROSTER_NONE);
+    pl_roster_tag(newest, pl_chain_head(chain));
+    if (pl_span_is(known, newest)) {
+        pl_wr_str(out, PL_ROSTER_UNCHANGED);
+        return pl_wr_end(out);
+    }
+    const size_t at = pl_chain_from(chain, serial);
+    return pl_chain_write(out, chain, at < chain->n ? at : at - 1, bytes);
+}
+
 void pl_chain_free(struct pl_chain *chain)
 {
     for (size_t i = 0; i < chain->n; i++)

@@ -1,7 +1,7 @@
 /* A step of a ceremony in the request pipeline, and the signatures on its messages. */
 #include "vault/member/ceremony.h"
 #include "api/api.h"
-#include "crypto/remembering.h"
+#include "crypto/verified.h"
 #include "policy/params.h"
 
 #include <string.h>

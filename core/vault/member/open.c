@@ -1,5 +1,5 @@
 /* The first step of a ceremony: everything about the terms that one vault can check. */
-#include "crypto/remembering.h"
+#include "crypto/verified.h"
 #include "policy/transfer.h"
 #include "policy/backup/unlock.h"
 #include "threshold/dkg.h"

@@ -1,7 +1,7 @@
 /* Imports sealed with HPKE. An import key is derived from the vault's generation, or else its root,
  * and from its own expiry. So the vault stores nothing for it, and it survives restarts. */
 #include "crypto/hpke.h"
-#include "crypto/remembering.h"
+#include "crypto/verified.h"
 #include "policy/params.h"
 #include "vault/ops/ops.h"
 

@@ -1,0 +1,23 @@
+/* Verifying a recurring signature once. Timing shows what has been seen before, so this is only for
+ * public documents, such as rosters, collateral and the offers of other vaults. */
+#ifndef PL_CRYPTO_VERIFIED_H
+#define PL_CRYPTO_VERIFIED_H
+
+#include "crypto/crypto.h"
+
+enum { PL_VERIFIED_SETS = 512, PL_VERIFIED_WAYS = 8 };
+
+/* The SHA-256 digests of all inputs of verifications that have succeeded. It is empty when zeroed.
+ * Threads may share it without a lock: a slot that two of them write at once holds no digest whose
+ * input anybody knows. */
+struct pl_verified {
+    _Atomic uint64_t slot[PL_VERIFIED_SETS][PL_VERIFIED_WAYS][4];
+};
+
+/* Makes pl_p256_verify(), pl_pub_verify() and pl_spki_verify() record their successes in `set`, and
+ * accept the same inputs again without the arithmetic. The set must outlive the context. */
+void pl_crypto_remember_in(struct pl_crypto *c, struct pl_verified *set);
+/* Such a context for a server: `c` if it has a set, and otherwise one that `c` owns. NO_MEMORY. */
+PL_CHECKED pl_err pl_crypto_remembering(struct pl_crypto *c, struct pl_crypto **out);
+
+#endif
