@@ -53,6 +53,11 @@ test('client_rules', executable('test_client_rules',
     'test_identities.c', 'test_placing.c', 'test_resharing.c', 'test_splitting.c', 'test_vault_lists.c',
   link_args: ',--wrap='.join('-Wl', 'pl_anchor_follow', 'pl_app_renew', 'pl_custody_keep_descriptor',
     'pl_custody_verify', 'pl_hsm_key_close', 'pl_hsm_key_open', 'pl_hsm_place', 'pl_hsm_refresh_start',
-    'pl_keys_status', 'pl_link_hand_over', 'pl_recover', 'pl_session_match', 'pl_sync_has_pins', 'pl_update_owner',
+    'pl_keys_status', 'pl_pool_drop', 'pl_recover', 'pl_session_match', 'pl_sync_has_pins', 'pl_update_owner',
     'pl_update_read'),
   kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)
+test('client_pool', executable('test_client_pool', 'test_pool.c',
+  link_args: ',--wrap='.join('-Wl', 'getpid', 'pl_link_close', 'pl_link_disown', 'pl_link_forget_requests',
+    'pl_link_hand_over', 'pl_link_move', 'pl_link_settle', 'pl_link_step', 'pl_link_user', 'pl_link_waited_ms',
+    'pl_session_match'),
+  kwargs: rows_args), suite: 'unit', protocol: 'tap')

@@ -14,7 +14,7 @@ static struct pl_exchange call;
 static struct pl_spread spread;
 static struct pl_fan opening;
 static pl_err evidence, outcome;
-static bool refreshes, has_new_collateral;
+static bool refreshes, has_new_collateral, has_dropped;
 
 MOCK(pl_err, pl_session_match,
      (const struct pl_claims *claims, struct pl_session_profiles any, struct pl_interval now,
@@ -35,6 +35,8 @@ MOCK(void, pl_app_renew, (struct pl_app * app))
     static max_align_t renewed;
     app->trust = has_new_collateral ? (void *)&renewed : NULL;
 }
+
+MOCK(void, pl_pool_drop, (struct pl_app *, const char *)) { has_dropped = true; }
 
 static void on_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
@@ -67,7 +69,7 @@ static void begin(void)
     opening = (struct pl_fan){.app = &client.app, .anchor = &client.anchor};
     evidence = PL_OK;
     outcome = NULL;
-    refreshes = has_new_collateral = false;
+    refreshes = has_new_collateral = has_dropped = false;
 }
 
 static pl_err accepts(void)
@@ -105,41 +107,6 @@ TEST(the_list_is_read_every_hour_or_if_watched_every_eight_seconds)
         atomic_fetch_sub(&client.hsm.attempted_ms, 7999), is_kept() && !refreshes);
     ROW(begin(), atomic_store(&channels.watches_list, true),
         atomic_fetch_sub(&client.hsm.attempted_ms, 8000), is_kept() && refreshes);
-}
-
-MOCK(void, pl_link_hand_over, (struct pl_link * l, const struct pl_link_events *events, void *user))
-{
-    (void)l, (void)events, (void)user;
-}
-
-static void keep_for_next_call(int64_t age_ms)
-{
-    static max_align_t link;
-    begin();
-    CHECK(pl_kept_put(&(struct pl_vc){.fan = &opening,
-                                      .place = copy->place,
-                                      .link = (void *)&link,
-                                      .born_ms = NOW_MS - age_ms,
-                                      .state = PL_VC_DONE,
-                                      .session.step = PL_SESSION_BOUND}));
-}
-
-static bool is_taken(void)
-{
-    const bool taken = pl_kept_take(&(struct pl_vc){.fan = &opening, .place = copy->place}, NULL);
-    free(client.app.kept);
-    return taken;
-}
-
-TEST(a_later_call_judges_a_kept_connection_again)
-{
-    ROW(keep_for_next_call(0), client.now_ms += MINUTE_MS - 1, is_taken());
-    ROW(keep_for_next_call(0), client.now_ms += MINUTE_MS, !is_taken());
-    ROW(keep_for_next_call(12L * HOUR_MS), !is_taken());
-    ROW(keep_for_next_call(0), evidence = PL_FAIL(PROFILE_TEE), !is_taken());
-    ROW(keep_for_next_call(0), client.list.m.vaults.n = 0, !is_taken());
-    ROW(keep_for_next_call(0), opening.by_client_key = true, !is_taken());
-    ROW(keep_for_next_call(0), copy->place = copy[1].place, !is_taken());
 }
 
 /* The vault's evidence names no generation. */
@@ -189,6 +156,28 @@ TEST(a_replicas_refusal_is_final_and_no_request_acts_twice)
     ROW(begin(), call.repeatable = true, is_sent_again() && can_move(&call));
     ROW(begin(), call.repeatable = true, call.repeats = 3, !is_sent_again());
     ROW(begin(), !await_room(&channels, &call, PL_FAIL(NET_UNANSWERED)));
+}
+
+/* The call is cancelled when the vault has been silent for this long. */
+static bool outlasts_cancelled_call(int64_t silent_ms)
+{
+    call.cancelled = true;
+    connection->stream[connection->streams++].exchange = &call;
+    connection->heard_ms = NOW_MS - silent_ms;
+    review_streams(connection, NOW_MS);
+    CHECK(FAILS(outcome, NET_DEADLINE) && has_dropped == connection->retired);
+    return is_idle(connection);
+}
+
+TEST(only_a_broken_connection_is_given_up_and_the_idle_ones_to_that_vault_with_it)
+{
+    static struct pl_silence silence;
+    ROW(begin(), channel->silence = &silence, outlasts_cancelled_call(999));
+    review_streams(connection, NOW_MS + 1);
+    CHECK(connection->retired && has_dropped);
+    ROW(begin(), channel->silence = &silence, !outlasts_cancelled_call(1000));
+    ROW(begin(), !is_sent_again() && connection->retired && has_dropped);
+    ROW(begin(), connection->stream[connection->streams++].exchange = &call, !is_idle(connection));
 }
 
 static void busy(void)

@@ -1,6 +1,8 @@
 #include "test.h"
 #include "base/der.h"
+#include "crypto/internal.h"
 #include "crypto/signer.h"
+#include "crypto/verified.h"
 
 #include <string.h>
 
@@ -144,13 +146,13 @@ TEST(a_kept_signature_is_accepted_for_its_own_inputs_only)
 {
     struct pl_crypto *keeps;
     uint8_t seed[48], priv[32], pub[64], other[64], digest[32], sig[64], zeros[64] = {0};
-    NEED(CHECK_OK(pl_crypto_new(&keeps)) && CHECK_OK(pl_p256_keep_verified(keeps)));
+    NEED(CHECK_OK(pl_crypto_remembering(c, &keeps)));
     CHECK_ERR(pl_p256_verify(keeps, zeros, zeros, zeros), KEY_FORMAT); /* like an unused slot */
     test_fill(seed, sizeof(seed), 1);
     CHECK_OK(pl_p256_make(c, priv, other, seed));
     test_fill(seed, sizeof(seed), 2);
     CHECK_OK(pl_p256_make(c, priv, pub, seed));
-    for (unsigned i = 0; i < 70; i++) { /* more than are kept */
+    for (unsigned i = 0; i < 70; i++) {
         test_fill(digest, sizeof(digest), i);
         CHECK_OK(pl_p256_sign(c, sig, priv, digest));
         CHECK_OK(pl_p256_verify(keeps, pub, digest, sig));
@@ -163,7 +165,50 @@ TEST(a_kept_signature_is_accepted_for_its_own_inputs_only)
         digest[i % 32] ^= 1;
         CHECK_ERR(pl_p256_verify(keeps, pub, digest, sig), SIGNATURE);
     }
-    pl_crypto_free(keeps);
+}
+
+static unsigned verifications;
+
+static pl_err verify_even(struct pl_crypto *, const struct pl_signed *s)
+{
+    verifications++;
+    return s->message.p[0] % 2 ? PL_FAIL(SIGNATURE) : PL_OK;
+}
+
+static bool is_verified_again(struct pl_crypto *context, struct pl_signed s)
+{
+    const unsigned before = verifications;
+    CHECK((pl_verify_once(context, &s, verify_even) == PL_OK) == (s.message.p[0] % 2 == 0));
+    return verifications != before;
+}
+
+TEST(contexts_that_share_a_set_verify_the_same_inputs_once)
+{
+    static struct pl_verified set;
+    struct pl_crypto *one PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_crypto *other PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    NEED(CHECK_OK(pl_crypto_new(&one)) && CHECK_OK(pl_crypto_new(&other)));
+    const struct pl_signed first = {PL_SIG_ED25519, PL_LIT("key"), PL_LIT("22"), PL_LIT("sig")};
+    const struct pl_signed others[] = {
+        {PL_SIG_RSA_SHA256, first.key, first.message, first.sig},
+        {first.alg, PL_LIT("kez"), first.message, first.sig},
+        {first.alg, first.key, PL_LIT("24"), first.sig},
+        {first.alg, first.key, first.message, PL_LIT("sih")},
+        {first.alg, PL_LIT("keys"), first.message, PL_LIT("ig")},
+        {first.alg, first.key, PL_LIT("2"), PL_LIT("sig2")},
+    };
+    CHECK(is_verified_again(one, first) && is_verified_again(one, first));
+    pl_crypto_remember_in(one, &set);
+    pl_crypto_remember_in(other, &set);
+    CHECK(is_verified_again(one, first) && !is_verified_again(other, first));
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+        CHECK(is_verified_again(other, others[i]) && !is_verified_again(one, others[i]));
+    /* Twice as many pass as the set holds, and no failure is ever remembered. */
+    for (uint32_t i = 0; i < 4 * PL_VERIFIED_SETS * PL_VERIFIED_WAYS; i++) {
+        const uint8_t message[] = {(uint8_t)i, (uint8_t)(i >> 8), 0};
+        const struct pl_signed s = {first.alg, first.key, PL_ARR(message), first.sig};
+        NEED(CHECK(is_verified_again(one, s) && is_verified_again(other, s) == (i % 2 == 1)));
+    }
 }
 
 static const enum pl_pub_type types[] = {PL_PUB_P256, PL_PUB_ED25519};
