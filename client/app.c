@@ -3,13 +3,14 @@
 #include "client/base/common.h"
 #include "client/hsm/pool.h"
 #include "client/identity/chain.h"
+#include "crypto/verified.h"
 #include "platform/input/input.h"
 #include "client/internal.h"
 #include "client/identity/signing_key.h"
 #include "platform/memory_limit.h"
 #include "pleiad/approval.h"
 #include "policy/team/roster.h"
-#include "private/verified.h"
+#include "private/connections.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,9 @@
 enum { PEM_BYTES = 16 * 1024 };
 
 static _Thread_local char open_detail[512];
+
+/* A client meets the same rosters, collateral and statements in many contexts. */
+struct pl_verified pl_verified_by_client;
 
 static void warn_on_standard_error(const char *text)
 {
@@ -203,6 +207,7 @@ pl_err pl_app_make_client_key(struct pl_app *app)
     if (app->own_key)
         return PL_OK;
     PL_REQUIRE(!app->busy, WORK_BUSY);
+    PL_ASSERT(!app->opened_client);
     PL_TRY(pl_app_make_key(app, app->key));
     PL_TRY(pl_priv_public(app->crypto, &pub, app->key));
     PL_TRY(pl_pub_sha256(app->crypto, app->spki_sha256, &pub));
@@ -232,20 +237,34 @@ static pl_err open_tee(struct pl_app *app, const struct pl_app_config *cfg)
     return e;
 }
 
+static pl_err use_opened_key(struct pl_app *app)
+{
+    *app->key = *pl_signing_priv(app->opened_client);
+    memcpy(app->spki_sha256, app->opened_client->sha256, sizeof(app->spki_sha256));
+    app->leaf = pl_wr_heap(PL_TLS_CHAIN_MAX * PEM_BYTES);
+    return pl_identity_chain(&app->leaf, &app->leaf_to_s, app->crypto, app->opened_client,
+                             pl_app_now());
+}
+
 static pl_err open_key(struct pl_app *app, const char *path)
 {
     if (!path)
         return PL_OK;
     PL_TRY(open_named_key(app, &app->opened_client, path, false));
-    *app->key = *pl_signing_priv(app->opened_client);
     app->own_key = true;
-    memcpy(app->spki_sha256, app->opened_client->sha256, sizeof(app->spki_sha256));
-    app->leaf = pl_wr_heap(PL_TLS_CHAIN_MAX * PEM_BYTES);
-    const pl_err e = pl_identity_chain(&app->leaf, &app->leaf_to_s, app->crypto, app->opened_client,
-                                       pl_app_now());
+    const pl_err e = use_opened_key(app);
     if (e != PL_OK)
         pl_app_say(app, path, pl_hsm_detail());
     return e;
+}
+
+void pl_app_read_as(struct pl_app *app, const char *key_name)
+{
+    PL_ASSERT(!app->own_key && !app->opened_client);
+    app->reads_with_key =
+        pl_identity_open_unlocked(&app->opened_client, app->crypto, key_name) == PL_OK &&
+        use_opened_key(app) == PL_OK;
+    pl_failure_clear();
 }
 
 /* The channel speaks with the owner's key of each vault, which is of the root's type. */
@@ -282,7 +301,6 @@ static pl_err open_app(struct pl_app *app, const struct pl_app_config *cfg)
 {
     PL_TRY(open_tee(app, cfg));
     PL_TRY(pl_crypto_new(&app->crypto));
-    pl_remember_verified(app->crypto);
     PL_TRY(pl_locked_map(&app->locked, PL_APP_SECRETS + 4096));
     app->secrets = pl_locked_arena(&app->locked);
     app->key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, 2 * sizeof(*app->key));

@@ -65,6 +65,7 @@ struct pl_app {
     int64_t leaf_to_s;       /* it is good until then */
     bool own_key;            /* from a file, for all connections */
     uint8_t spki_sha256[32]; /* of that one */
+    bool reads_with_key;     /* it has all of the above except own_key; see pl_app_read_as() */
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
     uint8_t owner_sha256[32]; /* of its SPKI */
     char *owner_file;
@@ -238,6 +239,7 @@ enum pl_vc_state {
 /* How a connection was made, which stays with it from call to call; see client/hsm/pool.h. */
 struct pl_link_terms {
     uint8_t caller[32], trust[32]; /* digests of who has made it, and of what has verified it */
+    bool needs_maker; /* until it is bound, it needs its maker's TEE or a key that is held elsewhere */
     int64_t took_ms;               /* until it was first ready */
 };
 
@@ -312,6 +314,7 @@ struct pl_fan {
     bool inspects;                  /* see PL_AS_INSPECTOR */
     bool accepts_unlisted;          /* see PL_AS_SURVEYOR */
     bool probes; /* it tests whether a vault can be reached, so no earlier connection will do */
+    bool reads_public; /* it asks nothing that depends on who calls */
     bool verifies_later; /* see pl_vc_open_unverified() */
     bool tolerates_refusals;        /* a refusal is only counted, and its vault is done */
     unsigned refusals;

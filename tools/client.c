@@ -3,6 +3,7 @@
 #include "pleiad/key.h"
 #include "platform/input/input.h"
 #include "pleiad/team.h"
+#include "private/connections.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,15 @@ static pl_err open_app(struct pl_app **out, const struct tool_home *h, struct pl
 pl_err tool_app(struct pl_app **out, const struct tool_home *h, bool tee)
 {
     return open_app(out, h, (struct pl_app_config){.no_tee = !tee});
+}
+
+pl_err tool_reader(struct pl_app **out, const struct tool_home *h)
+{
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(tool_app(out, h, false));
+    if (pl_team_is_folder(h->dir) && pl_folder_key_name(key, h->dir) == PL_OK)
+        pl_app_read_as(*out, key);
+    return PL_OK;
 }
 
 pl_err tool_caller(struct pl_app **out, const struct tool_home *h, bool owner,

@@ -251,13 +251,14 @@ void pl_pool_drop(struct pl_app *app, const char *endpoint)
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
 
-/* An observer shows no owner's key to a new vault, but may use a connection that has shown it. */
+/* A caller without a key may read public documents on any connection that it can complete. */
 static bool has_identity(const struct idle *idle, const struct pl_vc *vc)
 {
     if (memcmp(idle->terms.caller, vc->terms.caller, sizeof(vc->terms.caller)) == 0)
         return true;
-    return !vc->fan->anchor && !vc->fan->by_client_key && idle->state != PL_VC_CONNECTING &&
-           pl_link_terms_are_owners(&idle->terms, vc->fan->app, idle->place.vault_id);
+    return vc->fan->reads_public && vc->caller.key == PL_KEY_OF_NOBODY &&
+           (pl_session_bound(&idle->session) == PL_OK ||
+            !(idle->terms.needs_maker || vc->terms.needs_maker));
 }
 
 /* An address may have passed to another vault, so only a recent connection tells who is there. No

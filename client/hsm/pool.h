@@ -45,9 +45,6 @@ PL_CHECKED pl_err pl_pool_attested_key(struct pl_priv *out, struct pl_app *app,
 
 /* Chooses the key with which the fan connects to the vault, and sets vc->terms.caller. */
 PL_CHECKED pl_err pl_link_terms_set_caller(struct pl_vc *vc);
-/* Whether a connection to this vault was made with the app's owner's key there. */
-bool pl_link_terms_are_owners(const struct pl_link_terms *terms, const struct pl_app *app,
-                         const uint8_t vault_id[static 32]);
 /* Sets terms->trust to what the app now verifies evidence of this TEE with. */
 PL_CHECKED pl_err pl_link_terms_set_trust(struct pl_link_terms *terms, struct pl_app *app, enum pl_tee tee);
 bool pl_link_terms_have_trust(const struct pl_link_terms *terms, struct pl_app *app, enum pl_tee tee);

@@ -253,7 +253,7 @@ static pl_err run_as(struct pl_round *r, struct pl_app *app, const struct pl_anc
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_hsm *hsm = app->locked_in;
-    if (app->owner_connects && r->as == PL_AS_CALLER)
+    if (app->owner_connects && (r->as == PL_AS_CALLER || r->as == PL_AS_READER))
         r->as = PL_AS_OWNER;
     if (app->no_redial)
         r->need = 0;

@@ -8,7 +8,7 @@
 
 enum { TRUST_BYTES = 1 << 20 };
 
-static pl_err digest_caller(uint8_t out[static 32], const struct pl_app *app,
+static pl_err digest_caller(struct pl_link_terms *out, const struct pl_app *app,
                             const struct pl_link_key *caller)
 {
     const struct pl_tls_signer *signer = NULL;
@@ -25,7 +25,8 @@ static pl_err digest_caller(uint8_t out[static 32], const struct pl_app *app,
     const uintptr_t head[] = {caller->key, app->tee != NULL, (uintptr_t)signer};
     const struct pl_span parts[] = {pl_span(head, sizeof(head)), PL_ARR(caller->salt), key,
                                     certificates};
-    return pl_sha256(app->crypto, out, parts, sizeof(parts) / sizeof(*parts));
+    out->needs_maker = signer || app->tee;
+    return pl_sha256(app->crypto, out->caller, parts, sizeof(parts) / sizeof(*parts));
 }
 
 /* A sole owner has another key at each vault, and so has none for a vault that is not known yet. */
@@ -34,7 +35,7 @@ static pl_err choose_caller(struct pl_link_key *out, const struct pl_vc *vc)
     struct pl_app *app = vc->fan->app;
     const uint8_t *vault_id = vc->fan->anchor ? vc->place.vault_id : NULL;
     *out = (struct pl_link_key){.key = PL_KEY_OF_NOBODY};
-    if (vc->fan->by_client_key) {
+    if (vc->fan->by_client_key || (vc->fan->reads_public && app->reads_with_key)) {
         out->key = PL_KEY_OF_CLIENT;
     } else if (app->owner && app->is_customers) {
         out->key = PL_KEY_OF_OWNER;
@@ -51,17 +52,7 @@ static pl_err choose_caller(struct pl_link_key *out, const struct pl_vc *vc)
 pl_err pl_link_terms_set_caller(struct pl_vc *vc)
 {
     PL_TRY(choose_caller(&vc->caller, vc));
-    return digest_caller(vc->terms.caller, vc->fan->app, &vc->caller);
-}
-
-bool pl_link_terms_are_owners(const struct pl_link_terms *terms, const struct pl_app *app,
-                         const uint8_t vault_id[static 32])
-{
-    struct pl_link_key owner = {.key = PL_KEY_OF_OWNER};
-    uint8_t digest[32];
-    memcpy(owner.salt, vault_id, sizeof(owner.salt));
-    return app->owner && digest_caller(digest, app, &owner) == PL_OK &&
-           memcmp(digest, terms->caller, sizeof(digest)) == 0;
+    return digest_caller(&vc->terms, vc->fan->app, &vc->caller);
 }
 
 static pl_err append_digest(struct pl_wr *out, struct pl_crypto *c, struct pl_span kind,

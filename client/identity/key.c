@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum need { ANY_KEY, PRIVATE_BYTES, PUBLIC_HALF };
+enum need { ANY_KEY, PRIVATE_BYTES, PUBLIC_HALF, UNLOCKED };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct pl_signing_key *open_keys;
@@ -244,6 +244,8 @@ static pl_err open_named(struct pl_signing_key **out, struct pl_crypto *c, const
     PL_TRY(identify(source, &file, c, name));
     struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = find_open(source);
     if (!key) {
+        PL_REQUIRE(need != UNLOCKED || pl_span_contains(pl_wr_span(&file), "-BEGIN PRIVATE KEY-"),
+                   IMPORT_PASSPHRASE);
         PL_TRY(new_key(&key));
         memcpy(key->source, source, sizeof(source));
         PL_TRY(open_first_time(key, c, &file, name, need));
@@ -262,6 +264,11 @@ pl_err pl_identity_open(struct pl_signing_key **out, struct pl_crypto *c, const 
                         bool in_memory)
 {
     return open_named(out, c, name, in_memory ? PRIVATE_BYTES : ANY_KEY);
+}
+
+pl_err pl_identity_open_unlocked(struct pl_signing_key **out, struct pl_crypto *c, const char *name)
+{
+    return open_named(out, c, name, UNLOCKED);
 }
 
 static pl_err enter_and_open(struct pl_signing_key **out, const char *name, enum need need)

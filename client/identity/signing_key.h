@@ -40,6 +40,11 @@ struct pl_signing_key {
 PL_CHECKED pl_err pl_identity_open(struct pl_signing_key **out, struct pl_crypto *c,
                                    const char *name, bool in_memory);
 
+/* The same for a key that is open already, or in a file without a passphrase. For any other key it
+ * asks nobody, and fails with IMPORT_PASSPHRASE. */
+PL_CHECKED pl_err pl_identity_open_unlocked(struct pl_signing_key **out, struct pl_crypto *c,
+                                            const char *name);
+
 /* What `raw` of a reference holds. */
 struct pl_key_reference {
     struct pl_tls_signer *signer;

@@ -78,13 +78,15 @@ static void add_rival(struct pl_rivals *rivals, const struct pl_team *team, stru
 pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
 {
     struct delivery *d PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*d));
-    char path[64];
+    char path[64], known[PL_ROSTER_TAG_SIZE];
     PL_REQUIRE(d, NO_MEMORY);
     struct pl_round r PL_CLEANUP(pl_round_free) =
         round_of(d, add_vaults(d, pl_anchor_roster(team->anchor)));
     snprintf(path, sizeof(path), "/v1/team/rosters/%llu", (unsigned long long)team->info.serial);
     r.method = "GET";
     r.path = path;
+    pl_roster_tag(known, pl_anchor_roster(team->anchor));
+    r.if_none_match = known;
     r.deadline_ms = SURVEY_MS;
     *out = (struct pl_rivals){0};
     if (!r.vaults)

@@ -1,5 +1,6 @@
 #include "crypto/internal.h"
 #include "crypto/signer.h"
+#include "crypto/verified.h"
 
 #include <openssl/sha.h>
 #include <sodium.h>
@@ -37,6 +38,7 @@ pl_err pl_crypto_new(struct pl_crypto **out)
         pl_crypto_free(c);
         return PL_FAIL(CRYPTO_INIT);
     }
+    c->verified = &pl_verified_by_client; /* NULL unless the program defines it */
     *out = c;
     return PL_OK;
 }

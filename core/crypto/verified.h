@@ -14,6 +14,10 @@ struct pl_verified {
     _Atomic uint64_t slot[PL_VERIFIED_SETS][PL_VERIFIED_WAYS][4];
 };
 
+/* Every context of a program that defines this set uses it. The client library does, and a vault
+ * does not. */
+[[gnu::weak]] extern struct pl_verified pl_verified_by_client;
+
 /* Makes pl_p256_verify(), pl_pub_verify() and pl_spki_verify() record their successes in `set`, and
  * accept the same inputs again without the arithmetic. The set must outlive the context. */
 void pl_crypto_remember_in(struct pl_crypto *c, struct pl_verified *set);

@@ -8,4 +8,10 @@
 void pl_connections_share(void);
 void pl_connections_end(void);
 
+struct pl_app;
+/* For a new app without a key, in a command that may need this key later. If the key can be opened
+ * without asking anybody, the app presents it when it reads public documents, so that those
+ * connections can serve the later calls. Its other requests stay anonymous. */
+void pl_app_read_as(struct pl_app *app, const char *key_name);
+
 #endif

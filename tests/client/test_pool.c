@@ -218,20 +218,47 @@ TEST(no_call_acts_under_the_identity_of_another)
     ROW(attested(), later.tee = NULL, !is_passed_on());
 }
 
+static void observe(void)
+{
+    taking.anchor = NULL;
+    taking.reads_public = true;
+}
+
 TEST(an_observer_gets_a_recent_connection_and_shows_no_sole_owners_key_to_a_new_vault)
 {
-    ROW(begin(), taking.anchor = NULL, wanted.place.vault_id[0] = 0,
+    ROW(begin(), observe(), wanted.place.vault_id[0] = 0,
         is_passed_on() && wanted.place.vault_id[0] == 1);
-    ROW(begin(), taking.anchor = NULL, made.born_ms -= MINUTE_MS, is_passed_on());
-    ROW(begin(), taking.anchor = NULL, made.born_ms -= MINUTE_MS, wanted.place.vault_id[0] = 0,
+    ROW(begin(), observe(), made.born_ms -= MINUTE_MS, is_passed_on());
+    ROW(begin(), observe(), made.born_ms -= MINUTE_MS, wanted.place.vault_id[0] = 0,
         !is_passed_on());
-    ROW(begin(), taking.anchor = NULL, made.session.bound.latest_s = NOW_S, !is_passed_on());
+    ROW(begin(), observe(), made.session.bound.latest_s = NOW_S, !is_passed_on());
     ROW(begin(), making.anchor = NULL, is_passed_on());
     ROW(attested(), making.anchor = NULL, is_passed_on());
-    ROW(as_owners(), taking.anchor = NULL, is_passed_on());
-    ROW(as_owners(), taking.anchor = NULL, later.owner_sha256[0] = 1, !is_passed_on());
-    ROW(as_owners(), taking.anchor = NULL, made.state = PL_VC_CONNECTING, !is_passed_on());
+    ROW(as_owners(), observe(), is_passed_on());
     ROW(as_owners(), making.anchor = NULL, !is_passed_on() && made.caller.key == PL_KEY_OF_NOBODY);
+}
+
+static void read_without_key(void)
+{
+    begin();
+    taking.by_client_key = false;
+    taking.reads_public = true;
+}
+
+static void leave_unbound(void) { made.session.step = PL_SESSION_LEAF; }
+
+TEST(only_a_reader_without_a_key_borrows_a_connection_and_it_keeps_its_makers_name)
+{
+    static struct pl_tls_signer signer;
+    ROW(read_without_key(), is_passed_on() && memcmp(wanted.terms.caller, made.terms.caller, 32) == 0);
+    ROW(read_without_key(), taking.by_client_key = true, later.spki_sha256[0] = 1, !is_passed_on());
+    ROW(read_without_key(), leave_unbound(), is_passed_on());
+    ROW(read_without_key(), client.app.tee = (void *)&device, is_passed_on());
+    ROW(read_without_key(), client.app.tee = (void *)&device, leave_unbound(), !is_passed_on());
+    ROW(read_without_key(), hold_elsewhere(client_key, &signer), leave_unbound(), !is_passed_on());
+    ROW(read_without_key(), later.tee = (void *)&device, later.owner = owner_key, observe(),
+        leave_unbound(), !is_passed_on());
+    ROW(read_without_key(), trust[1].roots.n = 0, !is_passed_on());
 }
 
 static void with_tpm(void)
@@ -261,7 +288,7 @@ TEST(no_app_relies_on_evidence_that_other_roots_or_collateral_have_verified)
     ROW(with_tpm(), is_passed_on());
     ROW(with_tpm(), later.authorities.n = 1, !is_passed_on());
     ROW(with_tpm(), client.app.authorities.insecure_any = true, !is_passed_on());
-    ROW(begin(), trust[1].roots.n = 0, taking.anchor = NULL, !is_passed_on());
+    ROW(begin(), trust[1].roots.n = 0, observe(), !is_passed_on());
 }
 
 static struct pl_pub attested_key(struct pl_app *app, const char *endpoint, uint8_t vault)

@@ -15,7 +15,7 @@ static pl_err open_folder(struct tool_names *names, const struct tool *t)
         return pl_app_open(&names->app, &(struct pl_app_config){.no_tee = true});
     }
     PL_TRY(tool_home(&home, t, false));
-    PL_TRY(tool_app(&names->app, &home, false));
+    PL_TRY(tool_reader(&names->app, &home));
     PL_TRY(pl_team_open(&names->team, names->app, home.dir));
     names->synced = !pl_team_about(names->team)->confirmed;
     return pl_hsm_folder_anchor(&names->anchor, names->app, home.dir);

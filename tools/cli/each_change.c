@@ -127,7 +127,7 @@ static bool has_unknown_signer(struct pl_approval *request, const struct tool *t
     struct pl_team *team PL_CLEANUP(pl_team_cleanup) = NULL;
     const struct pl_approval_signature *by;
     struct tool_home home;
-    if (tool_home(&home, t, false) != PL_OK || tool_app(&app, &home, false) != PL_OK ||
+    if (tool_home(&home, t, false) != PL_OK || tool_reader(&app, &home) != PL_OK ||
         pl_team_open(&team, app, tool_home_name(t)) != PL_OK ||
         pl_team_check(team, request) != PL_OK)
         return false;

@@ -31,7 +31,7 @@ pl_err tool_requests_begin(struct tool_requests *r, struct tool *t)
     r->t = t;
     tool_each_init(&r->keys, t);
     PL_TRY(tool_home(&home, t, false));
-    PL_TRY(tool_app(&r->app, &home, false));
+    PL_TRY(tool_reader(&r->app, &home));
     PL_TRY(tool_requests_reopen(r));
     PL_TRY(pl_hsm_open(&r->keys.hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true,
                                                     .connections = 1, .give_up = r->keys.give_up,

@@ -327,7 +327,7 @@ pl_err tool_dev_await_members(struct dev *d)
     const struct pl_registry_order o = {.url = d->registry};
     int64_t until = pl_clock_mono_ms() + LISTING_MS;
     tool_path(log, &d->h, "log/registry.log");
-    PL_TRY(tool_dev_about(d, log, tool_app(&app, &d->h, false)));
+    PL_TRY(tool_dev_about(d, log, tool_reader(&app, &d->h)));
     unsigned members = 0;
     for (unsigned i = 1; i <= d->n; i++)
         members += tool_dev_is(d, i, TOOL_DEV_MEMBER);

@@ -112,7 +112,7 @@ static pl_err ask_vaults(struct tool_team *out, const struct lead *l)
 {
     char endpoint[128];
     out->h = l->h;
-    PL_TRY(tool_app(&out->app, &l->h, false));
+    PL_TRY(tool_reader(&out->app, &l->h));
     for (unsigned i = 1; i < l->t->n_args; i++)
         if (endpoint_of(endpoint, l->t->args[i]))
             (void)!pl_app_add_vault_list_source(out->app, endpoint); /* the first few suffice */

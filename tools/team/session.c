@@ -26,7 +26,7 @@
 pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
 {
     out->h = *h;
-    PL_TRY(tool_app(&out->app, h, false));
+    PL_TRY(tool_reader(&out->app, h));
     return pl_team_open(&out->team, out->app, h->dir);
 }
 
