@@ -258,10 +258,10 @@ static pl_err open_key(struct pl_app *app, const char *path)
     return e;
 }
 
-void pl_app_read_as(struct pl_app *app, const char *key_name)
+void pl_app_present_key(struct pl_app *app, const char *key_name)
 {
     PL_ASSERT(!app->own_key && !app->opened_client);
-    app->reads_with_key =
+    app->presents_key =
         pl_identity_open_unlocked(&app->opened_client, app->crypto, key_name) == PL_OK &&
         use_opened_key(app) == PL_OK;
     pl_failure_clear();

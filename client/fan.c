@@ -202,6 +202,15 @@ static bool still_open(const struct pl_fan *f)
     return false;
 }
 
+void pl_fan_lend(struct pl_fan *f)
+{
+    for (struct pl_vc *vc = f->vc; vc < f->vc + f->n; vc++)
+        if (vc->link && vc->state == PL_VC_DONE) {
+            pl_pool_put(vc);
+            vc->lent = !vc->link;
+        }
+}
+
 void pl_fan_close(struct pl_fan *f)
 {
     for (size_t i = 0; i < f->n; i++) {

@@ -65,7 +65,7 @@ struct pl_app {
     int64_t leaf_to_s;       /* it is good until then */
     bool own_key;            /* from a file, for all connections */
     uint8_t spki_sha256[32]; /* of that one */
-    bool reads_with_key;     /* it has all of the above except own_key; see pl_app_read_as() */
+    bool presents_key;       /* it connects with one, although own_key is false */
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
     uint8_t owner_sha256[32]; /* of its SPKI */
     char *owner_file;
@@ -258,6 +258,7 @@ struct pl_vc {
     bool kept;            /* the link is of an earlier call */
     bool anew;            /* a second connection was made: there is no third for the same reason */
     bool refused;         /* its last connection was refused, and it is being tried again */
+    bool lent;            /* its link is in the pool, and it takes one again for its next request */
     bool repeat;          /* what was asked is asked again as soon as it is bound */
     enum pl_vc_state state;
     struct pl_session_state session;
@@ -314,7 +315,6 @@ struct pl_fan {
     bool inspects;                  /* see PL_AS_INSPECTOR */
     bool accepts_unlisted;          /* see PL_AS_SURVEYOR */
     bool probes; /* it tests whether a vault can be reached, so no earlier connection will do */
-    bool reads_public; /* it asks nothing that depends on who calls */
     bool verifies_later; /* see pl_vc_open_unverified() */
     bool tolerates_refusals;        /* a refusal is only counted, and its vault is done */
     unsigned refusals;
@@ -338,6 +338,8 @@ void pl_fan_connect(struct pl_fan *f, size_t i); /* errors are the vault's own *
 size_t pl_fan_poll(struct pl_fan *f, struct pollfd *fds, size_t cap, int *out_timeout_ms);
 void pl_fan_step(struct pl_fan *f); /* past the deadline the undecided fail */
 bool pl_fan_settled(const struct pl_fan *f);
+/* Lets other calls use the connections of the vaults that are DONE, until those are asked again. */
+void pl_fan_lend(struct pl_fan *f);
 void pl_fan_close(struct pl_fan *f);
 int64_t pl_now_ms(void);
 

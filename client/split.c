@@ -460,6 +460,7 @@ static pl_err commit(struct split *s)
 {
     if (!s->resplit.commit)
         return pl_split_commit(&s->files);
+    pl_fan_lend(&s->w.fan);
     s->w.app->busy = false;
     const pl_err e = s->resplit.commit(s->resplit.arg, &s->files);
     s->w.app->busy = true;

@@ -318,6 +318,12 @@ void pl_vc_ask_with(struct pl_vc *vc, const char *method, const char *path, stru
     vc->tries = 0;
     vc->state = PL_VC_ASKED;
     vc->seen->step = PL_STEP_REQUEST;
+    if (vc->lent && pl_wr_end(&vc->body) == PL_OK) {
+        vc->lent = false;
+        vc->repeat = true;
+        pl_fan_connect(vc->fan, (size_t)(vc - vc->fan->vc));
+        return;
+    }
     pl_err e = !vc->link ? PL_FAIL(NET_CLOSED) : pl_wr_end(&vc->body);
     if (e == PL_OK)
         e = send(vc);

@@ -27,7 +27,7 @@ pl_err tool_reader(struct pl_app **out, const struct tool_home *h)
     char key[PL_HSM_PATH_SIZE];
     PL_TRY(tool_app(out, h, false));
     if (pl_team_is_folder(h->dir) && pl_folder_key_name(key, h->dir) == PL_OK)
-        pl_app_read_as(*out, key);
+        pl_app_present_key(*out, key);
     return PL_OK;
 }
 

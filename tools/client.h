@@ -8,7 +8,8 @@
 /* A process that trusts the vendors' roots and those of the home's authority, with its collateral.
  * tee: it proves what it is, where there is a TEE; else it is an owner at his desk. */
 PL_CHECKED pl_err tool_app(struct pl_app **out, const struct tool_home *h, bool tee);
-/* The same without a TEE, for a command that may go on as the folder's member: pl_app_read_as(). */
+/* The same without a TEE, for a command that may go on as the folder's member. See
+ * pl_app_present_key(). */
 PL_CHECKED pl_err tool_reader(struct pl_app **out, const struct tool_home *h);
 /* Whoever has the client_key and token of `who`, in a TEE where there is one; neither: as above.
  * owner: at his desk, at each vault with his key there, from owner.pem of the home; or with the

@@ -346,6 +346,16 @@ static pl_err replay(uint64_t *line, const struct visit *x, struct pl_span key_l
 
 static void close_files(struct pl_log_files **files) { pl_log_files_close(*files); }
 
+static int get_if_connected(void *app, struct pl_wr *out, const char *address, const char *path,
+                            unsigned ms)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) =
+        pl_get_if_connected(app, address, path, ms);
+    if (r && r->status == 200)
+        pl_wr_bytes(out, pl_result_span(r));
+    return r ? r->status : 0;
+}
+
 static pl_err open_log(const struct visit *x, struct pl_log_files **files, struct pl_head *out)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -355,7 +365,9 @@ static pl_err open_log(const struct visit *x, struct pl_log_files **files, struc
     char url[sizeof(x->v->place.endpoint) + 16];
     PL_TRY(learn_key(x));
     (void)snprintf(url, sizeof(url), "https://%s/log", x->v->place.endpoint);
-    PL_TRY(pl_log_files_open(files, x->c, url, x->until_ms, x->reader->admin->key.deadline_ms));
+    const struct pl_admin *admin = x->reader->admin;
+    PL_TRY(pl_log_files_open_with(files, x->c, url, x->until_ms, admin->key.deadline_ms,
+                                  (struct pl_log_shortcut){get_if_connected, admin->app}));
     PL_TRY(pl_log_files_read(*files, &text, "checkpoint", PL_LOG_CHECKPOINT_MAX));
     PL_TRY(pl_note_read(&note, pl_wr_span(&text)));
     PL_TRY(pl_checkpoint_read(&checkpoint, note.text));

@@ -1,4 +1,5 @@
 #include "client/custodians/unlock.h"
+#include "client/hsm/round.h"
 #include "client/inventory/generations.h"
 #include "platform/net/calls.h"
 #include "platform/retry.h"
@@ -52,6 +53,13 @@ static pl_err call_once(struct pl_wr *out, struct pl_app *app, const char *endpo
 pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoint, const char *path,
                       struct pl_span body)
 {
+    struct pl_hsm_result *known PL_CLEANUP(pl_result_cleanup) =
+        body.n ? NULL : pl_get_if_connected(app, endpoint, path, PL_CALL_MS);
+    if (known) {
+        PL_TRY(known->error);
+        pl_wr_bytes(out, pl_result_span(known));
+        return pl_wr_end(out);
+    }
     struct pl_retry retry = pl_retry_within(PL_CALL_MS, PL_REDIAL_MS);
     pl_err e;
     do

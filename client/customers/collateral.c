@@ -181,7 +181,6 @@ static void ask_sources(struct fetch *f, bool again)
 {
     f->fan = (struct pl_fan){.app = f->app,
                              .by_client_key = f->app->own_key && !f->app->owner_connects,
-                             .reads_public = true,
                              .verifies_later = true,
                              .deadline_ms = pl_now_ms() + PL_RECOVER_MS};
     for (size_t i = 0; i < f->n; i++)

@@ -223,7 +223,6 @@ static pl_err fetch_pages(struct fetch *f, struct pl_document_sources from)
     }
     struct pl_round *round = &f->r->round;
     round->method = "POST";
-    round->as = PL_AS_CALLER;
     round->repeatable = round->idempotent = true;
     round->each = f->each;
     round->answered = take_page;

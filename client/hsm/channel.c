@@ -445,7 +445,6 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.probes = !ch->waiting.first && (ch->down || ch->watches);
-    a->fan.reads_public = ch->as == PL_AS_READER || pl_only_observes(ch->as);
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;
     a->begun_ms = pl_now_ms();
     ch->attempt = a;
@@ -755,8 +754,7 @@ void pl_channels_advance(struct pl_channels *all)
         send_waiting(ch, now_ms);
         probe_while_silent(ch, now_ms);
         connect_if_needed(ch, now_ms);
-        /* The pool judges an observer's connection again, and a reader's may be another app's. */
-        if ((pl_only_observes(ch->as) || ch->as == PL_AS_READER) && ch->first)
+        if (pl_only_observes(ch->as) && ch->first) /* the pool judges it again for the next one */
             release(ch);
         for (struct connection *c = ch->first; c; c = c->next)
             if (c->retired && c->streams == 0)

@@ -27,9 +27,6 @@ enum pl_connect_as {
     /* The same, to ask a vault that has left the list what it still holds. It must satisfy the
      * anchor's profiles. */
     PL_AS_SURVEYOR,
-    /* As the caller, for a public document. A caller without a key may then use a connection that
-     * was made with one. */
-    PL_AS_READER,
     /* To look at whatever vault is at the endpoint. Its evidence is verified, but no anchor
      * applies, so it is shown no token and no owner's key. */
     PL_AS_OBSERVER,

@@ -8,9 +8,7 @@ struct pl_channel *pl_channel_of(struct pl_channels *all, const struct pl_exchan
 {
     const struct pl_place *place = &x->replica[i].place;
     const bool two_keys = all->app->own_key && all->app->owner;
-    const bool has_key = all->app->own_key || all->app->owner || all->app->tee;
-    const bool is_caller = (x->as == PL_AS_OWNER && !two_keys) || (x->as == PL_AS_READER && has_key);
-    const enum pl_connect_as as = is_caller ? PL_AS_CALLER : x->as;
+    const enum pl_connect_as as = x->as == PL_AS_OWNER && !two_keys ? PL_AS_CALLER : x->as;
     struct pl_channel *ch = all->first;
     while (ch && (ch->as != as || memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
                   strcmp(ch->place.endpoint, place->endpoint) != 0))

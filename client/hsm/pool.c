@@ -251,12 +251,13 @@ void pl_pool_drop(struct pl_app *app, const char *endpoint)
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
 
-/* A caller without a key may read public documents on any connection that it can complete. */
+/* An observer asks only for what is public. One without a key, such as a sole owner who does not
+ * know the vault yet, may therefore use any connection that it can complete. */
 static bool has_identity(const struct idle *idle, const struct pl_vc *vc)
 {
     if (memcmp(idle->terms.caller, vc->terms.caller, sizeof(vc->terms.caller)) == 0)
         return true;
-    return vc->fan->reads_public && vc->caller.key == PL_KEY_OF_NOBODY &&
+    return !vc->fan->anchor && vc->caller.key == PL_KEY_OF_NOBODY &&
            (pl_session_bound(&idle->session) == PL_OK ||
             !(idle->terms.needs_maker || vc->terms.needs_maker));
 }
@@ -280,6 +281,8 @@ static bool is_acceptable(const struct idle *idle, struct pl_vc *vc)
     if (!claims)
         claims = &idle->session.leaf;
     if (!pl_link_terms_have_trust(&idle->terms, vc->fan->app, claims->tee))
+        return false;
+    if (vc->repeat && !pl_claims_same_instance(&vc->session.leaf, &idle->session.leaf))
         return false;
     if (!anchor)
         return suits_observer(idle, claims, is_same_vault);
@@ -310,13 +313,14 @@ static bool fits(struct idle *idle, struct pl_vc *vc)
 static void resume(struct pl_vc *vc, const struct idle *idle, const struct pl_link_events *events)
 {
     const int64_t left_ms = vc->fan->deadline_ms - pl_now_ms();
-    if (idle->state != PL_VC_CONNECTING)
+    if (idle->state != PL_VC_CONNECTING) {
         vc->place = idle->place;
+        vc->session = idle->session;
+        vc->self = idle->self;
+    }
     vc->link = idle->link;
     vc->terms = idle->terms;
     vc->state = idle->state;
-    vc->session = idle->session;
-    vc->self = idle->self;
     vc->born_ms = idle->born_ms;
     /* Resuming an unfinished connection does not lengthen its life in the pool. */
     vc->moved_ms = idle->state == PL_VC_BIND ? pl_now_ms() : idle->until_ms - PL_NET_HANDSHAKE_MS;
@@ -343,19 +347,34 @@ static bool take(struct pl_pool *pool, struct pl_vc *vc, const struct pl_link_ev
     return is_found;
 }
 
+static void ask_holders(struct pl_pool *pool)
+{
+    pthread_rwlock_rdlock(&pool->holders_lock);
+    for (struct pl_holder *holder = pool->holders; holder; holder = holder->next)
+        holder->release(holder);
+    pthread_rwlock_unlock(&pool->holders_lock);
+}
+
 bool pl_pool_take(struct pl_vc *vc, const struct pl_link_events *events)
 {
     struct pl_pool *pool = vc->fan->app->pool;
     if (pl_link_terms_set_caller(vc) != PL_OK)
         return false;
-    bool is_found = take(pool, vc, events);
-    if (is_found)
+    if (take(pool, vc, events))
         return true;
-    pthread_rwlock_rdlock(&pool->holders_lock);
-    for (struct pl_holder *holder = pool->holders; holder && !is_found; holder = holder->next) {
-        holder->release(holder);
-        is_found = take(pool, vc, events);
-    }
-    pthread_rwlock_unlock(&pool->holders_lock);
-    return is_found;
+    ask_holders(pool);
+    return take(pool, vc, events);
+}
+
+bool pl_pool_reaches(struct pl_app *app, const char *endpoint)
+{
+    struct pl_pool *pool = app->pool;
+    ask_holders(pool);
+    pthread_mutex_lock(&pool->lock);
+    sweep(pool, NULL);
+    const struct idle *idle = pool->first;
+    while (idle && strcmp(idle->place.endpoint, endpoint) != 0)
+        idle = idle->next;
+    pthread_mutex_unlock(&pool->lock);
+    return idle != NULL;
 }

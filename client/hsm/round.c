@@ -1,4 +1,5 @@
 #include "client/hsm/round.h"
+#include "client/hsm/pool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -253,7 +254,7 @@ static pl_err run_as(struct pl_round *r, struct pl_app *app, const struct pl_anc
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_hsm *hsm = app->locked_in;
-    if (app->owner_connects && (r->as == PL_AS_CALLER || r->as == PL_AS_READER))
+    if (app->owner_connects && r->as == PL_AS_CALLER)
         r->as = PL_AS_OWNER;
     if (app->no_redial)
         r->need = 0;
@@ -269,6 +270,25 @@ pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_a
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
         app->approvable |= r->answer[i] && r->answer[i]->diagnosis.approvable;
     return e;
+}
+
+struct pl_hsm_result *pl_get_if_connected(struct pl_app *app, const char *endpoint,
+                                          const char *path, unsigned deadline_ms)
+{
+    struct pl_replica vault = {};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &vault,
+                                                   .vaults = 1,
+                                                   .method = "GET",
+                                                   .path = path,
+                                                   .deadline_ms = deadline_ms,
+                                                   .as = PL_AS_INSPECTOR};
+    (void)snprintf(vault.place.endpoint, sizeof(vault.place.endpoint), "%s", endpoint);
+    if (!pl_pool_reaches(app, endpoint) || pl_round_run_as(&r, app, NULL) != PL_OK ||
+        !r.answer[0]->status)
+        return NULL;
+    struct pl_hsm_result *response = r.answer[0];
+    r.answer[0] = NULL;
+    return response;
 }
 
 void pl_round_reject(struct pl_round *r, size_t i, pl_err why)

@@ -59,6 +59,11 @@ PL_CHECKED pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const str
  * runs on that pl_hsm, whose lock is released while it waits; otherwise on a borrowed one. */
 PL_CHECKED pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app,
                                   const struct pl_anchor *anchor);
+/* Sends a GET for something signed or public, if the pool has a connection to the endpoint. Returns
+ * the response, whatever its status, or else NULL: the caller then opens an unverified connection,
+ * which also a locked vault accepts. */
+struct pl_hsm_result *pl_get_if_connected(struct pl_app *app, const char *endpoint,
+                                          const char *path, unsigned deadline_ms);
 /* For `answered`: records in row i that the answer is unacceptable, unless `why` is success. */
 void pl_round_reject(struct pl_round *r, size_t i, pl_err why);
 /* Likewise: records that the vault's refusal is as good as an answer. */

@@ -35,7 +35,7 @@ static pl_err choose_caller(struct pl_link_key *out, const struct pl_vc *vc)
     struct pl_app *app = vc->fan->app;
     const uint8_t *vault_id = vc->fan->anchor ? vc->place.vault_id : NULL;
     *out = (struct pl_link_key){.key = PL_KEY_OF_NOBODY};
-    if (vc->fan->by_client_key || (vc->fan->reads_public && app->reads_with_key)) {
+    if (vc->fan->by_client_key || app->presents_key) {
         out->key = PL_KEY_OF_CLIENT;
     } else if (app->owner && app->is_customers) {
         out->key = PL_KEY_OF_OWNER;

@@ -51,6 +51,7 @@ static pl_err announce(struct split *s, struct pl_span descriptor)
 {
     if (!s->resplit.announce)
         return PL_OK;
+    pl_fan_lend(&s->w.fan);
     s->w.app->busy = false;
     const pl_err e = s->resplit.announce(s->resplit.arg, descriptor);
     s->w.app->busy = true;

@@ -27,7 +27,7 @@ pl_err pl_roster_round_new(struct pl_roster_round **out, struct pl_document_sour
                                  .method = "GET",
                                  .path = route,
                                  .deadline_ms = from.deadline_ms ? from.deadline_ms : PL_RECOVER_MS,
-                                 .as = from.anchor ? PL_AS_READER : PL_AS_INSPECTOR,
+                                 .as = from.anchor ? PL_AS_CALLER : PL_AS_INSPECTOR,
                                  .repeatable = true};
     return PL_OK;
 }

@@ -69,7 +69,6 @@ static bool answered(struct pl_round *r, size_t i)
 
 pl_err pl_broadcast_run(struct pl_broadcast *b, struct pl_app *app)
 {
-    const enum pl_connect_as anchored = b->owner ? PL_AS_READER : PL_AS_CALLER;
     const enum pl_connect_as unanchored = b->inspects ? PL_AS_INSPECTOR : PL_AS_OBSERVER;
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = b->vault,
                                                    .vaults = pl_first_vaults(b->places),
@@ -79,7 +78,7 @@ pl_err pl_broadcast_run(struct pl_broadcast *b, struct pl_app *app)
                                                    .body = b->body,
                                                    .deadline_ms = b->deadline_ms ? b->deadline_ms
                                                                                  : PL_RECOVER_MS,
-                                                   .as = b->anchor ? anchored : unanchored,
+                                                   .as = b->anchor ? PL_AS_CALLER : unanchored,
                                                    .repeatable = true,
                                                    .need = !b->redial  ? 0
                                                            : b->enough ? b->enough

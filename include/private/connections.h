@@ -9,9 +9,9 @@ void pl_connections_share(void);
 void pl_connections_end(void);
 
 struct pl_app;
-/* For a new app without a key, in a command that may need this key later. If the key can be opened
- * without asking anybody, the app presents it when it reads public documents, so that those
- * connections can serve the later calls. Its other requests stay anonymous. */
-void pl_app_read_as(struct pl_app *app, const char *key_name);
+/* For a new app that needs no key, in a command that may use this key later. If the key can be
+ * opened without asking anybody, the app connects with it, so that its connections can serve those
+ * later calls. It signs nothing else with it. */
+void pl_app_present_key(struct pl_app *app, const char *key_name);
 
 #endif

@@ -17,6 +17,7 @@ struct pl_log_files {
     struct pl_client *client;
     struct pl_tls_ctx *tls;
     struct pl_link *link; /* NULL: not connected */
+    struct pl_log_shortcut shortcut;
     bool open, answered;
     int status;
     unsigned wait_s;
@@ -98,6 +99,12 @@ static pl_err ask_once(struct pl_log_files *l, const char *path)
     uint32_t stream;
     int n = snprintf(whole, sizeof(whole), "%s/%s", l->prefix, path);
     const struct pl_request q = {.method = PL_LIT("GET"), .path = pl_span(whole, (size_t)n)};
+    if (!l->link && l->shortcut.get) {
+        l->wait_s = 0;
+        l->status = l->shortcut.get(l->shortcut.arg, l->into, l->address, whole, left_ms(l));
+        if (l->status)
+            return PL_OK;
+    }
     if (!l->link)
         PL_TRY(connect_to(l));
     l->answered = false;
@@ -151,11 +158,17 @@ static pl_err open_url(struct pl_log_files *l, struct pl_crypto *c, const char *
     memcpy(l->prefix, at + host, n - host);
     PL_TRY(pl_tls_ctx_new(&l->tls, c, &cfg));
     PL_TRY(pl_client_new(&l->client, c));
-    return connect_to(l);
+    return l->shortcut.get ? PL_OK : connect_to(l);
 }
 
 pl_err pl_log_files_open(struct pl_log_files **out, struct pl_crypto *c, const char *place,
                          int64_t until_ms, unsigned step_ms)
+{
+    return pl_log_files_open_with(out, c, place, until_ms, step_ms, (struct pl_log_shortcut){});
+}
+
+pl_err pl_log_files_open_with(struct pl_log_files **out, struct pl_crypto *c, const char *place,
+                              int64_t until_ms, unsigned step_ms, struct pl_log_shortcut shortcut)
 {
     static const char scheme[] = "https://";
     *out = NULL;
@@ -163,6 +176,7 @@ pl_err pl_log_files_open(struct pl_log_files **out, struct pl_crypto *c, const c
     PL_REQUIRE(l, NO_MEMORY);
     bool is_url = strncmp(place, scheme, sizeof(scheme) - 1) == 0;
     l->folder = is_url ? NULL : place;
+    l->shortcut = shortcut;
     l->until_ms = until_ms;
     l->answer_ms = step_ms ? step_ms : ANSWER_MS;
     l->connect_ms = step_ms ? step_ms : CONNECT_MS;

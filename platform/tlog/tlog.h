@@ -20,6 +20,16 @@ struct pl_log_files; /* one thread */
  * each response; 0 gives 5 and 20 seconds. REGISTRY_URL, NET_*. */
 PL_CHECKED pl_err pl_log_files_open(struct pl_log_files **out, struct pl_crypto *c,
                                     const char *place, int64_t until_ms, unsigned step_ms);
+/* Asks the server at `address` over a connection of the caller's. Returns the response's status,
+ * and appends the body if that is 200. Returns 0 if there is no such connection or no response. */
+struct pl_log_shortcut {
+    int (*get)(void *arg, struct pl_wr *out, const char *address, const char *path, unsigned ms);
+    void *arg;
+};
+/* pl_log_files_open() for a server, to which it connects only when the shortcut returns 0. */
+PL_CHECKED pl_err pl_log_files_open_with(struct pl_log_files **out, struct pl_crypto *c,
+                                         const char *place, int64_t until_ms, unsigned step_ms,
+                                         struct pl_log_shortcut shortcut);
 void pl_log_files_close(struct pl_log_files *l); /* NULL allowed */
 
 /* What `path` holds, in place of what was in *out. FILE_MISSING when there is no such thing;

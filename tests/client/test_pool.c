@@ -131,6 +131,8 @@ TEST(a_later_call_judges_an_idle_connection_again)
     ROW(begin(), client.list.m.vaults.n = 0, !is_passed_on());
     ROW(begin(), client.list.m.vaults.n = 0, taking.accepts_unlisted = true, is_passed_on());
     ROW(begin(), client.roster.annex_sha256 = annex, !is_passed_on());
+    ROW(begin(), wanted.repeat = true, wanted.session = made.session, is_passed_on());
+    ROW(begin(), wanted.repeat = true, wanted.session.leaf.tee = PL_TEE_SNP, !is_passed_on());
     ROW(begin(), wanted.place.vault_id[0] = 2, !is_passed_on());
     ROW(begin(), wanted.place.endpoint[0] = 'x', !is_passed_on());
 }
@@ -145,6 +147,7 @@ TEST(a_connection_is_closed_when_it_is_old_or_may_be_broken)
     ROW(begin(), link_double.is_closed_by_peer = true, !is_passed_on());
     ROW(begin(), link_double.waited_ms = SECOND_MS - 1, is_passed_on());
     ROW(begin(), link_double.waited_ms = SECOND_MS, !is_passed_on() && link_double.is_gone);
+    ROW(begin(), put(), pl_pool_reaches(&later, "one:1") && !pl_pool_reaches(&later, "two:1"));
     ROW(begin(), put(), pl_pool_drop(&later, "two:1"), is_taken());
     ROW(begin(), put(), pl_pool_drop(&later, "one:1"), link_double.is_gone && !is_taken());
     ROW(begin(), put(), pl_pool_leave(&client.app), is_taken());
@@ -218,11 +221,7 @@ TEST(no_call_acts_under_the_identity_of_another)
     ROW(attested(), later.tee = NULL, !is_passed_on());
 }
 
-static void observe(void)
-{
-    taking.anchor = NULL;
-    taking.reads_public = true;
-}
+static void observe(void) { taking.anchor = NULL; }
 
 TEST(an_observer_gets_a_recent_connection_and_shows_no_sole_owners_key_to_a_new_vault)
 {
@@ -238,27 +237,27 @@ TEST(an_observer_gets_a_recent_connection_and_shows_no_sole_owners_key_to_a_new_
     ROW(as_owners(), making.anchor = NULL, !is_passed_on() && made.caller.key == PL_KEY_OF_NOBODY);
 }
 
-static void read_without_key(void)
+static void observe_without_key(void)
 {
     begin();
     taking.by_client_key = false;
-    taking.reads_public = true;
+    observe();
 }
 
 static void leave_unbound(void) { made.session.step = PL_SESSION_LEAF; }
 
-TEST(only_a_reader_without_a_key_borrows_a_connection_and_it_keeps_its_makers_name)
+TEST(only_an_observer_without_a_key_borrows_a_connection_and_it_keeps_its_makers_name)
 {
     static struct pl_tls_signer signer;
-    ROW(read_without_key(), is_passed_on() && memcmp(wanted.terms.caller, made.terms.caller, 32) == 0);
-    ROW(read_without_key(), taking.by_client_key = true, later.spki_sha256[0] = 1, !is_passed_on());
-    ROW(read_without_key(), leave_unbound(), is_passed_on());
-    ROW(read_without_key(), client.app.tee = (void *)&device, is_passed_on());
-    ROW(read_without_key(), client.app.tee = (void *)&device, leave_unbound(), !is_passed_on());
-    ROW(read_without_key(), hold_elsewhere(client_key, &signer), leave_unbound(), !is_passed_on());
-    ROW(read_without_key(), later.tee = (void *)&device, later.owner = owner_key, observe(),
+    ROW(observe_without_key(), is_passed_on() && memcmp(wanted.terms.caller, made.terms.caller, 32) == 0);
+    ROW(observe_without_key(), taking.by_client_key = true, later.spki_sha256[0] = 1, !is_passed_on());
+    ROW(observe_without_key(), leave_unbound(), is_passed_on());
+    ROW(observe_without_key(), client.app.tee = (void *)&device, is_passed_on());
+    ROW(observe_without_key(), client.app.tee = (void *)&device, leave_unbound(), !is_passed_on());
+    ROW(observe_without_key(), hold_elsewhere(client_key, &signer), leave_unbound(), !is_passed_on());
+    ROW(observe_without_key(), later.tee = (void *)&device, later.owner = owner_key,
         leave_unbound(), !is_passed_on());
-    ROW(read_without_key(), trust[1].roots.n = 0, !is_passed_on());
+    ROW(observe_without_key(), trust[1].roots.n = 0, !is_passed_on());
 }
 
 static void with_tpm(void)

@@ -1,4 +1,5 @@
 #include "tools/cli/noun_main.h"
+#include "private/connections.h"
 #include "tools/tool.h"
 
 #include <stdlib.h>
@@ -19,8 +20,10 @@ int tool_main_of_noun(const char *name, int argc, char **argv)
     for (int i = given; i < argc; i++)
         words[n++] = argv[i];
     int code = tool_parse(&t, n, words);
+    pl_connections_share();
     if (code < 0)
         code = t.cmd->run(&t);
+    pl_connections_end();
     const pl_err e = tool_out_end();
     if (e != PL_OK)
         code = tool_fail(&t, "standard output", e);

@@ -27,21 +27,26 @@ def all_commands():
 
 
 def processes(log, commands):
-    """Yields the command of each `pleiad` process, and a Counter for each kind of line that counting.c writes."""
-    counts, names = {}, []
+    """Returns the command of each `pleiad` process, with a Counter for each kind of line that counting.c writes.
+
+    Its `restarts` are those of the vaults to which it had connected before."""
+    running, found = {}, []
     for line in log.read_text().splitlines():
         pid, kind, first, second = line.split(' ', 3)
         if kind == 'starts':
-            counts[pid] = defaultdict(Counter)
-            names.append((first if first in commands else f'{first} {second}', counts[pid]))
-        else:  # A detached agent is a child that never started.
-            counts.get(pid, names[-1][1] if names else defaultdict(Counter))[kind][first] += 1
-    yield from names
+            running[pid] = defaultdict(Counter)
+            found.append((first if first in commands else f'{first} {second}', running[pid]))
+        elif kind == 'listens':
+            for counts in running.values():
+                counts['restarts'][first] += counts['connects'][first] > 0
+        elif pid in running:  # The maintainer of an earlier step may still be running.
+            running[pid][kind][first] += 1
+    return found
 
 
 def faults_of(counts, marks):
-    connections = max(counts['connects'].values(), default=0)
-    if connections > marks.get('connects', 1):
+    connections = max((counts['connects'] - counts['restarts']).values(), default=0)
+    if connections > marks.get('connects', 1) and 'polls' not in marks:
         yield f'{connections} connections to one vault'
     if counts['receives'] and 'rosters' not in marks:
         yield f'{counts["receives"].total()} rosters that it had'
@@ -61,11 +66,11 @@ def take_step(step, commands):
         env['GNUPGHOME'] = env['PLEIAD_HOME'] + '/gnupg'
     done = subprocess.run(['bash', '-ec', step['line']], env=env, input='', text=True, errors='replace',
                           capture_output=True, timeout=HANG_S)
-    counted = list(processes(log, commands))
+    counted = processes(log, commands)
     faults = [f'{command}: {fault}' for command, counts in counted for fault in faults_of(counts, marks)]
     ok(f'{step["who"]}: {step["line"]}', done.returncode == marks.get('fails', 0) and not faults, faults,
        done.returncode, said(done)[-600:])
-    return {command for command, counts in counted if counts['connects']}
+    return {command for command, counts in counted if counts['connects'].total()}
 
 
 def test():

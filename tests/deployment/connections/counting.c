@@ -1,5 +1,6 @@
 /* Preloaded into commands, it appends a line to the file $COUNTED for each start, connection,
- * received roster and verified P-256 signature. A line begins with the process's id. */
+ * received roster and verified P-256 signature. A server appends one when it starts to listen. A
+ * line begins with the process's id. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -16,7 +17,10 @@
 #define EXPORT     __attribute__((visibility("default")))
 #define NEXT(name) (__extension__((typeof(&(name)))dlsym(RTLD_NEXT, #name)))
 
+enum { DESCRIPTORS = 1024 };
+
 static const char *log_path;
+static bool is_counted;
 
 /* The simulator does not see these system calls, so counting does not change a run. */
 static void count(const char *kind, const char *first, const char *second)
@@ -37,31 +41,58 @@ static bool is_command(const char *program)
 
 __attribute__((constructor)) static void begin(int n, char **words)
 {
-    if (n < 2 || !is_command(program_invocation_short_name))
-        return;
     log_path = getenv("COUNTED");
-    if (log_path)
+    is_counted = log_path && n >= 2 && is_command(program_invocation_short_name);
+    if (is_counted)
         count("starts", words[1], n > 2 ? words[2] : "");
 }
 
+static void count_port(const char *kind, const struct sockaddr_in *address)
+{
+    char port[8];
+    (void)snprintf(port, sizeof(port), "%u", ntohs(address->sin_port));
+    count(kind, port, "");
+}
+
+/* Where each descriptor is connecting to, until something has been sent on it. */
+static struct sockaddr_in connecting[DESCRIPTORS];
+
 EXPORT int connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t n)
 {
-    const int result = NEXT(connect)(fd, address, n), error = errno;
-    char port[8];
-    if (log_path && address.__sockaddr__->sa_family == AF_INET &&
-        (result == 0 || error == EINPROGRESS)) {
-        (void)snprintf(port, sizeof(port), "%u", ntohs(address.__sockaddr_in__->sin_port));
-        count("connects", port, "");
+    if (is_counted && address.__sockaddr__->sa_family == AF_INET && fd < DESCRIPTORS)
+        connecting[fd] = *address.__sockaddr_in__;
+    return NEXT(connect)(fd, address, n);
+}
+
+EXPORT int close(int fd)
+{
+    if (fd >= 0 && fd < DESCRIPTORS)
+        connecting[fd].sin_port = 0;
+    return NEXT(close)(fd);
+}
+
+EXPORT ssize_t send(int fd, const void *bytes, size_t n, int flags)
+{
+    const ssize_t sent = NEXT(send)(fd, bytes, n, flags);
+    if (sent > 0 && fd < DESCRIPTORS && connecting[fd].sin_port) {
+        count_port("connects", &connecting[fd]);
+        connecting[fd].sin_port = 0;
     }
-    errno = error;
-    return result;
+    return sent;
+}
+
+EXPORT int bind(int fd, __CONST_SOCKADDR_ARG address, socklen_t n)
+{
+    if (log_path && address.__sockaddr__->sa_family == AF_INET)
+        count_port("listens", address.__sockaddr_in__);
+    return NEXT(bind)(fd, address, n);
 }
 
 EXPORT int SSL_read_ex(SSL *ssl, void *out, size_t cap, size_t *out_n)
 {
     static const char rosters[] = "{\"rosters\":[{";
     const int result = NEXT(SSL_read_ex)(ssl, out, cap, out_n);
-    if (log_path && result == 1 && memmem(out, *out_n, rosters, strlen(rosters)))
+    if (is_counted && result == 1 && memmem(out, *out_n, rosters, strlen(rosters)))
         count("receives", "rosters", "");
     return result;
 }
@@ -69,7 +100,7 @@ EXPORT int SSL_read_ex(SSL *ssl, void *out, size_t cap, size_t *out_n)
 EXPORT int ECDSA_do_verify(const unsigned char *digest, int n, const ECDSA_SIG *sig, EC_KEY *key)
 {
     const int result = NEXT(ECDSA_do_verify)(digest, n, sig, key);
-    char *r = log_path && result == 1 ? BN_bn2hex(ECDSA_SIG_get0_r(sig)) : NULL;
+    char *r = is_counted && result == 1 ? BN_bn2hex(ECDSA_SIG_get0_r(sig)) : NULL;
     if (r)
         count("verifies", r, "");
     OPENSSL_free(r);
