@@ -22,10 +22,11 @@ import urllib.parse
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "additions.tar.gz")
+ARCHIVE = fixture("0.6.0", "additions")
 COLLATERAL = "home/authority/collateral"
 MINIMUMS = {"Milan.tcb_snp": 24, "Genoa.tcb_snp": 22, "current_mitigations": 11}
 SETTINGS = {"web": 3, "mail": 5}
@@ -173,8 +174,7 @@ def write(c):
         store(c)
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=./run", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("./run")
 
 
 def test():
@@ -184,7 +184,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         write(commands)
 else:
     f = Folder(work, os.environ["PLEIAD"], ARCHIVE)

@@ -8,15 +8,15 @@ The archive also has the OpenPGP keys of the two custodians.
 """
 import json
 import os
-import subprocess
 import sys
 import time
 
 from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, Home, keyring, stop_agents
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "backup-deleted.tar.gz")
+ARCHIVE = fixture("0.6.0", "backup-deleted")
 NAMES = "Dee", "Eli"
 
 
@@ -31,8 +31,7 @@ def write(c):
     c.must("constellation", "backup", "backups")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=gnupg-*", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("gnupg-*")
 
 
 def each_custodian(homes, *command):
@@ -58,7 +57,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         try:
             write(commands)
         finally:

@@ -7,14 +7,14 @@
 import json
 import os
 import shutil
-import subprocess
 import sys
 import time
 
-from released import Commands, Folder, secret
+from packing import Writer
+from released import Folder, fixture, secret
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "customers.tar.gz")
+ARCHIVE = fixture("0.6.0", "customers")
 BANK = "--dir", "bank"
 
 
@@ -36,9 +36,7 @@ def write(c):
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time()),
                                          "grant": c.json("grant", "show", "grant.json")}).encode())
-    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack()
 
 
 def follow_present_build():
@@ -79,7 +77,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         write(commands)
 else:
     f = Folder(work, os.environ["PLEIAD"], ARCHIVE)

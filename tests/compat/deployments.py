@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A sole owner's and a team's folder that a release made keep working, with every kind of item in them. TAP.
 
-    deployments.py COMMIT KIND            opens that commit's KIND.tar.gz; KIND is owner, team, reference or full
+    deployments.py COMMIT KIND            opens that commit's archive of KIND; KIND is owner, team, reference or full
     deployments.py COMMIT KIND --write    wrote it, with the programs of that commit; never write it again
 
 All have four vaults, the keys of KEYS, the split secret `db`, and disk.img, which an attested application formatted.
@@ -23,7 +23,8 @@ import time
 
 import formats_050
 import full_deployment
-from released import Commands, Folder, secret
+from packing import Writer
+from released import Folder, fixture, secret
 from full_deployment import check_archive, check_loss_report, restore_without_a_key
 from harness.e2e_scene import ok, play, until, work
 from write_fixture import HEADER_BYTES, POLICY
@@ -32,7 +33,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT, KIND = sys.argv[1:3]
 FOLDERS = {"bbe2c74c": "0.2.0", "b91f6dae": "0.3.0", "3709ba69": "0.4.0", "05ffe1e8": "0.4.0", "a4f3958b": "0.5.0",
            "91459db2": "0.5.0", "f73ebc0e": "0.6.0"}
-ARCHIVE = os.path.join(HERE, FOLDERS[COMMIT], KIND + ".tar.gz")
+ARCHIVE = fixture(FOLDERS[COMMIT], KIND)
 IS_TEAM, IS_REFERENCE, IS_FULL = KIND != "owner", KIND in ("reference", "full"), KIND == "full"
 FORMATS = {"05ffe1e8": full_deployment.FORMATS, "a4f3958b": formats_050.FORMATS}.get(COMMIT)
 WAS_RESTORED = COMMIT == "05ffe1e8"
@@ -120,9 +121,7 @@ def write(c):
         formats_050.defer_pages(c)
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time()), **manifest}).encode())
-    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=./run", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("./run")
 
 
 def check_keys():
@@ -194,7 +193,7 @@ def test():
 
 
 if sys.argv[3:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         write(commands)
     shutil.rmtree(work)
 else:

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A membership of format 3, and the times at which members have retired epochs. TAP.
 
     dropped_epochs.py            opens 0.6.0/dropped-epochs.tar.gz
@@ -8,14 +8,14 @@ The key has eight members and so room for 16 epochs. It has dropped version 1, a
 """
 import json
 import os
-import subprocess
 import sys
 import time
 
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 from harness.e2e_scene import ok, play, work
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "dropped-epochs.tar.gz")
+ARCHIVE = fixture("0.6.0", "dropped-epochs")
 KEY = "--key", "ca"
 
 
@@ -31,8 +31,7 @@ def write(c):
     c.must("key", "rotate", *KEY, "--min-version", "4")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack()
 
 
 def test():
@@ -46,7 +45,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         write(commands)
 else:
     f = Folder(work, os.environ["PLEIAD"], ARCHIVE)

@@ -3,6 +3,9 @@
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
 compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+# A script's --write needs this library in COMPAT_RECORDER.
+compat_recorder = shared_library('compat_recorder', 'recorder.c', dependencies: openssl,
+  override_options: ['b_sanitize=none'])
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
 
 # Each row is a test. Only `script` is required.
@@ -138,6 +141,11 @@ foreach name, row : compat_tests
     depends: row.get('only', compat_depends) + row.get('also', []), suite: row.get('suite', ['e2e', 'plain']),
     protocol: 'tap', timeout: row.get('timeout', 240))
 endforeach
+
+test('fixture_sizes', find_program('sizes.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'plain', protocol: 'tap')
+test('fixture_packing', simulated, args: files('test_packing.py'), depends: [compat_depends, compat_recorder],
+  env: compat_env + {'COMPAT_RECORDER': compat_recorder.full_path()}, suite: ['e2e', 'plain'], protocol: 'tap',
+  timeout: 240)
 
 test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),
   depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim, locksmithd, keymakerd,

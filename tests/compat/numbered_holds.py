@@ -11,15 +11,15 @@ the two custodians.
 import glob
 import json
 import os
-import subprocess
 import sys
 import time
 
 from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, Home, keyring, stop_agents
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "numbered-holds.tar.gz")
+ARCHIVE = fixture("0.6.0", "numbered-holds")
 NAMES = "Dee", "Eli"
 TIMES = "early", "late"
 QUORUM = "--sign-with", "ben.pem"
@@ -60,8 +60,7 @@ def write(c):
     restrict(c, "late")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=gnupg-*", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("gnupg-*")
 
 
 def restore(homes, name):
@@ -93,7 +92,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         try:
             write(commands)
         finally:

@@ -21,8 +21,10 @@ their own. Start any other program with `env=f.env`. The command line above does
 """
 import base64
 import contextlib
+import hashlib
 import http.client
 import json
+import lzma
 import os
 import random
 import socket
@@ -31,6 +33,14 @@ import sys
 import time
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.1.0", "initial", "stored.tar.gz")
+INDEX = "packing.json"  # says how to restore the files of an archive that packing.py wrote
+
+
+def fixture(release, name):
+    """The path of a release's archive. Releases up to 0.6.0 have NAME.tar.gz, and packing.py writes NAME.tar.xz."""
+    folder = os.environ.get("COMPAT_FIXTURES") or os.path.dirname(os.path.abspath(__file__))
+    stem = os.path.join(folder, release, name)
+    return stem + (".tar.gz" if os.path.exists(stem + ".tar.gz") else ".tar.xz")
 
 
 def secret(name):
@@ -38,10 +48,43 @@ def secret(name):
     return f"the secret of {name}".encode()
 
 
+def apply_key_stream(content, offset, length, key, nonce):
+    """Encrypts or decrypts a span in place as AES-GCM does, whose counter begins at 2 (NIST SP 800-38D, 7.1)."""
+    from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes  # Older fixtures do not need it.
+    cipher = Cipher(algorithms.AES(bytes.fromhex(key)), modes.CTR(bytes.fromhex(nonce) + (2).to_bytes(4, "big")))
+    content[offset:offset + length] = cipher.encryptor().update(content[offset:offset + length])
+
+
+def restore(path, size, sha256, spans):
+    """Gives an unpacked file the bytes that the release wrote, and keeps its mode and dates."""
+    stat = os.stat(path)
+    os.chmod(path, 0o600)
+    with open(path, "r+b") as file:
+        content = bytearray(file.read())
+        for span in spans:
+            apply_key_stream(content, *span)
+        if hashlib.sha256(content.ljust(size, b"\0")).hexdigest() != sha256:
+            raise ValueError(f"{path} is not the file that was packed")
+        file.seek(0)
+        file.write(content)
+        file.truncate(size)
+    os.chmod(path, stat.st_mode)
+    os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
+
+
 def unpack(directory, archive=ARCHIVE):
     """Unpacks the fixture and returns its manifest."""
     os.makedirs(directory, exist_ok=True)
-    subprocess.run(["tar", "--no-same-owner", "--warning=no-timestamp", "-xpf", archive, "-C", directory], check=True)
+    tar = "tar", "--no-same-owner", "--warning=no-timestamp", "-C", directory, "-xpf"
+    if str(archive).endswith(".xz"):
+        with lzma.open(archive) as f:
+            subprocess.run([*tar, "-"], input=f.read(), check=True)
+        with open(os.path.join(directory, INDEX)) as f:
+            for name, entry in json.load(f).items():
+                restore(os.path.join(directory, name), **entry)
+        os.remove(os.path.join(directory, INDEX))
+    else:
+        subprocess.run([*tar, archive], check=True)
     with open(os.path.join(directory, "manifest.json")) as f:
         return json.load(f)
 

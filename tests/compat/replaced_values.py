@@ -10,15 +10,15 @@ into another folder, so only the stored positions lead to it.
 import json
 import os
 import shutil
-import subprocess
 import sys
 import time
 
 from harness.e2e_scene import ok, play, work
 from harness.gnupg import Holder, keyring, stop_agents
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "replaced.tar.gz")
+ARCHIVE = fixture("0.6.0", "replaced")
 VALUES = {"small": b"a password", "large": b"one part " * 4000, "late": b"only in the logs"}
 
 
@@ -41,8 +41,7 @@ def write(c):
     shutil.rmtree(c.path("other"))
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=gnupg-*", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("gnupg-*")
 
 
 def returns(name):
@@ -59,7 +58,7 @@ def test():
 
 if sys.argv[1:] == ["--write"]:
     try:
-        with Commands(work, os.environ["PLEIAD"]) as commands:
+        with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
             write(commands)
     finally:
         stop_agents()

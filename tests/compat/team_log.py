@@ -11,16 +11,16 @@ import glob
 import http.server
 import json
 import os
-import subprocess
 import sys
 import threading
 import time
 
-from released import Commands, Folder
+from packing import Writer
+from released import Folder, fixture
 from harness.e2e_scene import ok, play, work
 from harness.waiting import CODE
 
-ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "0.6.0", "team-log.tar.gz")
+ARCHIVE = fixture("0.6.0", "team-log")
 SIGN = "sign", "--key", "release", "--dir", "ci"
 MAINTAIN = "maintain", "--once", "--dir", "keeper"
 
@@ -70,8 +70,7 @@ def write(c):
     assert len(announced(c, "127.0.0.1")) == 1
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time()), "code": code}).encode())
-    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                    "--exclude=./bot", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+    c.pack("./bot")
 
 
 def check_history(source, *options):
@@ -114,7 +113,7 @@ def test():
 
 
 if sys.argv[1:] == ["--write"]:
-    with Commands(work, os.environ["PLEIAD"]) as commands:
+    with Writer(work, os.environ["PLEIAD"], ARCHIVE) as commands:
         write(commands)
 else:
     f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
