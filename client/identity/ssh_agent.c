@@ -2,13 +2,13 @@
  * that threads need no lock and the agent may restart. */
 #include "client/base/ssh.h"
 #include "client/identity/identity.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 enum {
@@ -23,8 +23,8 @@ enum {
 };
 
 struct agent_key {
-    struct sockaddr_un address;
     struct pl_pub pub;
+    char path[]; /* of the agent's socket */
 };
 
 static bool send_all(int fd, struct pl_span bytes)
@@ -49,8 +49,7 @@ static bool receive_all(int fd, uint8_t *out, size_t size)
     return true;
 }
 
-static pl_err exchange(struct pl_wr *out, const struct sockaddr_un *address, struct pl_span request,
-                       unsigned wait_s)
+static pl_err exchange(struct pl_wr *out, const char *path, struct pl_span request, unsigned wait_s)
 {
     const int fd PL_CLEANUP(pl_fd_cleanup) = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const struct timeval wait = {.tv_sec = wait_s};
@@ -59,7 +58,7 @@ static pl_err exchange(struct pl_wr *out, const struct sockaddr_un *address, str
     pl_wr_be32(&w, (uint32_t)request.n);
     PL_REQUIRE(fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) == 0 &&
                    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) == 0 &&
-                   connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0,
+                   pl_unix_connect(fd, path) == 0,
                SSH_AGENT);
     PL_REQUIRE(send_all(fd, PL_ARR(length)) && send_all(fd, request) &&
                    receive_all(fd, length, sizeof(length)),
@@ -86,7 +85,7 @@ static pl_err sign(void *state, uint8_t out[static 64], struct pl_span message)
     pl_wr_vec(&request, message);
     pl_wr_be32(&request, 0); /* flags */
     PL_REQUIRE(!request.bad, SSH_AGENT_SIZE);
-    PL_TRY(exchange(&answer, &key->address, pl_wr_span(&request), SIGN_WAIT_S));
+    PL_TRY(exchange(&answer, key->path, pl_wr_span(&request), SIGN_WAIT_S));
     struct pl_rd r = pl_rd(pl_wr_span(&answer));
     PL_REQUIRE(pl_rd_u8(&r) == SIGN_RESPONSE, SSH_AGENT_KEY);
     PL_REQUIRE(pl_ssh_read_signature(&signature, row, pl_rd_vec(&r, MESSAGE_MAX)) == PL_OK,
@@ -114,8 +113,8 @@ static pl_err find_key(struct agent_key *key, const char *fingerprint)
     if (!fingerprint)
         pl_ssh_write_key(&wanted, pl_identity_row(&key->pub), key->pub.raw);
     PL_TRY(pl_crypto_new(&c));
-    PL_TRY(pl_hsm_explain(exchange(&answer, &key->address, PL_ARR(request), LIST_WAIT_S),
-                          "SSH_AUTH_SOCK is %s", key->address.sun_path));
+    PL_TRY(pl_hsm_explain(exchange(&answer, key->path, PL_ARR(request), LIST_WAIT_S),
+                          "SSH_AUTH_SOCK is %s", key->path));
     struct pl_rd r = pl_rd(pl_wr_span(&answer));
     PL_REQUIRE(pl_rd_u8(&r) == IDENTITIES_ANSWER, SSH_AGENT);
     for (uint32_t left = pl_rd_be32(&r); left && !r.bad; left--) {
@@ -136,17 +135,15 @@ static pl_err find_key(struct agent_key *key, const char *fingerprint)
 pl_err pl_ssh_agent_open(struct pl_key_holder *out, struct pl_pub *pub, const char *fingerprint,
                          const char *name)
 {
-    const char *path = getenv("SSH_AUTH_SOCK");
-    struct agent_key *key = malloc(sizeof(*key));
+    const char *path = getenv("SSH_AUTH_SOCK") ?: "";
+    struct agent_key *key = malloc(sizeof(*key) + strlen(path) + 1);
     PL_REQUIRE(key, NO_MEMORY);
-    *key = (struct agent_key){.address.sun_family = AF_UNIX, .pub = *pub};
+    key->pub = *pub;
+    memcpy(key->path, path, strlen(path) + 1);
     *out = (struct pl_key_holder){.sign = sign, .close = free, .state = key, .hashes = true};
-    if (!path || !*path)
+    if (!*path)
         return pl_identity_refuse(PL_FAIL(SSH_AGENT), name,
                                   "it names a public key, and SSH_AUTH_SOCK is not set");
-    if (strlen(path) >= sizeof(key->address.sun_path))
-        return pl_identity_refuse(PL_FAIL(SSH_AGENT), name, "SSH_AUTH_SOCK is too long");
-    memcpy(key->address.sun_path, path, strlen(path) + 1);
     pl_hsm_enter();
     const pl_err e = find_key(key, fingerprint);
     *pub = key->pub;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -10,12 +11,12 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 1024, DAY = 86400, REVOKED_TEXT_MAX = 4096 };
+enum { DAY = 86400, REVOKED_TEXT_MAX = 4096 };
 
-static pl_err path(char out[static PATH_BYTES], const char *dir, const char *sub, const char *name)
+static pl_err path(char out[static PATH_MAX], const char *dir, const char *sub, const char *name)
 {
-    int n = snprintf(out, PATH_BYTES, "%s/%s%s%s", dir, sub, *sub ? "/" : "", name);
-    PL_REQUIRE(n > 0 && n < PATH_BYTES, FILE_KIND);
+    int n = snprintf(out, PATH_MAX, "%s/%s%s%s", dir, sub, *sub ? "/" : "", name);
+    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
     return PL_OK;
 }
 
@@ -36,7 +37,7 @@ static void close_fd(int *fd)
 
 static pl_err lock(int *out, const char *dir)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     PL_TRY(path(p, dir, "", "lock"));
     *out = open(p, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (*out < 0 || flock(*out, LOCK_EX) != 0)
@@ -61,7 +62,7 @@ static void holdings(struct held out[3], struct pl_fx_world *w)
 
 static pl_err write_held(const struct held *h, const char *dir)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(8192);
     struct pl_priv priv = {.type = PL_PUB_P256};
@@ -90,7 +91,7 @@ static pl_err read_pem(uint8_t *out, size_t cap, size_t *out_n, const char *p, c
 
 static pl_err read_held(struct pl_crypto *c, const struct held *h, const char *dir)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     uint8_t der[512];
     size_t n;
     struct pl_priv priv;
@@ -122,7 +123,7 @@ pl_err pl_authority_open(struct pl_fx_world *w, struct pl_crypto *c, const char 
 
 static pl_err read_revoked(struct pl_fx_crl *crl, const char *dir)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(REVOKED_TEXT_MAX);
     PL_TRY(path(p, dir, "", "revoked"));
     pl_err e = pl_file_read(&text, p, REVOKED_TEXT_MAX);
@@ -140,7 +141,7 @@ static pl_err read_revoked(struct pl_fx_crl *crl, const char *dir)
 
 pl_err pl_authority_revoke(struct pl_fx_world *w, const char *dir)
 {
-    char p[PATH_BYTES], hex[2 * PL_FX_SERIAL_BYTES + 1];
+    char p[PATH_MAX], hex[2 * PL_FX_SERIAL_BYTES + 1];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(REVOKED_TEXT_MAX);
     int fd PL_CLEANUP(close_fd) = -1;
     PL_TRY(lock(&fd, dir));
@@ -214,7 +215,7 @@ static bool young(const char *p, int64_t now_s, int64_t age_s)
 static pl_err publish_folder(struct pl_fx_world *w, const char *dir, const char *sub, int64_t now_s,
                              int64_t only_older_than_s)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     /* The last one written: when it is young, so are all. */
     PL_TRY(path(p, dir, sub, pl_collateral_file[PL_COLLATERAL_FILES - 1].name));
     if (young(p, now_s, only_older_than_s))

@@ -1,21 +1,22 @@
 #include "daemons/simd/machine.h"
 #include "platform/platform.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { PATH_BYTES = 1024, DAY = 86400 };
+enum { DAY = 86400 };
 
-static pl_err path(char out[static PATH_BYTES], const char *dir, const char *sub, const char *name)
+static pl_err path(char out[static PATH_MAX], const char *dir, const char *sub, const char *name)
 {
-    int n = snprintf(out, PATH_BYTES, "%s/%s%s%s", dir, sub, *sub ? "/" : "", name);
-    PL_REQUIRE(n > 0 && n < PATH_BYTES, FILE_KIND);
+    int n = snprintf(out, PATH_MAX, "%s/%s%s%s", dir, sub, *sub ? "/" : "", name);
+    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
     return PL_OK;
 }
 
 static pl_err device_secret(struct pl_machine *m)
 {
-    char p[PATH_BYTES];
+    char p[PATH_MAX];
     struct pl_wr b PL_CLEANUP(pl_wr_free) = pl_wr_heap(256);
     PL_TRY(path(p, m->config.dir, "", "device.secret"));
     pl_err e = pl_file_read(&b, p, sizeof(m->secret));

@@ -4,6 +4,7 @@
 #include "platform/platform.h"
 
 #include <getopt.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -214,7 +215,7 @@ static int parse(struct pl_simd_config *c, struct pl_simd_reseal *r, int argc, c
 
 int main(int argc, char **argv)
 {
-    static char socket_path[1024];
+    static char socket_path[PATH_MAX];
     struct pl_simd_config c = {.machine.cpu_svn = -1, .ready_fd = -1};
     struct pl_simd_reseal r = {0};
     int code = parse(&c, &r, argc, argv);

@@ -1,8 +1,10 @@
 #include "daemons/simd/client.h"
 #include "platform/platform.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,10 +13,9 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 1024, REFRESH_MS = 3600 * 1000, SLOTS = 2 + 2 * PL_SIMD_CLIENTS };
+enum { REFRESH_MS = 3600 * 1000, SLOTS = 2 + 2 * PL_SIMD_CLIENTS };
 
 struct server {
     const struct pl_simd_config *config;
@@ -34,7 +35,7 @@ struct server {
 /* The folder of the socket, if only this user can enter it. */
 static pl_err open_folder(int *out, const char *socket_path)
 {
-    char dir[PATH_BYTES];
+    char dir[PATH_MAX];
     struct stat st;
     const char *slash = strrchr(socket_path, '/');
     size_t n = slash ? (size_t)(slash - socket_path) : 0;
@@ -51,17 +52,15 @@ static pl_err open_folder(int *out, const char *socket_path)
 
 static pl_err listen_at(struct server *s)
 {
-    struct sockaddr_un a = {.sun_family = AF_UNIX};
     const char *path = s->config->socket_path;
-    PL_REQUIRE(strlen(path) < sizeof(a.sun_path), SOCKET_PATH);
-    memcpy(a.sun_path, path, strlen(path));
     PL_TRY(open_folder(&s->folder_lock, path));
     (void)unlink(path);
     s->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     PL_REQUIRE(s->listener >= 0, SOCKET);
     mode_t before = umask(0177);
-    int bound = bind(s->listener, (const struct sockaddr *)&a, sizeof(a));
+    int bound = pl_unix_bind(s->listener, path);
     umask(before);
+    PL_REQUIRE(bound == 0 || errno != ENAMETOOLONG, SOCKET_PATH);
     int on = 1; /* also for what clients send before they are accepted */
     PL_REQUIRE(bound == 0 &&
                    setsockopt(s->listener, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)) == 0 &&

@@ -1,6 +1,7 @@
 #include "integrations/locksmith/socket.h"
 
 #include "platform/net/lookup.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <linux/vm_sockets.h>
@@ -8,7 +9,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/un.h>
 
 enum { BACKLOG = 128, START_PATIENCE_MS = 10000, RETRY_MS = 20, READ_BYTES = 16 * 1024 };
 
@@ -39,17 +39,6 @@ pl_err pl_ls_address_parse(struct pl_ls_address *out, const char *text)
     return pl_net_resolve(&out->storage, &out->length, text);
 }
 
-pl_err pl_ls_address_unix(struct pl_ls_address *out, const char *path)
-{
-    struct sockaddr_un un = {.sun_family = AF_UNIX};
-    PL_LS_REQUIRE(*path && strlen(path) < sizeof(un.sun_path), NET_ADDRESS,
-                  "the path of a socket has 1 to %zu bytes", sizeof(un.sun_path) - 1);
-    memcpy(un.sun_path, path, strlen(path));
-    *out = (struct pl_ls_address){.length = sizeof(un)};
-    memcpy(&out->storage, &un, sizeof(un));
-    return PL_OK;
-}
-
 void pl_ls_address_format(char out[static PL_LS_ADDRESS_TEXT], const struct pl_ls_address *address)
 {
     char host[48] = "?", port[8] = "?";
@@ -67,20 +56,28 @@ void pl_ls_address_format(char out[static PL_LS_ADDRESS_TEXT], const struct pl_l
              host, port);
 }
 
-static int new_socket(const struct pl_ls_address *address)
+static int new_socket(int family)
 {
-    return socket(address->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 }
 
 pl_err pl_ls_listen(int *fd, struct pl_ls_address *address)
 {
     struct sockaddr *name = (struct sockaddr *)&address->storage;
     const int on = 1;
-    *fd = new_socket(address);
+    *fd = new_socket(address->storage.ss_family);
     if (*fd >= 0)
         (void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     PL_LS_REQUIRE(*fd >= 0 && bind(*fd, name, address->length) == 0 && listen(*fd, BACKLOG) == 0 &&
                       getsockname(*fd, name, &address->length) == 0,
+                  LOCKSMITH_LISTEN, "%s", pl_ls_errno(errno));
+    return PL_OK;
+}
+
+pl_err pl_ls_listen_unix(int *fd, const char *path)
+{
+    *fd = new_socket(AF_UNIX);
+    PL_LS_REQUIRE(*fd >= 0 && pl_unix_bind(*fd, path) == 0 && listen(*fd, BACKLOG) == 0,
                   LOCKSMITH_LISTEN, "%s", pl_ls_errno(errno));
     return PL_OK;
 }
@@ -103,20 +100,31 @@ static pl_err wait_for(int fd, short events, int64_t deadline_ms)
     }
 }
 
+static pl_err outcome_of_connect(int error)
+{
+    pl_err e = error ? PL_LS_FAIL(NET_CONNECT, "%s", pl_ls_errno(error)) : PL_OK;
+    errno = error;
+    return e;
+}
+
 pl_err pl_ls_connect(int *fd, const struct pl_ls_address *address, int timeout_ms)
 {
     int error = 0;
     socklen_t n = sizeof(error);
-    *fd = new_socket(address);
+    *fd = new_socket(address->storage.ss_family);
     if (*fd < 0 || connect(*fd, (const struct sockaddr *)&address->storage, address->length) != 0)
         error = errno;
     if (error == EINPROGRESS) {
         PL_TRY(wait_for(*fd, POLLOUT, deadline_after(timeout_ms)));
         PL_REQUIRE(getsockopt(*fd, SOL_SOCKET, SO_ERROR, &error, &n) == 0, NET_SYSTEM);
     }
-    pl_err e = error ? PL_LS_FAIL(NET_CONNECT, "%s", pl_ls_errno(error)) : PL_OK;
-    errno = error;
-    return e;
+    return outcome_of_connect(error);
+}
+
+pl_err pl_ls_connect_unix(int *fd, const char *path)
+{
+    *fd = new_socket(AF_UNIX);
+    return outcome_of_connect(*fd >= 0 && pl_unix_connect(*fd, path) == 0 ? 0 : errno);
 }
 
 static bool would_block(void) { return errno == EAGAIN || errno == EINTR; }
@@ -164,13 +172,12 @@ pl_err pl_ls_exchange(struct pl_ls_reply *reply, int fd, struct pl_span request,
     return PL_OK;
 }
 
-static pl_err connect_unix(int *fd, const char *path, int patience_ms)
+static pl_err await_daemon(int *fd, const char *path, int patience_ms)
 {
-    struct pl_ls_address address;
     int64_t deadline_ms = deadline_after(patience_ms);
-    PL_TRY(pl_ls_address_unix(&address, path));
+    PL_LS_REQUIRE(*path, NET_ADDRESS, "the path of the socket is empty");
     for (;;) {
-        pl_err e = pl_ls_connect(fd, &address, START_PATIENCE_MS);
+        pl_err e = pl_ls_connect_unix(fd, path);
         bool starting = errno == ENOENT || errno == ECONNREFUSED || errno == EAGAIN;
         if (e == PL_OK || !starting || pl_clock_mono_ms() >= deadline_ms)
             return PL_LS_EXPLAIN(e, "is pleiad-locksmithd running with this --socket?");
@@ -188,7 +195,7 @@ pl_err pl_ls_ask(struct pl_ls_reply *reply, const char *path,
     int patience_ms = hurried ? timeout_ms : START_PATIENCE_MS;
     pl_ls_key_request_write(&text, request);
     PL_TRY(pl_wr_end(&text));
-    PL_TRY(connect_unix(&fd, path, request->wait ? patience_ms : 0));
+    PL_TRY(await_daemon(&fd, path, request->wait ? patience_ms : 0));
     pl_err e = pl_ls_exchange(reply, fd, pl_wr_span(&text), timeout_ms);
     if (request->wait && pl_err_code(e) == PL_E_NET_DEADLINE)
         return PL_LS_EXPLAIN(e, "the enclave is still locked");

@@ -20,7 +20,6 @@ struct pl_ls_address {
 };
 
 PL_CHECKED pl_err pl_ls_address_parse(struct pl_ls_address *out, const char *text);
-PL_CHECKED pl_err pl_ls_address_unix(struct pl_ls_address *out, const char *path);
 void pl_ls_address_format(char out[static PL_LS_ADDRESS_TEXT], const struct pl_ls_address *address);
 
 /* Listens, and updates *address with the port that was assigned. LOCKSMITH_LISTEN. The caller
@@ -28,6 +27,9 @@ void pl_ls_address_format(char out[static PL_LS_ADDRESS_TEXT], const struct pl_l
 PL_CHECKED pl_err pl_ls_listen(int *fd, struct pl_ls_address *address);
 /* NET_CONNECT, with errno set. The caller closes *fd after an error too. */
 PL_CHECKED pl_err pl_ls_connect(int *fd, const struct pl_ls_address *address, int timeout_ms);
+/* The same two for a Unix socket, whose path may be longer than an address. */
+PL_CHECKED pl_err pl_ls_listen_unix(int *fd, const char *path);
+PL_CHECKED pl_err pl_ls_connect_unix(int *fd, const char *path);
 
 /* Appends up to `missing` bytes that have arrived. SHARD_FRAME at the end of the stream. */
 PL_CHECKED pl_err pl_ls_receive(struct pl_wr *received, int fd, size_t missing);

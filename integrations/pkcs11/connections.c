@@ -1,5 +1,6 @@
 /* A pool of connections to the agent, one for each call in progress. */
 #include "integrations/pkcs11/internal.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -8,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 enum {
@@ -82,19 +82,12 @@ static void put(struct connection *c, bool reusable)
 
 static bool reconnect(struct connection *c)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    if (strlen(socket_path) >= sizeof(address.sun_path)) {
-        errno = ENAMETOOLONG;
-        return false;
-    }
-    memcpy(address.sun_path, socket_path, strlen(socket_path));
     p11_lock(); /* so that a child of fork knows every descriptor that it inherits */
     disconnect(c);
     c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     c->open = c->fd >= 0;
     p11_unlock();
-    return c->open &&
-           TEMP_FAILURE_RETRY(connect(c->fd, (struct sockaddr *)&address, sizeof(address))) == 0;
+    return c->open && TEMP_FAILURE_RETRY(pl_unix_connect(c->fd, socket_path)) == 0;
 }
 
 static bool send_all(int fd, struct pl_span bytes)

@@ -2,6 +2,7 @@
 #include "integrations/pkcs11/internal.h"
 
 #include <pthread.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +44,7 @@ static CK_RV read_iv_setting(void)
 
 CK_RV p11_refuse(CK_RV rv, const char *format, ...)
 {
-    char text[1024];
+    char text[PATH_MAX + 1024];
     va_list ap;
     if (!debug)
         return rv;

@@ -1,12 +1,12 @@
 /* Both ends of the protocol's bytes, and the caller's side of a request. */
 #include "platform/sim/sim.h"
 #include "platform/platform.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 const struct pl_sim_tee_info pl_sim_tees[PL_SIM_TEES] = {
@@ -134,13 +134,9 @@ pl_err pl_sim_files_read(struct pl_tee_files *out, struct pl_span in)
 
 pl_err pl_sim_connect(int *out_fd, const char *socket_path)
 {
-    struct sockaddr_un a = {.sun_family = AF_UNIX};
-    size_t n = strlen(socket_path);
-    PL_REQUIRE(n < sizeof(a.sun_path), FILE_KIND);
-    memcpy(a.sun_path, socket_path, n);
     *out_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     PL_REQUIRE(*out_fd >= 0, TEE_NONE);
-    if (connect(*out_fd, (const struct sockaddr *)&a, sizeof(a)) == 0)
+    if (pl_unix_connect(*out_fd, socket_path) == 0)
         return PL_OK;
     close(*out_fd);
     *out_fd = -1;

@@ -82,6 +82,12 @@ test('backup', simulated, args: files('backup.py'), env: vaultd_env, depends: [p
   suite: ['story'], protocol: 'tap', timeout: 180)
 test('each_other', simulated, args: files('each_other.py'), env: vaultd_env,
   depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story'], protocol: 'tap', timeout: 180)
+# Each depth has a test of its own, so that they can run side by side.
+foreach part : ['100', '120', '300', '1000', 'guards']
+  test('deep_folder_' + part, unsimulated, args: [files('deep_folder.py'), part],
+    env: reference_env + {'MODULE': pkcs11_module.full_path(), 'LOCKSMITHD': locksmithd.full_path(), 'SIMD': simd.full_path()},
+    depends: reference_programs + [pkcs11_module, locksmithd], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
 subdir('typed')
 subdir('replicas')
 subdir('import')

@@ -45,7 +45,7 @@ fuzz_more = {
               'wraps': ['access', 'mkdir', 'pl_file_read', 'pl_tee_ioctl', 'pl_tee_setting', 'pl_tee_write',
                         'pl_tsm_available', 'pl_tss_open', 'rmdir']},
   'pkcs11': {'deps': [pkcs11_header, threads], 'objects': pkcs11_module.extract_all_objects(recursive: false),
-             'wraps': ['connect', 'recv', 'send']},
+             'libs': [lib_platform], 'wraps': ['connect', 'recv', 'send']},
   'tool_files': {'deps': [client_sim_dep], 'objects': pleiad.extract_objects(pe_sources),
                  'sources': ['absent_tool.c', 'folder_readers.c', 'silent_tool.c', '../../tools/args.c',
                              '../../tools/audit/positions.c', '../../tools/boot/firmware.c', '../../tools/boot/images.c',

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+enum { FOLDER_MAX = 3000 }; /* bytes of its path, which leaves room for the files in it */
 enum { VAULTS = 4, REPORT_MAX = 256 * 1024, ISSUERS_MAX = 64 * 1024 };
 
 static void end(struct dev **d)
@@ -29,6 +30,7 @@ static pl_err open_dev(struct dev **out, struct tool *t, bool make, int *fd)
     d->t = t;
     snprintf(d->failed, sizeof(d->failed), "%s", tool_home_name(t));
     PL_TRY(tool_home(&d->h, t, make));
+    PL_REQUIRE(strlen(d->h.dir) <= FOLDER_MAX, SOCKET_PATH);
     PL_TRY(tool_home_lock(fd, &d->h));
     pl_err e = tool_dev_members_read(d);
     if (pl_err_code(e) == PL_E_FILE_MISSING && make)

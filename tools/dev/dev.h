@@ -56,7 +56,7 @@ struct dev {
     char registry[128];    /* host:port; "" until it first ran */
     char operator_id[65];  /* tool_operator */
     char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
-    char reason[1024];     /* with DEV_START: why the program failed, from its log */
+    char reason[PATH_MAX + 1024]; /* with DEV_START: why the program failed, from its log */
     char reason_code[64];  /* the error code in that reason, or "" */
     struct tool_dev_build build[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i */
     struct tool_dev_build genuine[PL_SIM_TEES];   /* pleiad-vaultd-sim, on each TEE in use */
@@ -162,7 +162,9 @@ PL_CHECKED pl_err tool_dev_team_maintain(struct dev *d);
 const char *const *tool_dev_cosigners(const struct dev *d);
 bool tool_dev_is_maintained(const struct dev *d); /* once this `up` has finished */
 void tool_dev_team_print(const struct dev *d);
-/* Ends the custodians' gpg-agents. */
+/* Lets gpg run in the custodians' GnuPG homes, however deep those are. */
+PL_CHECKED pl_err tool_dev_team_start(struct dev *d);
+/* Undoes that, and ends the custodians' gpg-agents. */
 void tool_dev_team_stop(struct dev *d);
 
 /* ---- update.c ---- */

@@ -33,7 +33,7 @@ static off_t file_size(const char *path)
 static void read_reason(void *arg, struct pl_span line)
 {
     struct dev *d = arg;
-    char level[16] = "", event[64] = "", what[256] = "", text[512] = "", code[64] = "";
+    char level[16] = "", event[64] = "", what[PATH_MAX] = "", text[512] = "", code[64] = "";
     const struct {
         const char *name;
         char *value;

@@ -4,6 +4,7 @@
  * Every step can be repeated, so the next `dev up` finishes an interrupted one. */
 #include "platform/platform.h"
 #include "private/archive.h"
+#include "tools/cli/gnupg_home.h"
 #include "tools/dev/dev.h"
 #include "tools/team/founding.h"
 #include "tools/team/team.h"
@@ -112,9 +113,26 @@ void tool_dev_team_stop(struct dev *d)
     tool_path(log, &d->h, "log/team.log");
     for (unsigned i = 1; i <= CUSTODIANS; i++) {
         tool_path(home, &d->h, "custodian%u/gnupg", i);
-        if (tool_exists(home))
-            (void)!tool_proc_wait(argv, NULL, log);
+        if (!tool_exists(home))
+            continue;
+        tool_gnupg_home_release(home);
+        (void)!tool_proc_wait(argv, NULL, log);
     }
+}
+
+static pl_err keep_gnupg_home(struct dev *d, unsigned i)
+{
+    char home[PATH_MAX];
+    tool_path(home, &d->h, "custodian%u/gnupg", i);
+    return tool_dev_about(d, "the link in /tmp to a custodian's GnuPG home",
+                          tool_gnupg_home_keep(home));
+}
+
+pl_err tool_dev_team_start(struct dev *d)
+{
+    for (unsigned i = 1; i <= CUSTODIANS; i++)
+        PL_TRY(keep_gnupg_home(d, i));
+    return PL_OK;
 }
 
 static pl_err make_custodian(struct pl_wr *keyring, struct dev *d, unsigned i)
@@ -127,6 +145,7 @@ static pl_err make_custodian(struct pl_wr *keyring, struct dev *d, unsigned i)
     PL_TRY(tool_dev_folder(d, name));
     PL_TRY(tool_dev_remove(d, home)); /* an interrupted command may have left half a key */
     PL_TRY(tool_dev_folder(d, home));
+    PL_TRY(keep_gnupg_home(d, i));
     PL_TRY(RUN(d, NULL, "gpg", "--homedir", home, "--batch", "--passphrase", "",
                "--quick-generate-key", name, "future-default", "default", "never"));
     PL_TRY(RUN(d, certificate, "gpg", "--homedir", home, "--batch", "--armor", "--export"));
@@ -185,8 +204,7 @@ int tool_dev_team_found(struct dev *d)
         return -1;
     const int code = has_file(d, "custodians.asc") ? -1 : tool_dev_report(d, make_custodians(d));
     if (code >= 0)
-        tool_note(d->t, "the custodians' keys need the packages gpg and gpg-agent, and a folder "
-                        "whose path has at most 68 bytes");
+        tool_note(d->t, "the custodians' keys need the packages gpg and gpg-agent");
     return code < 0 ? tool_dev_report(d, found(d)) : code;
 }
 

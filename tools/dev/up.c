@@ -459,6 +459,8 @@ int tool_dev_up(struct dev *d)
         code = tool_dev_report(d, prepare(d));
     if (code < 0)
         code = start_all(d);
+    if (code < 0)
+        code = tool_dev_report(d, tool_dev_team_start(d));
     if (code >= 0)
         tool_dev_stop_started(d);
     return code;

@@ -1,6 +1,7 @@
 /* Requests to Vault and to the agent. */
 #include "platform/input/input.h"
 #include "platform/http.h"
+#include "platform/unix.h"
 #include "tools/move/move.h"
 
 #include <fcntl.h>
@@ -79,7 +80,7 @@ static pl_err open_server(struct move_server *s, struct pl_http_options options)
 
 /* Whoever listens there gets every secret, so the directory must be one that the agent itself would
  * accept from this user. It stays open, so that no later connection can be led to another one. */
-static pl_err find_socket(char out[static PATH_MAX], struct move *m)
+static pl_err find_socket(char out[static PL_UNIX_PATH_MAX + 1], struct move *m)
 {
     const char *given = tool_text(m->t, "socket-dir");
     struct stat dir, socket;
@@ -94,13 +95,13 @@ static pl_err find_socket(char out[static PATH_MAX], struct move *m)
         return TRANSIT_INVALID("another user may be listening in %s; run the command as the "
                                "agent's user, and let nobody else write to that directory",
                                given);
-    snprintf(out, PATH_MAX, "/proc/self/fd/%d/transit.sock", m->socket_dir);
+    pl_unix_path_in(out, m->socket_dir, "transit.sock");
     return PL_OK;
 }
 
 pl_err move_connect(struct move *m)
 {
-    char socket[PATH_MAX];
+    char socket[PL_UNIX_PATH_MAX + 1];
     bool local = false;
     m->vault = (struct move_server){.move = m, "Vault"};
     m->agent = (struct move_server){.move = m, "the agent", .base = "http://localhost"};

@@ -1,4 +1,5 @@
 /* The holder's GnuPG, through GPGME. Nothing is imported into it, and dirmngr is never used. */
+#include "tools/cli/gnupg_home.h"
 #include "tools/secret/internal.h"
 
 #include <gpgme.h>
@@ -49,6 +50,24 @@ static void add_name(struct pl_wr *names, const char *name)
     pl_wr_str(names, name);
 }
 
+static struct tool_gnupg_home user_home;
+
+static void close_user_home(void) { tool_gnupg_home_close(&user_home); }
+
+/* Lets gpg reach its agent until this program ends, however deep the user's home is. */
+static pl_err open_user_home(void)
+{
+    static bool is_open;
+    char path[PATH_MAX];
+    if (is_open || !secret_gnupg_path(path, "agent-socket") || *path != '/')
+        return PL_OK;
+    is_open = true;
+    PL_REQUIRE(atexit(close_user_home) == 0, NO_MEMORY);
+    *strrchr(path, '/') = '\0';
+    return PL_LS_EXPLAIN(tool_gnupg_home_open(&user_home, path),
+                         "so deep a GNUPGHOME must be writable, and needs a link in /tmp");
+}
+
 static pl_err new_context(struct secret_gnupg *g)
 {
     char terminal[64];
@@ -60,6 +79,7 @@ static pl_err new_context(struct secret_gnupg *g)
     (void)gpgme_check_version(NULL);
     PL_TRY(PL_LS_EXPLAIN(status_of(gpgme_engine_check_version(GPGME_PROTOCOL_OpenPGP)),
                          "install GnuPG"));
+    PL_TRY(open_user_home());
     GPG_TRY(gpgme_new(&g->context));
     gpgme_set_offline(g->context, 1);
     return PL_OK;
@@ -228,9 +248,10 @@ static pl_err enter_view_of_chosen(struct secret_gnupg *g)
 static bool options_supply_passphrase(void)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(OPTIONS_MAX);
-    const char *home = gpgme_get_dirinfo("homedir");
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/gpg.conf", home ? home : "");
+    char home[PATH_MAX], path[PATH_MAX + sizeof("/gpg.conf")];
+    if (!secret_gnupg_path(home, "homedir"))
+        return false;
+    (void)snprintf(path, sizeof(path), "%s/gpg.conf", home);
     if (pl_file_read(&text, path, OPTIONS_MAX - 1) != PL_OK)
         return false;
     pl_wr_u8(&text, 0);

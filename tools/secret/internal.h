@@ -7,6 +7,8 @@
 #include "integrations/locksmith/locksmith.h"
 #include "tools/secret/secret.h"
 
+#include <limits.h>
+
 #define SECRETS_DIR ".caution/secrets"
 #define V0_BUNDLE   ".caution/secrets/bundle.json"
 #define V1_BUNDLE   ".caution/quorum-bundle.json"
@@ -74,6 +76,9 @@ PL_CHECKED pl_err secret_keymaker_generate(struct pl_wr *out, const struct tool 
                                            json_t *request);
 
 /* view.c */
+
+/* Writes one of the user's paths that `gpgconf --list-dirs` names. False if there is none. */
+bool secret_gnupg_path(char out[static PATH_MAX], const char *name);
 
 struct secret_view {
     char home[32];

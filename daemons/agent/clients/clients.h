@@ -9,6 +9,7 @@
 #include "platform/input/input.h"
 #include "platform/net/slots.h"
 #include "platform/platform.h"
+#include "platform/short_path.h"
 #include "pleiad/mounts.h"
 
 #include <jansson.h>
@@ -20,6 +21,7 @@
 enum {
     AGENT_SPARE_SLOTS = 512, /* for HTTP connections beyond each limit of capacity.h */
     AGENT_STACK_BYTES = 1 << 20,
+    AGENT_DIR_MAX = 3000, /* bytes of its path, which leaves room for the files in it */
     AGENT_TOKEN_MIN = 16,
     AGENT_TOKEN_MAX = 256,
     AGENT_TOKEN_DIGITS = 64, /* of its SHA-256 */
@@ -32,6 +34,7 @@ struct agent {
     const struct agent_config *config;
     char dir[PATH_MAX]; /* the socket directory, absolute */
     int dir_fd;         /* holds the lock on it */
+    struct pl_short_path short_dir; /* has a link if the sockets' paths are too long for clients */
     int listener[AGENT_SOCKETS];
     bool created[AGENT_SOCKETS]; /* the socket's file is ours to remove */
     char address[80];            /* of the TCP listener */

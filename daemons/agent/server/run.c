@@ -33,9 +33,9 @@ static void print_quoted(const char *text)
 static json_t *variables_of(const struct agent *agent)
 {
     char native[PATH_MAX], ssh[PATH_MAX], transit[PATH_MAX];
-    agent_path(native, agent, agent_socket_name(AGENT_NATIVE));
-    agent_path(ssh, agent, agent_socket_name(AGENT_SSH));
-    agent_path(transit, agent, agent_socket_name(AGENT_TRANSIT));
+    agent_socket_address(native, agent, AGENT_NATIVE);
+    agent_socket_address(ssh, agent, AGENT_SSH);
+    agent_socket_address(transit, agent, AGENT_TRANSIT);
     const bool tcp = *agent->token_path; /* else only the clients of --clients can use it */
     const char *scheme = agent->config->tls_cert ? "https://" : "http://";
     return json_pack("{ss ss ss+ ss+ ss}", PL_AGENT_VARIABLE, native, "SSH_AUTH_SOCK", ssh,
@@ -133,6 +133,7 @@ static void serve(const struct agent *agent, int signals)
             agent_clients_sweep(false);
             agent_faulty_log(false);
             agent_tls_follow_files(agent->config);
+            agent_sockets_keep_link(agent);
             sweep_ms = pl_clock_mono_ms() + SWEEP_MS;
         }
         if (pl_daemon_poll(fds, AGENT_SOCKETS + 1, SWEEP_MS) <= 0)

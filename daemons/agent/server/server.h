@@ -7,6 +7,11 @@
 
 /* Locks the socket directory, adopts systemd's sockets and creates the others. */
 PL_CHECKED pl_err agent_sockets_open(struct agent *agent);
+/* Writes a path of the socket that other programs can connect to. */
+void agent_socket_address(char out[static PATH_MAX], const struct agent *agent,
+                          enum agent_socket socket);
+/* Makes the link to a deep directory again if /tmp has been cleaned. For the main thread. */
+void agent_sockets_keep_link(const struct agent *agent);
 void agent_sockets_close(struct agent *agent);
 const char *agent_socket_name(enum agent_socket socket);
 /* Serves an ssh, native or KMS connection in a new thread. It takes over the descriptor. */

@@ -1,6 +1,7 @@
 /* The socket directory, the listening sockets, and the token for TCP. */
 #include "daemons/agent/server/server.h"
 #include "platform/net/lookup.h"
+#include "platform/unix.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -41,9 +42,7 @@ static pl_err open_directory(struct agent *agent)
     const bool made = mkdir(given, 0700) == 0;
     if ((!made && errno != EEXIST) || !realpath(given, agent->dir))
         return pl_file_err(errno);
-    PL_REQUIRE(strlen(agent->dir) + sizeof("/transit.sock") <=
-                   sizeof(((struct sockaddr_un *)NULL)->sun_path),
-               SOCKET_PATH);
+    PL_REQUIRE(strlen(agent->dir) <= AGENT_DIR_MAX, SOCKET_PATH);
     agent->dir_fd = open(agent->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (agent->dir_fd < 0 || fstat(agent->dir_fd, &st) != 0)
         return pl_file_err(errno);
@@ -97,20 +96,51 @@ static pl_err adopt_all(struct agent *agent)
 /* The lock on the directory shows that no agent serves a socket that is still there. */
 static pl_err listen_unix(struct agent *agent, enum agent_socket s)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
     char path[PATH_MAX];
     struct stat st;
     agent_path(path, agent, agent_socket_name(s));
-    memcpy(address.sun_path, path, strlen(path) + 1);
     if (lstat(path, &st) == 0 && (!S_ISSOCK(st.st_mode) || unlink(path) != 0))
         return agent_explain(PL_FAIL(FILE_EXISTS), "%s", path);
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     agent->listener[s] = fd;
-    agent->created[s] = fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
+    agent->created[s] = fd >= 0 && pl_unix_bind(fd, path) == 0;
     if (!agent->created[s] || chmod(path, serves_others(agent->config) ? 0666 : 0600) != 0 ||
         listen(fd, SOMAXCONN) != 0)
         return agent_explain(PL_FAIL(NET_LISTEN), "%s", path);
     return PL_OK;
+}
+
+/* Gives a deep directory a short path, through which other programs can reach its sockets. */
+static pl_err shorten_directory(struct agent *agent)
+{
+    if (strlen(agent->dir) + strlen("/transit.sock") <= PL_UNIX_PATH_MAX)
+        return PL_OK;
+    agent->short_dir.deep = agent->dir;
+    agent->short_dir.shared = serves_others(agent->config);
+    return agent_explain(pl_short_path_open(&agent->short_dir),
+                         "clients need a link in /tmp to reach so deep a --socket-dir");
+}
+
+void agent_socket_address(char out[static PATH_MAX], const struct agent *agent,
+                          enum agent_socket socket)
+{
+    if (*agent->short_dir.link)
+        snprintf(out, PATH_MAX, "%s/%s", agent->short_dir.link, agent_socket_name(socket));
+    else
+        agent_path(out, agent, agent_socket_name(socket));
+}
+
+void agent_sockets_keep_link(const struct agent *agent)
+{
+    static bool was_lost;
+    const bool is_lost =
+        *agent->short_dir.link && pl_short_path_restore(&agent->short_dir) != PL_OK;
+    if (is_lost && !was_lost)
+        pl_event(PL_LOG_WARN, "socket-directory", "path", agent->short_dir.link, "text",
+                 "this link to the sockets is gone and cannot be made again; restart the agent, "
+                 "and give its clients the new addresses",
+                 NULL);
+    was_lost = is_lost;
 }
 
 /* ---- TCP ------------------------------------------------------------------------------------- */
@@ -215,6 +245,7 @@ pl_err agent_sockets_open(struct agent *agent)
     for (enum agent_socket s = 0; s < AGENT_TCP; s++)
         if (agent->listener[s] < 0 && (s != AGENT_KMS || agent->config->kms_key))
             PL_TRY(listen_unix(agent, s));
+    PL_TRY(shorten_directory(agent));
     if (!agent->config->listen)
         return PL_OK;
     PL_TRY(listen_tcp(agent));
@@ -224,6 +255,7 @@ pl_err agent_sockets_open(struct agent *agent)
 
 void agent_sockets_close(struct agent *agent)
 {
+    pl_short_path_close(&agent->short_dir);
     for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++) {
         if (agent->created[s])
             unlinkat(agent->dir_fd, agent_socket_name(s), 0);

@@ -72,25 +72,23 @@ static void warn_of_defects(const struct pl_ls_holders *holders)
 }
 
 /* Removes a socket that a daemon left behind when it was killed. */
-static void remove_stale(const struct pl_ls_address *address, const char *path)
+static void remove_stale(const char *path)
 {
     int fd PL_CLEANUP(pl_ls_close) = -1;
     struct stat st;
-    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
-        pl_ls_connect(&fd, address, 1000) != PL_OK && errno == ECONNREFUSED)
+    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) && pl_ls_connect_unix(&fd, path) != PL_OK &&
+        errno == ECONNREFUSED)
         (void)unlink(path);
 }
 
 static pl_err listen_for_keys(struct daemon *d, const char *path)
 {
-    struct pl_ls_address address;
     bool shared = false;
     for (size_t i = 0; i < d->l->grants; i++)
         shared |= d->l->grant[i].uid != geteuid();
-    PL_TRY(pl_ls_address_unix(&address, path));
-    remove_stale(&address, path);
+    remove_stale(path);
     mode_t before = umask(shared ? 0111 : 0177);
-    pl_err e = pl_ls_listen(&d->fds.keys, &address);
+    pl_err e = pl_ls_listen_unix(&d->fds.keys, path);
     umask(before);
     PL_TRY(e);
     d->socket_path = path;

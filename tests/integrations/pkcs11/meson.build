@@ -1,6 +1,7 @@
 # The PKCS#11 module through its interface and under Debian's programs; see run.py.
 pkcs11_api = executable('test_pkcs11_api', 'api.c', include_directories: test_inc,
-  c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_key, lib_base],
+  c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false),
+  link_with: [lib_test, lib_key, lib_platform, lib_base],
   dependencies: [pkcs11_header, openssl, threads])
 foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain'], 'provider': ['plain']}
   test('pkcs11_' + part, part == 'api' ? simulated : unsimulated, args: [files('run.py'), part],
@@ -13,7 +14,7 @@ endforeach
 # It includes a source of the module, and takes the rest from an archive.
 pkcs11_archive = static_library('pkcs11_objects', objects: pkcs11_module.extract_all_objects(recursive: false))
 test('pkcs11_derive', executable('test_pkcs11_derive', 'test_derive.c', include_directories: test_inc,
-  c_args: test_args, link_with: [lib_test, pkcs11_archive, lib_key, lib_base],
+  c_args: test_args, link_with: [lib_test, pkcs11_archive, lib_key, lib_platform, lib_base],
   dependencies: [pkcs11_header, openssl, threads]), protocol: 'tap')
 test('pkcs11_threshold', simulated, args: files('threshold.py'),
   env: reference_env + {'MODULE': pkcs11_module.full_path()}, depends: reference_programs + [pkcs11_module],
