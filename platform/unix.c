@@ -35,17 +35,17 @@ void pl_unix_path_in(char out[static PL_UNIX_PATH_MAX + 1], int folder, const ch
     (void)snprintf(out, PL_UNIX_PATH_MAX + 1, "/proc/self/fd/%d/%s", folder, name);
 }
 
-/* Opens the folder of a long path, and writes an address that leads through that descriptor. */
-static int open_folder(struct sockaddr_un *out, const char *path)
+int pl_unix_open_folder(char out[static PL_UNIX_PATH_MAX + 1], const char *path)
 {
     char folder[PATH_MAX];
     const char *slash = strrchr(path, '/');
-    if (!slash || strlen(path) >= sizeof(folder) || strlen(slash + 1) > PL_UNIX_NAME_MAX)
+    const char *name = slash ? slash + 1 : path;
+    if (strlen(path) >= sizeof(folder) || strlen(name) > PL_UNIX_NAME_MAX)
         return fail_with(ENAMETOOLONG);
-    (void)snprintf(folder, sizeof(folder), "%.*s", (int)(slash + 1 - path), path);
-    const int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    (void)snprintf(folder, sizeof(folder), "%.*s", (int)(name - path), path);
+    const int fd = open(slash ? folder : ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd >= 0)
-        pl_unix_path_in(out->sun_path, fd, slash + 1);
+        pl_unix_path_in(out, fd, name);
     return fd;
 }
 
@@ -60,7 +60,7 @@ static int address_of(struct sockaddr_un *out, int *folder, const char *path)
         memcpy(out->sun_path, path, n + 1);
         return 0;
     }
-    *folder = open_folder(out, path);
+    *folder = pl_unix_open_folder(out->sun_path, path);
     return *folder < 0 ? -1 : 0;
 }
 

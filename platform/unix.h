@@ -16,8 +16,11 @@ enum {
 /* The same for a name in the abstract namespace, which is given without its leading NUL. */
 [[nodiscard]] int pl_unix_connect_abstract(int fd, const char *name);
 
-/* Writes a path for the socket `name` in an open folder. Only this process can use the path, and
+/* Writes a path for the file `name` in an open folder. Only this process can use the path, and
  * only while `folder` stays open. `name` has at most PL_UNIX_NAME_MAX bytes. */
 void pl_unix_path_in(char out[static PL_UNIX_PATH_MAX + 1], int folder, const char *name);
+/* Opens the folder of `path`, and writes such a path for its last part. Returns the descriptor,
+ * which the caller closes, or -1 with errno. */
+[[nodiscard]] int pl_unix_open_folder(char out[static PL_UNIX_PATH_MAX + 1], const char *path);
 
 #endif

@@ -1,10 +1,14 @@
 /* What is listed, in one SQLite file. Times and serials are integers, everything else text or
  * blobs that were checked before they came here; every value is bound, none is put into SQL. */
 #include "backend.h"
+#include "platform/unix.h"
 
+#include <limits.h>
+#include <pthread.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { BUSY_MS = 2000 };
 
@@ -84,6 +88,7 @@ static const char *const sql[Q_N] = {
 struct database {
     struct store base;
     sqlite3 *db;
+    int folder; /* of a database whose path is too long for SQLite, or -1 */
     uint64_t max;
     sqlite3_stmt *q[Q_N];
 };
@@ -143,11 +148,56 @@ static pl_err simple(struct database *st, enum statement q, int64_t now_s)
 
 /* ---- open, close ---- */
 
-static pl_err prepare(struct database *st, const char *path)
+#define VERBATIM_VFS "pleiad-verbatim"
+
+static int copy_path(sqlite3_vfs *, const char *path, int size, char *out)
 {
+    sqlite3_snprintf(size, out, "%s", path);
+    return SQLITE_OK;
+}
+
+/* SQLite's own file system layer would resolve a path through /proc/self/fd into the long one. */
+static void register_verbatim_vfs(void)
+{
+    static sqlite3_vfs vfs;
+    vfs = *sqlite3_vfs_find(NULL);
+    vfs.zName = VERBATIM_VFS;
+    vfs.xFullPathname = copy_path;
+    (void)sqlite3_vfs_register(&vfs, false);
+}
+
+/* SQLite's limit, usually 512 bytes, applies to the absolute path of the database's journal. */
+static bool is_too_deep(const char *path)
+{
+    char current[PATH_MAX];
+    const sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    size_t n = strlen(path) + sizeof("-journal");
+    if (*path != '/' && getcwd(current, sizeof(current)))
+        n += strlen(current) + 1;
+    return vfs && n > (size_t)vfs->mxPathname;
+}
+
+static pl_err open_file(struct database *st, const char *path)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX |
                       SQLITE_OPEN_NOFOLLOW | SQLITE_OPEN_PRIVATECACHE;
-    PL_REQUIRE(sqlite3_open_v2(path, &st->db, flags, NULL) == SQLITE_OK, REGISTRY_STORE);
+    char short_path[PL_UNIX_PATH_MAX + 1];
+    const char *vfs = NULL;
+    if (strcmp(path, ":memory:") != 0 && is_too_deep(path)) {
+        st->folder = pl_unix_open_folder(short_path, path);
+        PL_REQUIRE(st->folder >= 0 && pthread_once(&once, register_verbatim_vfs) == 0,
+                   REGISTRY_STORE);
+        path = short_path;
+        vfs = VERBATIM_VFS;
+    }
+    PL_REQUIRE(sqlite3_open_v2(path, &st->db, flags, vfs) == SQLITE_OK, REGISTRY_STORE);
+    return PL_OK;
+}
+
+static pl_err prepare(struct database *st, const char *path)
+{
+    PL_TRY(open_file(st, path));
     sqlite3_busy_timeout(st->db, BUSY_MS);
     sqlite3_limit(st->db, SQLITE_LIMIT_LENGTH, 1024 * 1024);
     sqlite3_db_config(st->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
@@ -170,6 +220,8 @@ static void sqlite_close(struct store *base)
     for (unsigned i = 0; i < Q_N; i++)
         sqlite3_finalize(st->q[i]);
     sqlite3_close(st->db);
+    if (st->folder >= 0)
+        close(st->folder);
     free(st);
 }
 
@@ -402,6 +454,7 @@ pl_err store_open(struct store **out, const char *path, uint64_t max)
     PL_REQUIRE(st, NO_MEMORY);
     st->base.ops = &ops;
     st->max = max;
+    st->folder = -1;
     pl_err e = prepare(st, path);
     if (e != PL_OK) {
         sqlite_close(&st->base);

@@ -40,7 +40,7 @@ def folder_of(length, name):
     """Makes a folder whose path has this many bytes, or a few more than the test's own folder."""
     path = os.path.realpath(work) + f'/{name} ü 深'
     while (missing := length - len(os.fsencode(path))) > 0:
-        path += '/' + 'x' * 150 if missing > 200 else 'x' * missing
+        path += '/' + 'x' * 80 if missing > 100 else 'x' * missing
     os.makedirs(path)
     return path
 
@@ -59,8 +59,9 @@ def link_of(folder):
 
 def clean_tmp(link):
     """What a reboot or a cleaner of /tmp does to one short path."""
-    os.unlink(link)
-    os.rmdir(os.path.dirname(link))
+    gone = os.path.dirname(link) + '.gone'
+    os.rename(os.path.dirname(link), gone)
+    shutil.rmtree(gone)
 
 
 def refuses(done, cause):
@@ -164,6 +165,7 @@ def dev_up():
 
 
 def a_second_simulator_is_refused():
+    assert os.path.exists('.pleiad/machine-0/simd.sock')
     refuses(run(SIMD, '--dir', here('.pleiad/machine-0'), '--authority', here('.pleiad/authority')), 'SOCKET_BUSY')
 
 
@@ -217,7 +219,8 @@ def ssh_pkcs11_and_kms():
     with serving(*TEAM_AGENT, '--kms-key', 'orders') as env:
         must('ssh-add', '-T', here(write('login.pub', must('ssh-add', '-L', env=env))), env=env, cwd='/')
         for address in env['PLEIAD_AGENT'], here('run/agent.sock'):
-            assert 'login' in must('pkcs11-tool', '--module', MODULE, '-O', env={'PLEIAD_AGENT': address}, cwd='/')
+            assert 'login' in must('pkcs11-tool', '--module', MODULE, '--token-label', 'pleiad-ed25519', '-O',
+                                   env={'PLEIAD_AGENT': address}, cwd='/')
         status, fields = Client(types.SimpleNamespace(dir=os.path.dirname(env['SSH_AUTH_SOCK']))).call('Status')
         assert status == 0 and fields[2] == b'ok', (status, fields)
         assert [mode(name) for name in glob.glob('run/*.sock')] == [0o600] * 4
@@ -274,7 +277,7 @@ def the_locksmith():
 
 def dev_up_replace():
     pleiad('dev', 'up', '--replace', '1')
-    pleiad('repair')
+    pleiad('repair', '--all')
 
 
 def a_restore():
@@ -286,6 +289,7 @@ def a_restore():
         person(who, 'restore', '--open', 'restore.json', '--yes')
     person('cy', 'restore', here('backups'))
     assert 'is complete' in person('ben', 'approve', 'restore.json', '--yes')
+    run(PLEIAD, 'status')  # Ann's folder follows the restore.
 
 
 def dev_down():
