@@ -147,7 +147,8 @@ def custodian_decrypts(who):
 
 
 def invite():
-    pleiad('team', 'init', 'eve', '--dir', 'founder', '--no-passphrase', '--hosts', '127.0.0.1:1', '--invite', 'team.json')
+    pleiad('team', 'init', 'eve', '--dir', 'founder', '--no-passphrase', '--hosts', '127.0.0.1:1',
+           '--invite', 'team.json')
 
 
 def replies(home, name):
@@ -250,8 +251,9 @@ def an_identity_in_ssh_agent():
     agent = start('ssh-agent', '-D', '-a', 'own-agent.socket', stdout=subprocess.DEVNULL)
     assert until(lambda: run('ssh-add', 'own', env={'SSH_AUTH_SOCK': 'own-agent.socket'}).returncode == 0)
     fingerprint = must('ssh-keygen', '-l', '-f', 'own.pub').split()[1]
-    assert pleiad('identity', 'show', '--json', '--identity', 'own') == pleiad(
-        'identity', 'show', '--json', '--identity', 'ssh-agent:' + fingerprint, env={'SSH_AUTH_SOCK': here('own-agent.socket')})
+    show = 'identity', 'show', '--json', '--identity'
+    shown = pleiad(*show, 'ssh-agent:' + fingerprint, env={'SSH_AUTH_SOCK': here('own-agent.socket')})
+    assert shown == pleiad(*show, 'own')
     agent.terminate()
 
 
@@ -434,7 +436,8 @@ def a_users_own_redirection_stays():
 
 
 GUARDS = (a_sole_owner, only_long_paths_get_a_link, the_link_is_private_and_returns,
-          addresses_outlast_a_crash_and_a_reboot, a_copy_gets_its_own_link, a_link_in_place_of_the_folder_is_passed_over,
+          addresses_outlast_a_crash_and_a_reboot, a_copy_gets_its_own_link,
+          a_link_in_place_of_the_folder_is_passed_over,
           a_folder_that_others_can_write_is_passed_over, a_link_to_another_folder_is_passed_over,
           a_damaged_record_is_replaced, the_limits_that_remain, a_users_own_redirection_stays)
 

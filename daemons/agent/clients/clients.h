@@ -32,8 +32,8 @@ enum agent_socket { AGENT_NATIVE, AGENT_SSH, AGENT_KMS, AGENT_TRANSIT, AGENT_TCP
 /* Constant while clients are served. */
 struct agent {
     const struct agent_config *config;
-    char dir[PATH_MAX]; /* the socket directory, absolute */
-    int dir_fd;         /* holds the lock on it */
+    char dir[PATH_MAX];             /* the socket directory, absolute */
+    int dir_fd;                     /* holds the lock on it */
     struct pl_short_path short_dir; /* has a link if the sockets' paths are too long for clients */
     int listener[AGENT_SOCKETS];
     bool created[AGENT_SOCKETS]; /* the socket's file is ours to remove */
