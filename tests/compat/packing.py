@@ -6,10 +6,12 @@
 
 README.md explains the archive's format.
 """
+import base64
 import hashlib
 import io
 import json
 import os
+import re
 import struct
 import subprocess
 import sys
@@ -20,27 +22,49 @@ from released import INDEX, Commands, apply_key_stream
 
 RECORD = struct.Struct("=32s12s16sI")  # see recorder.c
 START_BYTES = 16
+BASE64 = re.compile(rb"[-\w]{256,}")
 LEFT_OUT = "*.log", "tree.*"  # the daemons' messages, and a cache that a vault rebuilds
 
 
-def decrypt(content, messages):
-    """Decrypts in place each message that the content has, and returns their spans as the index lists them.
-
-    `messages` maps the start of a ciphertext to its length, key and nonce."""
-    original, spans, offset = bytes(content), [], 0
-    while offset < len(original):
-        message = messages.get(original[offset:offset + START_BYTES])
-        if message and offset + message[0] <= len(original):
-            spans.append([offset, *message])
-            apply_key_stream(content, *spans[-1])
-            offset += message[0]
+def ciphertexts(content, messages):
+    """Yields the start, end, plaintext, key and nonce of each recorded message that the content has in full."""
+    start = 0
+    while start < len(content):
+        message = messages.get(content[start:start + START_BYTES])
+        if message and (end := start + message[0]) <= len(content):
+            yield start, end, apply_key_stream(content[start:end], *message[1:]), *message[1:]
+            start = end
         else:
-            offset += 1
-    return spans
+            start += 1
+
+
+def base64_runs(content):
+    """Yields the start, end and bytes of each long run of base64url."""
+    for run in BASE64.finditer(content):
+        end = run.end() - len(run[0]) % 4
+        yield run.start(), end, base64.urlsafe_b64decode(content[run.start():end])
+
+
+def decode(content, messages):
+    """Returns the content in its compressible form, and the layers that released.py encodes again.
+
+    Each layer moves its plain spans to the end. That joins the chunks of a packed log, so the next layer also finds a
+    message that crosses from one chunk into another."""
+    layers = []
+    while found := list(ciphertexts(content, messages)) or list(base64_runs(content)):
+        gaps, plains, spans, previous = [], [], [], 0
+        for start, end, plain, *cipher in found:
+            gaps.append(content[previous:start])
+            plains.append(plain)
+            spans.append([start - previous, len(plain), *cipher])
+            previous = end
+        content = b"".join([*gaps, content[previous:], *plains])
+        layers.append(spans)
+    return content, layers
 
 
 def pack(directory, archive, messages, left_out=()):
-    """Writes the directory into a new archive. See decrypt() for `messages`."""
+    """Writes the directory into a new archive. `messages` maps the start of a ciphertext to its length, key and nonce."""
     index, packed = {}, io.BytesIO()
     tar = ["tar", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--warning=no-file-ignored",
            *("--exclude=" + pattern for pattern in (*LEFT_OUT, *left_out)), "-c", "."]
@@ -51,11 +75,10 @@ def pack(directory, archive, messages, left_out=()):
                 target.addfile(member)
                 continue
             original = source.extractfile(member).read()
-            content = bytearray(original.rstrip(b"\0"))
-            spans = decrypt(content, messages)
+            content, layers = decode(original.rstrip(b"\0"), messages)
             if content != original:
                 index[member.name] = {"size": member.size, "sha256": hashlib.sha256(original).hexdigest(),
-                                      "spans": spans}
+                                      "layers": layers}
             member.size = len(content)
             target.addfile(member, io.BytesIO(content))
         member, text = tarfile.TarInfo(INDEX), json.dumps(index).encode()

@@ -48,21 +48,36 @@ def secret(name):
     return f"the secret of {name}".encode()
 
 
-def apply_key_stream(content, offset, length, key, nonce):
-    """Encrypts or decrypts a span in place as AES-GCM does, whose counter begins at 2 (NIST SP 800-38D, 7.1)."""
+def apply_key_stream(data, key, nonce):
+    """Encrypts or decrypts as AES-GCM does, whose counter begins at 2 (NIST SP 800-38D, section 7.1)."""
     from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes  # Older fixtures do not need it.
     cipher = Cipher(algorithms.AES(bytes.fromhex(key)), modes.CTR(bytes.fromhex(nonce) + (2).to_bytes(4, "big")))
-    content[offset:offset + length] = cipher.encryptor().update(content[offset:offset + length])
+    return cipher.encryptor().update(data)
 
 
-def restore(path, size, sha256, spans):
+def encode_layer(content, spans):
+    """Takes the plain spans from the end of the content, and puts them back in their encoded form.
+
+    A span is a list of its distance from the previous span and its plain length. A ciphertext's span continues with
+    the key and the nonce, and any other span is base64url."""
+    parts, gap_at, plain_at = [], 0, len(content) - sum(span[1] for span in spans)
+    gaps = content[:plain_at]
+    for distance, length, *cipher in spans:
+        plain = content[plain_at:plain_at + length]
+        parts += [gaps[gap_at:gap_at + distance],
+                  apply_key_stream(plain, *cipher) if cipher else base64.urlsafe_b64encode(plain)]
+        gap_at, plain_at = gap_at + distance, plain_at + length
+    return b"".join(parts) + gaps[gap_at:]
+
+
+def restore(path, size, sha256, layers):
     """Gives an unpacked file the bytes that the release wrote, and keeps its mode and dates."""
     stat = os.stat(path)
     os.chmod(path, 0o600)
     with open(path, "r+b") as file:
-        content = bytearray(file.read())
-        for span in spans:
-            apply_key_stream(content, *span)
+        content = file.read()
+        for spans in reversed(layers):
+            content = encode_layer(content, spans)
         if hashlib.sha256(content.ljust(size, b"\0")).hexdigest() != sha256:
             raise ValueError(f"{path} is not the file that was packed")
         file.seek(0)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """An archive of packing.py is small, and unpacks to the files that the programs wrote. TAP."""
+import base64
 import hashlib
 import json
 import lzma
@@ -61,22 +62,33 @@ def test_deployment():
 
 
 def test_files():
-    key, nonce, folder = os.urandom(32), os.urandom(12), Path(path("files"))
-    sealed = AESGCM(key).encrypt(nonce, b"a message " * 100, None)
+    """The file `nested` has a message in base64url, which is split between two further messages."""
+    def seal(plaintext):
+        nonce = os.urandom(12)
+        ciphertext = AESGCM(key).encrypt(nonce, plaintext, None)
+        messages[ciphertext[:16]] = len(plaintext), nonce.hex()
+        return ciphertext
+
+    key, messages, folder = os.urandom(32), {}, Path(path("files"))
+    sealed = seal(b"a message " * 100)
+    text = b'{"inner":"' + base64.urlsafe_b64encode(seal(b"inside " * 100)) + b'"}'
     folder.mkdir()
     for name, content in {"manifest.json": b"{}", "empty": b"", "zeros": bytes(5000), "cut short": sealed[:500],
-                          "sealed": b"header" + sealed + sealed + bytes(5000)}.items():
+                          "sealed": b"header" + sealed + sealed + bytes(5000),
+                          "nested": seal(text[:401]) + seal(text[401:])}.items():
         (folder / name).write_bytes(content)
     (folder / "sealed").chmod(0o400)
     os.link(folder / "sealed", folder / "second name")
     (folder / "link").symlink_to("sealed")
     for name, recorded in ("right", key), ("wrong", bytes(32)):
-        pack(folder, path(name + ".tar.xz"), {sealed[:16]: (1000, recorded.hex(), nonce.hex())})
+        pack(folder, path(name + ".tar.xz"),
+             {start: (length, recorded.hex(), nonce) for start, (length, nonce) in messages.items()})
         unpack(path(name), path(name + ".tar.xz"))
         ok(f"contents, modes, dates and links survive with the {name} key", listing(path(name)) == listing(folder),
            listing(path(name)), listing(folder))
     stored = lzma.decompress(Path(path("right.tar.xz")).read_bytes())
     ok("the archive has the plaintext of each whole message", stored.count(b"a message ") == 200)
+    ok("and of the nested one", stored.count(b"inside ") == 100)
     for name, old, new in ("content", b"a message", b"a massage"), ("key", key.hex().encode(), b"0" * 64):
         Path(path("altered.tar.xz")).write_bytes(lzma.compress(stored.replace(old, new, 1), preset=0))
         ok(f"an archive with an altered {name} is refused",
