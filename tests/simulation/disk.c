@@ -5,10 +5,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { BLOCK = 4096, SYNC_STEPS = 20 };
+enum { BLOCK = 4096, SYNC_STEPS = 20, LARGE_WRITE = 64 << 10 };
 
 /* Writes the absolute path of a name in a folder, or of the descriptor itself if `name` is NULL.
  * Returns false if nobody is interested in it. */
@@ -64,6 +65,28 @@ static size_t shortened(size_t n, long flags)
     return n > unit && is_hit_by(SHORT_WRITE) ? (1 + roll(&me->dice) % ((n - 1) / unit)) * unit : n;
 }
 
+/* A shortcut for the zeros with which a vault fills each segment of its log: the file gets a hole
+ * instead. Returns false if the bytes must be written. */
+static bool append_hole(int fd, const char *bytes, size_t n, int64_t offset)
+{
+    struct stat st = {};
+    struct rlimit limit = {};
+    if (!world->has_shortcuts || n < LARGE_WRITE || RAW(fstat, fd, &st) != 0 ||
+        st.st_dev != world->device || offset != st.st_size || bytes[0] ||
+        memcmp(bytes, bytes + 1, n - 1) != 0 || RAW(getrlimit, RLIMIT_FSIZE, &limit) != 0 ||
+        limit.rlim_cur != RLIM_INFINITY || RAW(ftruncate, fd, offset + (int64_t)n) != 0)
+        return false;
+    world->shortcuts++;
+    return true;
+}
+
+static long write_bytes(int fd, const void *bytes, size_t n, int64_t offset)
+{
+    if (offset < 0)
+        return RAW(write, fd, bytes, n);
+    return append_hole(fd, bytes, n, offset) ? (long)n : RAW(pwrite64, fd, bytes, n, offset);
+}
+
 long write_file(int fd, const void *bytes, size_t n, int64_t offset)
 {
     char path[PATH_BYTES];
@@ -78,8 +101,7 @@ long write_file(int fd, const void *bytes, size_t n, int64_t offset)
         const int64_t position = RAW(lseek, fd, 0, flags & O_APPEND ? SEEK_END : SEEK_CUR);
         entry = remember_write(path, offset < 0 ? position : offset, (int64_t)n);
     }
-    const long written =
-        settle(entry, offset < 0 ? RAW(write, fd, bytes, n) : RAW(pwrite64, fd, bytes, n, offset));
+    const long written = settle(entry, write_bytes(fd, bytes, n, offset));
     if (written > 0 && RAW(fstat, fd, &st) == 0 && st.st_dev == world->device)
         stamp(fd);
     if (written > 0 && flags & O_DSYNC)

@@ -79,6 +79,11 @@ int64_t time_at(clockid_t clock, const struct timespec *reading);
 
 void fill_random(void *out, size_t n);
 
+/* ---- shortcuts.c ---- */
+
+/* Decides whether this process takes shortcuts. Call it once `is_product` is set. */
+void prepare_shortcuts(void);
+
 /* ---- descriptors.c ---- */
 
 /* Waits until a call with these flags of send(2) would not block. Returns 0 or -errno. */

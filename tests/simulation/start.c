@@ -106,15 +106,17 @@ __attribute__((constructor)) static void start(int n, char **words)
     if (node && (me->node = node_named(node)) < 0)
         give_up("SIMULATION_NODE must name one node", node);
     is_product = strncmp(me->program, "pleiad", strlen("pleiad")) == 0;
+    prepare_shortcuts();
     arm_own_fault();
     trace_start(n, words);
     wait_until(world->now + 2 * MS, "starts");
 }
 
-/* ---- What simulator_control.py calls ---- */
+/* ---- What simulator_control.py and the tests call ---- */
 
 EXPORT int64_t simulation_now(void);
 EXPORT int64_t simulation_crashes(void);
+EXPORT int64_t simulation_shortcuts(void);
 EXPORT void simulation_note(const char *kind, const char *text);
 EXPORT void simulation_reseed(uint64_t label);
 EXPORT void simulation_skip(int64_t seconds);
@@ -122,6 +124,8 @@ EXPORT void simulation_skip(int64_t seconds);
 EXPORT int64_t simulation_now(void) { return world->now; }
 
 EXPORT int64_t simulation_crashes(void) { return (int64_t)world->crashes; }
+
+EXPORT int64_t simulation_shortcuts(void) { return (int64_t)world->shortcuts; }
 
 EXPORT void simulation_note(const char *kind, const char *text) { trace(EVENTS, kind, "%s", text); }
 
