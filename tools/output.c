@@ -5,6 +5,7 @@
 #include "tools/cli/input.h"
 #include "tools/cli/pace.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,7 +48,7 @@ void tool_put(FILE *f, const char *text) { put(f, pl_span_str(text), false); }
 
 static void put_format(FILE *f, const char *format, va_list ap)
 {
-    char text[1024];
+    char text[PATH_MAX + 1024]; /* a path, and what is said about it */
     vsnprintf(text, sizeof(text), format, ap);
     tool_put(f, text);
 }

@@ -170,6 +170,16 @@ def a_second_simulator_is_refused():
     refuses(run(SIMD, '--dir', here('.pleiad/machine-0'), '--authority', here('.pleiad/authority')), 'SOCKET_BUSY')
 
 
+def a_failed_start_gives_its_reason():
+    """The registry refuses a database that is a link."""
+    os.makedirs('broken/registryd', 0o700)
+    os.symlink(here('linked.db'), 'broken/registryd/entries.db')
+    done = run(PLEIAD, 'dev', 'up', '--dir', 'broken', '--vaults', '1')
+    run(PLEIAD, 'dev', 'down', '--dir', 'broken')
+    refuses(done, '[REGISTRY_STORE] [DEV_START]')
+    assert not os.path.exists('linked.db')
+
+
 def sim_run():
     anchor = here('.pleiad/anchor.json')
     pleiad('sim', 'run', '--socket', here('.pleiad/machine-0/simd.sock'), '--as', 'billing', '--measured', anchor, '--',
@@ -311,9 +321,10 @@ def gnupg_homes_without_dev_up():
     assert is_untouched('custodian3') and until(lambda: not gpg_agents()), gpg_agents()
 
 
-ROWS = (dev_up, a_second_simulator_is_refused, sim_run, gpg_in_a_custodians_home, custodians_after_a_cleaning_of_tmp,
-        transit_kv_and_move, ssh_pkcs11_and_kms, a_detached_agent, the_notify_socket, an_identity_in_ssh_agent,
-        the_locksmith, dev_up_replace, a_restore, dev_down, gnupg_homes_without_dev_up)
+ROWS = (dev_up, a_second_simulator_is_refused, a_failed_start_gives_its_reason, sim_run, gpg_in_a_custodians_home,
+        custodians_after_a_cleaning_of_tmp, transit_kv_and_move, ssh_pkcs11_and_kms, a_detached_agent,
+        the_notify_socket, an_identity_in_ssh_agent, the_locksmith, dev_up_replace, a_restore, dev_down,
+        gnupg_homes_without_dev_up)
 
 
 def with_a_runtime_folder():
