@@ -64,7 +64,7 @@ def decode(content, messages):
 
 
 def pack(directory, archive, messages, left_out=()):
-    """Writes the directory into a new archive. `messages` maps the start of a ciphertext to its length, key and nonce."""
+    """Writes a new archive. `messages` maps the start of a ciphertext to its length, key and nonce."""
     index, packed = {}, io.BytesIO()
     tar = ["tar", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--warning=no-file-ignored",
            *("--exclude=" + pattern for pattern in (*LEFT_OUT, *left_out)), "-c", "."]
