@@ -248,22 +248,28 @@ pl_err pl_anchor_accepts_request(const struct pl_anchor *a, const struct pl_sess
     return e;
 }
 
-/* The channel's evidence, whose vault it is, and which of the anchor's profiles it satisfies. */
-static pl_err judge(struct pl_vc *vc)
+/* The channel's evidence, and whose vault it is. */
+static pl_err verify_leaf(struct pl_vc *vc)
 {
     const struct pl_session_profiles nothing_yet = {NULL, 0};
     const struct pl_ratls *cert = pl_link_peer(vc->link)->cert;
     struct pl_verifier v = verifier(vc);
-    const struct pl_claims before = vc->session.leaf;
     PL_REQUIRE(cert, VAULT_NO_EVIDENCE);
     PL_TRY(pl_link_begin_session(vc->link, &vc->session));
     PL_TRY(pl_session_leaf(&vc->session, &v, cert, nothing_yet));
     PL_TRY(judge_identity(vc, cert));
-    PL_TRY(pl_link_terms_set_trust(&vc->terms, app_of(vc), vc->session.leaf.tee));
-    /* It was chosen for what it was: the same program on the same machine. */
-    PL_REQUIRE(!vc->repeat || pl_claims_same_instance(&before, &vc->session.leaf),
-               SESSION_INSTANCE);
-    return pl_vc_accept(vc, pl_session_leaf_claims(&vc->session));
+    return pl_link_terms_set_trust(&vc->terms, app_of(vc), vc->session.leaf.tee);
+}
+
+/* Another vault than the wanted one has answered. Whether it has proven who it is. */
+static bool verify_other(struct pl_vc *vc)
+{
+    struct pl_fan observer = {.app = app_of(vc)};
+    struct pl_vc seen = {.fan = &observer, .session = vc->session};
+    if (judge_identity(&seen, pl_link_peer(vc->link)->cert) != PL_OK)
+        return false;
+    vc->self = seen.self;
+    return pl_link_terms_set_trust(&vc->terms, app_of(vc), vc->session.leaf.tee) == PL_OK;
 }
 
 /* ---- the session ---- */
@@ -441,8 +447,20 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 static pl_err on_established(struct pl_link *l)
 {
     struct pl_vc *vc = pl_link_user(l);
+    const struct pl_claims before = vc->session.leaf;
     vc->refused = false;
-    PL_TRY(judge(vc));
+    pl_err e = verify_leaf(vc);
+    if (e != PL_OK && !(pl_err_code(e) == PL_E_VAULT_OTHER && verify_other(vc)))
+        return e;
+    /* It was chosen for what it was: the same program on the same machine. */
+    if (e == PL_OK && vc->repeat && !pl_claims_same_instance(&before, &vc->session.leaf))
+        e = PL_FAIL(SESSION_INSTANCE);
+    if (e == PL_OK)
+        e = pl_vc_accept(vc, pl_session_leaf_claims(&vc->session));
+    if (e != PL_OK) { /* an observer may still want this vault, and others need not try it */
+        fail_call(vc, e);
+        return PL_OK;
+    }
     vc->state = PL_VC_BIND;
     vc->moved_ms = pl_now_ms();
     vc->seen->step = PL_STEP_SESSION;
@@ -522,10 +540,16 @@ void pl_fan_connect(struct pl_fan *f, size_t i)
         pl_vc_fail(vc, PL_FAIL(NET_DEADLINE));
         return;
     }
-    if (!f->probes && pl_pool_take(vc, &events)) /* if it is bound, the next step says so */
+    if (!f->probes && pl_pool_take(vc, &events)) { /* if it is bound, the next step says so */
         vc->seen->step = vc->state == PL_VC_CONNECTING ? PL_STEP_CONNECT : PL_STEP_SESSION;
-    else
+        return;
+    }
+    vc->seen->step = PL_STEP_CONNECT;
+    const pl_err e = f->probes ? PL_OK : pl_pool_known_refusal(vc);
+    if (e == PL_OK)
         connect_anew(vc);
+    else
+        pl_vc_fail(vc, e);
 }
 
 pl_err pl_vc_open_unverified(struct pl_vc *vc, const struct pl_link_events *on)
@@ -538,7 +562,7 @@ pl_err pl_vc_open_unverified(struct pl_vc *vc, const struct pl_link_events *on)
 pl_err pl_vc_verify_late(struct pl_vc *vc, struct pl_span session)
 {
     if (vc->state == PL_VC_CONNECTING) {
-        PL_TRY(judge(vc));
+        PL_TRY(verify_leaf(vc));
     } else if (vc->state == PL_VC_BINDING) {
         PL_REQUIRE(pl_link_terms_have_trust(&vc->terms, app_of(vc), vc->session.leaf.tee),
                    SESSION_EXPIRED);

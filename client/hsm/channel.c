@@ -393,7 +393,6 @@ static void put_into_pool(struct connection *c)
                        .state = PL_VC_DONE,
                        .session = c->session,
                        .self = c->self};
-    memcpy(vc.place.vault_id, c->self.vault_id, PL_ID_BYTES); /* an observer may not have known it */
     pl_pool_put(&vc);
     if (vc.link)
         return;

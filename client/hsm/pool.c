@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+enum { REFUSAL_MS = 5000 }; /* for which a connection shows which vault a new one would reach */
+
 struct idle {
     struct idle *next;
     struct pl_link *link; /* NULL: it has closed */
@@ -230,6 +232,8 @@ void pl_pool_put(struct pl_vc *vc)
             .born_ms = vc->born_ms,
             .until_ms = is_unfinished ? vc->moved_ms + PL_NET_HANDSHAKE_MS : pl_now_ms() + PL_KEPT_MS,
             .process = getpid()};
+        if (idle->state != PL_VC_CONNECTING) /* it may not be the vault that was wanted */
+            memcpy(idle->place.vault_id, vc->self.vault_id, PL_ID_BYTES);
         pl_link_hand_over(idle->link, &events, idle);
         if (!is_unfinished)
             pl_link_forget_requests(idle->link);
@@ -364,6 +368,29 @@ bool pl_pool_take(struct pl_vc *vc, const struct pl_link_events *events)
         return true;
     ask_holders(pool);
     return take(pool, vc, events);
+}
+
+static pl_err refusal_of(struct idle *idle, struct pl_vc *vc)
+{
+    if (strcmp(idle->place.endpoint, vc->place.endpoint) != 0 || idle->state != PL_VC_BIND ||
+        pl_now_ms() >= idle->born_ms + REFUSAL_MS ||
+        !pl_link_terms_have_trust(&idle->terms, vc->fan->app, idle->session.leaf.tee) ||
+        !is_alive(idle))
+        return PL_OK;
+    PL_REQUIRE(memcmp(idle->place.vault_id, vc->place.vault_id, PL_ID_BYTES) == 0, VAULT_OTHER);
+    return pl_vc_accept(vc, &idle->session.leaf);
+}
+
+pl_err pl_pool_known_refusal(struct pl_vc *vc)
+{
+    struct pl_pool *pool = vc->fan->app->pool;
+    pl_err e = PL_OK;
+    pthread_mutex_lock(&pool->lock);
+    sweep(pool, NULL);
+    for (struct idle *idle = pool->first; vc->fan->anchor && idle && e == PL_OK; idle = idle->next)
+        e = refusal_of(idle, vc);
+    pthread_mutex_unlock(&pool->lock);
+    return e;
 }
 
 bool pl_pool_reaches(struct pl_app *app, const char *endpoint)

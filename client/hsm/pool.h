@@ -20,6 +20,9 @@ void pl_pool_put(struct pl_vc *vc);
  * verified under its app's trust, and satisfies its anchor. Sets vc->state to CONNECTING, BIND or BINDING. Returns
  * false if there is none. */
 bool pl_pool_take(struct pl_vc *vc, const struct pl_link_events *events);
+/* If a connection that was just made to its endpoint is still open, and `vc` would refuse that
+ * vault, returns the error that a new connection would end with. */
+PL_CHECKED pl_err pl_pool_known_refusal(struct pl_vc *vc);
 /* Whether the pool or one of its holders has an idle connection to this endpoint. */
 bool pl_pool_reaches(struct pl_app *app, const char *endpoint);
 /* Closes the connections to an endpoint, because another one to it has broken or expired. */

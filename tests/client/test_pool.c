@@ -97,6 +97,7 @@ static void begin(void)
                           .born_ms = NOW_MS,
                           .moved_ms = NOW_MS,
                           .state = PL_VC_DONE,
+                          .self.vault_id = {1},
                           .session.step = PL_SESSION_BOUND};
     made.session.leaf = made.session.bound =
         (struct pl_claims){.tee = PL_TEE_SGX, .latest_s = NOW_S + ONE_DAY_S};
@@ -135,6 +136,28 @@ TEST(a_later_call_judges_an_idle_connection_again)
     ROW(begin(), wanted.repeat = true, wanted.session.leaf.tee = PL_TEE_SNP, !is_passed_on());
     ROW(begin(), wanted.place.vault_id[0] = 2, !is_passed_on());
     ROW(begin(), wanted.place.endpoint[0] = 'x', !is_passed_on());
+}
+
+static void reach_other_vault(void)
+{
+    begin();
+    made.self.vault_id[0] = 2;
+}
+
+static bool is_refused_at_once(void) { return pl_pool_known_refusal(&wanted) != PL_OK; }
+
+TEST(a_vault_that_was_just_refused_is_not_connected_to_again_until_it_restarts)
+{
+    ROW(begin(), put(), !is_refused_at_once());
+    ROW(reach_other_vault(), !is_passed_on() && FAILS(pl_pool_known_refusal(&wanted), VAULT_OTHER));
+    ROW(begin(), evidence = PL_FAIL(PROFILE_TEE), put(),
+        FAILS(pl_pool_known_refusal(&wanted), PROFILE_TEE));
+    ROW(reach_other_vault(), put(), client.now_ms += 5L * SECOND_MS - 1, is_refused_at_once());
+    ROW(reach_other_vault(), put(), client.now_ms += 5L * SECOND_MS, !is_refused_at_once());
+    ROW(reach_other_vault(), put(), link_double.is_closed_by_peer = true, !is_refused_at_once());
+    ROW(reach_other_vault(), put(), trust[1].roots.n = 0, !is_refused_at_once());
+    ROW(reach_other_vault(), put(), wanted.place.endpoint[0] = 'x', !is_refused_at_once());
+    ROW(reach_other_vault(), put(), taking.anchor = NULL, !is_refused_at_once());
 }
 
 TEST(a_connection_is_closed_when_it_is_old_or_may_be_broken)

@@ -6,15 +6,17 @@ vaultless.txt."""
 import os
 import re
 import subprocess
-import sys
 from collections import Counter, defaultdict
 from pathlib import Path
 
 from harness.reference import CUSTODIANS, HANG_S, PLEIAD, end, ok, path, play, run, said
 from harness.simulator_control import IS_SIMULATED
+from harness.vault_host import Host, start_machine
 
 HERE = Path(__file__).resolve().parent
+LOG = Path(path('counted'))
 STEP = re.compile(r'(?P<who>\S+) +(?:\[(?P<marks>[a-z ,0-9]+)\] )?(?P<line>.*)')
+vault_ports = set()
 
 
 def lines_of(name):
@@ -26,20 +28,23 @@ def all_commands():
     return {command.strip() for command in found}
 
 
-def processes(log, commands):
+def processes(commands):
     """Returns the command of each `pleiad` process, with a Counter for each kind of line that counting.c writes.
 
     Its `restarts` are those of the vaults to which it had connected before."""
     running, found = {}, []
-    for line in log.read_text().splitlines():
+    lines = LOG.read_text().splitlines()
+    LOG.write_text('')
+    for line in lines:
         pid, kind, first, second = line.split(' ', 3)
         if kind == 'starts':
             running[pid] = defaultdict(Counter)
             found.append((first if first in commands else f'{first} {second}', running[pid]))
         elif kind == 'listens':
+            vault_ports.add(first)
             for counts in running.values():
                 counts['restarts'][first] += counts['connects'][first] > 0
-        elif pid in running:  # The maintainer of an earlier step may still be running.
+        elif pid in running and (kind != 'connects' or first in vault_ports):
             running[pid][kind][first] += 1
     return found
 
@@ -56,17 +61,14 @@ def faults_of(counts, marks):
 
 def take_step(step, commands):
     """Returns the commands that have connected."""
-    log = Path(path('counted'))
-    log.write_text('')
     marks = {mark.split()[0]: int(mark.split()[-1]) if ' ' in mark else 1 for mark in (step['marks'] or '').split(', ') if mark}
     home = {'ann': '.pleiad'}.get(step['who'], step['who'] if step['who'].startswith('./') else '.pleiad/' + step['who'])
-    env = {**os.environ, 'PLEIAD_HOME': os.path.abspath(home), 'COUNTED': str(log), 'BASH_ENV': str(HERE / 'steps.sh'),
-           'PATH': os.path.dirname(PLEIAD) + ':' + os.environ['PATH'], 'LD_PRELOAD': os.environ['COUNTING']}
+    env = {**os.environ, 'PLEIAD_HOME': os.path.abspath(home),}
     if step['who'] in CUSTODIANS:
         env['GNUPGHOME'] = env['PLEIAD_HOME'] + '/gnupg'
     done = subprocess.run(['bash', '-ec', step['line']], env=env, input='', text=True, errors='replace',
                           capture_output=True, timeout=HANG_S)
-    counted = processes(log, commands)
+    counted = processes(commands)
     faults = [f'{command}: {fault}' for command, counts in counted for fault in faults_of(counts, marks)]
     ok(f'{step["who"]}: {step["line"]}', done.returncode == marks.get('fails', 0) and not faults, faults,
        done.returncode, said(done)[-600:])
@@ -77,11 +79,18 @@ def test():
     if not IS_SIMULATED:
         return ok('counting # SKIP an exact count needs the simulator', True)
     commands, connected = all_commands(), set()
+    LOG.touch()
+    os.environ.update(COUNTED=str(LOG), LD_PRELOAD=os.environ['COUNTING'], BASH_ENV=str(HERE / 'steps.sh'),
+                      PATH=os.path.dirname(PLEIAD) + ':' + os.environ['PATH'])
     for line in lines_of('steps.txt'):
         if line.startswith('== '):
             run(PLEIAD, 'dev', 'down')
             os.mkdir(path(line[3:]))
             os.chdir(path(line[3:]))
+        elif line.startswith('hosts '):
+            start_machine(0)
+            for number, endpoint in enumerate(line.split()[1].split(','), 1):
+                Host(number, endpoint)
         else:
             connected |= take_step(STEP.fullmatch(line), commands)
     vaultless = {command for line in lines_of('vaultless.txt') for command in line.rstrip(',').split(', ')}

@@ -1,5 +1,5 @@
 /* Preloaded into commands, it appends a line to the file $COUNTED for each start, connection,
- * received roster and verified P-256 signature. A server appends one when it starts to listen. A
+ * received roster and verified P-256 signature. A vault appends one when it starts to listen. A
  * line begins with the process's id. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <arpa/inet.h>
@@ -20,7 +20,7 @@
 enum { DESCRIPTORS = 1024 };
 
 static const char *log_path;
-static bool is_counted;
+static bool is_counted, is_vault;
 
 /* The simulator does not see these system calls, so counting does not change a run. */
 static void count(const char *kind, const char *first, const char *second)
@@ -43,6 +43,7 @@ __attribute__((constructor)) static void begin(int n, char **words)
 {
     log_path = getenv("COUNTED");
     is_counted = log_path && n >= 2 && is_command(program_invocation_short_name);
+    is_vault = log_path && strcmp(program_invocation_short_name, "pleiad-vaultd-sim") == 0;
     if (is_counted)
         count("starts", words[1], n > 2 ? words[2] : "");
 }
@@ -83,7 +84,7 @@ EXPORT ssize_t send(int fd, const void *bytes, size_t n, int flags)
 
 EXPORT int bind(int fd, __CONST_SOCKADDR_ARG address, socklen_t n)
 {
-    if (log_path && address.__sockaddr__->sa_family == AF_INET)
+    if (is_vault && address.__sockaddr__->sa_family == AF_INET)
         count_port("listens", address.__sockaddr_in__);
     return NEXT(bind)(fd, address, n);
 }
