@@ -84,7 +84,6 @@ def test():
                       PATH=os.path.dirname(PLEIAD) + ':' + os.environ['PATH'])
     for line in lines_of('steps.txt'):
         if line.startswith('== '):
-            run(PLEIAD, 'dev', 'down')
             os.mkdir(path(line[3:]))
             os.chdir(path(line[3:]))
         elif line.startswith('hosts '):
