@@ -210,6 +210,21 @@ static void sweep(struct pl_pool *pool, const char *endpoint)
     }
 }
 
+static bool is_unbound(const struct idle *idle)
+{
+    return idle->state == PL_VC_BIND && pl_session_bound(&idle->session) != PL_OK;
+}
+
+/* Each probe of a vault that is refused would otherwise leave one more connection behind. */
+static void drop_earlier_unbound(struct idle *newest)
+{
+    for (struct idle **at = &newest->next; *at;)
+        if (is_unbound(*at) && strcmp((*at)->place.endpoint, newest->place.endpoint) == 0)
+            discard(at);
+        else
+            at = &(*at)->next;
+}
+
 void pl_pool_put(struct pl_vc *vc)
 {
     static const struct pl_link_events events = {.on_closed = on_closed};
@@ -239,6 +254,8 @@ void pl_pool_put(struct pl_vc *vc)
             pl_link_forget_requests(idle->link);
         pl_link_move(idle->link, pool->loop, 0);
         pool->first = idle;
+        if (is_unbound(idle))
+            drop_earlier_unbound(idle);
         idle = NULL;
         vc->link = NULL;
     }

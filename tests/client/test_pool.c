@@ -177,6 +177,26 @@ TEST(a_connection_is_closed_when_it_is_old_or_may_be_broken)
     ROW(begin(), put(), leave(), link_double.is_gone && !link_double.is_disowned);
 }
 
+/* Puts a second connection like the first, whose session has come this far. */
+static bool displaces_the_first(enum pl_session_step step)
+{
+    static struct pl_link second;
+    second = (struct pl_link){};
+    made.link = &second;
+    made.session.step = step;
+    put();
+    return link_double.is_gone && !second.is_gone;
+}
+
+TEST(unbound_connections_to_a_vault_do_not_pile_up)
+{
+    ROW(begin(), made.session.step = PL_SESSION_LEAF, put(), displaces_the_first(PL_SESSION_LEAF));
+    ROW(begin(), made.session.step = PL_SESSION_LEAF, put(), made.place.endpoint[0] = 'x',
+        !displaces_the_first(PL_SESSION_LEAF));
+    ROW(begin(), put(), !displaces_the_first(PL_SESSION_LEAF));
+    ROW(begin(), put(), !displaces_the_first(PL_SESSION_BOUND));
+}
+
 TEST(a_child_of_fork_writes_nothing_on_a_connection_of_its_parent)
 {
     ROW(begin(), put(), process = 2, !is_taken() && link_double.is_disowned);

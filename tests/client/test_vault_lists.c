@@ -103,3 +103,40 @@ TEST(a_roster_needs_confirmations_from_half_of_its_vaults_rounded_up)
         free(list.scratch);
     }
 }
+
+/* Whether a vault whose newest roster is the client's sends it to one who gives this tag. */
+static bool is_sent(const char *known)
+{
+    struct pl_wr *answer = client_buffer();
+    client.roster.text = PL_LIT("{}");
+    CHECK_OK(pl_chain_answer(answer, &client.list.chain, 1, pl_span_str(known), SIZE_MAX));
+    CHECK(pl_span_is(pl_wr_span(answer), "{\"rosters\":[{}]}") ||
+          pl_span_is(pl_wr_span(answer), "{\"rosters\":[]}"));
+    return !pl_span_is(pl_wr_span(answer), "{\"rosters\":[]}");
+}
+
+TEST(a_vault_omits_its_roster_only_for_a_client_that_has_that_very_one)
+{
+    static const char tag[] =
+        "\"0000000000000000000000000000000000000000000000000000000000000000\"";
+    ROW(client_reset(), !is_sent(tag));
+    ROW(client_reset(), is_sent("") && is_sent("*") && is_sent(tag + 1));
+    ROW(client_reset(), client.roster.sha256[31] = 1, is_sent(tag)); /* a rival */
+    ROW(client_reset(), FAILS(pl_chain_answer(client_buffer(), &(struct pl_chain){}, 1,
+                                              pl_span_str(tag), SIZE_MAX),
+                              ROSTER_NONE));
+}
+
+static void unchanged_at(uint64_t vaults)
+{
+    client_reset();
+    ours->quorum = 2;
+    AT(vaults, (client.answer[i] = (struct canned){PL_OK, .body = PL_LIT("{\"rosters\":[]}")}));
+    found = (struct search){.anchor = &client.anchor, .app = &client.app};
+}
+
+TEST(an_omitted_roster_confirms_the_one_that_the_client_has_named)
+{
+    ROW(unchanged_at(A | B), confirmed() == PL_OK && found.settled);
+    ROW(unchanged_at(A), FAILS(confirmed(), ROSTER_UNCONFIRMED) && !found.settled);
+}
