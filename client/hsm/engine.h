@@ -65,10 +65,10 @@ struct pl_exchange {
     bool dispensable; /* others do the same work, so it does not wait for a vault that is down */
     bool reusable;    /* a recent response will do; `path` must be static. See reuse.c. */
     bool any_version; /* a mismatch may mean that the replica lacks the version */
-    const char *if_match;    /* NULL: none */
-    const char *if_none_match;    /* likewise */
-    int64_t deadline_ms;     /* on the clock of pl_now_ms() */
-    int64_t redial_until_ms; /* it fails then in an outage of all replicas; 0: at the deadline */
+    const char *if_match;      /* NULL: none */
+    const char *if_none_match; /* likewise */
+    int64_t deadline_ms;       /* on the clock of pl_now_ms() */
+    int64_t redial_until_ms;   /* it fails then in an outage of all replicas; 0: at the deadline */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
     char on_behalf_of[PL_LIMIT_ON_BEHALF_BYTES + 1]; /* empty: as the submitting thread has set */
     bool whole_item;                                 /* as the submitting thread has set */

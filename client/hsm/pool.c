@@ -236,17 +236,17 @@ void pl_pool_put(struct pl_vc *vc)
     pthread_mutex_lock(&pool->lock);
     sweep(pool, NULL);
     if (idle && (pool->loop || pl_client_new(&pool->loop, NULL) == PL_OK)) {
-        *idle = (struct idle){
-            .next = pool->first,
-            .link = vc->link,
-            .place = vc->place,
-            .terms = vc->terms,
-            .state = is_unfinished ? vc->state : PL_VC_BIND,
-            .session = vc->session,
-            .self = vc->self,
-            .born_ms = vc->born_ms,
-            .until_ms = is_unfinished ? vc->moved_ms + PL_NET_HANDSHAKE_MS : pl_now_ms() + PL_KEPT_MS,
-            .process = getpid()};
+        *idle = (struct idle){.next = pool->first,
+                              .link = vc->link,
+                              .place = vc->place,
+                              .terms = vc->terms,
+                              .state = is_unfinished ? vc->state : PL_VC_BIND,
+                              .session = vc->session,
+                              .self = vc->self,
+                              .born_ms = vc->born_ms,
+                              .until_ms = is_unfinished ? vc->moved_ms + PL_NET_HANDSHAKE_MS
+                                                        : pl_now_ms() + PL_KEPT_MS,
+                              .process = getpid()};
         if (idle->state != PL_VC_CONNECTING) /* it may not be the vault that was wanted */
             memcpy(idle->place.vault_id, vc->self.vault_id, PL_ID_BYTES);
         pl_link_hand_over(idle->link, &events, idle);
@@ -293,7 +293,8 @@ static bool suits_observer(const struct idle *idle, const struct pl_claims *clai
 }
 
 /* Whether verifying the connection now would give `vc` the same result, and it would accept that.
- * Evidence of an earlier generation calls for a new connection, on which the vault has a new one. */
+ * Evidence of an earlier generation calls for a new connection, on which the vault has a new one.
+ */
 static bool is_acceptable(const struct idle *idle, struct pl_vc *vc)
 {
     const struct pl_anchor *anchor = vc->fan->anchor;

@@ -17,8 +17,8 @@ void pl_pool_leave(struct pl_app *app);
  * called from an event of the app's loop. */
 void pl_pool_put(struct pl_vc *vc);
 /* Gives `vc` a connection to its place which has the identity that its fan would present, was
- * verified under its app's trust, and satisfies its anchor. Sets vc->state to CONNECTING, BIND or BINDING. Returns
- * false if there is none. */
+ * verified under its app's trust, and satisfies its anchor. Sets vc->state to CONNECTING, BIND or
+ * BINDING. Returns false if there is none. */
 bool pl_pool_take(struct pl_vc *vc, const struct pl_link_events *events);
 /* If a connection that was just made to its endpoint is still open, and `vc` would refuse that
  * vault, returns the error that a new connection would end with. */
@@ -51,7 +51,9 @@ PL_CHECKED pl_err pl_pool_attested_key(struct pl_priv *out, struct pl_app *app,
 /* Chooses the key with which the fan connects to the vault, and sets vc->terms.caller. */
 PL_CHECKED pl_err pl_link_terms_set_caller(struct pl_vc *vc);
 /* Sets terms->trust to what the app now verifies evidence of this TEE with. */
-PL_CHECKED pl_err pl_link_terms_set_trust(struct pl_link_terms *terms, struct pl_app *app, enum pl_tee tee);
-bool pl_link_terms_have_trust(const struct pl_link_terms *terms, struct pl_app *app, enum pl_tee tee);
+PL_CHECKED pl_err pl_link_terms_set_trust(struct pl_link_terms *terms, struct pl_app *app,
+                                          enum pl_tee tee);
+bool pl_link_terms_have_trust(const struct pl_link_terms *terms, struct pl_app *app,
+                              enum pl_tee tee);
 
 #endif

@@ -26,8 +26,8 @@ bool pl_spare_handshakes_wait(const struct pl_fan *f)
 bool pl_spare_quote_waits(const struct pl_vc *vc)
 {
     const struct pl_fan *f = vc->fan;
-    return f->defers_spares && vc->state == PL_VC_BIND &&
-           pl_session_bound(&vc->session) != PL_OK && pl_now_ms() < f->spare_quotes_ms && quoted(f) >= f->need;
+    return f->defers_spares && vc->state == PL_VC_BIND && pl_session_bound(&vc->session) != PL_OK &&
+           pl_now_ms() < f->spare_quotes_ms && quoted(f) >= f->need;
 }
 
 /* Spares wait a little longer than a quote takes, but for at most half of the time that one more

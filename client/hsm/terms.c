@@ -115,7 +115,8 @@ pl_err pl_link_terms_set_trust(struct pl_link_terms *terms, struct pl_app *app, 
     return PL_OK;
 }
 
-bool pl_link_terms_have_trust(const struct pl_link_terms *terms, struct pl_app *app, enum pl_tee tee)
+bool pl_link_terms_have_trust(const struct pl_link_terms *terms, struct pl_app *app,
+                              enum pl_tee tee)
 {
     struct pl_link_terms now;
     return pl_link_terms_set_trust(&now, app, tee) == PL_OK &&

@@ -292,12 +292,15 @@ static void leave_unbound(void) { made.session.step = PL_SESSION_LEAF; }
 TEST(only_an_observer_without_a_key_borrows_a_connection_and_it_keeps_its_makers_name)
 {
     static struct pl_tls_signer signer;
-    ROW(observe_without_key(), is_passed_on() && memcmp(wanted.terms.caller, made.terms.caller, 32) == 0);
-    ROW(observe_without_key(), taking.by_client_key = true, later.spki_sha256[0] = 1, !is_passed_on());
+    ROW(observe_without_key(),
+        is_passed_on() && memcmp(wanted.terms.caller, made.terms.caller, 32) == 0);
+    ROW(observe_without_key(), taking.by_client_key = true, later.spki_sha256[0] = 1,
+        !is_passed_on());
     ROW(observe_without_key(), leave_unbound(), is_passed_on());
     ROW(observe_without_key(), client.app.tee = (void *)&device, is_passed_on());
     ROW(observe_without_key(), client.app.tee = (void *)&device, leave_unbound(), !is_passed_on());
-    ROW(observe_without_key(), hold_elsewhere(client_key, &signer), leave_unbound(), !is_passed_on());
+    ROW(observe_without_key(), hold_elsewhere(client_key, &signer), leave_unbound(),
+        !is_passed_on());
     ROW(observe_without_key(), later.tee = (void *)&device, later.owner = owner_key,
         leave_unbound(), !is_passed_on());
     ROW(observe_without_key(), trust[1].roots.n = 0, !is_passed_on());

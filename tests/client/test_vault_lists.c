@@ -122,9 +122,9 @@ TEST(a_vault_omits_its_roster_only_for_a_client_that_has_that_very_one)
     ROW(client_reset(), !is_sent(tag));
     ROW(client_reset(), is_sent("") && is_sent("*") && is_sent(tag + 1));
     ROW(client_reset(), client.roster.sha256[31] = 1, is_sent(tag)); /* a rival */
-    ROW(client_reset(), FAILS(pl_chain_answer(client_buffer(), &(struct pl_chain){}, 1,
-                                              pl_span_str(tag), SIZE_MAX),
-                              ROSTER_NONE));
+    ROW(client_reset(),
+        FAILS(pl_chain_answer(client_buffer(), &(struct pl_chain){}, 1, pl_span_str(tag), SIZE_MAX),
+              ROSTER_NONE));
 }
 
 static void unchanged_at(uint64_t vaults)

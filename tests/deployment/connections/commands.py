@@ -61,9 +61,9 @@ def faults_of(counts, marks):
 
 def take_step(step, commands):
     """Returns the commands that have connected."""
-    marks = {mark.split()[0]: int(mark.split()[-1]) if ' ' in mark else 1 for mark in (step['marks'] or '').split(', ') if mark}
-    home = {'ann': '.pleiad'}.get(step['who'], step['who'] if step['who'].startswith('./') else '.pleiad/' + step['who'])
-    env = {**os.environ, 'PLEIAD_HOME': os.path.abspath(home),}
+    marks = {name: int(number or 1) for name, number in re.findall(r'([a-z]+) ?(\d*)', step['marks'] or '')}
+    home = '.pleiad' if step['who'] == 'ann' else step['who'] if '/' in step['who'] else '.pleiad/' + step['who']
+    env = {**os.environ, 'PLEIAD_HOME': os.path.abspath(home)}
     if step['who'] in CUSTODIANS:
         env['GNUPGHOME'] = env['PLEIAD_HOME'] + '/gnupg'
     done = subprocess.run(['bash', '-ec', step['line']], env=env, input='', text=True, errors='replace',

@@ -26,7 +26,8 @@ static bool is_counted, is_vault;
 static void count(const char *kind, const char *first, const char *second)
 {
     char line[512];
-    const int n = snprintf(line, sizeof(line), "%d %s %.200s %.200s\n", getpid(), kind, first, second);
+    const int n =
+        snprintf(line, sizeof(line), "%d %s %.200s %.200s\n", getpid(), kind, first, second);
     const long fd = syscall(SYS_openat, AT_FDCWD, log_path, O_WRONLY | O_APPEND | O_CLOEXEC);
     if (fd < 0 || syscall(SYS_write, fd, line, n) != n || syscall(SYS_close, fd) != 0)
         abort();
