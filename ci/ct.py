@@ -2,7 +2,7 @@
 """Constant time: the tests of suite ct under valgrind, built by gcc and clang at -O2 and -O3.
 
     ci/ct.py [CONFIG...]    of ct-gcc-O2 ct-gcc-O3 ct-clang-O2 ct-clang-O3; all without names
-    ci/ct.py gcc            in the build of ./check, which compiles core/ and these tests at -O2
+    ci/ct.py gcc            in the build of ./check, which compiles these tests and their subjects at -O2
 
 The tests mark secrets as undefined memory; memcheck then reports every branch and
 every address that depends on one, and the test fails. For threshold P-256, the suite
