@@ -3,24 +3,29 @@
 
 The suites of one lane run one after another. The rows `check` and `parallel` have a lane each, and run at the same
 time. The other tiers follow in two lanes, of which the first that is free takes the next suite."""
+import argparse
+import contextlib
 import itertools
 import os
 import re
 import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+from pathlib import Path
 
-from counts import PARALLEL, PROGRESS, ROOT, TIERS, Counts, count, environment, table, without_progress
-from passes import SOURCES, Record, confirm, git, sources
+from changes import git
+from counts import NOTE, PARALLEL, PROGRESS, ROOT, TIERS, Counts, count, environment, table, without_progress
+from passes import SOURCES, Record, confirm, sources
 from supervisor import SLOW, Command, Job, ended, lines_of
 
 LOGS = ROOT / 'build' / 'log'
-# A lane is named after its TMPDIR in build/, which is short because tests make sockets below it. ./check may keep
-# build/t in memory.
-LATER_LANES = ['t/l', 't/m']
-LANES = {TIERS[0]: ['t/c'], PARALLEL: ['t/p'], **dict.fromkeys(TIERS[1:], LATER_LANES)}
+# A lane is named after its TMPDIR, in the folder of temporary_root().
+LATER_LANES = ['l', 'm']
+LANES = {TIERS[0]: ['c'], PARALLEL: ['p'], **dict.fromkeys(TIERS[1:], LATER_LANES)}
 QUIET_S = 30  # after which the progress is printed, unless a terminal shows it all the time
 SIZE = 'size() { if [[ $CHECK_FULL ]]; then echo "$2"; else echo "$1"; fi; }; '  # see ci/suites.tsv
 
@@ -47,14 +52,14 @@ class Suite:
         self.tree = sources()
         return self.record().earlier_pass() if resume and not self.records_each_test else None
 
-    def start(self, lane: str, resume: bool) -> Job:
-        self.lane = lane
+    def start(self, temporary: Path, options: argparse.Namespace) -> Job:
+        self.lane = temporary.name
         self.record().forget()
         env = {**environment(), 'PL_PLANTED_LIMIT': f'{300 * SLOW:.0f}', 'CHECK_SLOW': f'{SLOW:g}'}
         if self.records_each_test:
-            env.update(CHECK_RECORD=self.name, CHECK_RESUME='1' if resume else '')
+            env.update(CHECK_RECORD=self.name, CHECK_RESUME='1' if options.resume else '',
+                       CHECK_SELECTED='1' if options.selected else '', CHECK_TURN=options.turn)
         limit_s = SLOW * max(600, 4 * self.budget) * (10 if os.environ.get('CHECK_FULL') else 1)
-        temporary = ROOT / 'build' / lane
         shutil.rmtree(temporary, ignore_errors=True)
         return Job(Command(['bash', '-c', SIZE + self.command], ROOT, env, temporary, limit_s, self.log, self.log))
 
@@ -82,7 +87,7 @@ class Suite:
         if counts.is_pass() and not self.records_each_test:
             self.record().keep(lines)
             confirm([self.record()])
-        counts.notes += [line for line in lines if line.startswith(('Passed earlier: ', '# Search: '))]
+        counts.notes += [line for line in lines if line.startswith(('Passed earlier: ', '# Search: ', NOTE))]
         overrun = f'   (its budget is {self.budget} s)' * (outcome.seconds > self.budget)
         return f'{outcome.seconds:6.1f} s {outcome.processor_seconds:5.0f} s CPU   {counts}{overrun}', counts
 
@@ -104,7 +109,24 @@ def show_progress(text: str) -> None:
         print('Running: ' + text, flush=True)
 
 
-def results(suites: list[Suite], resume: bool) -> Iterator[tuple[Suite, str, Counts]]:
+@contextlib.contextmanager
+def temporary_root(in_memory: bool) -> Iterator[Path]:
+    """A new folder for the lanes. Tests make sockets below it, and a socket's path has at most 107 bytes, so the folder
+    is in /tmp wherever the clone and TMPDIR are. `in_memory` requires a mount namespace of this process's own."""
+    with tempfile.TemporaryDirectory(prefix='pl.', dir='/tmp', ignore_cleanup_errors=True) as folder:
+        os.chmod(folder, 0o755)  # Some tests act as another user.
+        mount = ['mount', '-t', 'tmpfs', '-o', 'huge=within_size,mode=755', 'tmpfs', folder]
+        try:
+            if in_memory:
+                subprocess.run(mount, stderr=subprocess.DEVNULL)
+            yield Path(folder)
+        finally:
+            if os.path.ismount(folder):
+                subprocess.run(['umount', '--lazy', folder])
+
+
+def results(suites: list[Suite], root: Path,
+            options: argparse.Namespace) -> Generator[tuple[Suite, str, Counts], None, None]:
     """Runs the suites, and yields each when it is over. Meanwhile it shows the progress of those that run."""
     waiting = list(suites)
     running: dict[Job, Suite] = {}
@@ -114,11 +136,11 @@ def results(suites: list[Suite], resume: bool) -> Iterator[tuple[Suite, str, Cou
             for suite in list(waiting):
                 if lane := free_lane(suite, waiting, list(running.values())):
                     waiting.remove(suite)
-                    if lines := suite.begin(resume):
+                    if lines := suite.begin(options.resume):
                         counts = count(suite.name, lines)
                         yield suite, f'{"passed earlier":>20}   {counts}', counts
                     else:
-                        running[suite.start(lane, resume)] = suite
+                        running[suite.start(root / lane, options)] = suite
             if running and (sys.stdout.isatty() or time.monotonic() > told_at + QUIET_S):
                 show_progress('; '.join(suite.progress(job) for job, suite in running.items()))
                 told_at = time.monotonic()
@@ -141,18 +163,28 @@ def git_status() -> str:
     return git('status', '--porcelain', *SOURCES)
 
 
-def main(args: list[str]) -> int:
-    """The arguments are the names of suites, and --resume."""
-    suites, resume = [Suite(row) for row in table('suites.tsv') if row[0] in args], '--resume' in args
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('suites', nargs='*')
+    parser.add_argument('--resume', action='store_true', help='count the recorded passes')
+    parser.add_argument('--selected', action='store_true', help='run the meson tests that ci/selection.py has chosen')
+    parser.add_argument('--turn', default='', help='leave out the tests of the other turns of ci/turns.py')
+    parser.add_argument('--in-memory', action='store_true', help='mount a tmpfs for the temporary files')
+    return parser.parse_args()
+
+
+def main(options: argparse.Namespace) -> int:
+    suites = [Suite(row) for row in table('suites.tsv') if row[0] in options.suites]
     start, total, before = time.monotonic(), Counts(), git_status()
     LOGS.mkdir(parents=True, exist_ok=True)
-    if resume and not sources():
+    if options.resume and not sources():
         print('This is not a git checkout, so passes are not recorded and every test runs.')
     print('Running ' + ' '.join(suite.name for suite in suites) + '; the logs are in build/log/', flush=True)
-    for number, (suite, summary, counts) in enumerate(results(suites, resume), 1):
-        print('\033[K' * sys.stdout.isatty() + f'[{number}/{len(suites)}] {suite.name:14} {summary}',
-              *('    ' + note for note in counts.notes), sep='\n', flush=True)
-        total.add(counts)
+    with temporary_root(options.in_memory) as root, contextlib.closing(results(suites, root, options)) as finished:
+        for number, (suite, summary, counts) in enumerate(finished, 1):
+            print('\033[K' * sys.stdout.isatty() + f'[{number}/{len(suites)}] {suite.name:14} {summary}',
+                  *('    ' + note for note in counts.notes), sep='\n', flush=True)
+            total.add(counts)
     print_skips(total.skips)
     if before == '' and git_status() != '':
         total.failed += 1
@@ -165,7 +197,9 @@ def main(args: list[str]) -> int:
 
 if __name__ == '__main__':
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # as it is under nohup
+        signal.signal(signal.SIGHUP, lambda *_: sys.exit(1))
     try:
-        sys.exit(main(sys.argv[1:]))
+        sys.exit(main(parse_options()))
     except KeyboardInterrupt:
         sys.exit(130)

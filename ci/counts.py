@@ -9,6 +9,7 @@ ROOT = Path(__file__).resolve().parents[1]
 TIERS = 'check', 'long', 'release'
 PARALLEL = 'parallel'  # in ci/suites.tsv, the second lane of the first tier
 PROGRESS = 'Building: '  # begins the lines in which a build counts its steps
+NOTE = '# Note: '  # begins the lines of a suite that ./check shows even after a pass
 
 
 def table(name: str) -> list[list[str]]:

@@ -4,6 +4,7 @@
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
     ci/meson.py product CONFIG           the same for all but tests and benchmarks
     ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; warnings do not fail it
+    ci/meson.py only TARGET...           the same for these targets alone, as a story of ./demo needs them
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
     ci/meson.py tier TIER sanitize|gcc   build, run this configuration's share of a tier: check, long or release
     ci/meson.py promises                 build, run the tests of both compatibility promises
@@ -12,6 +13,7 @@ ci/tiers.py says which tier has a test, and which of the two builds runs it.
 """
 import contextlib
 import fcntl
+import functools
 import json
 import os
 import re
@@ -22,10 +24,11 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from counts import PROGRESS, TIERS
+from counts import NOTE, PROGRESS, TIERS
 from meson_tests import Test, run_all
-from passes import sources
+from passes import selected_scopes, sources
 from tiers import is_sanitized, suites, tier_of, unknown_tests
+from turns import costs, left_out
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 COMPILER = subprocess.run([os.path.join(ROOT, 'packaging', 'compiler')], stdout=subprocess.PIPE, text=True).stdout.strip()
@@ -57,6 +60,7 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
 HUGE_PAGES = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216'}  # fewer page faults in compilers
+PRODUCT = ('client/', 'daemons/', 'integrations/', 'tools/')  # folders whose targets are defined without the tests
 SANITIZED = ('sanitize', 'fuzz', 'threads')
 
 
@@ -74,47 +78,53 @@ def quiet(command, **more):
     return done.stdout
 
 
-def configure(config):
-    """Returns the build folder of a configuration, which starts empty again if its compiler or options have changed."""
+def configure(config, needs_tests):
+    """Returns the build folder of a configuration, which starts empty again if its compiler or options have changed.
+
+    Defining the tests takes most of meson's time, so a new folder lacks them until somebody needs them."""
     cc, options = CONFIGS[config]
     out = folder(config)
-    stamp, size = Path(out, 'configured-as'), Path(out, 'sized-as')
+    stamp, extent = Path(out, 'configured-as'), Path(out, 'tests-as')
     wanted = ' '.join([cc] + options)
-    wanted_size = '-Dfull_size=' + ('true' if os.environ.get('CHECK_FULL') else 'false')
+    present = extent.read_text().split() if extent.exists() else []
+    tests = 'true' if needs_tests or '-Dtests=true' in present else 'false'
+    wanted_extent = [f'-Dtests={tests}', f'-Dbenchmarks={tests}',
+                     '-Dfull_size=' + ('true' if os.environ.get('CHECK_FULL') else 'false')]
     if not stamp.exists() or stamp.read_text() != wanted:
         print(f'Configuring build/{config}', file=sys.stderr)
         stamp.unlink(missing_ok=True)
         shutil.rmtree(out, ignore_errors=True)  # meson does not recover from an interrupted setup
-        quiet(['meson', 'setup', out, ROOT, *options, wanted_size], env={**os.environ, 'CC': cc})
-        size.write_text(wanted_size)
+        quiet(['meson', 'setup', out, ROOT, *options, *wanted_extent], env={**os.environ, 'CC': cc})
+        extent.write_text(' '.join(wanted_extent))
         stamp.write_text(wanted)
-    elif not size.exists() or size.read_text() != wanted_size:  # Only the tests' arguments change.
-        size.unlink(missing_ok=True)
-        quiet(['meson', 'configure', out, wanted_size])
-        size.write_text(wanted_size)
+    elif present != wanted_extent:  # No object of the product changes.
+        extent.unlink(missing_ok=True)
+        quiet(['meson', 'configure', out, *wanted_extent])
+        quiet(['ninja', '-C', out, 'build.ninja'])
+        extent.write_text(' '.join(wanted_extent))
     return out
 
 
 @contextlib.contextmanager
-def locked(config):
+def locked(config, needs_tests=True):
     """The configured build folder, for one process at a time: suites overlap, and ninja takes no lock."""
     os.makedirs(os.path.join(ROOT, 'build'), exist_ok=True)
     with open(folder(config) + '.lock', 'w') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        yield configure(config)
+        yield configure(config, needs_tests)
 
 
-def introspect(config, what):
+def introspect(config, what, needs_tests=True):
     """What meson knows of a configuration: its tests, its targets."""
-    with locked(config) as out:
+    with locked(config, needs_tests) as out:
         quiet(['ninja', '-C', out, 'build.ninja'])
         with open(os.path.join(out, 'meson-info', f'intro-{what}.json')) as f:
             return json.load(f)
 
 
-def programs():
+def programs(needs_tests=True):
     """name -> path of the programs that an installation would have, and of the examples."""
-    return {os.path.basename(t['filename'][0]): t['filename'][0] for t in introspect('gcc', 'targets')
+    return {os.path.basename(t['filename'][0]): t['filename'][0] for t in introspect('gcc', 'targets', needs_tests)
             if t['type'] == 'executable' and (t['installed'] or '/examples/' in t['filename'][0])}
 
 
@@ -135,21 +145,22 @@ def keep_links(place: Path, targets: dict[str, str]) -> None:
 
 
 def link_programs():
-    """Links the programs from build/bin, and the manual pages from build/man, where man looks for that PATH."""
-    built, pages = programs(), list(Path(ROOT, 'docs', 'man').iterdir())
-    with locked('gcc'):
+    """Links the built programs from build/bin, and the manual pages from build/man, where man looks for that PATH."""
+    defined, pages = programs(needs_tests=False), list(Path(ROOT, 'docs', 'man').iterdir())
+    with locked('gcc', needs_tests=False):
+        built = {name: path for name, path in defined.items() if os.path.exists(path)}
         keep_links(Path(ROOT, 'build', 'bin'), built)
         for section in {page.suffix[1:] for page in pages}:
             keep_links(Path(ROOT, 'build', 'man', 'man' + section),
                        {page.name: str(page) for page in pages if page.suffix[1:] == section})
 
 
-def run_ninja(config, *targets):
+def run_ninja(config, *targets, needs_tests=True):
     """Shows on standard error a line for each hundredth of the work, and all that the compiler says."""
     told = 0
     env = {**os.environ, **HUGE_PAGES, 'NINJA_STATUS': '[%f/%t] '}
-    with locked(config) as out, subprocess.Popen(['ninja', '-C', out, *targets], stdout=subprocess.PIPE, text=True,
-                                                 errors='replace', env=env) as ninja:
+    with locked(config, needs_tests) as out, subprocess.Popen(['ninja', '-C', out, *targets], stdout=subprocess.PIPE,
+                                                              text=True, errors='replace', env=env) as ninja:
         for line in ninja.stdout:
             if step := re.match(r'\[(\d+)/(\d+)\] ', line):
                 hundredth = 100 * int(step[1]) // int(step[2])
@@ -208,24 +219,63 @@ def spare_malloc():
     os.environ['MALLOC_PERTURB_'] = '0'
 
 
+@functools.cache
+def defined_tests(config):
+    return introspect(config, 'tests')
+
+
+def tests_of_suite(name):
+    return [t for t in defined_tests('gcc') if name in suites(t)]
+
+
+def tests_of_tier(tier, config):
+    """The tests of this tier that belong to `config`."""
+    sanitized = {t['name'] for t in defined_tests('sanitize') if is_sanitized(t)}
+    return [t for t in defined_tests(config) if tier_of(t) == tier and (t['name'] in sanitized) == (config == 'sanitize')]
+
+
+def tests_of_command(command):
+    """The names of the tests for which this command of ci/suites.tsv is responsible. Each test has one such command."""
+    match command.split():
+        case ['ci/meson.py', 'tier', tier, config]:
+            return {t['name'] for t in tests_of_tier(tier, config)}
+        case ['ci/meson.py', 'promises']:
+            return {t['name'] for t in tests_of_suite('promise')}
+        case ['ci/ct.py', 'gcc']:
+            return {t['name'] for t in tests_of_suite('ct')}
+    return set()
+
+
+def narrowed(tests):
+    """Those of the tests that ./check --changed has selected, or that belong to the turn of ./check --turn."""
+    if os.environ.get('CHECK_SELECTED'):
+        selected = selected_scopes(None)
+        return [t for t in tests if t['name'] in selected]
+    if turn := os.environ.get('CHECK_TURN'):
+        if later := left_out(int(turn)) & {t['name'] for t in tests}:
+            print(f'{NOTE}turn {turn} leaves {len(later)} of {len(tests)} tests to the other turns.')
+        return [t for t in tests if t['name'] not in later]
+    return tests
+
+
 def promises():
     build_product('gcc')
     spare_malloc()
-    return test('gcc', ['promise'])
+    return run_tests('gcc', narrowed(tests_of_suite('promise')))
 
 
 def run_tier(tier, config):
     """Runs the tests of this tier that belong to `config`, and compiles no other tests."""
-    if unknown := unknown_tests(introspect('gcc', 'tests')):
+    if unknown := unknown_tests(defined_tests('gcc')):
         sys.exit(f'not ok - ci/tiers.txt names tests that meson does not define: {" ".join(unknown)}')
-    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if is_sanitized(t)}
     if config == 'gcc':
         build_product(config)
         spare_malloc()
-    tests = introspect(config, 'tests')
-    own = [t for t in tests if tier_of(t) == tier and (t['name'] in sanitized) == (config == 'sanitize')]
-    repeated = [t for t in tests if tier_of(t) == 'check' and t['name'] in sanitized]
-    return run_tests(config, own + repeated if (tier, config) == ('release', 'gcc') else own)
+    tests = tests_of_tier(tier, config)
+    if (tier, config) == ('release', 'gcc') and not os.environ.get('CHECK_SELECTED'):
+        repeated = {t['name'] for t in tests_of_tier('check', 'sanitize')}
+        tests += [t for t in defined_tests('gcc') if t['name'] in repeated]
+    return run_tests(config, narrowed(tests))
 
 
 def described(config, test, files, wrapper):
@@ -249,7 +299,9 @@ def run_tests(config, wanted, wrapper=''):
     needed = {file for t in wanted for target in t['depends'] for file in files[target]}
     build(config, 'build.ninja', *(os.path.relpath(file, out) for file in sorted(needed)))
     os.environ.setdefault('MALLOC_PERTURB_', '165')  # malloc fills its memory, as under `meson test`
-    tests = [described(config, t, files, wrapper) for t in sorted(wanted, key=lambda t: -t['priority'])]
+    seconds = costs()  # The longest tests start first, so that no core is idle at the end.
+    wanted = sorted(wanted, key=lambda t: (-t['priority'], -seconds.get(t['name'], 0)))
+    tests = [described(config, t, files, wrapper) for t in wanted]
     return run_all(config, tests, Path(out, 'meson-logs', 'tests'), tree)
 
 
@@ -263,6 +315,9 @@ def main(args):
     elif args[:1] == ['programs']:
         paths = [*programs().values(), *libraries()]
         run_ninja('gcc', *(os.path.relpath(path, folder('gcc')) for path in paths), *args[1:])
+        link_programs()
+    elif len(args) >= 2 and args[0] == 'only':
+        run_ninja('gcc', *args[1:], needs_tests=not all(target.startswith(PRODUCT) for target in args[1:]))
         link_programs()
     elif len(args) >= 2 and args[0] == 'test' and args[1] in CONFIGS:
         sys.exit(not test(args[1], args[2:]))

@@ -3,7 +3,8 @@
 `meson test` cannot do this, because it gives all tests one environment. Here each has a temporary folder and a file for
 sanitizer reports of its own, so that a report or a leftover process fails the test that caused it.
 
-./check sets CHECK_RECORD to the suite's name if passes are to be recorded, and CHECK_RESUME if earlier ones count."""
+./check sets CHECK_RECORD to the suite's name if passes are to be recorded, and CHECK_RESUME if earlier ones count.
+It sets CHECK_SELECTED for --changed, and CHECK_TURN for --turn. No test inherits these variables."""
 import itertools
 import math
 import os
@@ -13,10 +14,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from passes import Record, Sources, confirm
+from passes import Record, Sources, confirm, selected_scopes
 from supervisor import SLOW, Command, Job, Outcome, ended, lines_of
 
 SKIP_STATUS = 77
+RUNNER_VARIABLES = 'CHECK_RECORD', 'CHECK_RESUME', 'CHECK_SELECTED', 'CHECK_TURN'
 CONFIRM_EVERY_S = 15  # looking for edited sources takes longer than many tests
 
 
@@ -83,7 +85,7 @@ def new_temporary_folder() -> Path:
 def start(test: Test, logs: Path) -> Job:
     for report in test.sanitizer_reports():
         report.unlink()
-    env = {name: value for name, value in os.environ.items() if name not in ('CHECK_RECORD', 'CHECK_RESUME')}
+    env = {name: value for name, value in os.environ.items() if name not in RUNNER_VARIABLES}
     limit_s = 4 * SLOW * test.timeout_s if test.timeout_s > 0 else math.inf  # it only has to catch a hang
     return Job(Command(test.words, test.folder, {**env, **test.env}, new_temporary_folder(), limit_s,
                        logs / f'{test.name}.out', logs / f'{test.name}.err'))
@@ -112,7 +114,9 @@ def has_room(test: Test, running: list[Test]) -> bool:
 def run_all(config: str, tests: list[Test], logs: Path, tree: Sources | None) -> bool:
     """Returns whether all have passed. `tree` describes the sources from which the programs were built."""
     suite = os.environ.get('CHECK_RECORD')
-    records = {test.name: Record(suite, f'{config}.{test.name}', tree, test.reads_manual, test.programs)
+    scopes = selected_scopes(tree) if os.environ.get('CHECK_SELECTED') else {}
+    records = {test.name: Record(suite, f'{config}.{test.name}', tree, test.reads_manual, test.programs,
+                                 scopes.get(test.name, ''))
                for test in tests} if suite else {}
     waiting = not_passed(tests, records) if suite and os.environ.get('CHECK_RESUME') else list(tests)
     running: dict[Job, Test] = {}

@@ -80,8 +80,8 @@ clear_up() {
 
 # Runs a command in the copy; with its output goes meson's log when it wrote one.
 run() {
-    local log=$tree/build/meson-logs/testlog.txt status tmp=$PWD/build/t${slot:?}
-    mkdir -p "$tmp" && rm -f "$log"
+    local log=$tree/build/meson-logs/testlog.txt status tmp
+    tmp=$(mktemp -d --tmpdir XXXX) && chmod 755 "$tmp" && rm -f "$log" || return 1 # short, because of sockets
     (cd "$tree" && TMPDIR=$tmp exec timeout -k 10 "$limit" bash -c "$1") >"$tree.out" 2>&1 </dev/null
     status=$?
     clear_up "$tmp"

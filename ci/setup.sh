@@ -12,10 +12,11 @@ suites_of() {
     awk -F'\t' -v tiers=" $* " '!/^#/ && NF && index(tiers, " " $2 " ") { print $1 }' ci/suites.tsv
 }
 
-# subject_is_unchanged SUITE: whether ci/subjects.tsv gives the suite a subject that is as in the last release.
+# subject_is_unchanged SUITE: whether ci/subjects.tsv has a row of two columns for the suite, whose paths are as in
+# the last release.
 subject_is_unchanged() {
     local paths new git=(git -c safe.directory='*')
-    read -ra paths < <(awk -F'\t' -v suite="$1" '$1 == suite { print $2 }' ci/subjects.tsv) || return 1
+    read -ra paths < <(awk -F'\t' -v suite="$1" '$1 == suite && NF == 2 { print $2 }' ci/subjects.tsv) || return 1
     "${git[@]}" diff --quiet "$(last_release)" -- "${paths[@]}" 2> /dev/null || return 1
     "${git[@]}" ls-files --error-unmatch -- "${paths[@]}" > /dev/null 2>&1 || return 1 # a path that has moved
     new=$("${git[@]}" ls-files --others --exclude-standard -- "${paths[@]}") && [[ -z $new ]]

@@ -18,7 +18,7 @@ from typing import Any
 
 from counts import TIERS, table
 
-LABELS = *TIERS[1:], 'sample'  # of ci/tiers.txt
+LABELS = *TIERS[1:], 'sample', 'always'  # of ci/tiers.txt
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim', 'siege'}
 ALWAYS_SANITIZED = {'client_combine', 'registryd', 'witnessd'}
 MesonTest = dict[str, Any]  # as in meson's intro-tests.json

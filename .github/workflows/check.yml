@@ -28,7 +28,7 @@ jobs:
         run: apt-get update -qq && apt-get install -qqy --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the tests of the compatibility promises read earlier releases
+          fetch-depth: 0 # the tests of the compatibility promises read earlier releases, and clang-tidy compares with a commit
           persist-credentials: false
       - run: .ci/run
       - name: Keep the logs of a failure

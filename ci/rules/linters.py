@@ -2,8 +2,9 @@
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
 The bindings also pass gofmt, go vet, rustfmt and clippy.
-With --quick, as in .ci/run, clang-tidy runs without clang's analyzer. With --deep,
-as in the suite lint-long, only clang-tidy runs, with the analyzer.
+With --quick, as in .ci/run, clang-tidy runs without clang's analyzer, on the files that tidy_scope.py chooses. With
+--record, only that runs, and a pass is recorded. With --deep, as in the suite lint-long, only clang-tidy runs, with the
+analyzer and on every file.
 """
 import json
 import os
@@ -14,6 +15,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import tidy_scope
 from bindings import Toolchains
 from rule import Tap, files
 
@@ -121,18 +123,25 @@ def bindings(names: list[str]) -> dict[str, list[list[str]]]:
     }
 
 
-def main() -> None:
-    unlinted = set(Path('ci/rules/unlinted.txt').read_text().splitlines())
-    names = [name for name in files() if name not in unlinted]
+def other_linters(names: list[str]) -> dict[str, list[list[str]]]:
     python = [name for name in names if is_python(name)]
-    c = [name for name in names if name.endswith(('.c', '.h'))]
-    linters = {'clang-tidy': clang_tidy(c, quick=False)} if '--deep' in sys.argv else {
-        'clang-tidy': clang_tidy(c, quick='--quick' in sys.argv),
+    return {
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
         'mypy --strict': mypy([name for name in python if not name.startswith(('tests/', 'sdk/'))]),
         **bindings(names),
         **web(names),
     }
+
+
+def main() -> None:
+    commit = tidy_scope.clean_head() if '--record' in sys.argv else None
+    unlinted = set(Path(tidy_scope.UNLINTED).read_text().splitlines())
+    names = [name for name in files() if name not in unlinted]
+    c = [name for name in names if name.endswith(('.c', '.h'))]
+    quick = bool(commit) or '--quick' in sys.argv
+    linters = {'clang-tidy': clang_tidy(tidy_scope.due(c) if quick else c, quick)}
+    if not commit and '--deep' not in sys.argv:
+        linters.update(other_linters(names))
     os.environ['GLIBC_TUNABLES'] = 'glibc.malloc.hugetlb=1'  # saves clang-tidy a fifth of its time, in page faults
     tap = Tap()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
@@ -141,6 +150,8 @@ def main() -> None:
             results = map(run, commands) if linter.startswith('mypy') else pool.map(run, commands)
             tap.check(linter, [line for lines in results for line in concise(lines)])
             sys.stdout.flush()
+    if commit and not tap.failed:
+        tidy_scope.record(commit)
     tap.end()
 
 

@@ -4,84 +4,32 @@ import os
 import re
 import shutil
 import subprocess
-import sys
-import tempfile
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[2]
-ENV = {'PATH': os.environ['PATH']}
-RUNNER = ('check', '.ci/run', 'ci/check-gcc', 'ci/check.py', 'ci/counts.py', 'ci/meson.py', 'ci/meson_tests.py',
-          'ci/passes.py', 'ci/setup.sh', 'ci/supervisor.py', 'ci/tiers.py', 'packaging/compiler')
-# Each suite and test notes that it ran, and then runs build/NAME.action. Git ignores that file, so an outcome can
-# change while the sources stay the same.
-STEP = '''#!/bin/bash
-cd "$(dirname "$0")"
-echo "$1" >> build/ran
-if [ -e "build/$1.action" ]; then . "build/$1.action"; else echo ok; fi
-'''
+from small_repository import ENV, MAIN, STEP, expect, ok, play, use_suites, write
+
 PROJECT = '''project('small', 'c')
 executable('main', 'main.c', install: true)
-executable('probe', 'tests/probe.c')
+if get_option('tests')
+  executable('probe', 'tests/probe.c')
+endif
+subdir('tools')
 program = custom_target(output: 'program', command: ['touch', '@OUTPUT@'])
 step = find_program('step')
 test('one', step, args: 'one', protocol: 'tap', is_parallel: false, suite: 'plain', depends: program)
 test('two', step, args: 'two', protocol: 'tap', is_parallel: false, timeout: 10)
 test('guide', step, args: 'guide', protocol: 'tap', is_parallel: false, suite: ['manual', 'plain'])
 '''
-OPTIONS = "option('ct_check', type: 'boolean')\noption('full_size', type: 'boolean')\n"
 SKIPS = 'no tool\t! test -e build/tool\nno vectors\t! test -d "$PL_SHARED"\n'
-MAIN = 'int main(void) { return 0; }\n'
 TESTS = ['one', 'two', 'guide']
-results = []
 
 
-def set_up():
-    for folder in '.ci', 'ci', 'build/bin', 'docs/man', 'packaging', 'tests/fuzz':
-        os.makedirs(folder)
-    for name in RUNNER:
-        shutil.copy(SOURCE / name, name)
-    for name, text in {'ci/skips.txt': SKIPS, 'ci/packages.txt': '', 'step': STEP,
-                       '.gitignore': '/build\n', 'source': 'one', 'docs/page.1': 'one', 'build/bin/pleiad': 'one',
-                       'ci/subjects.tsv': '', 'ci/tiers.txt': '', 'main.c': MAIN, 'tests/probe.c': MAIN,
-                       'meson.build': PROJECT, 'meson_options.txt': OPTIONS}.items():
-        Path(name).write_text(text)
-    os.chmod('step', 0o755)
-
-
-def use_suites(*rows):
-    """A row is a name, a tier, and optionally how its pass is recorded."""
-    Path('ci/suites.tsv').write_text(''.join(
-        '\t'.join([name, tier, '9', 'none', f'./step {name}', *more]) + '\n' for name, tier, *more in rows))
-
-
-def ok(what, condition, detail):
-    assert isinstance(what, str) and what, 'the name comes first'
-    results.append(bool(condition))
-    print(f'{"ok" if condition else "not ok"} - {what}')
-    if not condition:
-        print(f'# {detail!r}')
-
-
-def expect(what, steps, status=0, says='', command='./check --long', env=None, **actions):
-    Path('build/ran').write_text('')
-    for name, action in actions.items():
-        Path(f'build/{name}.action').write_text(action)
-    done = subprocess.run(command.split(), env={**ENV, **(env or {})}, text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT)
-    for name in actions:
-        os.remove(f'build/{name}.action')
-    ran = Path('build/ran').read_text().split()
-    ok(what, sorted(ran) == sorted(steps) and done.returncode == status and re.search(says, done.stdout),
-       (ran, done.returncode, done.stdout))
-    return done.stdout
-
-
-def interruption():
+def interruption(signal='TERM'):
     """An action that stops ./check, which is the ancestor that this process started."""
     return '''echo ok
     pid=$$
     while [ "$pid" != %d ]; do top=$pid pid=$(sed -n 's/^PPid:\\s*//p' "/proc/$pid/status"); done
-    kill "$top"; sleep 60''' % os.getpid()
+    kill -%s "$top"; sleep 60''' % (os.getpid(), signal)
 
 
 def tiers():
@@ -128,7 +76,7 @@ def whole_suites():
     expect('a run is interrupted', every, 1, second=interruption())
     expect('only the interrupted suite is repeated', ['second'], says='3 passed, 0 failed')
     subprocess.run(['git', 'add', 'source'], env=ENV, check=True)
-    Path('tests/fuzz/campaigns.tsv').write_text('more')
+    write({'tests/fuzz/campaigns.tsv': 'more'})
     expect("git's index and the fuzzers' totals do not matter", [], says='3 passed, 0 failed')
     expect('a suite fails by its status', ['second'], 1, command='./check second', second='echo ok; exit 1')
     expect('a failure ends an earlier pass', ['second'],
@@ -187,17 +135,25 @@ def tiers_of_tests():
 
 
 def one_build():
-    """./demo builds with `ci/meson.py programs`."""
+    """./demo builds with `ci/meson.py only`."""
+    shutil.rmtree('build/gcc')
+    expect('a story builds its own targets', [], command='ci/meson.py only tools/tool')
+    built = os.stat('build/gcc/tools/tool').st_mtime_ns
+    ok('build/bin has them, and nothing else is built',
+       os.listdir('build/bin') == ['tool'] and not os.path.exists('build/gcc/main'), os.listdir('build/bin'))
+    expect('a later story can need a target of the tests', [], command='ci/meson.py only probe')
+    expect('the first story then configures and compiles nothing', [], 0, r'\A\Z', 'ci/meson.py only tools/tool')
+    ok('its program has stayed', os.stat('build/gcc/tools/tool').st_mtime_ns == built, built)
     Path('ci/suites.tsv').write_text('product\tcheck\t9000\tnone\tci/meson.py product gcc\teach\n')
     Path('main.c').write_text('static int unused;\n' + MAIN)
-    expect("a compiler's warning does not stop the demo", [], 0, 'unused', 'ci/meson.py programs')
+    expect("a compiler's warning does not stop the demo", [], 0, 'unused', 'ci/meson.py only main')
     built = os.stat('build/gcc/main').st_mtime_ns
     expect('it fails ./check', [], 1, r'unused(.|\n)*the compiler has warned', './check')
     expect('also at the full size', [], 1, 'the compiler has warned', './check', {'CHECK_FULL': '1'})
     ok("both have used the demo's program", os.stat('build/gcc/main').st_mtime_ns == built, built)
     Path('main.c').write_text(MAIN)
     expect('./check passes once the warning is fixed', [], command='./check')
-    expect('the demo then compiles nothing', [], 0, r'\A\Z', 'ci/meson.py programs')
+    expect('the demo then compiles nothing', [], 0, r'\A\Z', 'ci/meson.py only main')
     Path('tests/probe.c').write_text('static int unused;\n' + MAIN)
     expect('a warning in a test fails its build', [], 1, 'the compiler has warned', 'ci/meson.py build gcc')
     Path('tests/probe.c').write_text(MAIN)
@@ -230,11 +186,25 @@ def continuous_integration():
     expect('a part that cannot start is a failure', ['first'], 1, r'\n1 passed, 1 failed, 0 skipped\n\Z', '.ci/run')
 
 
-with tempfile.TemporaryDirectory() as work:
-    os.chdir(work)
-    set_up()
-    for part in (tiers, subjects, whole_suites, single_tests, tiers_of_tests, one_build, processor_time,
-                 continuous_integration):
-        part()
-print(f'1..{len(results)}')
-sys.exit(not all(results))
+def temporary_folders():
+    def lane_of(what, status=0, action='echo ok', **more):
+        expect(what, ['first'], status, command='./check', first=f'echo "$TMPDIR" > build/lane; {action}', **more)
+        return Path(Path('build/lane').read_text().strip())
+
+    use_suites(('first', 'check'))
+    bind = 'import socket, sys; socket.socket(socket.AF_UNIX).bind(sys.argv[1])'
+    lane = lane_of('a suite has room for sockets, however long the paths of the clone and of TMPDIR are',
+                   action=f'python3 -c "{bind}" "$TMPDIR/{"s" * 80}" && rm "$TMPDIR"/s* && echo ok',
+                   env={'TMPDIR': os.getcwd()})
+    ok("the lanes' folder is removed afterwards", not lane.parent.exists(), lane)
+    for name in 'TERM', 'INT', 'HUP':
+        other = lane_of(f'SIG{name} interrupts a run', 130 if name == 'INT' else 1, interruption(name))
+        ok('it had a folder of its own, and has removed it', other != lane and not other.parent.exists(), other)
+    lane_of('a file that a suite leaves there fails it', 1, 'echo ok; touch "$TMPDIR/litter"', says='behind: litter')
+
+
+play({'ci/skips.txt': SKIPS, 'source': 'one', 'docs/page.1': 'one', 'build/bin/pleiad': 'one', 'tests/probe.c': MAIN,
+      'meson.build': PROJECT, 'tools/meson.build': "executable('tool', 'tool.c', install: true)",
+      'tools/tool.c': MAIN},
+     tiers, subjects, whole_suites, single_tests, tiers_of_tests, one_build, processor_time, continuous_integration,
+     temporary_folders)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Each guarantee of THREATS.md has tests in SOUNDNESS.md, and continuous integration runs all of them. TAP.
+"""Each guarantee of THREATS.md has tests in SOUNDNESS.md, and continuous integration always runs them. TAP.
 
 usage: guarantees.py BUILD"""
 import json
@@ -12,7 +12,8 @@ from harness.e2e_scene import ok, play
 from harness.outside import load
 
 load('ci/counts.py')
-tiers = load('ci/tiers.py')
+load('ci/changes.py')
+tiers, turns = load('ci/tiers.py'), load('ci/turns.py')
 
 
 def table(page, heading):
@@ -33,8 +34,9 @@ def gaps(names, tier_of):
 def test():
     defined = json.loads(Path(sys.argv[1], 'meson-info/intro-tests.json').read_text())
     tier_of = {each['name']: tiers.tier_of(each) for each in defined}
-    evidence = {row[0]: re.findall(r'\[(\w+)\]\(', row[-1])
-                for row in table('docs/review/SOUNDNESS.md', 'The evidence for each guarantee')}
+    evidence = turns.evidence()
+    in_turns = {name for turn in turns.turns() for name in turn}.intersection(sum(evidence.values(), []))
+    ok('no test of a guarantee takes turns', not in_turns, *in_turns)
     for row in table('docs/THREATS.md', 'Guarantees'):
         guarantee = re.match(r'\*\*(.*?)[.,]?\*\*', row[0])[1] + '.'
         found = gaps(evidence.pop(guarantee, []), tier_of)

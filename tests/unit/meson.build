@@ -104,7 +104,10 @@ test('fido2', fido2, suite: 'unit', protocol: 'tap')
 test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root())
 test('argument_order', find_program('argument_order.py'), suite: ['unit', 'plain'], protocol: 'tap')
-test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain'], protocol: 'tap', timeout: 120)
+foreach name : ['check_changed', 'check_resume', 'check_tidy', 'check_turns']
+  test(name, find_program(name + '.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'plain', protocol: 'tap',
+    timeout: 120)
+endforeach
 test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain', 'manual'], protocol: 'tap')
 test('review_rules', find_program('review_rules.py'), args: meson.project_build_root(), suite: ['unit', 'plain', 'manual'],
   protocol: 'tap')
