@@ -21,9 +21,18 @@ keeps() { # [STORY]
     [[ -n $next ]] && bash -exc "$next" 2>&1
     verdict 'what it prints to try next works'
 }
+# The build of ./check has every program, which would hide one that the first story forgets to name.
+keeps_with_its_own_targets() {
+    local alone targets
+    alone=$(mktemp -d)
+    mapfile -t targets < <(grep -ohE '(tools|daemons/[a-z]+)/pleiad[a-z-]*' demos/lib.sh demos/intro.sh)
+    ci/meson.py only "${targets[@]}" && (cd build/gcc && cp --parents "${targets[@]}" "$alone")
+    DEMO_BUILD=$alone keeps
+    rm -r "$alone"
+}
 
 if [[ ${1-} == --long ]]; then
-    keeps
+    keeps_with_its_own_targets
     plays tour
     plays faults
 else

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # customer: a bank keeps its disk's key on the vaults of an operator whom it does not trust
+targets=tools/pleiad-secret
 . "$(dirname "$0")/lib.sh"
 
 # The operator has the default folder. The folders bank and vm share no private key with it, or with each other.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # disaster: a team loses all four hosts and its founder's key, and the others restore everything in six commands
-packages=locksmith
+packages=locksmith targets='tools/pleiad-secret tools/pleiad-agent'
 . "$(dirname "$0")/lib.sh"
 
 team=$PLEIAD_HOME

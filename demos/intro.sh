@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # intro: a team signs a file and stores a secret, loses a host, works without it and replaces it
-keep=${1-}
+keep=${1-} targets='tools/pleiad-secret tools/pleiad-agent'
 . "$(dirname "$0")/lib.sh"
 
 agent_pid=''
@@ -29,9 +29,9 @@ verify() { # with a shortened fingerprint
 }
 read_secret() { "${secret[@]}" | sed 's/.*"data":\({[^}]*}\).*/secret\/db is \1/'; }
 headline() { # once the maintainer has finished
-    for _ in {1..180}; do
+    for _ in {1..720}; do
         if pleiad status > status.txt && grep -q 'all is well' status.txt; then break; fi
-        sleep 1
+        sleep 0.25
     done
     head -n 1 status.txt
 }
@@ -66,7 +66,7 @@ echo '    $ pleiad status | head -n 1'
 expect_output 0 'all is well' headline
 { sign_and_verify 'version 1.2' && expect_output 0 'correct horse' read_secret; } > /dev/null
 
-printf '\n%s\n' "The programs are in build/bin. ./demo tour shows attacks that fail; ./demo --help lists all stories."
+printf '\n%s\n' "These programs are in build/bin. ./demo tour shows attacks that fail; ./demo --help lists more."
 if [[ -n $keep ]]; then
     cat << END
 

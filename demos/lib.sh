@@ -3,8 +3,9 @@
 # functions that print and check its steps. An unexpected result ends the story with status 1.
 #
 # A story is an executable demos/NAME.sh whose second line is `# NAME: what it shows`. Before it sources this file, it
-# may set `packages` to further groups of ci/packages.txt and `targets` to further ninja targets. Afterwards it may
-# define `clean_up` to stop what it has started besides `pleiad dev up`. DEMO_BUILD names a finished build to use.
+# may set `packages` to further groups of ci/packages.txt, and `targets` to the ninja targets that it needs besides those
+# of a plain `pleiad dev up`. Nothing else is built. Afterwards the story may define `clean_up` to stop what it has started
+# besides `pleiad dev up`. DEMO_BUILD names a finished build to use.
 set -eu
 cd "$(dirname "$0")/.."
 source_dir=$PWD
@@ -15,7 +16,8 @@ prepare() {
     install_groups build demo ${packages:+"$packages"}
     [[ -e build/bin/pleiad ]] || echo "Building Pleiad, which takes a few minutes. The log is build/log/build.log."
     # shellcheck disable=SC2086 # a list of words
-    logged build /usr/bin/python3 ci/meson.py programs ${targets-}
+    logged build /usr/bin/python3 ci/meson.py only tools/pleiad daemons/simd/pleiad-simd \
+        daemons/vaultd/pleiad-vaultd-sim daemons/registryd/pleiad-registryd ${targets-}
 }
 [[ -n ${DEMO_BUILD-} ]] || prepare
 build=$(realpath "${DEMO_BUILD:-$source_dir/build/gcc}")

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # locksmith: four people with GnuPG keys hold a secret, and two of them unlock an enclave
 packages=locksmith
+targets='tools/pleiad-secret integrations/locksmith/pleiad-locksmithd integrations/locksmith/pleiad-locksmith-oneshot'
 . "$(dirname "$0")/lib.sh"
 
 people=(Alice Bob Carol Dave Eve) pids=()

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # tour: a disk key and a signing key that no machine stores, what happens when things go wrong, and a release signed with approval
 # shellcheck disable=SC2030,SC2031 # the attacker's vaults are set up in a subshell, on purpose
-keep=${1-} targets=tests/lying/pleiad-vaultd-lying
+keep=${1-} targets='tests/lying/pleiad-vaultd-lying examples/billing'
+# The last lines point to these, and to the README, whose team needs pleiad-secret.
+targets+=' integrations/pkcs11/pleiad-pkcs11.so integrations/luks/plugin/libcryptsetup-token-pleiad.so tools/pleiad-secret'
 . "$(dirname "$0")/lib.sh"
 
 billing=$build/examples/billing
 vaultd=$build/daemons/vaultd/pleiad-vaultd-sim
-faulty_vaultd=$build/$targets
+faulty_vaultd=$build/tests/lying/pleiad-vaultd-lying
 paused=()
 clean_up() {
     kill -CONT "${paused[@]}" 2> /dev/null || true
@@ -222,7 +224,7 @@ say "The vault refused until a manager had approved this file. It then signed, a
 
 cat << END
 
-The programs are in $source_dir/build/bin, and README.md shows how to use them.
+These programs are in $source_dir/build/bin, and README.md shows how to use them.
 The PKCS#11 module is $build/integrations/pkcs11/pleiad-pkcs11.so.
 The cryptsetup plugin is $build/integrations/luks/plugin/libcryptsetup-token-pleiad.so.
 ./demo --help lists the other stories.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # upgrade: an application's disk, keys and token survive a new build, new vault software and the loss of a vault
+targets='tools/pleiad-secret examples/shop-v1 examples/shop-v2'
 . "$(dirname "$0")/lib.sh"
 PATH=$build/examples:$PATH
 
