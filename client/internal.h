@@ -239,7 +239,7 @@ enum pl_vc_state {
 /* How a connection was made, which stays with it from call to call; see client/hsm/pool.h. */
 struct pl_link_terms {
     uint8_t caller[32], trust[32]; /* digests of who has made it, and of what has verified it */
-    bool needs_maker; /* until it is bound, it needs its maker's TEE or a key that is held elsewhere */
+    bool needs_maker; /* binding it needs its maker's TEE, or a key that is held elsewhere */
     int64_t took_ms;               /* until it was first ready */
 };
 

@@ -265,12 +265,13 @@ static pl_err inspect(struct pl_health *h, enum pl_code code, pl_health_take *ta
 }
 
 /* A certificate is made by one side's clock and judged by the other's. A vault that refuses one
- * just closes the connection. */
+ * just closes the connection. The clock of another vault at the address explains nothing. */
 static bool may_be_clock(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
     return code == PL_E_NET_CLOSED ||
-           (pl_err_class(e) == PL_C_PEER && !pl_err_is_about(e, PL_TOPIC_NETWORK)) ||
+           (pl_err_class(e) == PL_C_PEER && code != PL_E_VAULT_OTHER &&
+            !pl_err_is_about(e, PL_TOPIC_NETWORK)) ||
            code == PL_E_EVIDENCE_TIME;
 }
 

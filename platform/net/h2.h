@@ -90,7 +90,7 @@ PL_CHECKED pl_err pl_h2_respond(struct pl_h2 *h, uint32_t stream, const struct p
 PL_CHECKED pl_err pl_h2_request(struct pl_h2 *h, uint32_t *out_stream, const struct pl_request *r,
                                 uint64_t deadline_ms);
 
-/* Client: nobody is told of the open requests any more. Their responses are dropped as they come. */
+/* Client: nobody is told of the open requests any more, and their responses are dropped. */
 void pl_h2_forget_requests(struct pl_h2 *h);
 /* Charges the blocks of its open streams to another pool, which serves it from now on. */
 void pl_h2_set_pool(struct pl_h2 *h, struct pl_h2_pool *pool);

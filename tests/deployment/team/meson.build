@@ -93,7 +93,7 @@ foreach name : ['events', 'restored', 'requester', 'large_logins', 'later_keys',
 endforeach
 foreach name : ['first', 'last']
   test('incident_removal_' + name, simulated, args: [files('incident.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain', 'manual'], protocol: 'tap', timeout: 600)
 endforeach
 test('promised_names', simulated, args: files('promised_names.py'), env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain', 'manual'], protocol: 'tap', timeout: 300)
