@@ -215,8 +215,7 @@ void pl_fan_close(struct pl_fan *f)
 {
     for (size_t i = 0; i < f->n; i++) {
         struct pl_vc *vc = &f->vc[i];
-        if (vc->link)
-            pl_pool_put(vc);
+        pl_pool_put(vc);
         if (undecided(vc) && vc->refused)
             pl_vc_fail(vc, vc->wait_why);
         if (undecided(vc)) /* nobody waits for it any more; no failure either */

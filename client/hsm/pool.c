@@ -210,9 +210,15 @@ static void sweep(struct pl_pool *pool, const char *endpoint)
     }
 }
 
+/* A connection that is still CONNECTING may have the session of the one that it replaces. */
+static bool is_bound(const struct idle *idle)
+{
+    return idle->state == PL_VC_BIND && pl_session_bound(&idle->session) == PL_OK;
+}
+
 static bool is_unbound(const struct idle *idle)
 {
-    return idle->state == PL_VC_BIND && pl_session_bound(&idle->session) != PL_OK;
+    return idle->state == PL_VC_BIND && !is_bound(idle);
 }
 
 /* Each probe of a vault that is refused would otherwise leave one more connection behind. */
@@ -228,10 +234,10 @@ static void drop_earlier_unbound(struct idle *newest)
 void pl_pool_put(struct pl_vc *vc)
 {
     static const struct pl_link_events events = {.on_closed = on_closed};
-    struct pl_pool *pool = vc->fan->app->pool;
     const bool is_unfinished = vc->state == PL_VC_CONNECTING || vc->state == PL_VC_BINDING;
     if (!vc->link || !pl_link_settle(vc->link))
         return;
+    struct pl_pool *pool = vc->fan->app->pool;
     struct idle *idle = malloc(sizeof(*idle));
     pthread_mutex_lock(&pool->lock);
     sweep(pool, NULL);
@@ -279,8 +285,7 @@ static bool has_identity(const struct idle *idle, const struct pl_vc *vc)
     if (memcmp(idle->terms.caller, vc->terms.caller, sizeof(vc->terms.caller)) == 0)
         return true;
     return !vc->fan->anchor && vc->caller.key == PL_KEY_OF_NOBODY &&
-           (pl_session_bound(&idle->session) == PL_OK ||
-            !(idle->terms.needs_maker || vc->terms.needs_maker));
+           (is_bound(idle) || !(idle->terms.needs_maker || vc->terms.needs_maker));
 }
 
 /* An address may have passed to another vault, so only a recent connection tells who is there. No

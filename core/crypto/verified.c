@@ -3,6 +3,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 void pl_crypto_remember_in(struct pl_crypto *c, struct pl_verified *set) { c->verified = set; }
 
@@ -21,12 +22,23 @@ pl_err pl_crypto_remembering(struct pl_crypto *c, struct pl_crypto **out)
     return PL_OK;
 }
 
-static bool slot_holds(const _Atomic uint64_t slot[static 4], const uint64_t digest[static 4])
+static bool recall(struct pl_verified_row *row, const uint8_t digest[static PL_SHA256_BYTES])
 {
-    for (size_t i = 0; i < 4; i++)
-        if (atomic_load_explicit(&slot[i], memory_order_relaxed) != digest[i])
-            return false;
-    return true;
+    bool is_found = false;
+    if (atomic_exchange(&row->is_in_use, true))
+        return false;
+    for (size_t i = 0; i < row->added && i < PL_VERIFIED_WAYS; i++)
+        is_found |= memcmp(row->digest[i], digest, PL_SHA256_BYTES) == 0;
+    row->is_in_use = false;
+    return is_found;
+}
+
+static void remember(struct pl_verified_row *row, const uint8_t digest[static PL_SHA256_BYTES])
+{
+    if (atomic_exchange(&row->is_in_use, true))
+        return;
+    memcpy(row->digest[row->added++ % PL_VERIFIED_WAYS], digest, PL_SHA256_BYTES);
+    row->is_in_use = false;
 }
 
 pl_err pl_verify_once(struct pl_crypto *c, const struct pl_signed *s,
@@ -36,17 +48,13 @@ pl_err pl_verify_once(struct pl_crypto *c, const struct pl_signed *s,
         return verify(c, s);
     const uint64_t head[] = {s->alg, s->key.n, s->sig.n};
     const struct pl_span parts[] = {pl_span(head, sizeof(head)), s->key, s->sig, s->message};
-    uint64_t digest[4];
-    PL_TRY(pl_sha256(c, (uint8_t *)digest, parts, sizeof(parts) / sizeof(*parts)));
-    _Atomic uint64_t(*set)[4] = c->verified->slot[digest[0] % PL_VERIFIED_SETS];
-    size_t way = 0;
-    for (; way < PL_VERIFIED_WAYS && atomic_load_explicit(set[way], memory_order_relaxed); way++)
-        if (slot_holds(set[way], digest))
-            return PL_OK;
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_sha256(c, digest, parts, sizeof(parts) / sizeof(*parts)));
+    struct pl_verified_row *row =
+        &c->verified->row[(digest[0] << 8 | digest[1]) % PL_VERIFIED_ROWS];
+    if (recall(row, digest))
+        return PL_OK;
     PL_TRY(verify(c, s));
-    if (way == PL_VERIFIED_WAYS)
-        way = digest[1] % PL_VERIFIED_WAYS;
-    for (size_t i = 0; i < 4; i++)
-        atomic_store_explicit(&set[way][i], digest[i], memory_order_relaxed);
+    remember(row, digest);
     return PL_OK;
 }

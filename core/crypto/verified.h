@@ -5,13 +5,16 @@
 
 #include "crypto/crypto.h"
 
-enum { PL_VERIFIED_SETS = 512, PL_VERIFIED_WAYS = 8 };
+enum { PL_VERIFIED_ROWS = 512, PL_VERIFIED_WAYS = 8 };
 
 /* The SHA-256 digests of all inputs of verifications that have succeeded. It is empty when zeroed.
- * Threads may share it without a lock: a slot that two of them write at once holds no digest whose
- * input anybody knows. */
+ * Threads may share it. One that finds a row in use does without it, so none ever waits. */
 struct pl_verified {
-    _Atomic uint64_t slot[PL_VERIFIED_SETS][PL_VERIFIED_WAYS][4];
+    struct pl_verified_row {
+        _Atomic bool is_in_use;
+        uint32_t added;
+        uint8_t digest[PL_VERIFIED_WAYS][PL_SHA256_BYTES];
+    } row[PL_VERIFIED_ROWS];
 };
 
 /* Every context of a program that defines this set uses it. The client library does, and a vault

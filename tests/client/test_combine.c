@@ -1,4 +1,5 @@
 /* What a recovery makes of shares as they come in: client/recover.c itself, without vaults. */
+#include "client/hsm/pool.h"
 #include "client/recover.c"
 #include "client/inventory/vendors.h"
 #include "client/split.h"
@@ -138,7 +139,12 @@ TEST(spare_vaults_wait_only_while_enough_others_are_ahead)
 }
 
 /* As after an error between two vaults of a call. */
-TEST(a_vault_that_got_no_place_is_not_kept) { CHECK(!pl_kept_put(&(struct pl_vc){0})); }
+TEST(a_vault_that_got_no_place_is_not_kept)
+{
+    struct pl_vc unplaced = {};
+    pl_pool_put(&unplaced);
+    CHECK(!unplaced.link);
+}
 
 TEST(hosts_with_a_tpm_are_not_called_a_vendor)
 {

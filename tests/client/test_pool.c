@@ -303,6 +303,8 @@ TEST(only_an_observer_without_a_key_borrows_a_connection_and_it_keeps_its_makers
         !is_passed_on());
     ROW(observe_without_key(), later.tee = (void *)&device, later.owner = owner_key,
         leave_unbound(), !is_passed_on());
+    ROW(observe_without_key(), hold_elsewhere(client_key, &signer), made.state = PL_VC_CONNECTING,
+        !is_passed_on());
     ROW(observe_without_key(), trust[1].roots.n = 0, !is_passed_on());
 }
 

@@ -138,5 +138,7 @@ static void unchanged_at(uint64_t vaults)
 TEST(an_omitted_roster_confirms_the_one_that_the_client_has_named)
 {
     ROW(unchanged_at(A | B), confirmed() == PL_OK && found.settled);
+    ROW(unchanged_at(A | B), client.roster.refs = 1, found.shuns = true,
+        confirmed() == PL_OK && !found.settled);
     ROW(unchanged_at(A), FAILS(confirmed(), ROSTER_UNCONFIRMED) && !found.settled);
 }

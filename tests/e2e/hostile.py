@@ -2,9 +2,21 @@
 """Whoever carries approvals to vaults, or receives them as one vault of four, is hostile: edits each field of each
 message in turn, drops, repeats, reorders, replays at other vaults, keys, operations and connections. She has all
 that passes; not the keys of the approvers, and of the asker's only what a connection of his lets her say."""
-import copy, json, os, re
+import copy, json, os, re, time
 
 from callers import SOURCE, Client, compact, main, nothing, ok, path, pleiad, urls
+
+
+class Patient(Client):
+    def calls(self, requests):
+        """A vault asks an address with many failing requests to wait, and has then not judged the request at all."""
+        got = super().calls(requests)
+        while waiting := [i for i, (status, text) in enumerate(got) if status == 429 and "peer-budget" in text]:
+            time.sleep(1)
+            for i, answer in zip(waiting, super().calls([requests[i] for i in waiting]), strict=True):
+                got[i] = answer
+        return got
+
 
 def other_char(c):
     return {"a": "b", "0": "1", "A": "B"}.get(c, "a" if c.islower() else "0" if c.isdigit() else "A")
@@ -39,7 +51,7 @@ def set_up():
     for who in ("alice", "bob"):
         told = json.loads(pleiad("identity", "new", "--json", "--dir", who).stdout)
         people[who] = {"kind": "key", "spki_sha256": told["owner_spki_sha256"]}
-    asker, mallory = Client("asker"), Client("mallory")
+    asker, mallory = Patient("asker"), Patient("mallory")
     policy["principals"]["managers"] = people
     policy["principals"]["clients"] = {"asker": {"kind": "key", "spki_sha256": asker.spki}}
     two = {"approvals": {"of": ["managers/*"], "at_least": 2, "fresh_for": "1h"}}

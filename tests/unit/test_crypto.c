@@ -204,7 +204,7 @@ TEST(contexts_that_share_a_set_verify_the_same_inputs_once)
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         CHECK(is_verified_again(other, others[i]) && !is_verified_again(one, others[i]));
     /* Twice as many pass as the set holds, and no failure is ever remembered. */
-    for (uint32_t i = 0; i < 4 * PL_VERIFIED_SETS * PL_VERIFIED_WAYS; i++) {
+    for (uint32_t i = 0; i < 4 * PL_VERIFIED_ROWS * PL_VERIFIED_WAYS; i++) {
         const uint8_t message[] = {(uint8_t)i, (uint8_t)(i >> 8), 0};
         const struct pl_signed s = {first.alg, first.key, PL_ARR(message), first.sig};
         NEED(CHECK(is_verified_again(one, s) && is_verified_again(other, s) == (i % 2 == 1)));
