@@ -57,8 +57,8 @@ def link_of(folder):
     return read(f'{folder}/{RECORD}').splitlines()[0]
 
 
-def clean_tmp(link):
-    """What a reboot or a cleaner of /tmp does to one short path."""
+def remove_link(link):
+    """What a reboot or a cleaner does to one short path."""
     gone = os.path.dirname(link) + '.gone'
     os.rename(os.path.dirname(link), gone)
     shutil.rmtree(gone)
@@ -72,7 +72,7 @@ def hide_runtime_folders():
     """GnuPG puts its sockets below /run/user/UID if that exists. Returns whether the test controls that."""
     if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0 or run('mount', '--make-rprivate', '/').returncode:
         return False
-    return run('mount', '-t', 'tmpfs', 'none', '/run/user' if os.path.isdir('/run/user') else '/run').returncode == 0
+    return run('mount', '-t', 'tmpfs', '-o', 'mode=755', 'none', '/run').returncode == 0
 
 
 # ---- Agents ----
@@ -191,9 +191,9 @@ def gpg_in_a_custodians_home():
     gpg_signs('custodian1')
 
 
-def custodians_after_a_cleaning_of_tmp():
+def custodians_after_their_links_are_gone():
     for who in CUSTODIANS[:2]:
-        clean_tmp(link_of(gnupg(who)))
+        remove_link(link_of(gnupg(who)))
     custodian_decrypts('custodian1')
     pleiad('dev', 'up')
     gpg_signs('custodian2')
@@ -322,7 +322,7 @@ def gnupg_homes_without_dev_up():
 
 
 ROWS = (dev_up, a_second_simulator_is_refused, a_failed_start_gives_its_reason, sim_run, gpg_in_a_custodians_home,
-        custodians_after_a_cleaning_of_tmp, transit_kv_and_move, ssh_pkcs11_and_kms, a_detached_agent,
+        custodians_after_their_links_are_gone, transit_kv_and_move, ssh_pkcs11_and_kms, a_detached_agent,
         the_notify_socket, an_identity_in_ssh_agent, the_locksmith, dev_up_replace, a_restore, dev_down,
         gnupg_homes_without_dev_up)
 
@@ -357,7 +357,7 @@ def only_long_paths_get_a_link():
 def the_link_is_private_and_returns():
     with serving() as env:
         assert mode(os.path.dirname(link_of('run'))) == 0o700
-        clean_tmp(link_of('run'))
+        remove_link(link_of('run'))
         assert until(lambda: offers_login(env))
 
 
@@ -408,10 +408,11 @@ def a_link_to_another_folder_is_passed_over():
 
 
 def a_damaged_record_is_replaced():
-    for text in '', 'x' * 10000, f'{"/tmp/pleiad-../" + "x" * 30}\n{here("run")}\n':
+    links = '/run/.pleiad-../' + 'x' * 30, '/tmp/.pleiad-0123456789ab/to'
+    for text in '', 'x' * 10000, *(f'{link}\n{here("run")}\n' for link in links):
         write('run/' + RECORD, text)
         with serving() as env:
-            assert offers_login(env) and 'x' not in link_of('run')
+            assert offers_login(env) and link_of('run') not in links and len(link_of('run')) < 80
 
 
 def the_limits_that_remain():
@@ -483,6 +484,35 @@ GUARDS_OF_ROOT = (another_users_folder_is_passed_over, a_running_agent_reports_a
                   the_link_gives_the_access_of_the_deep_folder)
 
 
+def the_link_is_only_where_no_other_user_can_make_its_path():
+    """Otherwise they could listen at the address that the clients have, once the agent has stopped."""
+    home, runtime = work + '/home', f'/run/user/{os.getuid()}'
+    os.mkdir(home, 0o700)
+
+    def start_in(name, *options, home=home):
+        return start_agent(name, *options, env={**os.environ, 'HOME': home})
+
+    def parent_for(name, *options, **more):
+        stop(start_in(name, *options, **more))
+        return link_of(name).rsplit('/', 2)[0]
+
+    def is_refused(*options, home=home):
+        refuses(run(PLEIAD, 'agent', '--socket-dir', 'nowhere', *options, env={'HOME': home}), 'SHORT_PATH')
+
+    assert parent_for('first') == '/run'
+    os.chmod('/run', 0o1777)
+    assert parent_for('first') == home
+    is_refused('--allow', f'{GUEST}=login')
+    is_refused(home=os.getcwd())
+    os.chmod(home, 0o770)
+    is_refused()
+    os.chmod(home, 0o700)
+    os.chown(home, STRANGER, STRANGER)
+    is_refused()
+    os.makedirs(runtime, 0o700)
+    assert parent_for('second') == runtime
+
+
 def check(row, unless=None):
     name = row.__name__.replace('_', ' ')
     if unless:
@@ -506,6 +536,8 @@ def test():
     if is_guards:
         for row in GUARDS_OF_ROOT:
             check(row, unless=os.geteuid() != 0 and 'only root may act as another user')
+        check(the_link_is_only_where_no_other_user_can_make_its_path,
+              unless=not has_mounts and 'nothing can be mounted here')
     else:
         check(with_a_runtime_folder, unless=not has_mounts and 'nothing can be mounted here')
 

@@ -124,8 +124,7 @@ static pl_err keep_gnupg_home(struct dev *d, unsigned i)
 {
     char home[PATH_MAX];
     tool_path(home, &d->h, "custodian%u/gnupg", i);
-    return tool_dev_about(d, "the link in /tmp to a custodian's GnuPG home",
-                          tool_gnupg_home_keep(home));
+    return tool_dev_about(d, "the link to a custodian's GnuPG home", tool_gnupg_home_keep(home));
 }
 
 pl_err tool_dev_team_start(struct dev *d)

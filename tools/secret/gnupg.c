@@ -65,7 +65,7 @@ static pl_err open_user_home(void)
     PL_REQUIRE(atexit(close_user_home) == 0, NO_MEMORY);
     *strrchr(path, '/') = '\0';
     return PL_LS_EXPLAIN(tool_gnupg_home_open(&user_home, path),
-                         "so deep a GNUPGHOME must be writable, and needs a link in /tmp");
+                         "so deep a GNUPGHOME must be writable, and needs a link");
 }
 
 static pl_err new_context(struct secret_gnupg *g)

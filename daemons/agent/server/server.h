@@ -10,7 +10,7 @@ PL_CHECKED pl_err agent_sockets_open(struct agent *agent);
 /* Writes a path of the socket that other programs can connect to. */
 void agent_socket_address(char out[static PATH_MAX], const struct agent *agent,
                           enum agent_socket socket);
-/* Makes the link to a deep directory again if /tmp has been cleaned. For the main thread. */
+/* Makes the link to a deep directory again if it has been removed. For the main thread. */
 void agent_sockets_keep_link(const struct agent *agent);
 void agent_sockets_close(struct agent *agent);
 const char *agent_socket_name(enum agent_socket socket);

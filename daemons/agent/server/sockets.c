@@ -118,7 +118,7 @@ static pl_err shorten_directory(struct agent *agent)
     agent->short_dir.deep = agent->dir;
     agent->short_dir.shared = serves_others(agent->config);
     return agent_explain(pl_short_path_open(&agent->short_dir),
-                         "clients need a link in /tmp to reach so deep a --socket-dir");
+                         "clients need a link to reach so deep a --socket-dir");
 }
 
 void agent_socket_address(char out[static PATH_MAX], const struct agent *agent,
