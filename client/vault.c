@@ -409,19 +409,24 @@ static bool again(struct pl_vc *vc, pl_err e)
     return worth && send(vc) == PL_OK;
 }
 
+static void on_binding(struct pl_vc *vc, const struct pl_response *r, bool good)
+{
+    pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
+    const bool is_early = pl_err_code(e) == PL_E_WITNESSES_AWAITED; /* it can be asked again */
+    if (e == PL_OK || (vc->fan->inspects && is_early))
+        pl_vc_ready(vc);
+    else if (is_early)
+        fail_call(vc, e);
+    else if (good || !(busy(vc, r, e) || expired(vc, e)))
+        pl_vc_fail(vc, e);
+}
+
 static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 {
     bool good = r->status >= 200 && r->status < 300;
     vc->features = r->features;
     if (vc->state == PL_VC_BINDING) {
-        pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
-        const bool is_early = pl_err_code(e) == PL_E_WITNESSES_AWAITED; /* it can be asked again */
-        if (e == PL_OK || (vc->fan->inspects && is_early))
-            pl_vc_ready(vc);
-        else if (is_early)
-            fail_call(vc, e);
-        else if (good || !(busy(vc, r, e) || expired(vc, e)))
-            pl_vc_fail(vc, e);
+        on_binding(vc, r, good);
         return;
     }
     if (good) {

@@ -5,6 +5,7 @@
 #include "client/hsm/failover.h"
 #include "client/hsm/pool.h"
 #include "client/hsm/redial.h"
+#include "client/hsm/route.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
 #include "policy/holds/numbered.h"
@@ -21,137 +22,9 @@ enum {
     TOGETHER_STREAMS = 4,
     BODY_BYTES = PL_NET_CONN_BODY_MAX / 4, /* of requests in flight on one connection */
     REPEATS_MAX = 3,
-    BACKLOG_MAX = 1024,        /* of dispensable requests that wait for a slow vault */
     LIST_AGE_MS = 3600 * 1000, /* after which the vault list is read again in any case */
     LIST_WATCH_MS = 8000,      /* the same if it is watched; no call then has to wait for it */
 };
-
-/* ---- Completing and routing ------------------------------------------------------------------ */
-
-static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_report_vault seen)
-{
-    char detail[PL_DETAIL_SIZE];
-    if (x->replicas == 0) {
-        all->pending--;
-        x->done(x, seen.why, NULL, "");
-        return;
-    }
-    const struct pl_place *place = &x->replica[x->at].place;
-    memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
-    memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
-    x->diagnosis.at_vault = true;
-    memcpy(x->diagnosis.vault_id, place->vault_id, sizeof(x->diagnosis.vault_id));
-    if (!pl_redial_explain(detail, x, seen.why))
-        pl_vault_detail(detail, &seen);
-    seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
-    if (x->seen)
-        *x->seen = seen;
-    if (!pl_silence_has_lasted(all->hsm, place))
-        pl_app_note_setback(all->hsm->app, seen.why);
-    all->pending--;
-    x->done(x, seen.why, NULL, detail);
-}
-
-static void fail(struct pl_channels *all, struct pl_exchange *x, pl_err why)
-{
-    fail_with(all, x, (struct pl_report_vault){.why = why});
-}
-
-static void mark_down(struct pl_channel *ch, int64_t backoff_ms)
-{
-    ch->down = true;
-    ch->failed_ms = pl_now_ms();
-    ch->backoff_until_ms = ch->failed_ms + backoff_ms;
-}
-
-/* Starts over if the key has moved to other replicas. */
-static bool follow(struct pl_exchange *x, bool now)
-{
-    if (!x->follow || !x->follow(x, now))
-        return false;
-    x->at = x->failed = x->absent = x->silent = x->unwitnessed = x->unconfirmed = 0;
-    x->refusal = NULL;
-    return true;
-}
-
-static bool is_hopeless(struct pl_channel *ch, const struct pl_exchange *x)
-{
-    const bool hopeless = x->timeout_ms && pl_silence_too_long(ch->silence, x->timeout_ms);
-    ch->watches |= hopeless;
-    return hopeless;
-}
-
-/* A probe finds out when the vault is back. */
-static bool is_dispensed(struct pl_channel *ch, const struct pl_exchange *x)
-{
-    ch->probe |= x->dispensable && ch->down;
-    return x->dispensable && ch->down;
-}
-
-static void route_timer(struct pl_channels *all, struct pl_exchange *x)
-{
-    if (!all->stopping && x->due_ms > pl_now_ms())
-        pl_queue_push(&all->delayed, x);
-    else
-        fail(all, x, all->stopping ? PL_FAIL(NET_CANCELLED) : PL_OK);
-}
-
-void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
-{
-    x->diagnosis = (struct pl_diagnosis){0};
-    if (x->replicas == 0) {
-        route_timer(all, x);
-        return;
-    }
-    follow(x, false);
-    if (x->replicas > 1) {
-        const size_t up = pl_failover_next(all, x, true);
-        x->at = up < x->replicas ? up : pl_failover_next(all, x, false);
-    }
-    pl_spread_choose(all, x);
-    struct pl_channel *ch = pl_channel_of(all, x, x->at);
-    if (ch && x->timeout_ms)
-        pl_silence_watch(ch->silence, x->timeout_ms);
-    if (all->stopping)
-        fail(all, x, PL_FAIL(NET_CANCELLED));
-    else if (!ch)
-        fail(all, x, PL_FAIL(NO_MEMORY));
-    else if (is_hopeless(ch, x) || is_dispensed(ch, x) ||
-             (x->dispensable && ch->waiting.n >= BACKLOG_MAX))
-        fail(all, x, PL_FAIL(NET_DEADLINE));
-    else
-        pl_queue_push(&ch->waiting, x);
-}
-
-/* Returns false when the deadline leaves no time for it. */
-static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl_err why)
-{
-    x->due_ms = pl_now_ms() + ms;
-    x->delay_reason = why;
-    if (x->due_ms >= x->deadline_ms)
-        return false;
-    pl_queue_push(&all->delayed, x);
-    return true;
-}
-
-/* The current replica has certainly not performed the request: try the next one. After the last
- * one, start over after a pause if that may help, until the deadline. */
-static void fail_over(struct pl_channels *all, struct pl_exchange *x,
-                      const struct pl_report_vault *seen)
-{
-    pl_redial_note(x, seen);
-    if (pl_failover_next(all, x, x->refusal != NULL) < x->replicas || follow(x, true)) {
-        pl_channels_route(all, x);
-    } else if (x->refusal) {
-        x->at = x->refused_at;
-        x->diagnosis = (struct pl_diagnosis){0};
-        fail(all, x, x->refusal);
-    } else if (pl_redial_is_due(all->hsm, x) && delay(all, x, PL_REDIAL_MS, seen->why)) {
-        x->failed = x->absent;
-    } else {
-        fail_with(all, x, *seen);
-    }
-}
 
 /* ---- Responses ------------------------------------------------------------------------------- */
 
@@ -166,15 +39,15 @@ static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
 {
     struct pl_channels *all = c->channel->all;
     const enum pl_code code = pl_err_code(why);
-    if (code == PL_E_NET_STREAMS && delay(all, x, TICK_MS, why)) /* refused unread */
+    if (code == PL_E_NET_STREAMS && pl_route_delay(all, x, TICK_MS, why)) /* refused unread */
         return;
     retire_broken(c); /* after a timeout too: the peer may be gone without a reset */
     if (all->stopping)
-        fail(all, x, PL_FAIL(NET_CANCELLED));
+        pl_route_fail(all, x, PL_FAIL(NET_CANCELLED));
     else if (code != PL_E_NET_DEADLINE && x->repeatable && x->repeats++ < REPEATS_MAX)
         pl_channels_route(all, x);
     else
-        fail(all, x, why);
+        pl_route_fail(all, x, why);
 }
 
 /* Another replica is tried only if the cause lies with this vault and not with the request. */
@@ -193,15 +66,15 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     } else if (x->replicas > 1 && pl_replica_is_outdated(x, code)) {
         x->refusal = seen->why;
         x->refused_at = x->at;
-        fail_over(ch->all, x, seen);
+        pl_route_fail_over(ch->all, x, seen);
     } else if (locked || unknown || x->diagnosis.cause == PL_API_CAUSE_HANDED_OVER) {
         if (x->replicas > 1)
-            mark_down(ch, SILENT_BACKOFF_MS);
-        fail_over(ch->all, x, seen);
-    } else if (follow(x, true)) { /* this copy may just have been retired */
+            pl_route_mark_down(ch, SILENT_BACKOFF_MS);
+        pl_route_fail_over(ch->all, x, seen);
+    } else if (pl_route_follow(x, true)) { /* this copy may just have been retired */
         pl_channels_route(ch->all, x);
     } else {
-        fail_with(ch->all, x, *seen);
+        pl_route_fail_with(ch->all, x, *seen);
     }
 }
 
@@ -210,7 +83,18 @@ static bool await_room(struct pl_channels *all, struct pl_exchange *x, pl_err wh
 {
     enum { TRIES = 8, PAUSE_MS = 100 };
     return pl_err_code(why) == PL_E_NET_UNANSWERED && x->repeatable && x->repeats++ < TRIES &&
-           delay(all, x, PAUSE_MS, why);
+           pl_route_delay(all, x, PAUSE_MS, why);
+}
+
+static bool await_retry(struct pl_channels *all, struct pl_exchange *x, const struct pl_response *r,
+                        pl_err why)
+{
+    const enum pl_code code = pl_err_code(why);
+    if (code == PL_E_GENERATION_AWAITED)
+        return x->generation_waits++ < PL_GENERATION_TRIES &&
+               pl_route_delay(all, x, PL_GENERATION_MS, why);
+    const int64_t retry_ms = 1000 * (int64_t)(r->retry_after_s ? r->retry_after_s : 1);
+    return r->status == 429 && pl_code_retry(code) && pl_route_delay(all, x, retry_ms, why);
 }
 
 static void on_problem(struct connection *c, struct pl_exchange *x, const struct pl_response *r,
@@ -222,14 +106,9 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     const enum pl_code code = pl_err_code(seen.why);
     const bool expired = code == PL_E_SESSION_EXPIRED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
-    const int64_t retry_ms = 1000 * (int64_t)(r->retry_after_s ? r->retry_after_s : 1);
     if (expired)
         retire_broken(c);
-    if (r->status == 429 && code != PL_E_GENERATION_AWAITED && pl_code_retry(code) &&
-        delay(all, x, retry_ms, seen.why))
-        return;
-    if (code == PL_E_GENERATION_AWAITED && x->generation_waits++ < PL_GENERATION_TRIES &&
-        delay(all, x, PL_GENERATION_MS, seen.why))
+    if (await_retry(all, x, r, seen.why))
         return;
     if ((expired || (unknown && (x->idempotency_key[0] || x->idempotent))) &&
         x->repeats++ < REPEATS_MAX)
@@ -353,7 +232,7 @@ static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *
     ch->down = true;
     struct pl_queue waiting = pl_queue_take(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
-        fail_over(ch->all, x, seen);
+        pl_route_fail_over(ch->all, x, seen);
     pl_hsm_refresh_start(ch->all->hsm, false); /* it may have been replaced */
 }
 
@@ -566,9 +445,9 @@ static bool awaits_generation(struct connection *c, struct pl_exchange *x, pl_er
     c->retired = true;
     pl_hsm_refresh_start(all->hsm, false);
     if (x->generation_waits > 0 && x->replicas > 1)
-        mark_down(c->channel, PL_BACKOFF_MS);
+        pl_route_mark_down(c->channel, PL_BACKOFF_MS);
     return x->generation_waits < (stays_behind(c->channel) ? 1 : PL_GENERATION_TRIES) &&
-           delay(all, x, x->generation_waits++ ? PL_GENERATION_MS : 0, why);
+           pl_route_delay(all, x, x->generation_waits++ ? PL_GENERATION_MS : 0, why);
 }
 
 static void send_waiting(struct pl_channel *ch, int64_t now_ms)
@@ -579,10 +458,10 @@ static void send_waiting(struct pl_channel *ch, int64_t now_ms)
         if (pl_err_code(e) == PL_E_NET_CLOSED) {
             c->retired = true;
             pl_queue_push(&ch->waiting, x);
-        } else if (pl_err_code(e) == PL_E_NET_STREAMS && delay(ch->all, x, TICK_MS, e)) {
+        } else if (pl_err_code(e) == PL_E_NET_STREAMS && pl_route_delay(ch->all, x, TICK_MS, e)) {
             return;
         } else if (e != PL_OK && !awaits_generation(c, x, e)) {
-            fail_over(ch->all, x, &(struct pl_report_vault){.why = e});
+            pl_route_fail_over(ch->all, x, &(struct pl_report_vault){.why = e});
         }
     }
 }
@@ -621,8 +500,9 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 {
     struct pl_queue waiting = pl_queue_take(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
-        if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x) || is_dispensed(ch, x))
-            fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
+        if (now_ms >= x->deadline_ms || x->cancelled || pl_route_is_hopeless(ch, x) ||
+            pl_route_is_dispensed(ch, x))
+            pl_route_fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
         else if (ch->down && pl_failover_has_alternative(ch->all, x))
             pl_channels_route(ch->all, x);
         else
@@ -646,7 +526,7 @@ static void abandon(struct connection *c)
 {
     struct pl_channels *all = c->channel->all;
     if (!c->channel->down)
-        mark_down(c->channel, SILENT_BACKOFF_MS);
+        pl_route_mark_down(c->channel, SILENT_BACKOFF_MS);
     retire_broken(c);
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
@@ -686,7 +566,7 @@ static void review_streams(struct connection *c, int64_t now_ms)
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
         suspect(c, x, now_ms);
-        const bool hopeless = x && is_hopeless(c->channel, x);
+        const bool hopeless = x && pl_route_is_hopeless(c->channel, x);
         const bool is_dropped = !x || x->cancelled || hopeless;
         if (!c->retired && (hopeless || (is_dropped && now_ms - c->heard_ms >= PL_SILENT_MS)))
             retire_broken(c);
@@ -694,7 +574,7 @@ static void review_streams(struct connection *c, int64_t now_ms)
             continue;
         c->stream[i].exchange = NULL;
         c->body_bytes -= x->body.n;
-        fail(c->channel->all, x, PL_FAIL(NET_DEADLINE));
+        pl_route_fail(c->channel->all, x, PL_FAIL(NET_DEADLINE));
     }
 }
 
@@ -810,7 +690,7 @@ static void close_channel(struct pl_channel *ch)
         pl_client_step(ch->all->app->loop);
     }
     for (struct pl_exchange *x; (x = pl_queue_pop(&ch->waiting));)
-        fail(ch->all, x, PL_FAIL(NET_CANCELLED));
+        pl_route_fail(ch->all, x, PL_FAIL(NET_CANCELLED));
 }
 
 void pl_channels_rest(struct pl_channels *all)
@@ -828,7 +708,7 @@ void pl_channels_close(struct pl_channels *all)
     for (struct pl_channel *ch = all->first; ch; ch = ch->next)
         close_channel(ch);
     for (struct pl_exchange *x; (x = pl_queue_pop(&all->delayed));)
-        fail(all, x, PL_FAIL(NET_CANCELLED));
+        pl_route_fail(all, x, PL_FAIL(NET_CANCELLED));
     while (all->first) {
         struct pl_channel *ch = all->first;
         all->first = ch->next;

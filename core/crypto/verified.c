@@ -1,7 +1,6 @@
 #include "crypto/internal.h"
 #include "crypto/verified.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +24,7 @@ pl_err pl_crypto_remembering(struct pl_crypto *c, struct pl_crypto **out)
 static bool recall(struct pl_verified_row *row, const uint8_t digest[static PL_SHA256_BYTES])
 {
     bool is_found = false;
-    if (atomic_exchange(&row->is_in_use, true))
+    if (__atomic_exchange_n(&row->is_in_use, true, __ATOMIC_ACQUIRE))
         return false;
     for (size_t i = 0; i < row->added && i < PL_VERIFIED_WAYS; i++)
         is_found |= memcmp(row->digest[i], digest, PL_SHA256_BYTES) == 0;
@@ -35,7 +34,7 @@ static bool recall(struct pl_verified_row *row, const uint8_t digest[static PL_S
 
 static void remember(struct pl_verified_row *row, const uint8_t digest[static PL_SHA256_BYTES])
 {
-    if (atomic_exchange(&row->is_in_use, true))
+    if (__atomic_exchange_n(&row->is_in_use, true, __ATOMIC_ACQUIRE))
         return;
     memcpy(row->digest[row->added++ % PL_VERIFIED_WAYS], digest, PL_SHA256_BYTES);
     row->is_in_use = false;

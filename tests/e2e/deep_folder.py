@@ -295,6 +295,8 @@ def dev_up_replace():
 def a_restore():
     person('maintainer', 'maintain', '--backup', here('backups'), '--once')
     pleiad('dev', 'lose', '2', '3', '4', '5')
+    pleiad('dev', 'down')
+    assert pleiad('dev', 'up').count('(spare)') == 4
     person('cy', 'restore', here('backups'), '--yes')
     person('ben', 'approve', 'restore.json', '--yes')
     for who in CUSTODIANS[:2]:
@@ -418,9 +420,11 @@ def a_damaged_record_is_replaced():
 def the_limits_that_remain():
     refuses(run(PLEIAD, 'agent', '--socket-dir', folder_of(3001, 'agent')), 'SOCKET_PATH')
     refuses(run(PLEIAD, 'dev', 'up', '--dir', folder_of(3001, 'dev')), 'SOCKET_PATH')
+    refuses(run(PLEIAD, 'dev', 'up', '--team', '--dir', here('a:b')), 'has a colon')
     deepest = folder_of(3000, 'deepest')
     try:
         pleiad('dev', 'up', '--vaults', '1', '--dir', deepest)
+        refuses(run(PLEIAD, 'dev', 'up', '--drop', '1', '--dir', deepest), 'at least one vault must remain')
         stop(start_agent(deepest, '--dir', deepest))
     finally:
         pleiad('dev', 'down', '--dir', deepest)

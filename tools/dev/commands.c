@@ -281,7 +281,7 @@ static int choose_vaults(struct dev *d)
 /* Spares are listed, because their addresses are needed next. */
 static bool is_brief(const struct dev *d)
 {
-    return tool_is_brief(d->t) && !tool_number(d->t, "spare", 0);
+    return tool_is_brief(d->t) && !tool_number(d->t, "spare", 0) && tool_dev_members(d);
 }
 
 static void show_briefly(const struct dev *d)

@@ -255,7 +255,7 @@ int tool_dev_members_choose(struct dev *d)
         return code;
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(d->t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
-    if (tool_dev_members(d) == 0)
+    if (d->members_change && tool_dev_members(d) == 0)
         return tool_usage(d->t, "at least one vault must remain");
     return check_lost(d);
 }

@@ -203,7 +203,9 @@ int tool_dev_team_found(struct dev *d)
         return -1;
     const int code = has_file(d, "custodians.asc") ? -1 : tool_dev_report(d, make_custodians(d));
     if (code >= 0)
-        tool_note(d->t, "the custodians' keys need the packages gpg and gpg-agent");
+        tool_note(d->t, strchr(d->h.dir, ':')
+                            ? "GnuPG cannot use a folder whose path has a colon; name another --dir"
+                            : "the custodians' keys need the packages gpg and gpg-agent");
     return code < 0 ? tool_dev_report(d, found(d)) : code;
 }
 

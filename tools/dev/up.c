@@ -400,7 +400,8 @@ static int start_all(struct dev *d)
     int code = tool_dev_report(d, start_existing(d));
     if (code >= 0)
         return code;
-    if (!has_locked_vault(d) || d->members_change)
+    /* If every member is lost, the spares wait for a restore. */
+    if (tool_dev_members(d) && (!has_locked_vault(d) || d->members_change))
         code = tool_dev_is_updating(d) /* the roster has to keep both builds */
                    ? tool_dev_report(d, tool_dev_await_members(d))
                    : tool_dev_change(d);
