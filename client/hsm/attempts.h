@@ -7,7 +7,7 @@
  *     while (pl_try_again(&attempts, hsm, &e));
  *
  * Whatever must happen only once, such as a version's number or an idempotency key, is fixed
- * outside the loop. A single request is repeated by the engine instead; see redial.h. */
+ * outside the loop. A single request is repeated by the engine instead; see route.h. */
 #ifndef PL_CLIENT_HSM_ATTEMPTS_H
 #define PL_CLIENT_HSM_ATTEMPTS_H
 

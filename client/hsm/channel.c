@@ -4,7 +4,6 @@
 #include "api/api.h"
 #include "client/hsm/failover.h"
 #include "client/hsm/pool.h"
-#include "client/hsm/redial.h"
 #include "client/hsm/route.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"

@@ -28,7 +28,7 @@ static bool recall(struct pl_verified_row *row, const uint8_t digest[static PL_S
         return false;
     for (size_t i = 0; i < row->added && i < PL_VERIFIED_WAYS; i++)
         is_found |= memcmp(row->digest[i], digest, PL_SHA256_BYTES) == 0;
-    row->is_in_use = false;
+    __atomic_store_n(&row->is_in_use, false, __ATOMIC_RELEASE);
     return is_found;
 }
 
@@ -37,7 +37,7 @@ static void remember(struct pl_verified_row *row, const uint8_t digest[static PL
     if (__atomic_exchange_n(&row->is_in_use, true, __ATOMIC_ACQUIRE))
         return;
     memcpy(row->digest[row->added++ % PL_VERIFIED_WAYS], digest, PL_SHA256_BYTES);
-    row->is_in_use = false;
+    __atomic_store_n(&row->is_in_use, false, __ATOMIC_RELEASE);
 }
 
 pl_err pl_verify_once(struct pl_crypto *c, const struct pl_signed *s,

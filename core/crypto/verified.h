@@ -11,7 +11,7 @@ enum { PL_VERIFIED_ROWS = 512, PL_VERIFIED_WAYS = 8 };
  * Threads may share it. One that finds a row in use does without it, so none ever waits. */
 struct pl_verified {
     struct pl_verified_row {
-        _Atomic bool is_in_use;
+        bool is_in_use; /* atomic */
         uint32_t added;
         uint8_t digest[PL_VERIFIED_WAYS][PL_SHA256_BYTES];
     } row[PL_VERIFIED_ROWS];
