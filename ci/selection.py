@@ -66,7 +66,8 @@ class Selection:
         for subject in self.subjects:
             found = set(filter(subject.has_path, self.changed))
             if subject.is_general():
-                found |= {f'{name} (which has no subject)' for name in unknown}
+                found |= {f'{name} (which has no subject, so all tests run; add it to ci/subjects.tsv)'
+                          for name in unknown}
             elif not found and not subject.is_one_suite:
                 found = {f'{name} (through {reader})' for reader, name in built.items() if subject.has_path(reader)}
             reasons[subject.name] = found
