@@ -255,6 +255,7 @@ def choices():
        len(kept) == 1 and not case.advises('cy') and '\ncy ' not in team.does('ann', 'team', 'show'), team.status())
 
     case.reset()
+    case.signed('team', 'resume', *kept)  # The questions come in the order of random ids, so this is either agent.
     code = ask(team, 'ann', *case.removal()[0])
     team.does('cy', 'team', 'suspend', '--all')
     text = works('--force ends the restriction', approve(team, 'ben', code, '--force'))
