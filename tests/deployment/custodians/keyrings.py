@@ -106,6 +106,7 @@ def disqualifying():
 
 def just_expired():
     """An expiry that has passed, but is later than Dee's signature on the recovery key."""
+    time.sleep(3)  # That signature may have been made in this very second.
     return p.subpacket(9, (int(time.time()) - 2 - int.from_bytes(own.primary[1:5], 'big')).to_bytes(4, 'big'))
 
 
