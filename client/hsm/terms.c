@@ -85,7 +85,8 @@ static pl_err digest_trust(uint8_t out[static 32], struct pl_crypto *c,
     for (size_t i = 0; i < t->endorsements + t->revocations; i++)
         PL_TRY(append_digest(&all, c, PL_LIT("e"), pl_span_str(t->endorsement[i].name),
                              t->endorsement[i].bytes));
-    qsort(all.p, all.n / PL_SHA256_BYTES, PL_SHA256_BYTES, compare_digests);
+    if (all.n)
+        qsort(all.p, all.n / PL_SHA256_BYTES, PL_SHA256_BYTES, compare_digests);
     return pl_sha256_one(c, out, pl_wr_span(&all));
 }
 

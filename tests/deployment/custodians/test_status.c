@@ -19,6 +19,7 @@ static pl_err load_parts(struct pl_parts *out)
 }
 
 #define pl_app_vault_verifier(...) ((struct pl_verifier){0})
+#define pl_get_if_connected(...) NULL
 #define pl_calls_open(...) PL_OK
 #define pl_calls_start(calls, ...) respond(calls)
 #define pl_client_run(...) ((void)0)

@@ -54,7 +54,7 @@ static pl_err empty_page(struct pl_answer *out)
 #define pl_entry_about(out, entry, handle) read_entry(out, handle)
 #define pl_key_list_read(c, out, id, list) (*(out) = vault_keys, PL_OK)
 #define pl_vault_call(app, to, out, row)   empty_page(out)
-#define pl_log_files_open(...)             PL_OK
+#define pl_log_files_open_with(...)        PL_OK
 #define pl_log_files_read(files, out, ...)                                                         \
     (*(out) = pl_wr_heap(TEXT_BYTES), pl_wr_bytes(out, pl_wr_span(&published)), PL_OK)
 #define pl_log_hashes(...) tree.tiles
