@@ -79,7 +79,8 @@ def commands(team, agent):
        team.does('agent2', 'kv', 'get', 'secret/cli/db') == text + '\n' and agent.value('cli/db') == 'é\n')
     team.does('agent2', 'kv', 'put', 'secret/cli/db', '--field', 'value', '--cas', '1', input='"007"')
     ok('a field stays text', team.does('agent1', 'kv', 'get', 'secret/cli/db', '--field', 'value') == '"007"')
-    for words, given, *more in ('check-and-set', '{}', '--cas', '1'), ('line 1', '{"a": hunter2}'), ('empty', ''):
+    for words, given, *more in (('check-and-set', '{}', '--cas', '1'), ('check-and-set', '{}', '--cas', '0'),
+                                ('line 1', '{"a": hunter2}'), ('empty', '')):
         team.refuses(f'put refuses with "{words}"', words, 'agent1', 'kv', 'put', 'secret/cli/db', *more, input=given)
     for command in ('put', 'secret/unreadable'), ('migrate', 'unreadable'):
         team.refuses(f'{command[0]} refuses a policy under which nobody can read', 'nobody could read', 'agent1', 'kv',
