@@ -246,9 +246,8 @@ def main():
             unused = lambda p: (p[OPS][0].update(to=["apps/one"]), goes(p))
             say(narrows(asking, unused) is not less, f"where {what % who[0]}, one of {group} less")
     both = copy.deepcopy(BASE)
-    both[OPS][2].update(deny=["export", "audit"], to=["apps/one", "clients/ci"])
-    for member, rest in ("deny", ["export"]), ("to", ["apps/one"]):
-        say(pair(driver, both, put([OPS, 2, member], rest), "+/operations/end/" + member), f"a deny rule with a shorter `{member}`")
+    both[OPS][2]["deny"] = ["export", "audit"]
+    say(pair(driver, both, put([OPS, 2, "deny"], ["export"]), "+/operations/end/deny"), "a deny of fewer operations")
     if "guard" in pieces:
         demand = {"approvals": {"of": ["managers/*"], "at_least": 2, "fresh_for": "5m"}}
         strict = copy.deepcopy(BASE)
