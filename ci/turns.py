@@ -19,8 +19,8 @@ from counts import ROOT, table  # noqa: E402
 from tiers import labels  # noqa: E402
 
 # These two values set the time of .ci/run, which has ALWAYS_SHARE + (1 - ALWAYS_SHARE) / TURNS of all costs.
-TURNS = 8
-ALWAYS_SHARE = 0.28
+TURNS = 10
+ALWAYS_SHARE = 0.24
 
 
 def evidence() -> dict[str, list[str]]:
