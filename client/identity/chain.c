@@ -44,7 +44,8 @@ static int rank(X509 *x, bool as_issuer)
 {
     if (!x)
         return -1;
-    return 2 * (X509_cmp_current_time(X509_get0_notAfter(x)) > 0) + (as_issuer && is_root(x));
+    const bool is_current = ASN1_TIME_cmp_time_t(X509_get0_notAfter(x), time(NULL)) > 0;
+    return 2 * is_current + (as_issuer && is_root(x));
 }
 
 static bool certifies(X509 *x, const struct pl_pub *key)

@@ -168,12 +168,12 @@ PL_CHECKED pl_err pl_api_read(enum pl_api_msg kind, void *out, struct pl_api_in 
 PL_CHECKED pl_err pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m);
 
 #define PL_MSG(name, text)                                                                         \
-    static inline PL_CHECKED pl_err pl_api_read_##name(struct pl_api_##name *out,                  \
+    PL_CHECKED static inline pl_err pl_api_read_##name(struct pl_api_##name *out,                  \
                                                        struct pl_api_in *in)                       \
     {                                                                                              \
         return pl_api_read(PL_API_##name, out, in);                                                \
     }                                                                                              \
-    static inline PL_CHECKED pl_err pl_api_write_##name(struct pl_wr *w,                           \
+    PL_CHECKED static inline pl_err pl_api_write_##name(struct pl_wr *w,                           \
                                                         const struct pl_api_##name *m)             \
     {                                                                                              \
         return pl_api_write(PL_API_##name, w, m);                                                  \

@@ -111,7 +111,7 @@ extern const struct pl_site pl_site_ok;
 #define PL_ASSERT(cond) ((cond) ? (void)0 : pl_assert_failed(#cond, __FILE_NAME__, __LINE__))
 _Noreturn void pl_assert_failed(const char *cond, const char *file, int line);
 
-#define PL_CHECKED __attribute__((warn_unused_result))
+#define PL_CHECKED [[nodiscard]]
 
 enum pl_code pl_err_code(pl_err e);   /* NULL: PL_E_BUG */
 enum pl_class pl_err_class(pl_err e); /* NULL: PL_C_BUG */
