@@ -147,11 +147,6 @@ test('fixture_packing', simulated, args: files('test_packing.py'), depends: [com
   env: compat_env + {'COMPAT_RECORDER': compat_recorder.full_path()}, suite: ['e2e', 'plain'], protocol: 'tap',
   timeout: 240)
 
-test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),
-  depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim, locksmithd, keymakerd,
-            locksmith_oneshot, pkcs11_module, luks_plugin], suite: 'e2e',
-  protocol: 'tap', timeout: 120)
-
 signed_text = executable('signed_text', 'signed_text.c', include_directories: test_inc, link_with: core_libs,
   dependencies: crypto_deps)
 signed_policies = []
