@@ -49,7 +49,7 @@ class Browser:
 def constellation(w: Any, keys: int) -> Iterator[str]:
     home = tempfile.mkdtemp(prefix='console.', dir=w.dir)
     w.homes.add(home)
-    w.run(['pleiad', 'dev', 'up', '--vaults', '4', '--dir', home])
+    w.run(['pleiad', 'dev', 'up', '--sole-owner', '--vaults', '4', '--dir', home])
     deployment.require(w, home, deployment.Setup(vaults=4))
     if keys:
         vault = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))['vaults'][0]['vault_id']

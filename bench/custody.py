@@ -103,7 +103,7 @@ def constellation(w: Any, vaults: int) -> Iterator[str]:
     w.run(['bench_load', 'config', f'{home}/authority/root.pem', f'{home}/operator.pem', f'{home}/config.json',
            'anyone'])
     w.homes.add(home)
-    w.run(['pleiad', 'dev', 'up', '--vaults', str(vaults), '--dir', home])
+    w.run(['pleiad', 'dev', 'up', '--sole-owner', '--vaults', str(vaults), '--dir', home])
     deployment.require(w, home, deployment.Setup(vaults))
     yield home
     w.run(['pleiad', 'dev', 'down', '--dir', home])

@@ -11,7 +11,7 @@ ben=(--sign-with .pleiad/ben/identity.pem)
 opens() { run vm "$1" luks open --key data disk.img; }
 
 step "The operator runs four sealed vaults, and admits the customer bank"
-quietly pleiad dev up --team --sealed --no-maintainer
+quietly pleiad dev up --sealed --no-maintainer
 run pleiad team invite --customer --out invitation.json
 run pleiad join invitation.json --out bank.json --recovery recovery.pem --dir bank
 asks pleiad team add bank.json

@@ -18,7 +18,7 @@ app() { pleiad sim run --as billing --measured "$team/anchor.json" -- pleiad "$@
 api() { curl -sS --fail-with-body --unix-socket run/transit.sock "http://localhost/v1/$1" "${@:2}"; }
 
 step "A team has four vaults, three administrators and three custodians. Two of each are a quorum"
-run pleiad dev up --team --no-maintainer
+run pleiad dev up --no-maintainer
 id=$(sed 's/.*"team":"\([0-9a-f]*\)".*/\1/' "$team/team.json")
 
 step "An application gets an encrypted disk, an agent stores a secret, and Ben encrypts an order"

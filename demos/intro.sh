@@ -37,7 +37,7 @@ headline() { # once the maintainer has finished
 }
 
 step "Start four vaults for a team of three administrators. Only the hardware is simulated."
-run pleiad dev up --team
+run pleiad dev up
 
 step "Sign a file with a key that no vault has and any two can use. OpenSSH verifies the signature."
 run pleiad key create --type ed25519 --name release

@@ -44,7 +44,7 @@ The programs, connections and disk encryption are real. Only the trusted hardwar
 END
 
 step "Start four vaults and a registry that lists them"
-pleiad dev up --program "4=$faulty_vaultd" > "$work/said" || die "the vaults do not start"
+pleiad dev up --sole-owner --program "4=$faulty_vaultd" > "$work/said" || die "the vaults do not start"
 head -n 6 "$work/said" | quote
 say "Each vault runs on a simulated machine of its own. The fourth is a faulty build that returns wrong data."
 

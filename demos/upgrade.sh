@@ -34,7 +34,7 @@ await_order() {
 clean_up() { touch "$work/enough" && wait; }
 
 step "The team approves the application's templates, lists version 1, and gives it a token"
-quietly pleiad dev up --team --no-maintainer
+quietly pleiad dev up --no-maintainer
 cp .pleiad/anchor.json .
 for kind in disk signing; do
     run pleiad policy new $kind --application shop --out shop-$kind.json

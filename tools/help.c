@@ -225,7 +225,7 @@ static void print_other_names(void)
 void tool_help_nouns(bool all)
 {
     printf("pleiad: a virtual HSM of several servers that do not trust each other\n"
-           "Try it: pleiad dev up --team\n");
+           "Try it: pleiad dev up\n");
     for (const struct group *g = groups; g->heading; g++)
         print_group(g);
     if (all)

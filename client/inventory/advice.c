@@ -66,9 +66,8 @@ static void advise_on_hosts(struct pl_health *h)
 /* The command that gives a constellation its first vaults. Only the simulator makes these files. */
 static const char *first_step(const struct pl_health *h)
 {
-    if (pl_hsm_has_file(h->hsm->folder, "/founding"))
-        return "pleiad dev up --team";
-    if (pl_hsm_has_file(h->hsm->folder, "/authority"))
+    if (pl_hsm_has_file(h->hsm->folder, "/founding") ||
+        pl_hsm_has_file(h->hsm->folder, "/authority"))
         return "pleiad dev up";
     return pl_anchor_roster(h->hsm->anchor) ? "pleiad team found REPLY..."
                                             : "pleiad constellation add ADDRESS...";

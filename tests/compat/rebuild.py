@@ -68,7 +68,7 @@ def kill(build, number):
 
 
 def while_running():
-    a.must("dev", "up", "--vaults", "2", "--witnesses")
+    a.must("dev", "up", "--sole-owner", "--vaults", "2", "--witnesses")
     a.new_anchor()
     split(a, "db", policy_file(a, OWNER_EXPORTS))
     old = processes()
@@ -149,7 +149,8 @@ while [ ! -e second/config.json ]; do sleep 0.01; done
 echo 'out of luck'
 """)
     os.chmod(path("registry"), 0o700)
-    result = a.run("dev", "up", "--dir", "second", "--vaults", "1", "--program", "registry=" + path("registry"))
+    result = a.run("dev", "up", "--sole-owner", "--dir", "second", "--vaults", "1",
+                   "--program", "registry=" + path("registry"))
     ok("a registry that ends is reported",
        result.returncode == 1 and b"registry.log: out of luck" in result.stderr, result.stderr)
 

@@ -41,7 +41,7 @@ def test_deployment():
     archive = path("release", "deployment.tar.xz")
     os.mkdir(path("written"))
     with Writer(path("written"), PLEIAD, archive) as c:
-        c.must("dev", "up", "--vaults", "2")
+        c.must("dev", "up", "--sole-owner", "--vaults", "2")
         c.must("key", "split", "--name", "db", "-k", "2", "-n", "2", stdin=secret("db"))
         c.must("dev", "down")
         c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())

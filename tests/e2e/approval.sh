@@ -12,7 +12,7 @@ sign() { PLEIAD_HOME=$work/nowhere "$PLEIAD" approval sign "$1" --identity "$2" 
 none() { test ! -s "$work/out"; }
 shows_no_escape() { ! grep -qP '\x1b|\xe2\x80\xae' "$work/out" "$work/err"; }
 
-"$PLEIAD" dev up --vaults 4 > /dev/null
+"$PLEIAD" dev up --sole-owner --vaults 4 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 for who in alice bob eve; do
     "$PLEIAD" identity new --dir "$who" > /dev/null

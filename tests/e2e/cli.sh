@@ -6,7 +6,7 @@ man_dir=$(dirname "$0")/../../docs/man
 nouns=$("$PLEIAD" --help --all | sed -n 's/^  pleiad \([a-z-]*\) .*/\1/p')
 ok "there are nouns" test -n "$nouns"
 ok "help ends well" run 0 "$PLEIAD" --help
-ok "help starts with a first step" test "$("$PLEIAD" --help | sed -n 2p)" = "Try it: pleiad dev up --team"
+ok "help starts with a first step" test "$("$PLEIAD" --help | sed -n 2p)" = "Try it: pleiad dev up"
 # Prints the nouns that have a line below this heading.
 below() { "$PLEIAD" --help "${@:2}" | sed -n "/^$1:/,/^$/s/^  pleiad \([a-z-]*\) .*/\1/p" | xargs; }
 grouped=

@@ -10,11 +10,11 @@ ok "status without a constellation is refused" run 1 "$PLEIAD" dev status
 ok "it says what to do" says 'pleiad dev up.*DEV_NONE'
 issuer='{"issuer":"https://id.example","audience":"pleiad","keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"'
 echo "[$issuer,\"d\":\"AA\"}]}]" > "$work/issuers"
-ok "issuers with a private key are refused" run 1 "$PLEIAD" dev up --vaults 2 --issuers "$work/issuers"
+ok "issuers with a private key are refused" run 1 "$PLEIAD" dev up --sole-owner --vaults 2 --issuers "$work/issuers"
 ok "the place is named" says '/issuers:1:[0-9]+: .*/0/keys/0/d.*JSON_UNKNOWN'
 ok "and the folder keeps no copy" test ! -e "$PLEIAD_HOME/issuers.json"
 echo "[$issuer}]}]" > "$work/issuers"
-ok "up" run 0 "$PLEIAD" dev up --vaults 2 --issuers "$work/issuers"
+ok "up" run 0 "$PLEIAD" dev up --sole-owner --vaults 2 --issuers "$work/issuers"
 ok "the vaults believe that issuer" grep -q '"issuers":\[{"audience":"pleiad","issuer":"https://id.example"' "$PLEIAD_HOME/config.json"
 ok "it shows the vaults" prints 'vault-2 .*127\.0\.0\.1:[0-9]+ +running, pid'
 ok "it says that it is simulated" prints 'nothing here protects a real secret'
@@ -56,7 +56,7 @@ ok "with what was there before" test "$before" = "$(cat "$PLEIAD_HOME/vaults")"
 ok "down at last" run 0 "$PLEIAD" dev down
 
 # Vaults that need each other to start.
-ok "up with vaults that cosign each other's logs" run 0 "$PLEIAD" dev up --dir "$work/three" --vaults 3 --witnesses
+ok "up with vaults that cosign each other's logs" run 0 "$PLEIAD" dev up --sole-owner --dir "$work/three" --vaults 3 --witnesses
 ok "their logs are cosigned" run 0 "$PLEIAD" vault status --dir "$work/three"
 ok "which status shows" prints '^  cosigned by witnesses +[1-9]'
 ok "that is for a first start" run 1 "$PLEIAD" dev up --dir "$work/three" --witnesses
@@ -66,7 +66,7 @@ ok "and down" run 0 "$PLEIAD" dev down --dir "$work/three"
 
 # A replacement that is interrupted when the new vault has started, but is not listed yet.
 replace=("$PLEIAD" dev up --dir "$work/two" --replace 1)
-ok "two vaults" run 0 "$PLEIAD" dev up --dir "$work/two" --vaults 2
+ok "two vaults" run 0 "$PLEIAD" dev up --sole-owner --dir "$work/two" --vaults 2
 ok "one is replaced" run 0 "${replace[@]}"
 sed -i '$d' "$work/two/vaults"
 ok "the same command finishes it" run 0 "${replace[@]}"
@@ -84,6 +84,6 @@ mkdir -m 700 "$work/four"
 printf '%s\n' '#!/usr/bin/python3' 'import socket, sys' \
     'socket.socket().bind(("127.0.0.1", int(sys.argv[-1].split(":")[1])))' | install /dev/stdin "$work/probe"
 printf %s "$work/probe" > "$work/four/program-registry"
-ok "a registry that does not listen: up fails" run 1 "$PLEIAD" dev up --dir "$work/four" --vaults 1
+ok "a registry that does not listen: up fails" run 1 "$PLEIAD" dev up --sole-owner --dir "$work/four" --vaults 1
 ok "its port was reserved before it started" says 'Address already in use'
 finish

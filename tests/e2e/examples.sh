@@ -18,7 +18,7 @@ mv secret kept && ok "share combine" example 0 share combine
 ok "gives the secret back" same kept
 ok "dev up" example 0 dev up
 # Grants, and changes without a second signature, need a sole owner.
-{ pleiad dev down && rm -r home && pleiad dev up; } > /dev/null 2>&1
+{ pleiad dev down && rm -r home && pleiad dev up --sole-owner; } > /dev/null 2>&1
 ok "identity anchor" example 0 identity anchor
 pleiad sim measure --as billing --measured anchor.json -- pleiad > billing.profile
 ok "grant issue" example 0 grant issue

@@ -14,7 +14,7 @@ KEY = ["--anchor", "anchor.json", "--descriptor"]
 
 
 def set_up():
-    pleiad("dev", "up", "--vaults", "3")
+    pleiad("dev", "up", "--sole-owner", "--vaults", "3")
     pleiad("identity", "anchor", "--out", "anchor.json")
     for name in ("key", "other"):
         pleiad("key", "split", "-n", "2", "-k", "2", "--policy", os.path.join(SOURCE, "tests", "e2e", "disk.json"), "--name", name, *KEY, name, input=b"s3cret")

@@ -44,7 +44,7 @@ def edits(value, at=""):
 
 
 def set_up():
-    pleiad("dev", "up", "--vaults", "4")
+    pleiad("dev", "up", "--sole-owner", "--vaults", "4")
     pleiad("identity", "anchor", "--out", "anchor.json")
     policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     people = {}

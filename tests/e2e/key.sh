@@ -9,14 +9,14 @@ app() { "$PLEIAD" sim run --as keeper --measured anchor.json -- "$PLEIAD" "$@"; 
 into() { local to=$1; shift; "$@" > "$to"; }
 
 ok "no list yet" run 1 "$PLEIAD" vault list
-ok "a constellation" run 0 "$PLEIAD" dev up --vaults 3
+ok "a constellation" run 0 "$PLEIAD" dev up --sole-owner --vaults 3
 ok "the list" run 0 "$PLEIAD" vault list
 ok "has three vaults" test "$(grep -cE '^[0-9a-f]{64} ' "$work/out")" = 3
 ok "as JSON" run 0 "$PLEIAD" vault list --json
 ok "which parses" python3 -c 'import json,sys; assert len(json.load(open(sys.argv[1]))) == 3' "$work/out"
 ok "each one's evidence verifies" run 0 "$PLEIAD" vault verify --config "$PLEIAD_HOME/config.json"
 ok "and says what it is" prints 'sim-sgx'
-"$PLEIAD" dev up --dir other --vaults 1 > /dev/null 2>&1
+"$PLEIAD" dev up --sole-owner --dir other --vaults 1 > /dev/null 2>&1
 mkdir -m 700 listed && cp -r "$PLEIAD_HOME"/authority "$PLEIAD_HOME"/vaults* listed
 sed -i 's/^[0-9a-f]\{8\}/00000000/' listed/vaults
 ok "nor is a vault taken for another that is listed there" run 1 "$PLEIAD" vault verify --dir listed

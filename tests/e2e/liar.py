@@ -604,7 +604,7 @@ def set_up():
     tell = Tell()
     env["PL_TELL"] = path("tell")
     programs = [f"--program={i}={os.environ['LYING']}" for i in range(1, 5)]
-    pleiad("dev", "up", "--vaults", "4", *programs)
+    pleiad("dev", "up", "--sole-owner", "--vaults", "4", *programs)
     ids = [None] + [line.split("@")[0] for line in open(path("home", "vaults")) if "@" in line]
     tell.pids = {int(open(path("home", "run", f"vault-{i}.pid")).read().split()[0]): i for i in range(1, 5)}
     profile = json.load(open(path("home", "vaults.profile")))  # of the genuine program

@@ -96,7 +96,7 @@ def changed(change, path="changed.img"):
 # ---- tests ----
 
 def setup():
-    r = run(PLEIAD, "dev", "up", "--vaults", "3")
+    r = run(PLEIAD, "dev", "up", "--sole-owner", "--vaults", "3")
     ok(r.returncode == 0, "a constellation", r.stderr)
     run(PLEIAD, "identity", "anchor", "--out", "anchor.json")
     with open("billing.profile", "w") as f:

@@ -88,6 +88,8 @@ foreach part : ['100', '120', '300', '1000', 'guards']
     env: reference_env + {'MODULE': pkcs11_module.full_path(), 'LOCKSMITHD': locksmithd.full_path(), 'SIMD': simd.full_path()},
     depends: reference_programs + [pkcs11_module, locksmithd], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
+test('dev_folders', simulated, args: files('dev_folders.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 subdir('typed')
 subdir('replicas')
 subdir('import')

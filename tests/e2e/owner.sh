@@ -25,7 +25,7 @@ ok "an anchor needs profiles of vaults" run 1 "$PLEIAD" identity anchor
 profile unpinned
 ok "a profile that pins no configuration is printed all the same" run 0 "$PLEIAD" identity anchor --profile unpinned
 
-ok "a constellation for this owner" run 0 "$PLEIAD" dev up --vaults 2
+ok "a constellation for this owner" run 0 "$PLEIAD" dev up --sole-owner --vaults 2
 ok "which keeps the key" cmp -s kept "$PLEIAD_HOME/owner.pem"
 ok "anchor" run 0 "$PLEIAD" identity anchor --out anchor.json
 ok "it names the profile of the vaults" grep -q '"config_root"' anchor.json

@@ -17,7 +17,7 @@ resume() { typed "$PLEIAD" policy set --resume --anchor anchor.json --descriptor
 away() { local i; for i in "${@:2}"; do kill "-$1" "$(cut -d' ' -f1 "$PLEIAD_HOME/run/vault-$i.pid")"; done; }
 show() { run 0 "$PLEIAD" policy show --json --anchor anchor.json --descriptor paper.key; }
 
-"$PLEIAD" dev up --vaults 3 > /dev/null
+"$PLEIAD" dev up --sole-owner --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 # Policies that differ in what the owner may do by himself; each lets him change the rules.
 n=0

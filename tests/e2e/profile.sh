@@ -25,7 +25,7 @@ print({v["becomes"] for v in json.load(sys.stdin) if "becomes" in v}.pop())' 2> 
 }
 promote() { profile promote --yes --seen "$(seen disk.key "${!#}")" "$@"; }
 
-"$PLEIAD" dev up --vaults 3 > /dev/null
+"$PLEIAD" dev up --sole-owner --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out ci.pem 2> /dev/null
 for v in v1 v2 v3; do

@@ -92,7 +92,7 @@ def follow():
 
 def test():
     certificates()
-    pleiad("dev", "up", "--vaults", "3")
+    pleiad("dev", "up", "--sole-owner", "--vaults", "3")
     pleiad("identity", "anchor", "--out", "anchor.json")
     pleiad("key", "split", "-n", "3", "-k", "2", "--policy", os.path.join(SOURCE, "tests", "e2e", "disk.json"), "--name", "key", *KEY, input=b"s3cret")
     until(lambda: follow().count(b"\n") >= 6)

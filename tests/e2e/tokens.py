@@ -49,7 +49,8 @@ def save(name, text):
 
 
 def set_up(issuer, foreign):
-    pleiad("dev", "up", "--vaults", "4", "--issuers", save("issuers.json", json.dumps([issuer.row(), foreign.row()])))
+    pleiad("dev", "up", "--sole-owner", "--vaults", "4",
+           "--issuers", save("issuers.json", json.dumps([issuer.row(), foreign.row()])))
     pleiad("identity", "anchor", "--out", "anchor.json")
     asker, mallory = Client("asker"), Client("mallory")
     policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))

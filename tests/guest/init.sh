@@ -41,7 +41,7 @@ by_dm_crypt() { grep -qx "$1" /sys/block/dm-0/dm/name && grep -q ^CRYPT-LUKS2- /
 # Programs have twenty seconds to start, which is short where another machine plays this one's processor.
 up() {
     for _ in 1 2 3 4 5 6; do
-        run pleiad dev up --vaults 4 && return
+        run pleiad dev up --sole-owner --vaults 4 && return
     done
     return 1
 }

@@ -14,7 +14,7 @@ stop, vaults = desks.stop, desks.vaults
 
 
 class ReferenceCustodian(Custodian):
-    """Has the GnuPG and the folder that `pleiad dev up --team` made."""
+    """Has the GnuPG and the folder that `pleiad dev up` made."""
 
     def __init__(self, name, fingerprint):
         self.name, self.fingerprint, self.folder = name, fingerprint, desks.folder(name)

@@ -11,7 +11,7 @@ trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 cd "$work" || exit 99
 cp "$here"/package.json "$here"/package-lock.json "$here"/verify.mjs .
 ok "jose is installed as pinned" run 0 npm ci --engine-strict --cache cache --no-audit --no-fund --ignore-scripts
-"$PLEIAD" dev up --vaults 3 > /dev/null
+"$PLEIAD" dev up --sole-owner --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 "$PLEIAD" identity new --dir alice > /dev/null
 python3 - "$here/../e2e/disk.json" << 'END'

@@ -61,7 +61,7 @@ def test():
     with Providers(sys.argv[1]) as providers:
         issuers = [providers.issuer(name) for name in providers.ports]
         save('issuers.json', json.dumps([i.row() for i in issuers]))
-        pleiad('dev', 'up', '--vaults', '4', '--issuers', 'issuers.json')
+        pleiad('dev', 'up', '--sole-owner', '--vaults', '4', '--issuers', 'issuers.json')
         pleiad('identity', 'anchor', '--out', 'anchor.json')
         asker = Client('asker')
         split(issuers, asker)

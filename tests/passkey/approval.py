@@ -91,7 +91,7 @@ def main():
         with open("secret", "wb") as f:
             f.write(b"a tap, or nobody reads this")
         try:
-            up = pleiad("dev", "up", "--vaults", "4")
+            up = pleiad("dev", "up", "--sole-owner", "--vaults", "4")
             ok(up.returncode == 0, "four vaults", up.stderr)
             pleiad("identity", "anchor", "--out", "anchor.json")
             with Site() as site:

@@ -166,7 +166,7 @@ def setup():
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.load_cert_chain(os.path.join(work, "cert.pem"), os.path.join(work, "key.pem"))
     context.set_alpn_protocols(["h2"])
-    ran("a constellation with a registry that records", 0, "dev", "up", "--vaults", "3", "--program",
+    ran("a constellation with a registry that records", 0, "dev", "up", "--sole-owner", "--vaults", "3", "--program",
         "registry=" + RECORDED, prints="registry .*running, pid")
     entry = [read(home, "vault-%d" % i, "entry.json") for i in (1, 2, 3)]
 
@@ -229,7 +229,7 @@ def wrong_entries():
     r = hostile("what was seen before holds", 0, page_of(entry[1]), args=["--json"], says="its last entry is still valid")
     ok("all three are known", sorted(listed(r)) == sorted(ids) and sum(e["listed"] for e in listed(r).values()) == 1,
        r.stdout)
-    run("dev", "up", "--vaults", "1", "--dir", os.path.join(work, "other"))
+    run("dev", "up", "--sole-owner", "--vaults", "1", "--dir", os.path.join(work, "other"))
     foreign = read(work, "other", "vault-1", "entry.json")
     run("dev", "down", "--dir", os.path.join(work, "other"))
     hostile("a vault of another authority is left out", 0, page_of(foreign), says="1 entry does not verify")

@@ -290,7 +290,7 @@ static void show_briefly(const struct dev *d)
     tool_line_end(tool_line(0),
                   "%u simulated vault%s running; simulated hardware protects no real secret.", n,
                   n == 1 ? " is" : "s are");
-    if (tool_flag(d->t, "team"))
+    if (d->founds)
         tool_line_end(tool_line(0),
                       "You are ann, one of three administrators of the team acme. Ben and Cy have "
                       "folders in %s.",
@@ -305,11 +305,13 @@ static int up(struct tool *t)
     pl_err e = open_dev(&d, t, true, &fd);
     if (e != PL_OK)
         return tool_fail(t, d ? d->failed : NULL, e);
-    int code = choose_vaults(d);
+    int code = tool_dev_team_choose(d);
+    if (code < 0)
+        code = choose_vaults(d);
     if (code < 0)
         code = tool_dev_report(d, keep_settings(d));
     if (code < 0)
-        code = tool_dev_team_choose(d);
+        code = tool_dev_report(d, tool_dev_team_begin(d));
     if (code < 0)
         code = tool_dev_up(d);
     tool_progress_end(t);
@@ -446,8 +448,10 @@ static const struct tool_opt up_opts[] = {
     TOOL_HOME_OPT,
     {.name = "team",
      .arg = TOOL_FLAG,
-     .help =
-         "at the first start: found a team with witnesses, custodians, agents and an application"},
+     .help = "found a team with witnesses, custodians and agents (the default in a new folder)"},
+    {.name = "sole-owner",
+     .arg = TOOL_FLAG,
+     .help = "at the first start: give the vaults a sole owner instead of a team"},
     {.name = "no-maintainer",
      .arg = TOOL_FLAG,
      .help = "do not run the team's maintainer, until --team is given without this option"},
@@ -521,10 +525,10 @@ static const struct tool_opt dir_opts[] = {TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_dev[] = {
     {.verb = "up",
-     .summary = "create or restart a constellation of simulated machines and a registry",
+     .summary = "found a team on simulated machines, or restart those of the folder",
      .args = "",
      .opts = up_opts,
-     .example = "pleiad dev up --team",
+     .example = "pleiad dev up",
      .run = up},
     {.verb = "build",
      .summary = "make a new build for a team's vaults, and print its profiles",

@@ -50,6 +50,7 @@ struct dev {
     unsigned successor[TOOL_VAULTS_MAX + 1];   /* of vault i, by --successor; 0: none */
     unsigned replaced_by[TOOL_VAULTS_MAX + 1]; /* of vault i, by any --replace so far; 0: none */
     bool team;                                 /* the folder is a team's */
+    bool founds; /* this command sets up the reference deployment, or repeats --team in it */
     bool left[TOOL_VAULTS_MAX + 1]; /* it counts as dropped only because it is no longer listed */
     enum tool_dev_role role[TOOL_VAULTS_MAX + 1];
     bool members_change;   /* this command adds or drops a vault */
@@ -150,8 +151,10 @@ int tool_dev_change(struct dev *d);
 /* ---- team.c: the reference deployment ---- */
 
 bool tool_dev_is_reference(const struct dev *d);
-/* Applies --team. */
+/* Sets d->founds, and refuses options that contradict each other or the folder. Writes nothing. */
 int tool_dev_team_choose(struct dev *d);
+/* If d->founds, marks a new folder as the reference deployment's. */
+PL_CHECKED pl_err tool_dev_team_begin(struct dev *d);
 /* The steps before the vaults exist, and those after. Both do nothing in another folder, or once
  * the team is complete. */
 int tool_dev_team_found(struct dev *d);

@@ -1,4 +1,4 @@
-/* The people of `pleiad dev up --team`, who are set up with the commands that they would run.
+/* The people of `pleiad dev up`, who are set up with the commands that they would run.
  *
  * The file `founding` exists from the first step on, and is renamed to `reference` after the last.
  * Every step can be repeated, so the next `dev up` finishes an interrupted one. */
@@ -93,14 +93,48 @@ static pl_err write_file(struct dev *d, const char *name, struct pl_span bytes)
     return tool_dev_about(d, path, pl_file_write(path, bytes, 0600, PL_FILE_REPLACE));
 }
 
+/* Returns whether the folder has nobody's key and no vault yet. */
+static bool is_new(const struct dev *d)
+{
+    return !d->team && !d->n && !tool_dev_is_reference(d) && !has_file(d, "owner.pem") &&
+           !has_file(d, "operator.pem") && !has_file(d, "identity.pem");
+}
+
+/* Returns the first option that was given and that only a team has, or NULL. */
+static const char *teams_option(const struct tool *t)
+{
+    static const char *const flags[] = {"team", "no-maintainer", "sealed"};
+    for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++)
+        if (tool_flag(t, flags[i]))
+            return flags[i];
+    return tool_nth(t, "sign-with", 0) ? "sign-with" : NULL;
+}
+
 int tool_dev_team_choose(struct dev *d)
 {
-    if (!tool_flag(d->t, "team") || tool_dev_is_reference(d))
-        return -1;
-    if (d->team || has_file(d, "owner.pem") || has_file(d, "identity.pem"))
-        return tool_usage(d->t, "--team founds a new team, and %s is in use; name another --dir",
-                          d->h.dir);
-    return tool_dev_report(d, write_file(d, "founding", PL_LIT("")));
+    struct tool *t = d->t;
+    const char *option = teams_option(t), *dir = tool_home_name(t);
+    const bool sole_owner = tool_flag(t, "sole-owner");
+    const bool of_team = d->team || tool_dev_is_reference(d);
+    if (sole_owner && option)
+        return tool_usage(t, "--%s is for a team, so it cannot be combined with --sole-owner",
+                          option);
+    if (sole_owner && of_team)
+        return tool_usage(t, "%s is a team's folder; leave out --sole-owner, or name another --dir",
+                          dir);
+    if (option && !of_team && !is_new(d))
+        return tool_usage(t, "%s is a sole owner's folder; leave out --%s, or name another --dir",
+                          dir, option);
+    if (tool_flag(t, "team") && d->team && !tool_dev_is_reference(d))
+        return tool_usage(
+            t, "--team founds the team acme, but %s has another team; leave out --team", dir);
+    d->founds = tool_flag(t, "team") || has_file(d, "founding") || (is_new(d) && !sole_owner);
+    return -1;
+}
+
+pl_err tool_dev_team_begin(struct dev *d)
+{
+    return d->founds && !tool_dev_is_reference(d) ? write_file(d, "founding", PL_LIT("")) : PL_OK;
 }
 
 /* ---- Before the vaults: the administrators and the custodians -------------------------------- */
@@ -341,7 +375,7 @@ pl_err tool_dev_team_maintain(struct dev *d)
 
 void tool_dev_team_print(const struct dev *d)
 {
-    if (tool_flag(d->t, "team"))
+    if (d->founds)
         printf("\nYou are ann, an administrator of the team acme. The others have folders in %s:\n"
                "  ben, cy          administrators; two of the three must agree\n"
                "  custodian1 to 3  custodians; two of them can open the vaults and their backups\n"

@@ -176,7 +176,7 @@ static pl_err find_operator(struct dev *d)
     char marker[PATH_MAX];
     tool_path(marker, &d->h, "sealed");
     const bool asked = tool_takes(d->t, "sealed") && tool_flag(d->t, "sealed");
-    if (asked && tool_flag(d->t, "team"))
+    if (asked && d->founds)
         PL_TRY(pl_file_write(marker, PL_LIT("\n"), 0644, PL_FILE_REPLACE));
     const bool sealed =
         !d->team || asked || (tool_nth_if_taken(d->t, "replace", 0) && tool_exists(marker));

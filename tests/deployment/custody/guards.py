@@ -155,7 +155,7 @@ def profile_names():
     """A replaced witness changes the configuration, which a repair writes into the vault profiles."""
     home = ('--dir', 'witnessed')
     try:
-        pleiad('dev', 'up', '--witnesses', *home)
+        pleiad('dev', 'up', '--sole-owner', '--witnesses', *home)
         pleiad('key', 'create', '--type', 'ed25519', '--name', 'named', '--replicas', '4', *home)
         before = json.loads(pleiad('policy', 'show', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
         pleiad('dev', 'up', '--replace', '2', *home)
@@ -192,7 +192,7 @@ def another_caller():
 
 
 def test():
-    pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
+    pleiad('dev', 'up', '--sole-owner', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
     if can_kill('an interrupted split and reshare', ok):
         interrupted_split()
         reshares()

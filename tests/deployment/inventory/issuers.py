@@ -19,7 +19,7 @@ IN_TEAM = sys.argv[1] == 'team'
 class SoleOwner(WithVaults):
     def set_up(self, vaultd):
         self.program = install('bin', PLEIAD, vaultd)
-        self.does('ann', 'dev', 'up', '--vaults', '4')
+        self.does('ann', 'dev', 'up', '--sole-owner', '--vaults', '4')
 
     def approval(self, *change):
         return ()

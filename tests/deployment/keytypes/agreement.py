@@ -165,7 +165,7 @@ def pkcs11():
 
 
 def test():
-    pleiad('dev', 'up', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
     for kind in TYPES:
         agreement(kind)
     approvals()

@@ -24,7 +24,7 @@ CREATE, ED25519, AES = 2, 1, 4  # of agent_protocol.h
 
 class SoleOwner(Reference):
     def set_up(self, *options):
-        self.does('ann', 'dev', 'up', *options)
+        self.does('ann', 'dev', 'up', '--sole-owner', *options)
 
 
 def size(name, folder=HOME):

@@ -76,7 +76,7 @@ def rotation(key):
 def test():
     if not can_kill('interrupted ceremonies', ok):
         return
-    pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,snp')
+    pleiad('dev', 'up', '--sole-owner', '-n', '5', '--tee', 'sgx,snp')
     for kind in sys.argv[2:]:
         judge(f'the generation of a key of type {kind}', generation(kind))
         key = Key(kind, kind)

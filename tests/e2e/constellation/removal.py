@@ -85,8 +85,7 @@ def late():
 
 
 def sole_owner(*options):
-    pleiad('dev', 'up', '--spare', '1', *options)
-    says('--team needs a new folder', run(PLEIAD, 'dev', 'up', '--team'), 2, 'is in use')
+    pleiad('dev', 'up', '--sole-owner', '--spare', '1', *options)
     pleiad('dev', 'down')
     pleiad('dev', 'up')
     single_copy('only', 1)

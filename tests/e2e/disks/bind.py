@@ -116,7 +116,7 @@ def altered(source, change, target="altered.img"):
 
 
 def setup():
-    r = run(PLEIAD, "dev", "up", "--vaults", "3")
+    r = run(PLEIAD, "dev", "up", "--sole-owner", "--vaults", "3")
     assert r.returncode == 0, r
     run(PLEIAD, "identity", "anchor", "--out", "anchor.json")
     policy = json.loads(read(f"{EXAMPLES}/disk.json"))

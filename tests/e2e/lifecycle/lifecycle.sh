@@ -7,7 +7,7 @@ examples=$(cd "$(dirname "$0")/../../../examples" && pwd)
 export PLEIAD_HOME=$work/home
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 cd "$work" || exit 99
-"$PLEIAD" dev up --vaults 2 > /dev/null || exit 99
+"$PLEIAD" dev up --sole-owner --vaults 2 > /dev/null || exit 99
 
 json() { python3 -c "import json, sys; d = json.load(open('out')); sys.exit(not ($1))"; }
 notes() { "$PLEIAD" sim run --as notes -- "$1" "$2" "$PLEIAD_HOME" "data/$3"; }

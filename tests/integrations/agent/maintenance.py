@@ -88,7 +88,7 @@ def default_replicas():
 
 
 def test():
-    pleiad('dev', 'up', '--replicas', '3', *set(sys.argv) & {'--witnesses'})
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '3', *set(sys.argv) & {'--witnesses'})
     first = set(numbers())
     for name, kind in ('signer', 'ed25519'), ('data', 'aes256_gcm'):
         pleiad('key', 'create', '--type', kind, '--name', name)

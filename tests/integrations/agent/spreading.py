@@ -128,7 +128,7 @@ def paused(agent):
 
 
 def main():
-    pleiad('dev', 'up', '--vaults', '3')
+    pleiad('dev', 'up', '--sole-owner', '--vaults', '3')
     agent = Agent('run')
     healthy(agent)
     lagging(agent)

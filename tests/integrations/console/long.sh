@@ -23,8 +23,8 @@ for name; do
         env -C "$name" node ../grants.mjs "$name"
     else
         export PLEIAD_HOME=$work/home-$name
-        deployment=(--vaults 4) folder=.
-        [[ $name != @(shared|upgrade|waiting) ]] || deployment=(--team) folder=$name # they write the same files
+        deployment=(--sole-owner) folder=.
+        [[ $name != @(shared|upgrade|waiting) ]] || deployment=() folder=$name # they write the same files
         "$PLEIAD" dev up "${deployment[@]}" >/dev/null
         mkdir -p "$folder"
         env -C "$folder" node "$work/$name.mjs"

@@ -188,7 +188,7 @@ def check_decisions(alice, bob):
 
 
 def check_all():
-    must('dev', 'up', '--vaults', '2')
+    must('dev', 'up', '--sole-owner', '--vaults', '2')
     c = Console(0, '--data-owners', 'data')
     # Bob's key has another owner than the console's folder, and so an anchor of its own.
     must('identity', 'new', '--dir', 'other')

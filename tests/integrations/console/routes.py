@@ -81,7 +81,7 @@ def check_guards(c):
 
 
 def check_all():
-    pleiad('dev', 'up', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
     Path('owners').mkdir()
     c = Console(0, '--data-owners', 'owners')
     check_routes(c)

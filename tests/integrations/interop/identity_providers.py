@@ -110,7 +110,7 @@ def rotation():
 
 
 def test():
-    must("dev", "up", "-n", "2", "--issuers", save("issuers.json", issuers()))
+    must("dev", "up", "--sole-owner", "-n", "2", "--issuers", save("issuers.json", issuers()))
     must("identity", "anchor", "--out", "anchor.json")
     policy = owner_policy()
     policy["principals"]["auditors"] = {

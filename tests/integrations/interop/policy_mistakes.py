@@ -81,7 +81,7 @@ def at_change():
 
 
 def test():
-    must("dev", "up", "-n", "2")
+    must("dev", "up", "--sole-owner", "-n", "2")
     must("identity", "anchor", "--out", "anchor.json")
     at_creation()
     checking()

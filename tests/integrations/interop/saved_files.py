@@ -203,7 +203,7 @@ def test():
     policies()
     private_keys()
     collateral()
-    must("dev", "up", "-n", "2")
+    must("dev", "up", "--sole-owner", "-n", "2")
     must("identity", "anchor", "--out", "anchor.json")
     blame()
     documents()

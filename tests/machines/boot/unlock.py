@@ -127,7 +127,7 @@ def manager(name):
 
 
 def set_up():
-    c.must("dev", "up", "--vaults", "3")
+    c.must("dev", "up", "--sole-owner", "--vaults", "3")
     shutil.copy(path("home/anchor.json"), work)
     for name, text in ("right", "sesame"), ("wrong", "barley"):
         c.write(name, f'#!/bin/sh\necho "$1" >&2; echo {text}\n'.encode())

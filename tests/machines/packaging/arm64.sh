@@ -62,7 +62,7 @@ ok "an example links with the library" run 0 in_root "$root" env -C /srv/unpacke
 cd "$work" || exit 1
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 echo 'version 1.0' > message
-ok "the reference deployment starts" run 0 "$PLEIAD" dev up --team
+ok "the reference deployment starts" run 0 "$PLEIAD" dev up
 for type in p256 ed25519; do # a replicated key, and a threshold key, whose signature the client assembles
     ok "the command creates a key of the type $type" \
         run 0 emulated "$unpacked/usr/bin/pleiad" key create --type $type --name $type

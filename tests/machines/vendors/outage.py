@@ -41,7 +41,7 @@ def recovers(name):
 
 
 def test():
-    vaults = f.json("dev", "up")["vaults"]
+    vaults = f.json("dev", "up", "--sole-owner")["vaults"]
     f.new_anchor()
     profile = json.loads(f.must("sim", "measure", *IMAGE).stdout)
     for name, age in AGES.items():

@@ -44,7 +44,7 @@ def recovers(tee, key, *more):
 def starting():
     ok("an unknown TEE is refused", *refused(f.run("dev", "up", "--tee", "sgx,sev"), "sgx, tdx, snp and nitro"))
     ok("so are more TEEs than vaults", *refused(f.run("dev", "up", "-n", "1", "--tee", "sgx,snp"), "--vaults"))
-    status = f.json("dev", "up", "--tee", "sgx,tdx,snp,nitro")
+    status = f.json("dev", "up", "--sole-owner", "--tee", "sgx,tdx,snp,nitro")
     names = ["sim-sgx", "sim-tdx", "sim-snp", "sim-nitro"]
     ok("each vault runs on its TEE", [v["tee"] for v in status["vaults"]] == names, status)
     listed = f.must("vault", "list", "--json", "--registry", status["registry"]["endpoint"]).stdout.decode()
