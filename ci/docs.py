@@ -62,10 +62,9 @@ def matches(want, got):
     return re.fullmatch(r'(?:.*\n)*?'.join(parts), got) is not None
 
 
-def stories(name):
+def stories(name, source):
     """(story name, [(kind, body, is_optional)]) of a document, and its blocks that nothing accounts for."""
     found, bad = {}, []
-    source = text(name)
     for m in BLOCK.finditer(source):
         if m[1] == 'run':
             story, _, programs = m[2].partition(', with ')
@@ -85,11 +84,14 @@ def stop_deployments(work, env):
             subprocess.run(['pleiad', 'dev', 'down', '--dir', os.path.dirname(folder)], env=env, capture_output=True)
 
 
-def run_story(blocks):
-    """What is wrong, as lines; none when every command worked and printed what the text says."""
+def run_story(blocks, examples=os.path.join(ROOT, 'examples'), programs=()):
+    """What is wrong, as lines; none when every command worked and printed what the text says.
+
+    The folders in `programs` come first on PATH."""
     out, work = tempfile.mkdtemp(), tempfile.mkdtemp()
-    os.symlink(os.path.join(ROOT, 'examples'), os.path.join(work, 'examples'))
-    env = {**os.environ, 'PATH': ':'.join(os.path.join(ROOT, 'build', d) for d in PROGRAMS) + ':' + os.environ['PATH'], 'HOME': work}
+    os.symlink(examples, os.path.join(work, 'examples'))
+    path = [*programs, *(os.path.join(ROOT, 'build', d) for d in PROGRAMS), os.environ['PATH']]
+    env = {**os.environ, 'PATH': ':'.join(path), 'HOME': work}
     for module in glob.glob(ROOT + '/build/gcc/integrations/pkcs11/pleiad-pkcs11.so'):
         env['PKCS11_MODULE_PATH'] = module
     isolation = ISOLATION if any(is_optional for _, _, is_optional in blocks) else []
@@ -122,7 +124,7 @@ def main():
     failed = 0
     wanted = sys.argv[1:]
     for name in [f for f in files('.md') if f in wanted or not wanted and (f in ('README.md', 'CONTRIBUTING.md') or f.startswith('docs/'))]:
-        found, bad = stories(name)
+        found, bad = stories(name, text(name))
         results = [(f'{name}: {story}', run_story(blocks)) for story, blocks in found.items()]
         results.append((f'{name}: every shown command is run or says why not', bad))
         for what, lines in results:
@@ -131,4 +133,5 @@ def main():
     sys.exit(failed > 0)
 
 
-main()
+if __name__ == '__main__':
+    main()

@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from harness.constellation import PLEIAD, ok, play, pleiad, run, said, write
+from harness.constellation import PLEIAD, end, ok, play, pleiad, run, said, write
 
 TEAM_OPTIONS = {'--team': [], '--no-maintainer': [], '--sealed': [], '--sign-with': ['colleague.pem']}
 OPTIONS_OF_BOTH = {'--vaults', '--add', '--spare', '--drop', '--replace', '--successor', '--replicas', '--threshold',
@@ -72,8 +72,9 @@ def check_folder(folder, prepare, first, whose, refused):
     done = up(folder, *first)
     ok(f'{folder}: the first start gives a {whose}', done.returncode == 0 and kind(folder) == whose, said(done))
     ok(f'{folder}: only a new team is introduced', ('You are ann' in done.stdout) == (whose == 'reference'), said(done))
-    pleiad('key', 'split', '--name', 'kept', '--dir', folder, *([] if folder == 'new' else ['-k', '1', '-n', '1']),
-           input='a secret')
+    pleiad('key', 'create', '--type', 'hmac_sha256', '--name', 'kept', '--dir', folder)
+    mac = 'mac', '--json', '--key', 'kept', '--dir', folder
+    first_mac = pleiad(*mac, input='a message')
     pleiad('dev', 'down', '--dir', folder)
     check_refusals(folder, refused, 'later')
     accepted = [with_value(option) for option in ('--sole-owner', *TEAM_OPTIONS) if option not in refused]
@@ -81,7 +82,7 @@ def check_folder(folder, prepare, first, whose, refused):
         done = up(folder, *options)
         ok(f'{folder}: it stays a {whose} with {options[0] if options else "no option"}',
            done.returncode == 0 and kind(folder) == whose, said(done))
-    ok(f'{folder}: its secret is kept', pleiad('key', 'recover', '--key', 'kept', '--dir', folder) == 'a secret')
+    ok(f'{folder}: its key is kept', pleiad(*mac, input='a message') == first_mac)
 
 
 def test():
@@ -99,4 +100,4 @@ def test():
             run(PLEIAD, 'dev', 'down', '--dir', row[0])
 
 
-play(test)
+play(test, end)

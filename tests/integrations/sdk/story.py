@@ -4,6 +4,7 @@
 The example of its README creates a key in a simulated enclave, and its next build is refused. The binding's own tests
 then act as the administrators, and one of them promotes that build. Another agrees, as a data owner, to the next build
 of the example `notes`. The example `mailer` reads a secret that the team gives it. TEST selects among those of Python.
+EXAMPLES_TREE may name another source tree to take the examples from.
 """
 import json
 import os
@@ -17,7 +18,7 @@ from harness.waiting import approve, ask
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 Toolchains = load('ci/rules/bindings.py').Toolchains
-TOOLS, LANGUAGE = Toolchains(sys.argv[1]), sys.argv[2]
+TOOLS, LANGUAGE = Toolchains(sys.argv[1], os.environ.get('EXAMPLES_TREE')), sys.argv[2]
 ORDERS = '.pleiad/app/keys/orders.key'
 
 
