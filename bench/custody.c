@@ -5,7 +5,7 @@
  *     bench_custody FOLDER KEYS REPLICAS       in that many vaults, under the default policy
  */
 #include "bench/kit.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -33,7 +33,7 @@ int main(void)
     pthread_t thread[CALLERS];
     char line[32];
     must(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"), .as_owner = true)));
-    must(pl_hsm_key_open(&key, hsm, "load"));
+    must(pl_hsm_key_get(&key, hsm, "load"));
     while (fgets(line, sizeof(line), stdin)) {
         long calls = strtol(line, NULL, 10);
         for (size_t i = 0; i < CALLERS; i++)

@@ -6,7 +6,7 @@
  * `enrol` creates a key for each owner, and wraps their number with it. `verify` unwraps them all.
  * The database has each owner's grant, descriptor and ciphertext. The owners' keys are discarded.
  */
-#include <pleiad/data_owner.h>
+#include "private/data_owner.h"
 #include <pleiad/sdk.h>
 
 #include <fcntl.h>
@@ -87,8 +87,9 @@ static void issue_grant(struct row *row)
     struct pl_hsm_result *draft, *grant;
     crypto_sign_keypair(spki + SPKI_PREFIX, secret);
     must(pl_signing_key_wrap(&owner, (struct pl_bytes){spki, sizeof(spki)}, sign, secret));
-    must(pl_data_grant_draft(&draft, &PL_DATA_GRANT_SPEC(.policy = {template, strlen(template)},
-                                                         .key = owner, .name = "note")));
+    must(pl_data_grant_draft(
+        &draft, &(struct pl_data_grant_spec){
+                    .policy = {template, strlen(template)}, .key = owner, .name = "note"}));
     must(pl_data_grant_sign(&grant, bytes_of(draft), owner));
     row->grant_n = keep(row->grant, sizeof(row->grant), bytes_of(grant));
     pl_hsm_result_free(grant);

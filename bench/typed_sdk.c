@@ -1,6 +1,6 @@
 /* The load on a vault, through the public SDK: one pl_hsm for each connection. */
 #include "bench/typed.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -179,7 +179,8 @@ static void *sign_forever(void *arg)
     for (struct client *c = arg;; finished(c)) {
         struct pl_hsm_result *r = NULL;
         c->began_ns = pl_clock_mono_ns();
-        const pl_err e = pl_hsm_sign(clients[0].key, data, sizeof(data), NULL, &r);
+        const struct pl_hsm_call call = {.op = PL_HSM_SIGN, .data = {data, sizeof(data)}};
+        const pl_err e = pl_hsm_run(clients[0].key, &call, &r);
         require(e, pl_hsm_detail());
         pl_hsm_result_free(r);
     }

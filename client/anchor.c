@@ -5,7 +5,7 @@
 #include "client/internal.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "policy/customer.h"
 
 #include <stdio.h>
@@ -24,7 +24,7 @@ static pl_err load_profile(struct pl_anchor *a, struct pl_app *app, size_t i, st
     a->profile_text[i] = pl_text_copy(text);
     PL_REQUIRE(a->profile_text[i], NO_MEMORY);
     pl_app_say(app, "vault_profiles", "a profile without config_root");
-    PL_REQUIRE(a->any_config || a->customer || a->profile[i].config_roots > 0, ANCHOR_CONFIG);
+    PL_REQUIRE(a->customer || a->profile[i].config_roots > 0, ANCHOR_CONFIG);
     pl_app_say(app, "", "");
     return PL_OK;
 }
@@ -179,7 +179,7 @@ static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_spa
     return kind->read ? kind->read(a, app, &in, list) : read_pinned(a, app, &in);
 }
 
-enum trust { STRICT, ANY_CONFIG, FOLDERS };
+enum trust { STRICT, FOLDERS };
 
 static pl_err make_with_list(struct pl_anchor **out, struct pl_app *app, struct pl_span json,
                              enum trust trust, struct pl_span list)
@@ -198,7 +198,6 @@ static pl_err make_with_list(struct pl_anchor **out, struct pl_app *app, struct 
     PL_TRY(pl_wr_end(&text));
     struct pl_anchor *a = calloc(1, sizeof(*a));
     PL_REQUIRE(a, NO_MEMORY);
-    a->any_config = trust == ANY_CONFIG;
     a->is_folders = trust == FOLDERS;
     pl_err e = read_anchor(a, app, pl_wr_span(&text), list);
     if (e != PL_OK) {
@@ -234,12 +233,6 @@ pl_err pl_anchor_read(struct pl_anchor **out, struct pl_app *app, const void *js
     return make_anchor(out, app, pl_span(json, n), STRICT);
 }
 
-pl_err pl_anchor_insecure_any_config(struct pl_anchor **out, struct pl_app *app, const void *json,
-                                     size_t n)
-{
-    return make_anchor(out, app, pl_span(json, n), ANY_CONFIG);
-}
-
 pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app, struct pl_span json)
 {
     return make_anchor(out, app, json, FOLDERS);
@@ -247,10 +240,7 @@ pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app, struct pl
 
 pl_err pl_anchor_renew(struct pl_anchor **out, struct pl_app *app, const struct pl_anchor *a)
 {
-    return make_anchor(out, app, pl_wr_span(&a->text),
-                       a->is_folders   ? FOLDERS
-                       : a->any_config ? ANY_CONFIG
-                                       : STRICT);
+    return make_anchor(out, app, pl_wr_span(&a->text), a->is_folders ? FOLDERS : STRICT);
 }
 
 pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app, const char *file_name)
@@ -278,8 +268,6 @@ void pl_anchor_free(struct pl_anchor *a)
 
 bool pl_anchor_is_customers(const struct pl_anchor *anchor) { return anchor && anchor->customer; }
 
-const uint8_t *pl_anchor_owner_sha256(const struct pl_anchor *a) { return a->owner_sha256; }
-
 pl_err pl_anchor_make(char **out_json, struct pl_app *app, const struct pl_anchor_order *order)
 {
     struct pl_span profile[PL_ANCHOR_PROFILES];
@@ -303,8 +291,7 @@ pl_err pl_anchor_make(char **out_json, struct pl_app *app, const struct pl_ancho
     if (order->key_id)
         memcpy(m.key_id, order->key_id, sizeof(m.key_id));
     PL_TRY(pl_api_write_anchor(&w, &m));
-    PL_TRY(make_anchor(&check, app, pl_wr_span(&w),
-                       ANY_CONFIG)); /* nothing is made that is not read */
+    PL_TRY(make_anchor(&check, app, pl_wr_span(&w), STRICT)); /* nothing is made that is not read */
     pl_anchor_free(check);
     pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));

@@ -8,7 +8,7 @@
 #include "client/internal.h"
 #include "client/identity/signing_key.h"
 #include "platform/memory_limit.h"
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "policy/team/roster.h"
 #include "private/connections.h"
 
@@ -357,11 +357,6 @@ void pl_app_close(struct pl_app *app)
 }
 
 bool pl_app_attested(const struct pl_app *app) { return app->tee != NULL; }
-
-const uint8_t *pl_app_key_sha256(const struct pl_app *app)
-{
-    return app->own_key ? app->spki_sha256 : NULL;
-}
 
 pl_err pl_app_certificate(char **out_pem, struct pl_app *app)
 {

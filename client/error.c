@@ -23,12 +23,6 @@ const char *pl_error_message(pl_err e, const char *detail)
 
 const char *pl_error_class(pl_err e) { return pl_class_name(pl_err_class(e)); }
 
-const char *pl_error_file(pl_err e, int *out_line)
-{
-    *out_line = e ? e->line : 0;
-    return e ? e->file : "";
-}
-
 const char *pl_library_version(void) { return PL_VERSION; }
 
 /* One record a code: the site is the other end of the wire. */

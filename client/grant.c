@@ -1,7 +1,7 @@
 /* The owner's side: grants for apps, made offline. */
 #include "client/internal.h"
 #include "client/identity/signing_key.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "platform/platform.h"
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 #include "client/owner_grant.h"
 #include "policy/jwt.h"
 #include "policy/policy.h"
@@ -78,7 +78,7 @@ struct pl_app {
     struct pl_pool *pool;  /* has the connections that no call uses */
     pl_progress *progress; /* NULL: nobody watches */
     void *progress_arg;
-    /* A pl_give_up_callback of pleiad/key.h; NULL: none */
+    /* A pl_give_up_callback of private/key.h; NULL: none */
     bool (*give_up)(void *arg, const struct pl_place *vault, unsigned waited_ms);
     void *give_up_arg;
     char *list_source[PL_LIST_SOURCES]; /* where to look for a vault list */
@@ -168,7 +168,7 @@ struct pl_anchor {
     struct pl_crypto *crypto; /* of the app that read it */
     struct pl_pub owner;
     uint8_t owner_sha256[32];
-    bool has_instance, any_config;
+    bool has_instance;
     /* A team's anchor has the team's id in owner_sha256, and in `owner` any adopted owner. */
     bool team;
     /* A customer's takes only addresses and successors from the rosters of the operator's team. */

@@ -46,11 +46,11 @@ client_whole = client_libs + [lib_net, lib_tls, lib_platform, lib_tee]
 client_system = [openssl, libssl, sodium, nghttp2, threads]
 client_exports = files('exports.map')
 client_link = ['-Wl,--version-script=' + meson.current_source_dir() / 'exports.map']
-libpleiad = shared_library('pleiad', link_whole: client_whole + [lib_tee_table], version: '0.6.0',
-  soversion: '0', dependencies: client_system, link_args: client_link, link_depends: client_exports,
+libpleiad = shared_library('pleiad', link_whole: client_whole + [lib_tee_table], version: '1.0.0',
+  soversion: '1', dependencies: client_system, link_args: client_link, link_depends: client_exports,
   install: true)
 libpleiad_sim = shared_library('pleiad-sim', link_whole: client_whole + [lib_tee_table_sim, lib_sim],
-  version: '0.6.0', soversion: '0', dependencies: client_system, link_args: client_link,
+  version: '1.0.0', soversion: '1', dependencies: client_system, link_args: client_link,
   link_depends: client_exports, install: get_option('simulator'), build_by_default: get_option('simulator'))
 static_library('pleiad', link_whole: client_whole + [lib_tee_table], install: true)
 import('pkgconfig').generate(libpleiad, name: 'libpleiad', filebase: 'libpleiad',

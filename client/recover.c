@@ -288,12 +288,6 @@ static pl_err start(struct pl_work **out, struct pl_app *app, const struct pl_re
     return PL_OK;
 }
 
-pl_err pl_recover_start(struct pl_work **out, struct pl_app *app,
-                        const struct pl_recover_order *order)
-{
-    return start(out, app, order, NULL);
-}
-
 pl_err pl_recover_finish(struct pl_work *w, struct pl_secret *out, struct pl_report *report)
 {
     struct recover *r = (struct recover *)(void *)w;

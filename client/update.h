@@ -12,7 +12,7 @@
 #define PL_CLIENT_UPDATE_H
 
 #include "client/change.h"
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 
 struct pl_update_seat {
     uint8_t vault_id[32], handle[16];

@@ -22,7 +22,7 @@ app=$billing
 # The app in a simulated TDX VM on a machine of its own, with the anchor as measured input: the command into app_command.
 app_command() {
     app_command=(pleiad sim run --tee tdx --as billing --measured "$anchor" -- "$app" "$1" --disk "$disk"
-        --anchor anchor.json --registry "$(cat "$PLEIAD_HOME/registry")"
+        --anchor "$anchor" --registry "$(cat "$PLEIAD_HOME/registry")"
         --root "$PLEIAD_HOME/authority/root.pem"
         --collateral "$PLEIAD_HOME/authority/collateral" "${@:2}")
 }

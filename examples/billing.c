@@ -1,12 +1,15 @@
 /* billing: an app with an encrypted disk whose key no machine has.
  *
- *     billing format|open --disk FILE --anchor NAME --root FILE --collateral DIR
+ *     billing format|open --disk FILE --anchor FILE --root FILE --collateral DIR
  *                         --registry HOST:PORT | --vaults FILE  [--grant FILE] [--linger MS]
  *                         [--descriptor FILE]
  *
  * The anchor is measured input: it says whose key this is and which vaults may hold it, and a
  * process with another anchor is another app to every vault. Everything else on the command line
- * comes from whoever owns the machine and can at worst make it fail. */
+ * comes from whoever owns the machine and can at worst make it fail.
+ *     cc billing.c $(pkg-config --cflags --libs libpleiad jansson) */
+#include "manage.h"
+
 #include <pleiad/luks.h>
 
 #include <stdio.h>
@@ -28,8 +31,7 @@ static struct pl_luks *disk;
 static int failed(struct pl_app *app, const char *what, pl_err e)
 {
     const char *detail = disk ? pl_luks_detail(disk) : pl_app_detail(app);
-    printf("billing: %s: %s%s%s%s [%s]\n", what, pl_error_text(e), *detail ? " (" : "", detail,
-           *detail ? ")" : "", pl_error_name(e));
+    printf("billing: %s: %s [%s]\n", what, pl_error_message(e, detail), pl_error_name(e));
     return 1;
 }
 
@@ -51,35 +53,47 @@ static bool read_grant(const char *path, size_t *n)
     return *n > 0 && *n < sizeof(grant);
 }
 
-/* What a registry shows, verified here, of the vaults that the owner listed in the grant: however
- * many others there are, they are not read. A disk that exists is opened with the places in its
- * descriptor when the registry is of no use. */
-static bool read_registry(struct pl_app *app, const struct options *o, size_t *n)
+/* A registry only says where vaults are; the disk's calls check each against the measured anchor.
+ * This handle therefore needs no TEE. */
+static json_t *list_vaults(const struct options *o)
 {
-    struct pl_registry_list l = {0};
-    static uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
-    size_t grant_bytes;
-    struct pl_registry_order order = {.url = o->registry, .vault_id = id};
-    bool listed = o->grant && read_grant(o->grant, &grant_bytes);
-    pl_err e = listed ? pl_grant_vaults(app, grant, grant_bytes, id, &order.vaults)
-                      : pl_registry_read(app, &order, &l);
-    if (listed && pl_ok(e))
-        e = pl_registry_read(app, &order, &l);
-    for (*n = 0; pl_ok(e) && *n < l.n && *n < PLACES; (*n)++)
-        place[*n] = l.entry[*n].place;
-    if (!pl_ok(e))
-        failed(app, o->registry, e);
-    else if (l.bad)
-        printf("billing: %zu of the entries at the registry %s do not verify\n", l.bad,
-               o->registry);
-    pl_registry_free(&l);
-    return pl_ok(e) || strcmp(o->verb, "open") == 0;
+    struct pl_hsm *hsm;
+    const struct pl_root_file root = {o->root, "dev", "sgx", true};
+    const struct pl_app_config cfg = {
+        .no_tee = true, .collateral = o->collateral, .root = &root, .roots = 1};
+    const pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.app = &cfg, .anchor = o->anchor));
+    if (!pl_ok(e)) {
+        printf("billing: %s [%s]\n", pl_error_message(e, pl_hsm_detail()), pl_error_name(e));
+        return NULL;
+    }
+    json_t *list = manage(hsm, "registry.list", json_pack("{s:s}", "url", o->registry));
+    pl_hsm_close(hsm);
+    return list;
+}
+
+/* A disk that exists is opened with the addresses in its descriptor if the registry fails. */
+static bool read_registry(const struct options *o, size_t *n)
+{
+    char address[ADDRESS_SIZE];
+    json_t *list = list_vaults(o);
+    if (!list)
+        return strcmp(o->verb, "open") == 0;
+    const json_t *vaults = json_object_get(list, "vaults");
+    for (size_t i = 0; i < json_array_size(vaults) && *n < PLACES; i++)
+        if (pl_ok(pl_place_parse(&place[*n], address_of(address, json_array_get(vaults, i)))))
+            (*n)++;
+    const json_int_t rejected = json_integer_value(json_object_get(list, "rejected"));
+    if (rejected)
+        printf("billing: %lld of the entries at the registry %s do not verify\n",
+               (long long)rejected, o->registry);
+    json_decref(list);
+    return true;
 }
 
 static bool find_vaults(struct pl_app *app, const struct options *o, size_t *n)
 {
     if (o->registry)
-        return read_registry(app, o, n);
+        return read_registry(o, n);
     pl_err e = pl_places_file(place, PLACES, n, o->vaults);
     if (!pl_ok(e))
         failed(app, o->vaults, e);
@@ -123,7 +137,8 @@ static int run(struct pl_app *app, const struct options *o)
 {
     struct pl_anchor *anchor;
     size_t n = 0;
-    pl_err e = pl_anchor_measured(&anchor, app, o->anchor);
+    const char *slash = strrchr(o->anchor, '/');
+    pl_err e = pl_anchor_measured(&anchor, app, slash ? slash + 1 : o->anchor);
     if (!pl_ok(e))
         return failed(app, o->anchor, e);
     if (!find_vaults(app, o, &n)) {
@@ -182,7 +197,7 @@ int main(int argc, char **argv)
     struct options o = {0};
     struct pl_app *app;
     if (!parse(&o, argc, argv) || !known_verb(&o)) {
-        fputs("usage: billing format|open --disk FILE --anchor NAME --root FILE --collateral DIR\n"
+        fputs("usage: billing format|open --disk FILE --anchor FILE --root FILE --collateral DIR\n"
               "                           --registry HOST:PORT | --vaults FILE [--grant FILE]\n"
               "                           [--linger MS] [--descriptor FILE]\n",
               stderr);

@@ -9,7 +9,6 @@
  * Compile it with its version, as in -DSHOP_VERSION='"1"'. */
 #include <pleiad/luks.h>
 #include <pleiad/sdk.h>
-#include <pleiad/vault_list.h>
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  *
  *     sign FOLDER KEY < app.tar.gz > app.tar.gz.sig
  */
-#include <pleiad/key.h>
+#include <pleiad/sdk.h>
 
 #include <stdio.h>
 
@@ -30,7 +30,7 @@ int main(int argc, char **argv)
     }
     pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true));
     if (pl_ok(e))
-        e = pl_hsm_key_open(&key, hsm, argv[2]);
+        e = pl_hsm_key_get(&key, hsm, argv[2]);
     if (pl_ok(e))
         e = sign_input(key, &signature);
     const int status = signature ? 0 : 1;

@@ -1,67 +1,50 @@
-/* Reads a registry, verifies what it shows, and asks each vault that satisfies an anchor how it is.
+/* Reads a registry, verifies what it lists, and asks each vault that satisfies an anchor how it is.
  *
  *     vaults COLLATERAL ANCHOR REGISTRY [DEVELOPMENT-ROOT]
  *
- * The two lower layers of libpleiad, by an owner at his desk: this process needs no TEE.
- *     cc vaults.c $(pkg-config --cflags --libs libpleiad) */
-#include <pleiad/pleiad.h>
+ * This process needs no TEE.
+ *     cc vaults.c $(pkg-config --cflags --libs libpleiad jansson) */
+#include "manage.h"
 
-#include <stdio.h>
-
-/* Discovery: the registry is believed nothing, entries that do not verify are left out. */
-static pl_err find(struct pl_app *app, const char *registry, struct pl_registry_list *out)
+/* The vault proves what the anchor asks of it before the request leaves. */
+static bool print_status(struct pl_hsm *hsm, const json_t *vault)
 {
-    const struct pl_registry_order order = {.url = registry};
-    return pl_registry_read(app, &order, out);
-}
-
-/* One vault: it proves what the anchor asks of it before the request leaves. */
-static pl_err ask(struct pl_app *app, const struct pl_anchor *anchor, const struct pl_place *place)
-{
-    const struct pl_call_order order = {
-        .place = place, .anchor = anchor, .method = "GET", .path = "/v1/status"};
-    struct pl_answer a = {0};
-    pl_err e = pl_vault_call(app, &order, &a, NULL);
-    if (pl_ok(e))
-        printf("%s %s\n", place->endpoint, a.body);
-    else
-        fprintf(stderr, "%s: %s [%s]\n", place->endpoint, pl_error_text(e), pl_error_name(e));
-    pl_answer_free(&a);
-    return e;
-}
-
-static pl_err load_anchor(struct pl_app *app, const char *path, struct pl_anchor **out)
-{
-    static char text[64 * 1024];
-    FILE *f = fopen(path, "rb");
-    size_t n = f ? fread(text, 1, sizeof(text), f) : 0;
-    if (f)
-        fclose(f);
-    return pl_anchor_read(out, app, text, n);
+    char address[ADDRESS_SIZE];
+    json_t *answer =
+        manage(hsm, "vault.call",
+               json_pack("{s:s, s:s}", "vault", address_of(address, vault), "path", "/v1/status"));
+    if (!answer)
+        return false;
+    printf("%s ", address);
+    (void)json_dumpf(json_object_get(answer, "body"), stdout, JSON_COMPACT);
+    (void)putchar('\n');
+    json_decref(answer);
+    return true;
 }
 
 int main(int argc, char **argv)
 {
-    struct pl_app *app = NULL;
-    struct pl_anchor *anchor = NULL;
-    struct pl_registry_list list = {0};
-    if (argc < 4)
+    struct pl_hsm *hsm;
+    if (argc != 4 && argc != 5) {
+        (void)fputs("usage: vaults COLLATERAL ANCHOR REGISTRY [DEVELOPMENT-ROOT]\n", stderr);
         return 2;
-    const struct pl_root_file root = {argc > 4 ? argv[4] : "", "dev", "sgx", true};
-    const struct pl_app_config cfg = {
-        .no_tee = true, .collateral = argv[1], .root = &root, .roots = argc > 4};
-    pl_err e = pl_app_open(&app, &cfg);
-    if (pl_ok(e))
-        e = load_anchor(app, argv[2], &anchor);
-    if (pl_ok(e))
-        e = find(app, argv[3], &list);
-    if (!pl_ok(e))
-        fprintf(stderr, "%s [%s] %s\n", pl_error_text(e), pl_error_name(e), pl_app_detail(app));
-    int code = !pl_ok(e);
-    for (size_t i = 0; i < list.n; i++)
-        code |= !pl_ok(ask(app, anchor, &list.entry[i].place));
-    pl_registry_free(&list);
-    pl_anchor_free(anchor);
-    pl_app_close(app);
-    return code;
+    }
+    const struct pl_root_file root = {argv[4], "dev", "sgx", true};
+    const struct pl_app_config app = {
+        .no_tee = true, .collateral = argv[1], .root = &root, .roots = argc == 5};
+    const pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.app = &app, .anchor = argv[2]));
+    if (!pl_ok(e)) {
+        (void)fprintf(stderr, "vaults: %s [%s]\n", pl_error_message(e, pl_hsm_detail()),
+                      pl_error_name(e));
+        return 1;
+    }
+    /* The registry is not trusted: entries that do not verify are left out. */
+    json_t *list = manage(hsm, "registry.list", json_pack("{s:s}", "url", argv[3]));
+    const json_t *vaults = json_object_get(list, "vaults");
+    bool all_answered = list != NULL;
+    for (size_t i = 0; i < json_array_size(vaults); i++)
+        all_answered &= print_status(hsm, json_array_get(vaults, i));
+    json_decref(list);
+    pl_hsm_close(hsm);
+    return all_answered ? 0 : 1;
 }

@@ -2,8 +2,8 @@
 #ifndef PL_TOOLS_APPROVAL_SHOW_H
 #define PL_TOOLS_APPROVAL_SHOW_H
 
-#include "pleiad/team.h"
 #include "private/summary.h"
+#include "private/team.h"
 #include "tools/tool.h"
 
 enum { TOOL_APPROVAL_JSON = 16 << 20 };

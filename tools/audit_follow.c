@@ -148,7 +148,7 @@ int audit_follow(struct tool *t)
     static struct following f;
     if (audit_is_merged(t))
         return audit_merged(t, true);
-    f.k.options = PL_AUDIT_OPTIONS(.proved_only = true, .patience_s = TURN_S);
+    f.k.options = (struct pl_audit_options){.proved_only = true, .patience_s = TURN_S};
     int code = audit_key_open(&f.k, t);
     if (code < 0) {
         pl_err e = follow(&f, t);

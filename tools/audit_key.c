@@ -36,7 +36,6 @@ int audit_key_open(struct audit_key *k, struct tool *t)
     const int code = begin(k, t);
     if (code >= 0)
         return code;
-    k->options.size = sizeof(k->options);
     k->options.patience_s = (unsigned)tool_number(t, "patience", k->options.patience_s);
     pl_err e = pl_audit_open(&k->reader, k->s.admin, &k->options);
     if (e == PL_OK && !k->reads_all)

@@ -1,8 +1,8 @@
 /* pleiad audit read: what the log of each vault says of a key. */
 #include "ledger/ledger.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
 #include "private/deletions.h"
+#include "private/team.h"
 #include "tools/audit.h"
 #include "tools/audit/acts.h"
 #include "tools/audit/saved.h"

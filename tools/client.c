@@ -1,9 +1,9 @@
 #include "tools/client.h"
 #include "platform/platform.h"
-#include "pleiad/key.h"
-#include "platform/input/input.h"
-#include "pleiad/team.h"
 #include "private/connections.h"
+#include "platform/input/input.h"
+#include "private/key.h"
+#include "private/team.h"
 
 #include <stdlib.h>
 #include <string.h>

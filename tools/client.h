@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLIENT_H
 #define PL_TOOLS_CLIENT_H
 
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 #include "tools/home.h"
 
 /* A process that trusts the vendors' roots and those of the home's authority, with its collateral.

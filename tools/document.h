@@ -1,5 +1,5 @@
 /* The parameter of an operation that has one, for whoever approves it or asks about it: the
- * document of a plan (pleiad/policy.h), from --policy or --profile. */
+ * document of a plan (private/policy.h), from --policy or --profile. */
 #ifndef PL_TOOLS_DOCUMENT_H
 #define PL_TOOLS_DOCUMENT_H
 

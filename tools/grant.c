@@ -1,8 +1,8 @@
 /* pleiad grant: let an app make keys in the owner's name. */
 #include "platform/platform.h"
-#include "pleiad/policy.h"
-#include "policy/statement.h"
 #include "private/customers.h"
+#include "policy/statement.h"
+#include "private/policy.h"
 #include "tools/client.h"
 #include "tools/team/team.h"
 #include "tools/policy_set.h"

@@ -1,9 +1,9 @@
 #include "tools/home.h"
 #include "platform/platform.h"
-#include "pleiad/import.h"
-#include "tools/cli/input.h"
-#include "pleiad/team.h"
 #include "private/folder.h"
+#include "tools/cli/input.h"
+#include "private/import.h"
+#include "private/team.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -19,7 +19,7 @@
 #define PL_TOOLS_HOME_H
 
 #include "crypto/crypto.h"
-#include "pleiad/signer.h"
+#include "private/signer.h"
 #include "tools/tool.h"
 
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* pleiad identity: a person's key, the owner's root key, and the anchor that names it to apps. */
 #include "platform/platform.h"
-#include "pleiad/key.h"
 #include "private/customers.h"
+#include "private/key.h"
 #include "tools/client.h"
 #include "tools/cli/input.h"
 #include "tools/team/team.h"

@@ -1,6 +1,6 @@
-#include "pleiad/data_owner.h"
-#include "pleiad/key.h"
+#include "private/data_owner.h"
 #include "private/folder.h"
+#include "private/key.h"
 #include "private/verdict.h"
 #include "tools/job.h"
 #include "base/message.h"

@@ -1,10 +1,10 @@
 /* pleiad key: the table of its verbs, and splitting and recovering a secret. */
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/customers.h"
 #include "private/splits.h"
+#include "private/team.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
@@ -258,7 +258,7 @@ static pl_err request_recovery(struct pl_approval **out, void *arg)
     const struct recovery *r = arg;
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     PL_TRY(pl_admin_attach(&admin, r->j->j.app, r->order, NULL));
-    return pl_admin_request(admin, &PL_REQUEST_SPEC(.op = "export"), out);
+    return pl_admin_request(admin, &(struct pl_request_spec){.op = "export"}, out);
 }
 
 static int recover(struct tool *t)

@@ -1,6 +1,6 @@
 /* pleiad key list and describe: what vaults hold, as far as the caller may see it. */
 #include "api/api.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/cli/screen.h"
 #include "tools/key_rows.h"
 #include "tools/registry.h"

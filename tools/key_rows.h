@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_KEY_ROWS_H
 #define PL_TOOLS_KEY_ROWS_H
 
-#include "pleiad/drill.h"
+#include "private/drill.h"
 #include "tools/job.h"
 
 struct tool_key_row {

@@ -1,7 +1,7 @@
 /* pleiad luks: containers whose key is split over vaults. */
 #include "tools/cli/tracking.h"
 #include "tools/luks.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 #include "tools/cli/failures.h"
 #include "tools/boot/root.h"
 #include "tools/key/custody.h"

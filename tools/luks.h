@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_LUKS_H
 #define PL_TOOLS_LUKS_H
 
-#include "pleiad/luks.h"
+#include "private/luks.h"
 #include "tools/job.h"
 
 /* A command about the container that is its first argument. */

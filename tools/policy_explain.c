@@ -86,7 +86,7 @@ static int name_request(struct tool *t, struct job *j)
         code = tool_document(t, op, &j->read);
         document = pl_wr_span(&j->read);
     }
-    j->question = PL_ADMIN_QUESTION(.op = j->op, .document = {document.p, document.n});
+    j->question = (struct pl_admin_question){.op = j->op, .document = {document.p, document.n}};
     return code;
 }
 
@@ -98,7 +98,7 @@ static int name_refusal(struct tool *t, struct job *j)
         return tool_usage(t, "--refused identifies the request, so leave out %s", t->args[0]);
     if (pl_unb64u_exact(number, sizeof(number), pl_span_str(tool_text(t, "refused"))) != PL_OK)
         return tool_usage(t, "--refused takes the 22-character request id from the denial");
-    j->question = PL_ADMIN_QUESTION(.refused = tool_text(t, "refused"));
+    j->question = (struct pl_admin_question){.refused = tool_text(t, "refused")};
     return -1;
 }
 
@@ -190,9 +190,9 @@ int tool_policy_explain_run(struct tool *t)
         code = tool_text(t, "refused") ? name_refusal(t, &j) : name_request(t, &j);
     if (code >= 0)
         return code;
-    const struct pl_admin_options options =
-        PL_ADMIN_OPTIONS(.approval = j.s.approvals.file, .approvals = j.s.approvals.n,
-                         .client_key = j.s.j.identity != NULL);
+    const struct pl_admin_options options = {.approval = j.s.approvals.file,
+                                             .approvals = j.s.approvals.n,
+                                             .client_key = j.s.j.identity != NULL};
     pl_err e = pl_admin_explain(j.s.admin, &j.question, &options);
     j.s.j.report = *pl_admin_report(j.s.admin);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME)

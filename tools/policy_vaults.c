@@ -196,9 +196,10 @@ static pl_err plan(const struct tool_changing *k)
     const struct pl_wr *policy = setting->policy;
     char caveat[PL_CAVEAT_BYTES];
     const pl_err e = pl_admin_plan_policy(
-        k->admin, &PL_POLICY_SPEC(.policy = {policy->p, policy->n},
-                                  .owner_name = tool_text(t, "owner"), .seen = tool_text(t, "seen"),
-                                  .auto_migrate = tool_flag(t, "auto-migrate")));
+        k->admin, &(struct pl_policy_spec){.policy = {policy->p, policy->n},
+                                           .owner_name = tool_text(t, "owner"),
+                                           .seen = tool_text(t, "seen"),
+                                           .auto_migrate = tool_flag(t, "auto-migrate")});
     if (e == PL_OK && pl_admin_plan_caveat(caveat, k->admin)) {
         snprintf(setting->warning, sizeof(setting->warning), "warning: %s", caveat);
         k->key->warning = setting->warning;

@@ -1,6 +1,6 @@
 /* pleiad policy what-if: the requests that the logs of a key hold, put to another policy. */
 #include "api/api.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 #include "private/team_state.h"
 #include "tools/audit_key.h"
 #include "tools/policy_set.h"

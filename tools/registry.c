@@ -1,8 +1,8 @@
 #include "tools/registry.h"
 #include "tools/cli/tracked.h"
-#include "pleiad/vault_list.h"
+#include "private/team.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
+#include "private/vault_list.h"
 
 #include <string.h>
 

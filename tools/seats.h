@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_SEATS_H
 #define PL_TOOLS_SEATS_H
 
-#include "pleiad/policy.h"
+#include "private/policy.h"
 #include "policy/policy.h"
 #include "tools/job.h"
 

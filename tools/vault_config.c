@@ -1,6 +1,6 @@
 /* pleiad vault config: one document for all vaults of an operator, in which they are each other's
  * witnesses. They are asked before they are born: then they show their keys, and nothing else. */
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "policy/backup/unlock.h"
 #include "tools/config.h"
 

@@ -6,5 +6,5 @@
 
 #include "ci/pch/core.h"
 #include "platform/platform.h"
-#include "pleiad/pleiad.h"
-#include "pleiad/team.h"
+#include "private/app.h"
+#include "private/team.h"

@@ -1,7 +1,7 @@
 /* Whom a name means, and the view of who can do what. */
 #include "client/admin/access.h"
 #include "policy/customer.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 #include "policy/team/builds.h"
 
 #include <stdio.h>
@@ -280,9 +280,8 @@ static pl_err describe(struct pl_hsm_result **out, struct pl_admin *a,
 pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
                        struct pl_hsm_result **out)
 {
-    struct pl_access_spec s;
+    struct pl_access_spec s = PL_OR_DEFAULTS(spec);
     *out = NULL;
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(pl_admin_begin(admin));
     return pl_admin_leave(admin, describe(out, admin, &s));
 }

@@ -1,10 +1,10 @@
-/* What the files behind pleiad/access.h share. */
+/* What the files behind private/access.h share. */
 #ifndef PL_CLIENT_ADMIN_ACCESS_H
 #define PL_CLIENT_ADMIN_ACCESS_H
 
 #include "client/admin/admin.h"
 #include "client/vault_list/team.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "policy/rights.h"
 
 /* Whom a spec names, under one policy. */

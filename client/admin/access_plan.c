@@ -170,8 +170,7 @@ static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, pl_acc
 static pl_err run(struct pl_admin *admin, const struct pl_access_spec *spec,
                   pl_access_edit_fn *edit)
 {
-    struct pl_access_spec s;
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    struct pl_access_spec s = PL_OR_DEFAULTS(spec);
     PL_TRY(pl_admin_begin(admin));
     return pl_admin_leave(admin, plan(admin, &s, edit));
 }

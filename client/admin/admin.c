@@ -1,4 +1,4 @@
-/* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
+/* The handle of private/admin.h: opening it, its requests to the vaults, and the key's state. */
 #include "client/admin/overtaken.h"
 #include "client/base/whole_item.h"
 #include "client/custody/custody.h"
@@ -430,7 +430,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();
     PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
-    PL_TRY(pl_hsm_copy_sized(&c.options, sizeof(c.options), options));
+    c.options = PL_OR_DEFAULTS(options);
     PL_TRY(pl_admin_begin(admin));
     PL_TRY(pl_admin_leave(admin, PL_OK));
     if (!admin->hsm)
@@ -450,18 +450,6 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                                          .arg = &c,
                                          .report = &admin->report};
     return pl_warning_publish(&warning, pl_custody_change_state(&warning, hsm, &order));
-}
-
-pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *options,
-                        struct pl_secret *out)
-{
-    struct pl_admin_options o;
-    *out = (struct pl_secret){0};
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
-    PL_TRY(pl_admin_begin(admin));
-    struct pl_recover_order order = pl_admin_order(admin, &o);
-    order.bound = o.bound ? o.bound : order.bound;
-    return pl_admin_leave(admin, pl_recover(admin->app, &order, out, &admin->report));
 }
 
 bool pl_admin_has_asked_one(const struct pl_admin *admin)

@@ -1,12 +1,12 @@
-/* What the files behind pleiad/admin.h, policy.h, approval.h and audit.h share. */
+/* What the files behind private/admin.h, policy.h, approval.h and audit.h share. */
 #ifndef PL_CLIENT_ADMIN_ADMIN_H
 #define PL_CLIENT_ADMIN_ADMIN_H
 
 #include "client/ask.h"
 #include "client/hsm/hsm.h"
 #include "client/update.h"
-#include "pleiad/approval.h"
-#include "pleiad/policy.h"
+#include "private/approval.h"
+#include "private/policy.h"
 
 /* What one vault says is staged. */
 struct pl_staged_list {

@@ -168,7 +168,8 @@ pl_err pl_archive_extend(struct pl_archive_progress *out, struct pl_hsm *hsm,
     x.head.checkpoint = last.head.checkpoint;
     memcpy(x.head.team, pl_anchor_roster(hsm->anchor)->team, sizeof(x.head.team));
     PL_TRY(pl_clock_wall(&began_s));
-    PL_TRY(pl_audit_open_vault(&r, hsm, vault, &PL_AUDIT_OPTIONS(.patience_s = PATIENCE_S)));
+    PL_TRY(
+        pl_audit_open_vault(&r, hsm, vault, &(struct pl_audit_options){.patience_s = PATIENCE_S}));
     PL_TRY(pl_audit_seek(r, 0, x.head.from, x.head.checkpoint.size, x.head.checkpoint.root.v));
     PL_TRY(read_entries(&x, r));
     if (all.n && x.is_waiting && !x.head.entries)

@@ -74,7 +74,7 @@ pl_err pl_audit_open(struct pl_audit_reader **out, struct pl_admin *admin,
     *out = NULL;
     PL_REQUIRE(r, NO_MEMORY);
     r->admin = admin;
-    PL_TRY(pl_hsm_copy_sized(&r->options, sizeof(r->options), options));
+    r->options = PL_OR_DEFAULTS(options);
     PL_TRY(pl_admin_begin(admin));
     PL_TRY(pl_admin_leave(admin, prepare(r)));
     *out = r;
@@ -479,7 +479,7 @@ pl_err pl_audit_open_vault(struct pl_audit_reader **out, struct pl_hsm *hsm,
     r->admin = admin;
     r->all_keys = true;
     r->vault[0] = (struct pl_audit_vault){.place = *vault, .prefix = "/v1"};
-    PL_TRY(pl_hsm_copy_sized(&r->options, sizeof(r->options), options));
+    r->options = PL_OR_DEFAULTS(options);
     *out = r;
     r = NULL;
     return PL_OK;

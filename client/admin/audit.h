@@ -1,11 +1,11 @@
-/* What the files behind pleiad/audit.h share. */
+/* What the files behind private/audit.h share. */
 #ifndef PL_CLIENT_ADMIN_AUDIT_H
 #define PL_CLIENT_ADMIN_AUDIT_H
 
 #include "client/admin/admin.h"
 #include "client/vault_list/list.h"
 #include "ledger/chained.h"
-#include "pleiad/audit.h"
+#include "private/audit.h"
 
 struct pl_audit_vault {
     struct pl_place place;

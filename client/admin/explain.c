@@ -85,10 +85,8 @@ pl_err pl_admin_explain(struct pl_admin *admin, const struct pl_admin_question *
                         const struct pl_admin_options *options)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
-    struct pl_admin_question q;
-    struct pl_admin_options o;
-    PL_TRY(pl_hsm_copy_sized(&q, sizeof(q), question));
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    struct pl_admin_question q = PL_OR_DEFAULTS(question);
+    struct pl_admin_options o = PL_OR_DEFAULTS(options);
     pl_wr_bytes(&document, pl_span_of(q.document)); /* it may belong to the plan, which ends now */
     PL_TRY(pl_wr_end(&document));
     PL_TRY(pl_admin_begin(admin));

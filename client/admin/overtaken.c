@@ -5,7 +5,7 @@
 #include "client/admin/overtaken.h"
 #include "client/approvals/approval.h"
 #include "client/vault_list/team.h"
-#include "pleiad/changes.h"
+#include "private/changes.h"
 #include "policy/change.h"
 #include "private/cleanup.h"
 

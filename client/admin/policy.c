@@ -390,8 +390,7 @@ pl_err pl_admin_plan_document(struct pl_admin *a, struct pl_span document)
 
 pl_err pl_admin_plan_policy(struct pl_admin *admin, const struct pl_policy_spec *spec)
 {
-    struct pl_policy_spec s;
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    struct pl_policy_spec s = PL_OR_DEFAULTS(spec);
     PL_TRY(pl_admin_begin(admin));
     return pl_admin_leave(admin, plan_policy(admin, &s));
 }
@@ -425,9 +424,8 @@ static pl_err reach_other_copies(struct pl_warning *out, struct pl_admin *a, pl_
 
 pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *options)
 {
-    struct pl_admin_options o;
+    struct pl_admin_options o = PL_OR_DEFAULTS(options);
     struct pl_warning warning = {0};
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     /* A retirement is recorded first, because its repetition no longer finds the profile. */

@@ -204,10 +204,9 @@ static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *
 
 pl_err pl_admin_stage(struct pl_admin *admin, const struct pl_stage_spec *spec, char out_id[65])
 {
-    struct pl_stage_spec s;
+    struct pl_stage_spec s = PL_OR_DEFAULTS(spec);
     if (out_id)
         out_id[0] = '\0';
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(pl_admin_begin(admin));
     return pl_admin_leave(admin, stage(admin, &s, out_id));
 }

@@ -5,7 +5,7 @@
 #include "client/shares/resharer.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 #include "private/repairers.h"
 
 /* A vault whose policy is to change, or NULL. */

@@ -45,9 +45,8 @@ pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *sp
                         struct pl_approval **out)
 {
     char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
-    struct pl_request_spec s;
+    struct pl_request_spec s = PL_OR_DEFAULTS(spec);
     *out = NULL;
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(pl_admin_enter(admin));
     PL_TRY(pl_admin_leave(admin, request(&json, admin, &s)));
     PL_ASSERT(json);

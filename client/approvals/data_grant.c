@@ -159,10 +159,9 @@ static pl_err check_usable(const struct pl_policy *p)
 pl_err pl_data_grant_draft(struct pl_hsm_result **out, const struct pl_data_grant_spec *spec)
 {
     struct pl_data_grant draft PL_CLEANUP(pl_data_grant_free) = {0};
-    struct pl_data_grant_spec s;
+    struct pl_data_grant_spec s = PL_OR_DEFAULTS(spec);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(s.previous.n ? draft_next(&draft, &s) : draft_first(&draft, &s));
     PL_TRY(s.policy.n ? check_usable(draft.policy) : PL_OK);
     return deliver(out, &draft);

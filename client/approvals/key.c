@@ -4,9 +4,9 @@
 #include "client/store/store.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "pleiad/access.h"
-#include "pleiad/team.h"
+#include "private/access.h"
 #include "private/requests.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <string.h>

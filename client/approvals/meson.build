@@ -1,4 +1,4 @@
-# Describing and signing approvals, rosters and data grants: include/pleiad/{approval,data_owner}.h.
+# Describing and signing approvals, rosters and data grants: include/private/{approval,data_owner}.h.
 client_sources += files('approval.c', 'consent.c', 'data_grant.c', 'describe.c', 'key.c', 'logins_warnings.c', 'pins.c', 'providers.c',
   'enrolment.c', 'repairers.c', 'roster_logins.c', 'roster_whole.c',
   'roster_applications.c', 'roster_builds.c', 'roster_customers.c', 'roster_difference.c', 'roster_holds.c', 'roster_losses.c', 'roster_paths.c', 'roster_request.c',

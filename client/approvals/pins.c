@@ -3,7 +3,7 @@
  * a pin, so it is the signers of those requests who check that the new holders have one. */
 #include "client/inventory/health.h"
 #include "client/approvals/approval.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "policy/params.h"
 #include "private/inventory.h"
 #include "vault/version_limits.h"

@@ -8,8 +8,8 @@
 #include "client/inventory/owners.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/restore.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* A backup's folder, which pleiad/backup.h describes:
+/* A backup's folder, which private/backup.h describes:
  *
  *     backup.json          a backup_manifest, whose digest each vault has signed
  *     rosters.TEAM.json, configs/ROOT.json and the roots of trust, as in a member's folder
@@ -15,7 +15,7 @@
 
 #include "client/inventory/saved.h"
 #include "client/team/team.h"
-#include "pleiad/backup.h"
+#include "private/backup.h"
 #include "policy/backup/backup.h"
 
 #include <dirent.h>

@@ -299,7 +299,7 @@ void pl_backup_list_free(struct pl_backup_list *list)
 pl_err pl_backup_order_read(struct pl_backup_order *out, const struct pl_backup_order *given)
 {
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(out, sizeof(*out), given));
+    *out = PL_OR_DEFAULTS(given);
     PL_REQUIRE(out->folder && *out->folder, CALL_ARGUMENT);
     return PL_OK;
 }

@@ -6,8 +6,8 @@
 #include "client/records/kinds/naming.h"
 #include "client/store/kv_names.h"
 #include "platform/name.h"
-#include "pleiad/team.h"
 #include "private/aftermath.h"
+#include "private/team.h"
 
 #include <stdlib.h>
 #include <string.h>

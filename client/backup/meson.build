@@ -1,4 +1,4 @@
-# Taking, rehearsing and restoring backups: include/pleiad/{backup,restore}.h.
+# Taking, rehearsing and restoring backups: include/private/{backup,restore}.h.
 client_sources += files('archive_retention.c', 'choose.c', 'fetch.c', 'file.c', 'folder.c', 'index.c', 'later.c', 'ledger.c',
   'rehearse.c', 'restore.c',
   'restore_entries.c', 'restore_folder.c', 'restore_report.c', 'restored.c', 'retention.c', 'review.c', 'take.c', 'unrecorded.c')

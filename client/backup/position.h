@@ -6,7 +6,7 @@
 #ifndef PL_CLIENT_BACKUP_POSITION_H
 #define PL_CLIENT_BACKUP_POSITION_H
 
-#include "pleiad/backup.h"
+#include "private/backup.h"
 #include "policy/team/roster.h"
 
 struct pl_position {

@@ -221,8 +221,8 @@ pl_err pl_hsm_follow_disks(struct pl_hsm *hsm)
     struct pl_run run PL_CLEANUP(pl_run_end);
     struct pl_restored vault[PL_VAULTS_MAX];
     pl_err failure = PL_OK;
-    struct pl_review_order order =
-        PL_REVIEW_ORDER(.vault = vault, .report = keep_temporary_failure, .arg = &failure);
+    struct pl_review_order order = {
+        .vault = vault, .report = keep_temporary_failure, .arg = &failure};
     pl_run_begin(&run, hsm);
     PL_TRY(pl_backup_restored(hsm, false, vault, &order.vaults));
     PL_TRY(pl_review_disks(&run, NULL, &order));

@@ -6,7 +6,7 @@
 #include "client/custody/custody.h"
 #include "client/records/kinds/followers.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -435,8 +435,8 @@ pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm, struct p
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_REQUIRE(hsm->folder && pl_register_exists(hsm), TEAM_FOLDER);
     PL_TRY(pl_losses_parse(&claimed, pl_span_of(report)));
-    pl_err e =
-        pl_review_as_signer(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &f), &claimed.m);
+    pl_err e = pl_review_as_signer(hsm, (struct pl_review_order){.report = show_change, .arg = &f},
+                                   &claimed.m);
     if (e == PL_OK)
         e = add_own_losses(&f.lines, hsm, &claimed.m);
     if (e == PL_OK && claimed.m.serial > pl_anchor_roster(hsm->anchor)->m.serial)

@@ -4,7 +4,7 @@
 
 #include "client/inventory/health.h"
 #include "client/records/kinds/losses.h"
-#include "pleiad/backup.h"
+#include "private/backup.h"
 
 /* ---- restore_report.c ------------------------------------------------------------------------ */
 

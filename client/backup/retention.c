@@ -422,7 +422,7 @@ pl_err pl_backup_make_room(const struct pl_backup_order *order, struct pl_hsm *h
     struct pl_good_backup good;
     int64_t now_s;
     PL_TRY(pl_backup_newest(&good, order->folder));
-    PL_TRY(pl_backup_verify(&PL_BACKUP_ORDER(.folder = good.path)));
+    PL_TRY(pl_backup_verify(&(struct pl_backup_order){.folder = good.path}));
     PL_TRY(pl_backup_agreed_time(&now_s, hsm, roster));
     return prune(order, hsm, roster, good.path, true, now_s);
 }

@@ -739,7 +739,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     pl_run_begin(&r.run, hsm);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    r.order = PL_OR_DEFAULTS(order);
     if (r.order.losses)
         *r.order.losses = NULL;
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);

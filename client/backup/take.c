@@ -270,7 +270,7 @@ static pl_err check(struct taking *t)
     PL_TRY(is_indexed(d) ? pl_index_write(&d->index, &set, d->hsm) : PL_OK);
     if (t->order.rehearse)
         PL_TRY(pl_backup_rehearse_set(&(struct pl_rehearsed){0}, d->vaults, d->hsm, &set,
-                                      &PL_BACKUP_ORDER(.report = on_rehearsed, .arg = t)));
+                                      &(struct pl_backup_order){.report = on_rehearsed, .arg = t}));
     PL_TRY(remove_faulty(t));
     PL_TRY(is_indexed(d) ? pl_index_write_secrets(&d->index, &set, d->hsm) : PL_OK);
     return is_indexed(d) ? pl_index_write_ledger(&d->index, &set, d->hsm) : PL_OK;

@@ -5,7 +5,7 @@
 #include "client/holds/numbered.h"
 #include "client/hsm/round.h"
 #include "client/backup/backup.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 struct pl_copy;
 struct pl_health;

@@ -1,6 +1,6 @@
 #include "client/base/behalf.h"
 #include "api/api.h"
-#include "pleiad/logins.h"
+#include "private/logins.h"
 
 static thread_local char current[PL_LIMIT_ON_BEHALF_BYTES + 1];
 

@@ -6,9 +6,9 @@
 #include "client/text.h"
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/key.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/key.h"
 
 static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
 
@@ -49,8 +49,11 @@ pl_err pl_explain_at(pl_err e, const char *subject);
 
 /* Starts a public function: clears the thread's failure. */
 void pl_hsm_enter(void);
-/* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
- * has no size or sets members that this library does not know. */
+/* The struct that `p` points to, or one with all defaults if `p` is NULL. */
+#define PL_OR_DEFAULTS(p) ((p) ? *(p) : (typeof_unqual(*(p))){})
+
+/* Copies a size-prefixed struct of pleiad/sdk.h, which may be NULL, older or newer. CALL_ARGUMENT
+ * when it has no size or sets members that this library does not know. */
 PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
 
 static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }

@@ -397,10 +397,9 @@ pl_err pl_import_key_read(struct pl_import_key **out, const char *type, struct p
                           const struct pl_import_options *options)
 {
     struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
-    struct pl_import_options o;
+    struct pl_import_options o = PL_OR_DEFAULTS(options);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     PL_TRY(pl_material_new(&key, type));
     PL_TRY(read_file(key, pl_span_of(file), &o));
     *out = key;

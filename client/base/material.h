@@ -6,7 +6,7 @@
 #include "crypto/rsa.h"
 #include "key/type.h"
 #include "platform/input/input.h"
-#include "pleiad/import.h"
+#include "private/import.h"
 
 enum { PL_XPRV_BYTES = 78, PL_LEFT_OUT_BYTES = 400 };
 

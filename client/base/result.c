@@ -1,6 +1,6 @@
 /* Results, error details, and structs that callers fill. */
 #include "client/base/common.h"
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 
 #include <stdarg.h>
 #include <stdio.h>

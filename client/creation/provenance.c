@@ -9,7 +9,7 @@
 #include "client/inventory/lost.h"
 #include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "policy/change.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* A custodian inside the library. pleiad/custodian.h describes it. */
+/* A custodian inside the library. private/custodian.h describes it. */
 #ifndef PL_CLIENT_CUSTODIANS_CUSTODIAN_H
 #define PL_CLIENT_CUSTODIANS_CUSTODIAN_H
 
 #include "client/team/team.h"
-#include "pleiad/custodian.h"
+#include "private/custodian.h"
 #include "policy/backup/unlock.h"
 
 struct pl_custodian {

@@ -1,2 +1,2 @@
-# Opening locked vaults: include/pleiad/{custodian,unlock}.h.
+# Opening locked vaults: include/private/{custodian,unlock}.h.
 client_sources += files('custodian.c', 'drill.c', 'recover.c', 'status.c')

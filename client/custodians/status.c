@@ -137,8 +137,7 @@ pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
     const struct pl_api_team_vault *vault = pl_roster_vault(roster, vault_id);
     struct pl_unlock_view *view PL_CLEANUP(pl_unlock_view_cleanup) = calloc(1, sizeof(*view));
     pl_hsm_enter();
-    PL_REQUIRE(out->size >= sizeof(*out), CALL_ARGUMENT);
-    *out = (struct pl_unlock_info){.size = out->size};
+    *out = (struct pl_unlock_info){};
     PL_REQUIRE(view, NO_MEMORY);
     PL_REQUIRE(vault, UNLOCK_UNLISTED);
     PL_TRY(pl_unlock_look(view, team->app, vault));

@@ -1,9 +1,9 @@
-/* Locked vaults inside the library. pleiad/unlock.h describes them. */
+/* Locked vaults inside the library. private/unlock.h describes them. */
 #ifndef PL_CLIENT_CUSTODIANS_UNLOCK_H
 #define PL_CLIENT_CUSTODIANS_UNLOCK_H
 
 #include "client/team/team.h"
-#include "pleiad/unlock.h"
+#include "private/unlock.h"
 #include "policy/backup/unlock.h"
 
 /* GET, or with a body POST, to a server that is NOT authenticated. Appends the answer to `out`. A

@@ -3,8 +3,8 @@
  * holder shows. */
 #include "client/base/behalf.h"
 #include "client/custody/custody.h"
-#include "pleiad/access.h"
-#include "pleiad/logins.h"
+#include "private/access.h"
+#include "private/logins.h"
 
 #include <stdio.h>
 

@@ -18,7 +18,7 @@
 #include "client/records/kinds/wanted.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
-#include "pleiad/replicas.h"
+#include "private/replicas.h"
 
 enum { PL_KEY_VERSIONS_MAX = 1024, PL_CUSTODY_PATIENCE_MS = 3000 };
 

@@ -4,7 +4,7 @@
 #include "client/shares/tracking.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
-#include "pleiad/changes.h"
+#include "private/changes.h"
 #include "private/inventory.h"
 
 #include <string.h>

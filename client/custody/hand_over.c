@@ -22,7 +22,7 @@ static pl_err mover_init(struct mover *m, struct pl_hsm *hsm,
     const struct pl_hand_over_order *o = &m->o;
     pl_run_begin(&m->run, hsm);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&m->o, sizeof(m->o), order));
+    m->o = PL_OR_DEFAULTS(order);
     PL_REQUIRE((unsigned)o->action <= PL_HAND_OVER_DESTROY_SOURCE, CALL_ARGUMENT);
     PL_TRY(pl_require_id_prefixes((const char *[]){o->from, o->to}, 2));
     m->target = pl_find_place(m->run.place, m->run.places, o->to);
@@ -162,16 +162,20 @@ static pl_err confirm(struct pl_custody *c)
 
 static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
 {
-    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
-                              .approval = o->approval, .approvals = o->approvals,
-                              .life_s = o->life_s);
+    return (struct pl_threshold_order){.replace = &o->from,
+                                       .replaced = 1,
+                                       .add = &o->to,
+                                       .added = 1,
+                                       .approval = o->approval,
+                                       .approvals = o->approvals,
+                                       .life_s = o->life_s};
 }
 
 /* A member's share does not travel; the members deal the target a new one. */
 static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
 {
     const struct pl_threshold_order order = as_reshare(&m->o);
-    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
+    struct pl_threshold_outcome outcome = {};
     struct pl_run *run = c->run;
     const char *key = c->order.key;
     pl_custody_close(c);
@@ -321,13 +325,6 @@ pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm, const 
     *out = PL_HANDED_OVER_ABSENT;
     PL_TRY(mover_init(&m, hsm, order));
     return run_key(out, &m, name_or_path);
-}
-
-pl_err pl_hsm_hand_over(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,
-                        const char *from, const char *to)
-{
-    return pl_hsm_hand_over_key(out, hsm, name_or_path,
-                                &PL_HAND_OVER_ORDER(.from = from, .to = to));
 }
 
 /* After these errors every further key would wait for its deadline, or be frozen for nothing. */

@@ -3,7 +3,7 @@
 #include "client/hsm/attempts.h"
 #include "client/hsm/verdict.h"
 #include "client/split.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/hsm/verdict.h"
 #include "client/vault_list/team.h"
-#include "pleiad/replicas.h"
+#include "private/replicas.h"
 
 #include <string.h>
 
@@ -117,7 +117,7 @@ static pl_err begin(struct replication *r, struct pl_hsm *hsm, const char *key,
     const struct pl_replicate_order *o = &r->order;
     pl_run_begin(&r->run, hsm);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&r->order, sizeof(r->order), given));
+    r->order = PL_OR_DEFAULTS(given);
     PL_TRY(check_order(hsm, o));
     const struct pl_custody_order order = {.key = key,
                                            .mode = mode,

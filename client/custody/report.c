@@ -1,6 +1,6 @@
-/* The report that a server's thread gets of its creations and rotations; see pleiad/access.h. */
+/* The report that a server's thread gets of its creations and rotations; see private/access.h. */
 #include "client/custody/custody.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 
 #include <string.h>
 

@@ -8,8 +8,8 @@
 #include "client/hsm/hsm.h"
 #include "client/hsm/verdict.h"
 #include "client/store/kv_names.h"
-#include "pleiad/vault_list.h"
 #include "private/places.h"
+#include "private/vault_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -532,7 +532,8 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
 {
     struct pl_reshare *r = &m->r;
     bool lost = false;
-    r->o = PL_RESHARE_ORDER(.anchor = c->run->anchor, .place = m->place, .replace = m->replace);
+    r->o = (struct pl_reshare_order){
+        .anchor = c->run->anchor, .place = m->place, .replace = m->replace};
     /* No other command can reshare a KV value, so a refusal would leave it short of shares. */
     r->keeps_apart = pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_OTHER;
     PL_EACH_COPY(copy, &c->plan) {
@@ -674,7 +675,7 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
 {
     static const uint8_t unbound[32];
     struct pl_reshare *r = &m->r;
-    PL_TRY(pl_hsm_copy_sized(&r->o, sizeof(r->o), given));
+    r->o = PL_OR_DEFAULTS(given);
     PL_REQUIRE(r->o.anchor, ANCHOR_FORM);
     PL_REQUIRE(r->o.descriptor, CALL_ARGUMENT);
     PL_TRY(pl_require_id_prefixes(r->o.replace, r->o.replaced));
@@ -701,7 +702,6 @@ static pl_err run(pl_err (*step)(struct pl_reshare *), struct pl_app *app,
                   const struct pl_reshare_order *order, struct pl_reshare_outcome *out,
                   struct pl_report *report)
 {
-    PL_REQUIRE(out->size >= sizeof(out->size), CALL_ARGUMENT);
     struct command *m = calloc(1, sizeof(*m));
     PL_REQUIRE(m, NO_MEMORY);
     struct pl_reshare *r = &m->r;
@@ -713,11 +713,10 @@ static pl_err run(pl_err (*step)(struct pl_reshare *), struct pl_app *app,
         e = step(r);
     if (e != PL_OK && !app->detail[0])
         pl_app_say(app, pl_hsm_detail(), "");
-    r->outcome.size = out->size;
     r->outcome.generation = m->c.stored.d.m.generation;
     r->outcome.k = (unsigned)m->c.stored.d.m.k;
     r->outcome.n = (unsigned)m->c.stored.d.m.n;
-    memcpy(out, &r->outcome, out->size < sizeof(*out) ? out->size : sizeof(*out));
+    *out = r->outcome;
     if (report)
         *report = r->report;
     pl_custody_close(&m->c);

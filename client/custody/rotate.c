@@ -5,7 +5,7 @@
 #include "client/hsm/verdict.h"
 #include "client/records/kinds/kv_entry.h"
 #include "platform/retry.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/rotation.h"
 
 #include <stdio.h>

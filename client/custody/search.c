@@ -10,7 +10,7 @@
 #include "client/split.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "client/records/kinds/kv_entry.h"
 #include "client/vault_list/team.h"
 #include "policy/backup/backup.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 #include <string.h>
 

@@ -65,16 +65,12 @@ static pl_err reshare_under_newest_roster(struct pl_threshold_outcome *out, stru
 pl_err pl_hsm_key_reshare(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
                           const char *name_or_path, const struct pl_threshold_order *order)
 {
-    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
-    struct pl_threshold_order o;
+    struct pl_threshold_outcome outcome = {};
+    struct pl_threshold_order o = PL_OR_DEFAULTS(order);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), order));
-    PL_REQUIRE(!out || out->size >= sizeof(out->size), CALL_ARGUMENT);
     const pl_err e = reshare_under_newest_roster(&outcome, hsm, name_or_path, &o);
-    if (out) {
-        outcome.size = out->size;
-        memcpy(out, &outcome, out->size < sizeof(outcome) ? out->size : sizeof(outcome));
-    }
+    if (out)
+        *out = outcome;
     return e;
 }
 
@@ -83,11 +79,10 @@ pl_err pl_hsm_key_reshare_request(struct pl_hsm_result **out, struct pl_hsm *hsm
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
-    struct pl_threshold_order o;
+    struct pl_threshold_order o = PL_OR_DEFAULTS(order);
     *out = NULL;
     pl_run_begin(&run, hsm);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), order));
     PL_TRY(open_key(&c, &run, name_or_path, &o, PL_CUSTODY_READING));
     return pl_members_request(out, &c, &o);
 }

@@ -3,7 +3,7 @@
 #include "base/message.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "policy/params.h"
 #include "policy/transfer.h"
 

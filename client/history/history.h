@@ -4,8 +4,8 @@
 
 #include "client/base/common.h"
 #include "platform/input/input.h"
-#include "pleiad/team.h"
 #include "private/history.h"
+#include "private/team.h"
 
 #include <stdlib.h>
 

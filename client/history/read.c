@@ -305,7 +305,8 @@ static pl_err open_source(struct reading *r)
     s->generation = pl_admin_key(r->admin)->generation;
     memcpy(s->key_id, pl_admin_key(r->admin)->key_id, sizeof(s->key_id));
     pl_history_name_generation(r->name, s->name, pl_admin_key(r->admin), s->retired);
-    return pl_audit_open(&r->reader, r->admin, &PL_AUDIT_OPTIONS(.patience_s = patience_s));
+    return pl_audit_open(&r->reader, r->admin,
+                         &(struct pl_audit_options){.patience_s = patience_s});
 }
 
 static pl_err read_source(struct pl_history *h, struct pl_history_source *source)
@@ -389,8 +390,8 @@ static pl_err read_whole_log(struct pl_history *h, const struct pl_place *place)
     struct pl_history_vault *v = vault_of(h, place->vault_id);
     const unsigned patience_s = h->order.patience_s;
     struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
-    PL_TRY(
-        pl_audit_open_vault(&reader, h->hsm, place, &PL_AUDIT_OPTIONS(.patience_s = patience_s)));
+    PL_TRY(pl_audit_open_vault(&reader, h->hsm, place,
+                               &(struct pl_audit_options){.patience_s = patience_s}));
     w.log = log_of(reader->vault);
     const pl_err why = pl_audit_read(reader, 0, take_any, &w);
     PL_TRY(w.fatal);

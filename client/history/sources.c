@@ -1,9 +1,9 @@
 /* The keys whose logs make up a history. */
 #include "client/history/history.h"
 #include "client/store/store.h"
-#include "pleiad/mounts.h"
 #include "private/cleanup.h"
 #include "private/customers.h"
+#include "private/mounts.h"
 #include "private/secrets.h"
 
 #include <fnmatch.h>

@@ -492,7 +492,8 @@ pl_err pl_history_find_profile(struct pl_wr *out, struct pl_hsm *hsm, const stru
     struct search s = {out, c, build};
     for (size_t i = 0; !out->n && (place = pl_hsm_vault_at(hsm, i)); i++)
         (void)!pl_audit_read_vault(&archived_s, hsm, place,
-                                   &PL_AUDIT_OPTIONS(.patience_s = PATIENCE_S), search_entry, &s);
+                                   &(struct pl_audit_options){.patience_s = PATIENCE_S},
+                                   search_entry, &s);
     if (out->n)
         return pl_wr_end(out);
     return pl_hsm_explain(PL_FAIL(STAGED_NONE),

@@ -1,7 +1,7 @@
 #include "client/hsm/attempts.h"
 #include "client/base/common.h"
 #include "client/hsm/silence.h"
-#include "pleiad/vault_list.h"
+#include "private/vault_list.h"
 
 #include <string.h>
 

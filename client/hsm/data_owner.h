@@ -5,7 +5,7 @@
 #define PL_CLIENT_HSM_DATA_OWNER_H
 
 #include "client/hsm/hsm.h"
-#include "pleiad/data_owner.h"
+#include "private/data_owner.h"
 #include "policy/data_owner.h"
 
 struct pl_owned_key {

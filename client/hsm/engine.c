@@ -3,7 +3,7 @@
 #include "client/base/behalf.h"
 #include "client/base/whole_item.h"
 #include "client/hsm/pool.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -342,8 +342,7 @@ pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, const char 
                               const struct pl_vault_list *previous)
 {
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
-    struct pl_vault_list_spec spec;
-    PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
+    struct pl_vault_list_spec spec = PL_OR_DEFAULTS(given);
     if (spec.vault_profiles == 0) {
         PL_TRY(read_profiles(&profiles, app, folder, previous));
         spec.vault_profile = profiles.text;
@@ -358,11 +357,10 @@ pl_err pl_vault_list_sign_folder(char **out_json, struct pl_app *app, const char
     struct pl_vault_list *previous PL_CLEANUP(pl_vault_list_free) = NULL;
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     struct pl_place place[PL_VAULTS_MAX];
-    struct pl_vault_list_spec spec;
+    struct pl_vault_list_spec spec = PL_OR_DEFAULTS(given);
     struct pl_pub owner;
     char path[PL_HSM_PATH_SIZE];
     *out_json = NULL;
-    PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     PL_TRY(pl_hsm_join(path, folder, "/vaults"));
     PL_TRY(app->owner ? pl_any_public(app->crypto, &owner, app->owner) : PL_OK);
     PL_TRY(read_list(&previous, app, app->owner ? &owner : NULL, folder));

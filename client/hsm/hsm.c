@@ -2,10 +2,10 @@
 #include "client/hsm/pool.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/team.h"
-#include "pleiad/data_owner.h"
-#include "pleiad/signer.h"
-#include "pleiad/vault_list.h"
+#include "private/data_owner.h"
 #include "private/folder.h"
+#include "private/signer.h"
+#include "private/vault_list.h"
 
 #include <libgen.h>
 #include <stdlib.h>
@@ -79,11 +79,12 @@ static void close_borrower(struct pl_app *app)
     pl_app_close(app);
 }
 
-static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config,
+                        const struct pl_signing_key *root_key)
 {
     char owner[PL_HSM_PATH_SIZE];
     struct pl_app_config cfg = config->app ? *config->app : (struct pl_app_config){0};
-    if (config->as_owner && !cfg.owner_key && !config->owner) {
+    if (config->as_owner && !cfg.owner_key && !root_key) {
         if (!hsm->folder)
             return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "as_owner needs a folder or owner_key");
         PL_TRY(pl_folder_key_name(owner, hsm->folder));
@@ -92,7 +93,7 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
         else if (!cfg.client_key)
             cfg.client_key = owner;
     }
-    cfg.no_tee |= config->as_owner || config->owner;
+    cfg.no_tee |= config->as_owner || root_key;
     PL_TRY(open_app(&hsm->app, &cfg, hsm->folder));
     cfg.no_tee = true;
     cfg.must_attest = false;
@@ -100,11 +101,11 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     PL_TRY(open_spare_apps(hsm, &cfg, config->parallel_values));
     hsm->app->give_up = config->give_up;
     hsm->app->give_up_arg = config->give_up_arg;
-    if (!config->owner)
+    if (!root_key)
         return PL_OK;
-    PL_TRY(pl_hsm_explain(pl_app_set_owner(hsm->app, config->owner),
-                          "`owner` must be a P-256 key, and excludes `owner_key`"));
-    return pl_app_set_owner(hsm->io_app, config->owner);
+    PL_TRY(pl_hsm_explain(pl_app_set_owner(hsm->app, root_key),
+                          "the owner's key must be a P-256 key, and excludes `owner_key`"));
+    return pl_app_set_owner(hsm->io_app, root_key);
 }
 
 static pl_err read_anchor_text(struct pl_hsm *hsm, const char *path, bool must_be_measured)
@@ -165,7 +166,8 @@ static pl_err open_view(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     return pl_hsm_read_view(hsm);
 }
 
-static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
+static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given,
+                       const struct pl_signing_key *owner)
 {
     struct pl_hsm_config config;
     PL_TRY(pl_hsm_copy_sized(&config, sizeof(config), given));
@@ -178,7 +180,7 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
     hsm->patience_ms = config.patience_ms;
     hsm->records = pl_recent_new(RECENT_RECORDS_BYTES);
     PL_REQUIRE(hsm->records, NO_MEMORY);
-    PL_TRY(open_apps(hsm, &config));
+    PL_TRY(open_apps(hsm, &config, owner));
     PL_TRY(open_view(hsm, &config));
     return pl_engine_start(&hsm->engine, hsm,
                            config.connections ? config.connections : CONNECTIONS);
@@ -186,12 +188,18 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
 
 pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config)
 {
+    return pl_hsm_open_as(out, config, NULL);
+}
+
+pl_err pl_hsm_open_as(struct pl_hsm **out, const struct pl_hsm_config *config,
+                      const struct pl_signing_key *owner)
+{
     *out = NULL;
     pl_hsm_enter();
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = calloc(1, sizeof(*hsm));
     PL_REQUIRE(hsm, NO_MEMORY);
     hsm->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
-    PL_TRY(open_hsm(hsm, config));
+    PL_TRY(open_hsm(hsm, config, owner));
     *out = hsm;
     hsm = NULL;
     return PL_OK;

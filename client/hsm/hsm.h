@@ -1,4 +1,4 @@
-/* What the files behind include/pleiad/key.h share. */
+/* What the files behind include/private/key.h share. */
 #ifndef PL_CLIENT_HSM_HSM_H
 #define PL_CLIENT_HSM_HSM_H
 
@@ -6,7 +6,7 @@
 #include "client/base/recent.h"
 #include "client/hsm/engine.h"
 #include "client/store/store.h"
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 
 #include <pthread.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 #include "client/hsm/silence.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -70,11 +70,10 @@ pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
     struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
-    struct pl_key_file_options o;
+    struct pl_key_file_options o = PL_OR_DEFAULTS(options);
     if (out)
         *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     PL_REQUIRE(path, CALL_ARGUMENT);
     if (!pl_signing_key_names_file(path))
         return pl_identity_refuse(PL_FAIL(FILE_KIND), "the new key",

@@ -30,7 +30,7 @@ pl_err pl_identity_refuse(pl_err e, const char *name, const char *cause)
 static pl_err read_either(struct pl_import_key **out, struct pl_span file,
                           struct pl_bytes passphrase)
 {
-    const struct pl_import_options o = PL_IMPORT_OPTIONS(.passphrase = passphrase);
+    const struct pl_import_options o = {.passphrase = passphrase};
     const struct pl_bytes bytes = {file.p, file.n};
     const pl_err e = pl_import_key_read(out, "p256", bytes, &o);
     return pl_err_code(e) == PL_E_IMPORT_KEY_TYPE ? pl_import_key_read(out, "ed25519", bytes, &o)

@@ -24,11 +24,6 @@ const struct pl_priv *pl_signing_priv(const struct pl_signing_key *key) { return
 
 const uint8_t *pl_signing_key_sha256(const struct pl_signing_key *key) { return key->sha256; }
 
-struct pl_bytes pl_signing_key_spki(const struct pl_signing_key *key)
-{
-    return (struct pl_bytes){key->spki, key->spki_n};
-}
-
 /* ---- Sharing --------------------------------------------------------------------------------- */
 
 /* A child process does not inherit locked memory. A holder that has failed may need a new session.
@@ -108,16 +103,6 @@ static pl_err sign_at_holder(void *arg, uint8_t out[static 64], struct pl_span m
     key->failed = e != PL_OK;
     PL_TRY(e);
     return pl_pub_verify(c, &key->signer.pub, message, out);
-}
-
-pl_err pl_signing_key_sign(const struct pl_signing_key *key, struct pl_bytes message,
-                           uint8_t signature[64])
-{
-    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    pl_hsm_enter();
-    PL_REQUIRE(key, CALL_ARGUMENT);
-    PL_TRY(pl_crypto_new(&c));
-    return pl_any_sign(c, signature, priv_of(key), pl_span_of(message));
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */

@@ -1,4 +1,4 @@
-# The private keys of people and jobs: include/pleiad/signer.h.
+# The private keys of people and jobs: include/private/signer.h.
 client_sources += files('any_key.c', 'chain.c', 'create.c', 'file.c', 'key.c', 'public.c', 'ssh_agent.c', 'token.c',
   'token_key.c', 'token_uri.c', 'token_wrap.c')
 # Of p11-kit only its header is used.

@@ -5,7 +5,7 @@
 #include "crypto/crypto.h"
 #include "platform/platform.h"
 #include "platform/tls/tls.h"
-#include "pleiad/signer.h"
+#include "private/signer.h"
 
 #include <sys/types.h>
 

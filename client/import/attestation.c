@@ -548,10 +548,9 @@ pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
                              const struct pl_attestation_options *options)
 {
     struct attestations all PL_CLEANUP(free_attestations) = {0};
-    struct pl_attestation_options o;
+    struct pl_attestation_options o = PL_OR_DEFAULTS(options);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     PL_TRY(read_file(&all, attestation));
     PL_TRY(all.joint ? verify_members(&all, app, &o) : verify_one(all.of, false, app, &o));
     PL_TRY(check_requirements(all.of, &o));

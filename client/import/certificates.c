@@ -3,7 +3,7 @@
 #include "client/hsm/hsm.h"
 #include "client/records/sync/sync.h"
 #include "client/store/store.h"
-#include "pleiad/import.h"
+#include "private/import.h"
 
 #include <openssl/err.h>
 #include <openssl/x509.h>

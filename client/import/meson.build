@@ -1,2 +1,2 @@
-# Importing keys and attesting them: include/pleiad/import.h.
+# Importing keys and attesting them: include/private/import.h.
 client_sources += files('attestation.c', 'certificates.c', 'import.c', 'offline.c')

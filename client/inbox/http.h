@@ -3,7 +3,7 @@
 #define PL_CLIENT_INBOX_HTTP_H
 
 #include "client/hsm/hsm.h"
-#include "pleiad/inbox.h"
+#include "private/inbox.h"
 
 enum { PL_INBOX_URL_SIZE = 512 };
 

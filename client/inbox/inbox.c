@@ -75,10 +75,9 @@ static void inbox_free(struct pl_inbox *inbox)
 pl_err pl_inbox_post(struct pl_inbox **out, const struct pl_inbox_config *config,
                      const struct pl_approval *request)
 {
-    struct pl_inbox_config c;
+    struct pl_inbox_config c = PL_OR_DEFAULTS(config);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), config));
     PL_REQUIRE(request, CALL_ARGUMENT);
     struct pl_inbox *inbox = calloc(1, sizeof(*inbox));
     PL_REQUIRE(inbox, NO_MEMORY);

@@ -5,9 +5,9 @@
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
-#include "policy/backup/backup.h"
 #include "private/expiry.h"
+#include "policy/backup/backup.h"
+#include "private/team.h"
 #include "threshold/terms.h"
 #include "vault/map.h"
 

@@ -1,4 +1,4 @@
-/* Building the reports of pleiad/drill.h and pleiad/inventory.h. An inventory (take.c), a list of
+/* Building the reports of private/drill.h and private/inventory.h. An inventory (take.c), a list of
  * named keys (named.c) and the drill of one key collect what the vaults say in different ways. Then
  * copies.c assesses each copy, judge.c draws the conclusion for the item, and forecast.c asks the
  * plan what a repair would do. */
@@ -13,7 +13,7 @@
 #include "client/records/kinds/tracked.h"
 #include "client/records/kinds/wanted.h"
 #include "client/vault_list/agents.h"
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 
 /* The `maker` of what an application has recorded. No member's name has a space. */
 #define PL_MAKER_APPLICATION "its application"

@@ -6,7 +6,7 @@
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define PL_CLIENT_INVENTORY_LOST_H
 
 #include "client/inventory/health.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 enum { PL_LOST_HOSTS_SIZE = 320 };
 

@@ -1,4 +1,4 @@
-# What exists, and its health: include/pleiad/drill.h and inventory.h.
+# What exists, and its health: include/private/drill.h and inventory.h.
 client_sources += files('advice.c', 'aftermath.c', 'authorities.c', 'builds.c', 'cohorts.c', 'copies.c', 'customer_problems.c',
   'customers.c', 'deletions.c',
   'exposure.c', 'forecast.c', 'generations.c', 'groups.c', 'health.c', 'holdings.c', 'holds.c', 'hosts.c', 'json.c', 'judge.c', 'limits.c',

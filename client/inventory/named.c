@@ -17,7 +17,8 @@ pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm, unsigned dea
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     *out = NULL;
-    PL_TRY(pl_health_new_of_folder(&h, hsm, &PL_INVENTORY_ORDER(.deadline_ms = deadline_ms)));
+    PL_TRY(
+        pl_health_new_of_folder(&h, hsm, &(struct pl_inventory_order){.deadline_ms = deadline_ms}));
     PL_TRY(add_keys(h));
     const size_t holding = h->vaults; /* witnesses that hold no key are added after these */
     PL_TRY(pl_health_check_vaults(h));

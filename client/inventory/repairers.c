@@ -2,7 +2,7 @@
 #include "client/inventory/policies.h"
 #include "client/inventory/problem.h"
 #include "client/vault_list/team.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 
 struct pl_repair_terms pl_entry_repair_terms(const struct pl_health *h,
                                              const struct pl_health_entry *e,

@@ -4,7 +4,7 @@
 #define PL_CLIENT_INVENTORY_SAVED_H
 
 #include "client/inventory/health.h"
-#include "pleiad/backup.h"
+#include "private/backup.h"
 
 struct pl_value;
 struct pl_saved;

@@ -293,11 +293,10 @@ pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
                          const struct pl_inventory_order *given)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    struct pl_inventory_order order;
+    struct pl_inventory_order order = PL_OR_DEFAULTS(given);
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    PL_TRY(pl_hsm_copy_sized(&order, sizeof(order), given));
     PL_TRY(take_anew(&h, hsm, &order));
     PL_TRY(outlast_restart(&h, hsm, &order));
     pl_hsm_enter();

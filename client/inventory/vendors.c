@@ -211,7 +211,7 @@ struct pl_dominant_vendor pl_inventory_dominant_vendor(const struct pl_health *h
     return d;
 }
 
-static pl_err describe_key(struct pl_hsm_result **out, struct pl_hsm_key *key, bool always)
+pl_err pl_key_own_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -227,19 +227,9 @@ static pl_err describe_key(struct pl_hsm_result **out, struct pl_hsm_key *key, b
     PL_TRY(pl_health_new(&h, key->hsm, ASK_MS));
     PL_TRY(pl_entry_of(&e, h, &d));
     PL_TRY(pl_health_check_vaults(h));
-    if (!always && pl_inventory_dominant_vendor(h).name)
+    if (pl_inventory_dominant_vendor(h).name)
         return PL_OK;
     pl_wr_str(&text, pl_health_vendors(h, e));
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     return pl_result_of(out, &text, 0);
-}
-
-pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
-{
-    return describe_key(out, key, true);
-}
-
-pl_err pl_key_own_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
-{
-    return describe_key(out, key, false);
 }

@@ -29,8 +29,8 @@ pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key)
     PL_TRY(keeps_memos(&keeps, key->hsm));
     const struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
     PL_TRY(pl_admin_open_as(&admin, key->hsm, &order, key->path));
-    const pl_err e = pl_admin_change(admin, PL_HSM_DELETE,
-                                     &PL_ADMIN_OPTIONS(.client_key = true, .resume = true));
+    const pl_err e = pl_admin_change(
+        admin, PL_HSM_DELETE, &(struct pl_admin_options){.client_key = true, .resume = true});
     PL_TRY(pl_first_failure(e, pl_admin_report(admin)));
     const pl_err kept = keeps ? pl_deleted_keep(key->hsm, pl_wr_span(&admin->descriptor)) : PL_OK;
     /* Deleting keys is how a creator makes room, and its folder keeps the files too. */

@@ -1,4 +1,4 @@
-/* Approvals and changes of state, through the functions that split keys use too. */
+/* Requests for approval, through the functions that split keys use too. */
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
 #include "client/admin/admin.h"
@@ -140,22 +140,6 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
 }
 
 /* ---- State ----------------------------------------------------------------------------------- */
-
-pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
-                         const struct pl_hsm_options *options)
-{
-    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
-    struct pl_hsm_options o;
-    pl_hsm_enter();
-    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
-    const struct pl_recover_order order = pl_hsm_order(key, &o);
-    PL_TRY(pl_admin_open_as(&admin, key->hsm, &order, key->path));
-    const pl_err e = pl_admin_change(
-        admin, change,
-        &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals, .client_key = true));
-    return pl_first_failure(e, pl_admin_report(admin));
-}
 
 /* ---- Replicas -------------------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 #include "client/keys/open.h"
 #include "client/creation/first_replicas.h"
 #include "client/records/kinds/losses.h"
-#include "pleiad/sdk.h"
+#include "private/key.h"
 
 #include <string.h>
 

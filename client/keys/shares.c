@@ -1,6 +1,6 @@
 #include "client/keys/shares.h"
 #include "client/hsm/round.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 #include <stdlib.h>
 

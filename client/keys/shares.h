@@ -1,4 +1,4 @@
-/* Splitting and recovering on a pl_hsm, for named secrets and for the values of pleiad/kv.h. */
+/* Splitting and recovering on a pl_hsm, for named secrets and for the values of private/kv.h. */
 #ifndef PL_CLIENT_KEYS_SHARES_H
 #define PL_CLIENT_KEYS_SHARES_H
 

@@ -1,6 +1,6 @@
 /* Encrypting and decrypting one value. Each data key encrypts once, so its IV is zero. */
 #include "client/kv/wrapped.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "client/kv/wrapped.h"
 #include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 #include <stdio.h>
 #include <stdlib.h>

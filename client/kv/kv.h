@@ -1,4 +1,4 @@
-/* What the files behind include/pleiad/kv.h share.
+/* What the files behind include/private/kv.h share.
  *
  * A value is announced in its path's entry before it is sealed, and gets its number only if that
  * announcement is still there afterwards. Anybody who may write the entry can therefore end a

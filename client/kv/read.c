@@ -8,10 +8,9 @@ enum { MOUNT_AGE_MS = 5000 };
 
 pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_config *given)
 {
-    struct pl_kv_config config;
+    struct pl_kv_config config = PL_OR_DEFAULTS(given);
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&config, sizeof(config), given));
     if (!pl_register_exists(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "only a team's vaults keep secrets by path; see `pleiad team init`");

@@ -1,4 +1,4 @@
-/* What the files behind include/pleiad/logins.h share. A document stays in its canonical text. */
+/* What the files behind include/private/logins.h share. A document stays in its canonical text. */
 #ifndef PL_CLIENT_LOGINS_LOGINS_H
 #define PL_CLIENT_LOGINS_LOGINS_H
 

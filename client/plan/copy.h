@@ -3,7 +3,7 @@
 #define PL_CLIENT_PLAN_COPY_H
 
 #include "api/api.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 
 #include <string.h>
 

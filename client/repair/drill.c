@@ -278,7 +278,7 @@ pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm, const struct pl_
     struct drill d PL_CLEANUP(drill_free) = {.hsm = hsm, .file = pl_wr_heap(PL_DESCRIPTOR_MAX)};
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&d.order, sizeof(d.order), order));
+    d.order = PL_OR_DEFAULTS(order);
     PL_TRY(pl_health_new(&d.report, hsm, pl_round_ms(hsm, d.order.deadline_ms)));
     PL_TRY(load(&d));
     PL_TRY(run(&d));
@@ -314,9 +314,9 @@ pl_err pl_keys_health(struct pl_health **out, struct pl_app *app, const struct p
     hsm->deadline_ms = 3 * request_ms;
     app->give_up = was_silent;
     app->give_up_arg = &report;
-    const pl_err e = descriptor.n
-                         ? pl_hsm_drill(out, hsm, &PL_DRILL_ORDER(.descriptor = descriptor))
-                         : pl_hsm_inventory(out, hsm, request_ms);
+    const pl_err e =
+        descriptor.n ? pl_hsm_drill(out, hsm, &(struct pl_drill_order){.descriptor = descriptor})
+                     : pl_hsm_inventory(out, hsm, request_ms);
     app->give_up = give_up;
     app->give_up_arg = give_up_arg;
     pl_hsm_close(hsm);

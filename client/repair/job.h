@@ -4,7 +4,7 @@
 
 #include "client/kv/kv.h"
 #include "client/repair/surveyed.h"
-#include "pleiad/repair.h"
+#include "private/repair.h"
 
 struct repair {
     struct pl_run run;

@@ -1,2 +1,2 @@
-# Repairs and drills of a whole constellation: include/pleiad/{drill,repair}.h.
+# Repairs and drills of a whole constellation: include/private/{drill,repair}.h.
 client_sources += files('drill.c', 'job.c', 'repair.c', 'surveyed.c', 'tracked.c', 'trial.c')

@@ -12,10 +12,10 @@
 #include "client/split.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
-#include "pleiad/custody.h"
-#include "pleiad/team.h"
+#include "private/custody.h"
 #include "private/inventory.h"
 #include "private/owners.h"
+#include "private/team.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -311,13 +311,12 @@ static pl_err repair_unless_unchanged(struct job *j, const char *key)
 static pl_err reshare_value(struct job *j)
 {
     struct pl_run *run = &j->repair->run;
-    struct pl_reshare_outcome outcome = PL_RESHARE_OUTCOME();
+    struct pl_reshare_outcome outcome = {};
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, j->custody.path, ""));
     pl_custody_close(&j->custody);
-    const struct pl_reshare_order order =
-        PL_RESHARE_ORDER(.descriptor = path, .anchor = run->anchor, .place = run->place,
-                         .places = run->places);
+    const struct pl_reshare_order order = {
+        .descriptor = path, .anchor = run->anchor, .place = run->place, .places = run->places};
     struct pl_app *app = pl_hsm_lock(run->hsm);
     return pl_hsm_unlock(run->hsm, pl_reshare(app, &order, &outcome, NULL));
 }
@@ -520,9 +519,9 @@ static bool repair_owners(bool *copied, struct repair *r, const struct pl_health
 static pl_err take_inventory(struct repair *r)
 {
     pl_health_free(r->inventory);
-    PL_TRY(
-        pl_inventory_take(&r->inventory, r->run.hsm,
-                          &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
+    PL_TRY(pl_inventory_take(
+        &r->inventory, r->run.hsm,
+        &(struct pl_inventory_order){.progress = r->order.progress, .arg = r->order.arg}));
     PL_TRY(r->inventory->summary.serving ? pl_inventory_require_holds(r->inventory) : PL_OK);
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
@@ -592,7 +591,7 @@ pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     pl_run_begin(&r.run, hsm);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    r.order = PL_OR_DEFAULTS(order);
     each.jobs = r.order.jobs;
     each.total = r.order.key != NULL;
     if (r.order.accept_loss && (r.order.key || r.order.dry_run))

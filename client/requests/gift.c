@@ -239,10 +239,11 @@ static pl_err add_item(struct pl_waiting **w, const struct giving *g, struct pl_
     key->is_part_of_widening = true;
     if (policy.n)
         PL_TRY(pl_admin_plan_policy(
-            key, &PL_POLICY_SPEC(.policy = pl_bytes_of(policy), .owner_name = "team")));
-    PL_TRY(pl_admin_request(
-        key, &PL_REQUEST_SPEC(.op = policy.n ? NULL : "delete", .life_s = PL_STATEMENT_LIFE_MAX_S),
-        &item));
+            key, &(struct pl_policy_spec){.policy = pl_bytes_of(policy), .owner_name = "team"}));
+    PL_TRY(pl_admin_request(key,
+                            &(struct pl_request_spec){.op = policy.n ? NULL : "delete",
+                                                      .life_s = PL_STATEMENT_LIFE_MAX_S},
+                            &item));
     return pl_waiting_add(w, item, policy.n ? key : NULL, false);
 }
 

@@ -267,8 +267,7 @@ static pl_err plan(const struct pl_waiting *w, size_t i, struct pl_admin *key)
 static pl_err apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
 {
     const struct pl_bytes file = pl_approval_bytes(w->item[i]);
-    const struct pl_admin_options options =
-        PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1, .resume = true);
+    const struct pl_admin_options options = {.approval = &file, .approvals = 1, .resume = true};
     const struct state_change *change = state_change_of(w->item[i]);
     PL_REQUIRE(pl_op_is_portable(op_of(w->item[i])), APPROVAL_OP);
     key->examined = true;

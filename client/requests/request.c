@@ -5,8 +5,8 @@
 #include "client/store/store.h"
 #include "client/identity/signing_key.h"
 #include "client/team/team.h"
-#include "pleiad/inbox.h"
 #include "private/cleanup.h"
+#include "private/inbox.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The actions on approvals. A request travels as the text of its file. */
 #include "client/sdk/manage.h"
-#include "pleiad/access.h"
-#include "pleiad/inventory.h"
+#include "private/access.h"
+#include "private/inventory.h"
 #include "private/overtaken.h"
 
 #include <string.h>
@@ -15,8 +15,7 @@ static void put_approval(struct pl_manage_call *c, const struct pl_approval *a)
 pl_err pl_manage_approval_request(struct pl_manage_call *c)
 {
     struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
-    struct pl_request_spec spec =
-        PL_REQUEST_SPEC(.life_s = (int64_t)c->in.life_s, .reason = c->in.reason);
+    struct pl_request_spec spec = {.life_s = (int64_t)c->in.life_s, .reason = c->in.reason};
     uint8_t requester[PL_SHA256_BYTES];
     if (c->in.requester) {
         PL_TRY(pl_hsm_explain(pl_unhex(requester, sizeof(requester), pl_span_str(c->in.requester)),

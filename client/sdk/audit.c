@@ -1,5 +1,5 @@
 /* The action that reads a key's logs. */
-#include "pleiad/audit.h"
+#include "private/audit.h"
 #include "client/sdk/manage.h"
 
 #include <string.h>

@@ -12,10 +12,13 @@ static void put_grant(struct pl_manage_call *c, const struct pl_hsm_result *gran
 pl_err pl_manage_grant_draft(struct pl_manage_call *c)
 {
     struct pl_hsm_result *draft PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_data_grant_spec spec =
-        PL_DATA_GRANT_SPEC(.policy = c->in.policy, .previous = c->in.previous, .state = c->in.state,
-                           .owner = c->in.owner, .name = c->in.name, .type = c->in.type,
-                           .life_s = (int64_t)c->in.life_s);
+    struct pl_data_grant_spec spec = {.policy = c->in.policy,
+                                      .previous = c->in.previous,
+                                      .state = c->in.state,
+                                      .owner = c->in.owner,
+                                      .name = c->in.name,
+                                      .type = c->in.type,
+                                      .life_s = (int64_t)c->in.life_s};
     if (!spec.previous.n && !spec.owner.n)
         PL_TRY(pl_manage_signer(&spec.key, c));
     PL_TRY(pl_data_grant_draft(&draft, &spec));

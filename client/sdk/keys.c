@@ -14,7 +14,7 @@ static struct pl_admin_options with_approvals(struct pl_bytes memory[static PL_M
 {
     for (size_t i = 0; i < approvals->n; i++)
         memory[i] = pl_bytes_of(pl_span_str(approvals->text[i]));
-    return PL_ADMIN_OPTIONS(.approval = memory, .approvals = approvals->n, .resume = true);
+    return (struct pl_admin_options){.approval = memory, .approvals = approvals->n, .resume = true};
 }
 
 pl_err pl_manage_key_list(struct pl_manage_call *c)
@@ -79,8 +79,8 @@ pl_err pl_manage_plan(struct pl_manage_call *c, const char *op)
     if (in->document.n && !promotes)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only promote takes `document`");
     if (replaces)
-        return pl_admin_plan_policy(c->admin,
-                                    &PL_POLICY_SPEC(.policy = in->policy, .seen = in->seen));
+        return pl_admin_plan_policy(
+            c->admin, &(struct pl_policy_spec){.policy = in->policy, .seen = in->seen});
     if (promotes)
         return plan_promotion(c->admin, in);
     if (in->seen)
@@ -100,8 +100,12 @@ pl_err pl_manage_key_apply(struct pl_manage_call *c)
 
 struct pl_stage_spec pl_manage_stage_spec(const struct pl_manage_arguments *in)
 {
-    return PL_STAGE_SPEC(.app = in->app, .name = in->name, .profile = in->profile,
-                         .claim = in->claims.text, .claims = in->claims.n, .note = in->note);
+    return (struct pl_stage_spec){.app = in->app,
+                                  .name = in->name,
+                                  .profile = in->profile,
+                                  .claim = in->claims.text,
+                                  .claims = in->claims.n,
+                                  .note = in->note};
 }
 
 pl_err pl_manage_profile_stage(struct pl_manage_call *c)

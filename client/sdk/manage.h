@@ -3,7 +3,7 @@
 #define PL_CLIENT_SDK_MANAGE_H
 
 #include "client/admin/admin.h"
-#include "pleiad/sdk.h"
+#include "private/key.h"
 
 enum { PL_MANAGE_LIST_MAX = 16 };
 

@@ -5,7 +5,7 @@
 #include "client/store/kv_names.h"
 #include "client/store/store.h"
 #include "client/vault_list/team.h"
-#include "pleiad/sdk.h"
+#include "private/key.h"
 
 #include <stdlib.h>
 #include <string.h>

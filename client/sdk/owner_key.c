@@ -3,8 +3,8 @@
  * Every caller tries the vaults in the same order, and each vault takes one key from a grant. */
 #include "client/custody/data_owner.h"
 #include "client/creation/first_replicas.h"
-#include "pleiad/restore.h"
-#include "pleiad/sdk.h"
+#include "private/key.h"
+#include "private/restore.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "client/records/sync/sync.h"
 #include "client/sdk/names.h"
 #include "client/shares/given.h"
-#include "pleiad/sdk.h"
+#include "private/key.h"
 #include "private/splits.h"
 
 #include <stdio.h>

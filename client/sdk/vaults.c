@@ -1,14 +1,14 @@
 /* The actions on the constellation, a registry and single vaults. */
 #include "client/sdk/manage.h"
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 
 #include <string.h>
 
 pl_err pl_manage_status(struct pl_manage_call *c)
 {
     struct pl_health *health PL_CLEANUP(pl_health_cleanup) = NULL;
-    PL_TRY(pl_inventory_take(&health, c->hsm,
-                             &PL_INVENTORY_ORDER(.deadline_ms = (unsigned)c->in.deadline_ms)));
+    PL_TRY(pl_inventory_take(
+        &health, c->hsm, &(struct pl_inventory_order){.deadline_ms = (unsigned)c->in.deadline_ms}));
     return pl_inventory_json(&c->result, health, true);
 }
 

@@ -4,7 +4,7 @@
 #define PL_CLIENT_SHARES_CHOICE_H
 
 #include "attest/attest.h"
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 
 struct pl_candidate {
     bool usable;

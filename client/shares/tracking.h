@@ -4,7 +4,7 @@
 #define PL_CLIENT_SHARES_TRACKING_H
 
 #include "client/records/kinds/tracked.h"
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 
 struct pl_tracking {
     struct pl_hsm *hsm; /* NULL: nothing is recorded */

@@ -1,5 +1,5 @@
 #include "client/store/app_names.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-/* The names of the records behind pleiad/kv.h. An entry has `kv-` and 40 hex digits of its path's
+/* The names of the records behind private/kv.h. An entry has `kv-` and 40 hex digits of its path's
  * SHA-256. Each part of a value is a split key, whose name adds `-ID-PART` in hex. */
 #ifndef PL_CLIENT_STORE_KV_NAMES_H
 #define PL_CLIENT_STORE_KV_NAMES_H
 
 #include "client/base/common.h"
 #include "crypto/crypto.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 
 enum { PL_KV_ID_BYTES = 8, PL_KV_ENTRY_NAME = 43 };
 

@@ -5,7 +5,7 @@
 #include "client/internal.h"
 #include "client/store/store.h"
 #include "platform/platform.h"
-#include "pleiad/custody.h"
+#include "private/custody.h"
 
 struct pl_stored {
     const char *path;

@@ -130,8 +130,9 @@ pl_err pl_team_admit(struct pl_team *team, const char *application, const char *
     struct pl_build_id id;
     pl_hsm_enter();
     PL_TRY(require_holds(team));
-    PL_TRY(pl_build_check(&text, &id, team->app->crypto,
-                          &PL_STAGE_SPEC(.app = application, .name = name, .profile = profile)));
+    PL_TRY(pl_build_check(
+        &text, &id, team->app->crypto,
+        &(struct pl_stage_spec){.app = application, .name = name, .profile = profile}));
     if (out_sha256)
         memcpy(out_sha256, id.sha256, sizeof(id.sha256));
     struct pl_build_id same = id;

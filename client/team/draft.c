@@ -4,7 +4,7 @@
 #include "client/team/builds.h"
 #include "client/team/draft.h"
 #include "client/custodians/custodian.h"
-#include "pleiad/backup.h"
+#include "private/backup.h"
 #include "policy/backup/backup.h"
 #include "policy/config.h"
 #include "private/new_name.h"
@@ -584,9 +584,8 @@ static pl_err check_maintainer(struct pl_team *team)
 
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 {
-    struct pl_team_change c;
+    struct pl_team_change c = PL_OR_DEFAULTS(given);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
     PL_TRY(pl_draft_begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(change_numbers(&d->m, &c));

@@ -3,7 +3,7 @@
 #define PL_CLIENT_TEAM_DRAFT_H
 
 #include "client/team/documents.h"
-#include "pleiad/custodian.h"
+#include "private/custodian.h"
 
 enum { PL_DRAFT_DOCUMENTS = PL_ROSTER_LIST + PL_CUSTODIANS_MAX };
 

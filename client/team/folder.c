@@ -76,8 +76,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
 /* Other changes depend on the team's id, which is the digest of this roster. */
 static pl_err change_people(struct pl_team *team, const struct pl_team_change *given)
 {
-    struct pl_team_change c;
-    PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
+    struct pl_team_change c = PL_OR_DEFAULTS(given);
     if (c.policy_name || c.vaults || c.config.n || c.renew_custodian || c.restores || c.upgrade)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a first roster has only people and defaults");
@@ -118,9 +117,8 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_api_team_anchor anchor = {.has_instance_id = true};
-    struct pl_team_spec spec;
+    struct pl_team_spec spec = PL_OR_DEFAULTS(given);
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     if (pl_team_is_folder(folder))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
     if (pl_customer_is_folder(folder))

@@ -4,7 +4,7 @@
 #include "client/inventory/generations.h"
 #include "client/hsm/compat/older.h"
 #include "client/team/team.h"
-#include "pleiad/unlock.h"
+#include "private/unlock.h"
 #include "policy/team/generation.h"
 
 #include <stdio.h>

@@ -1,14 +1,14 @@
 /* Drafting the changes of earlier requests again, on the present roster. Each entry that a request
  * changes must still be as that request found it, or already as it wants it. */
 #include "policy/customer.h"
-#include "private/customers.h"
+#include "private/builds.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
 #include "client/team/draft.h"
-#include "pleiad/logins.h"
+#include "private/customers.h"
 #include "policy/change.h"
-#include "private/builds.h"
 #include "private/holds.h"
+#include "private/logins.h"
 #include "private/requests.h"
 
 #include <stdio.h>
@@ -100,7 +100,7 @@ static pl_err merge_member(const struct merge *m, const char *name)
     if (!same_member(ours, was))
         return conflict("the member ", name);
     if (!is)
-        return pl_team_change(m->team, &PL_TEAM_CHANGE(.remove = true, .member = name));
+        return pl_team_change(m->team, &(struct pl_team_change){.remove = true, .member = name});
     while (at < d->m.members.n && strcmp(d->member[at].name, name) != 0)
         at++;
     PL_REQUIRE(at < PL_ROSTER_MEMBERS, TEAM_CHANGE);
@@ -147,13 +147,13 @@ static pl_err merge_group(const struct merge *m, const struct pl_api_team_group 
         if (is_in(other, *who, g->name) || is_in(m->ours, *who, g->name) != removes)
             continue;
         (void)snprintf(name, sizeof(name), "%.*s", (int)who->n, (const char *)who->p);
-        PL_TRY(pl_team_change(
-            m->team, &PL_TEAM_CHANGE(.remove = removes, .group = g->name, .member = name)));
+        PL_TRY(pl_team_change(m->team, &(struct pl_team_change){
+                                           .remove = removes, .group = g->name, .member = name}));
     }
     const struct pl_span group = pl_span_str(g->name);
     if (pl_roster_has_group(other, group) || pl_roster_has_group(m->ours, group) != removes)
         return PL_OK;
-    return pl_team_change(m->team, &PL_TEAM_CHANGE(.remove = removes, .group = g->name));
+    return pl_team_change(m->team, &(struct pl_team_change){.remove = removes, .group = g->name});
 }
 
 static pl_err merge_people(const struct merge *m)

@@ -1,4 +1,4 @@
-/* A team inside the library. pleiad/team.h describes it. */
+/* A team inside the library. private/team.h describes it. */
 #ifndef PL_CLIENT_TEAM_TEAM_H
 #define PL_CLIENT_TEAM_TEAM_H
 

@@ -1,7 +1,7 @@
 #include "client/vault_list/agents.h"
 #include "client/store/kv_names.h"
-#include "pleiad/mounts.h"
 #include "private/agent_policies.h"
+#include "private/mounts.h"
 
 #include <stdio.h>
 #include <string.h>

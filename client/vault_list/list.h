@@ -1,9 +1,9 @@
-/* Vault lists inside the library. pleiad/vault_list.h describes them. */
+/* Vault lists inside the library. private/vault_list.h describes them. */
 #ifndef PL_CLIENT_VAULT_LIST_LIST_H
 #define PL_CLIENT_VAULT_LIST_LIST_H
 
 #include "client/internal.h"
-#include "pleiad/vault_list.h"
+#include "private/vault_list.h"
 #include "policy/team/roster.h"
 
 #define PL_VAULT_LIST_TYP  "pleiad-vault-list-1"

@@ -197,7 +197,7 @@ pl_err pl_vault_list_sign(char **out_json, struct pl_app *app,
     *out_json = NULL;
     PL_REQUIRE(d, NO_MEMORY);
     d->app = app;
-    PL_TRY(pl_hsm_copy_sized(&d->spec, sizeof(d->spec), spec));
+    d->spec = PL_OR_DEFAULTS(spec);
     if (!app->owner)
         return refuse(d, "the app has no owner_key");
     PL_TRY(pl_any_public(app->crypto, &d->owner, app->owner));
@@ -224,7 +224,7 @@ pl_err pl_vault_list_of_team(struct pl_wr *out, struct pl_app *app,
     d->team = pl_chain_head(&previous->chain)->team;
     d->m.serial = d->m.quorum = 1;
     pl_app_say(app, "", "");
-    PL_TRY(pl_hsm_copy_sized(&d->spec, sizeof(d->spec), spec));
+    d->spec = PL_OR_DEFAULTS(spec);
     PL_TRY(set_vaults_and_successors(d));
     PL_TRY(set_profiles(d));
     return pl_api_write_vault_list(out, &d->m);

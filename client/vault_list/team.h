@@ -4,7 +4,7 @@
 
 #include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "private/team_state.h"
 
 #define PL_TEAM_FILE "/team.json"

@@ -3,7 +3,7 @@
 #ifndef PL_DAEMONS_AGENT_AGENT_H
 #define PL_DAEMONS_AGENT_AGENT_H
 
-#include "pleiad/inbox.h"
+#include "private/inbox.h"
 
 #include <sys/types.h>
 

@@ -8,7 +8,7 @@
  * FOLDER lists the vaults. USER/anchor.json names the user's key and the vaults that they accept; a
  * real service would receive it with each request, over the user's own connection to the TEE.
  * Compile it with -DNOTES_VERSION='"1"'. */
-#include <pleiad/key.h>
+#include <pleiad/sdk.h>
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,10 +58,10 @@ static pl_err enrol(struct pl_hsm *hsm, const char *user)
     char descriptor[PL_HSM_PATH_SIZE];
     struct pl_hsm_key *key;
     const pl_err e =
-        pl_hsm_key_create(&key, hsm,
-                          &PL_HSM_KEY_SPEC(.name = key_name, .type = "aes256_gcm",
-                                           .grant = read_file(user, "grant.json"),
-                                           .descriptor = file_of(descriptor, user, "note.key")));
+        pl_hsm_key_add(&key, hsm,
+                       &PL_HSM_KEY_SPEC(.name = key_name, .type = "aes256_gcm",
+                                        .grant = read_file(user, "grant.json"),
+                                        .descriptor = file_of(descriptor, user, "note.key")));
     pl_hsm_key_close(key);
     return e;
 }

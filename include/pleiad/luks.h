@@ -1,4 +1,4 @@
-/* LUKS2 containers that open with a key split across vaults.
+/* libpleiad: LUKS2 containers that open with a key split across vaults.
  *
  *     struct pl_luks *disk;
  *     pl_err e = pl_luks_new(&disk, app, "/dev/vdb", NULL);
@@ -13,22 +13,173 @@
  * digests, and is requested only for a header in which these are unchanged.
  *
  * libcryptsetup.so.12 and libz.so.1 are loaded on first use; without them a call returns
- * LIBRARY_MISSING. A handle belongs to the thread that uses its app. Every `report` may be NULL. */
+ * LIBRARY_MISSING.
+ *
+ * Disks are opened early in a boot and inside other programs, so these calls start no I/O thread
+ * and need no pl_hsm. They block. One thread at a time uses a pl_app and what came from it. What an
+ * order points to must live until the call ends. Outputs are NULL or zero on error, and every
+ * `report` may be NULL. */
 #ifndef PLEIAD_LUKS_H
 #define PLEIAD_LUKS_H
 
-#include <pleiad/pleiad.h>
+#include "sdk.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
+/* ---- This process and its anchor ------------------------------------------------------------- */
+
+struct pl_app; /* TEE, trust, the loop */
+
+/* Opens the TEE first: call early, before other threads exist and before anything uses OpenSSL: its
+ * configuration file, which a variable can name and which can name code to load, is then not read
+ * in this process. */
+PL_API_CHECKED pl_err pl_app_open(struct pl_app **out, const struct pl_app_config *cfg);
+/* pl_app_open() with the folder's development root, custom roots (roots/TEE/LABEL.pem) and
+ * collateral, if it has them and `cfg` names no roots of its own. */
+PL_API_CHECKED pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg,
+                                        const char *folder);
+PL_API void pl_app_close(struct pl_app *app); /* NULL allowed */
+/* What failed, beside the error: a file, a JSON pointer, a policy's refusal; "" for nothing. Valid
+ * until the next call with this app. NULL app: of the last pl_app_open of this thread. */
+PL_API const char *pl_app_detail(const struct pl_app *app);
+
+struct pl_anchor; /* owner's root key, vault profiles, key id or instance id */
+
+/* From measured input: whoever changes it changes the measurement, and no vault answers. */
+PL_API_CHECKED pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app,
+                                         const char *file_name);
+/* From bytes that are as trustworthy as wherever the caller took them from. */
+PL_API_CHECKED pl_err pl_anchor_read(struct pl_anchor **out, struct pl_app *app, const void *json,
+                                     size_t n);
+PL_API void pl_anchor_free(struct pl_anchor *a);
+
+/* ---- Where the vaults are -------------------------------------------------------------------- */
+
+/* Copies the vaults of that list, and returns their number. */
+PL_API size_t pl_anchor_places(const struct pl_anchor *anchor, struct pl_place out[PL_VAULTS_MAX]);
+/* "<64 hex digits>@host:port". */
+PL_API_CHECKED pl_err pl_place_parse(struct pl_place *out, const char *text);
+/* A file with such a line for each. cap: of out; a longer file is PLACE_FORM too. */
+PL_API_CHECKED pl_err pl_places_file(struct pl_place *out, size_t cap, size_t *out_n,
+                                     const char *path);
+
+/* ---- What happened at each vault ------------------------------------------------------------- */
+
+enum pl_step {
+    PL_STEP_NONE = 0,
+    PL_STEP_CONNECT,  /* TCP, TLS, and the vault's evidence */
+    PL_STEP_SESSION,  /* evidence over this connection */
+    PL_STEP_REQUEST,  /* asked, not answered */
+    PL_STEP_VERIFIED, /* answered, and the answer verified */
+};
+struct pl_report_vault {
+    uint8_t vault_id[PL_ID_BYTES];
+    char endpoint[256];
+    enum pl_step step;       /* how far it came */
+    pl_err why;              /* NULL while nothing failed. KEYS_PENDING: done, as `state` says, but
+                              * its disk or witnesses have not seen it: it can be undone */
+    bool wrong;              /* its share is not the one that was stored */
+    bool used;               /* its share is in the result; its vault is in the split */
+    unsigned ms;             /* from the start of the call to its answer or failure */
+    char request_id[24];     /* of a problem it answered with; "" without */
+    char detail[256];        /* what it said; "" */
+    char state[17];          /* state of the key there, where it was asked for; "" */
+    uint64_t policy_version; /* of the key there; 0: not known */
+    bool pending;            /* whoever runs it can still undo the last change */
+};
+struct pl_report {
+    size_t vaults;
+    struct pl_report_vault vault[PL_VAULTS_MAX];
+    unsigned ms;
+};
+/* One line for people: which vault, how far it came, what was wrong with it, [CODE]. */
+enum { PL_REPORT_LINE = 1024 };
+PL_API void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v);
+
+/* ---- The disk's key -------------------------------------------------------------------------- */
+
+/* In locked memory, left out of core dumps. If it cannot be locked, a warning says so. */
+struct pl_secret {
+    uint8_t *p;
+    size_t n, mapped;
+};
+PL_API void pl_secret_free(struct pl_secret *s); /* wipes; NULL and zeros allowed */
+
+struct pl_split_order {
+    const char *name;    /* 1 to 128 bytes; key id = HMAC(instance id, name) */
+    unsigned k, n;       /* 2 <= k <= n */
+    unsigned min_vaults; /* 0: n. Fewer vaults than n are good enough down to this */
+    const struct pl_secret *secret;
+    const uint8_t *bound;   /* 32 bytes: what the key is for; NULL: zeros */
+    const char *descriptor; /* path, and its folder is where the journal lives; must not exist */
+    const struct pl_anchor *anchor;
+    const void *grant; /* the owner's grant file; NULL: the owner himself (owner_key) */
+    size_t grant_bytes;
+    const void *policy;  /* without a grant: the template, whose principals.owner.OWNER_NAME is */
+    size_t policy_bytes; /* replaced by the owner's key at each vault */
+    const char *owner_name;
+    bool auto_migrate; /* accept a policy that lets new builds in without the owner */
+    /* Where they are. Candidates are the vaults of the grant; any other place is passed over. The
+     * owner himself signs for those that he gives, 64 at most. Of the candidates that answer and
+     * verify those n are taken whose HMAC(link secret, vault_id) is smallest: the link secret is
+     * drawn for this split, so no vault_id is made to be chosen. */
+    const struct pl_place *place;
+    size_t places;
+    unsigned vendors;     /* TEEs of at least so many vendors; 0: any. Platforms always differ */
+    unsigned deadline_ms; /* of each phase; 0: 15000 */
+    /* When resuming: an interrupted split is dropped, not ended. One that is whole but for its
+     * journal is DONE all the same. */
+    bool anew;
+};
+
+enum pl_resumed {
+    PL_RESUMED_NOTHING = 0, /* nothing was interrupted */
+    PL_RESUMED_DONE,        /* the split is complete: the descriptor is at its path. The secret is
+                             * the one of the interrupted call: recover it */
+    PL_RESUMED_UNDONE,      /* it was dropped: split anew, with a new secret */
+};
+
+struct pl_recover_order {
+    const void *descriptor; /* a hint: whoever holds the disk can replace it */
+    size_t descriptor_bytes;
+    const struct pl_anchor *anchor;
+    const uint8_t *bound;         /* 32 bytes that the key must be bound to; NULL: zeros */
+    const char *name;             /* NULL: any that the anchor covers */
+    const struct pl_place *place; /* newer endpoints; may be empty */
+    size_t places;
+    unsigned deadline_ms; /* 0: 5000 */
+    unsigned linger_ms;   /* the others are heard this much longer, so that wrong ones are named */
+    unsigned vendors; /* shares of at least so many vendors' TEEs, or none are combined; 0: any */
+    const struct pl_bytes *approval; /* files of approvals, which go with the request: the app's */
+    size_t approvals; /* client_key is the one that they name. With owner_key too, the owner's */
+                      /* key at each vault signs a request for it */
+};
+
+/* What a descriptor says of itself; nothing of it is verified. */
+struct pl_descriptor_info {
+    char name[129];
+    uint8_t key_id[32], bound[32];
+    unsigned k, n;
+    uint64_t generation;
+    size_t vaults;
+    struct pl_descriptor_place {
+        struct pl_place place;
+        uint8_t handle[16];
+        uint8_t signer_sha256[32]; /* SPKI hash of the key that signed for the handle */
+    } vault[PL_VAULTS_MAX];
+};
+/* Parses a descriptor. */
+PL_API_CHECKED pl_err pl_descriptor_info(struct pl_descriptor_info *out, struct pl_app *app,
+                                         const void *descriptor, size_t bytes);
+
+/* ---- Containers ------------------------------------------------------------------------------ */
+
 struct crypt_device;
 struct pl_luks; /* one container, and its header as it was last read */
 
-/* Returns true if the file or block device begins like a LUKS header of any version. It loads no
- * library. */
-PL_API bool pl_luks_is_container(const char *path);
+enum { PL_LUKS_TOKENS = 32, PL_LUKS_KEYSLOTS = 32 };
 
 /* Creates a handle without reading anything. `header` is the path of a detached header, or NULL.
  * Both paths are copied; `app` must outlive the handle. */
@@ -43,40 +194,24 @@ PL_API_CHECKED pl_err pl_luks_borrow(struct pl_luks **out, struct pl_app *app,
 PL_API void pl_luks_free(struct pl_luks *luks); /* NULL is allowed */
 /* More about the last error of this thread's calls, or "". It is valid until the next call. */
 PL_API const char *pl_luks_detail(const struct pl_luks *luks);
-
-/* ---- The loaded header -----------------------------------------------------------------------
- * Nothing here is verified. Pointers are valid until the header is read again, which every call
- * that changes the container does. A set of keyslots is a mask: bit i is keyslot i. */
-
-enum { PL_LUKS_TOKENS = 32, PL_LUKS_KEYSLOTS = 32 };
-
-enum pl_luks_state {
-    PL_LUKS_ABSENT = 0, /* no token has this id, or it is not Pleiad's */
-    PL_LUKS_BOUND,      /* its key is for this header, and it has a keyslot */
-    PL_LUKS_STALE,      /* its key is for another UUID, segment or volume key */
-    PL_LUKS_NO_KEYSLOT, /* its keyslot was removed */
-    PL_LUKS_DAMAGED,    /* it holds no readable descriptor */
-    PL_LUKS_UNFINISHED, /* a bind or unbind was interrupted */
-};
-
-/* The 32 bytes that a key for this header is bound to. */
-PL_API const uint8_t *pl_luks_bound(const struct pl_luks *luks);
-/* The keyslots that hold the volume key, whoever made them. */
-PL_API uint32_t pl_luks_keyslots(const struct pl_luks *luks);
-PL_API enum pl_luks_state pl_luks_token_state(const struct pl_luks *luks, unsigned token);
-PL_API uint32_t pl_luks_token_keyslots(const struct pl_luks *luks, unsigned token);
-/* The name of the token's key, or "" if it is unknown. */
-PL_API const char *pl_luks_token_name(const struct pl_luks *luks, unsigned token);
 /* The token's descriptor; it is empty if the token is absent, damaged or unfinished. */
 PL_API struct pl_bytes pl_luks_token_descriptor(const struct pl_luks *luks, unsigned token);
-/* Finds the token whose key has this name, or any name if `name` is NULL. Tokens in the state
- * PL_LUKS_BOUND take precedence. Returns LUKS_TOKEN if none or several match. */
-PL_API_CHECKED pl_err pl_luks_find(const struct pl_luks *luks, const char *name,
-                                   unsigned *out_token);
+
+enum { PL_LUKS_FORCE = 4 };
+
+/* Writes a new header, generates a key and splits it as the order says. The order's `secret`,
+ * `bound` and `policy` are ignored; its `descriptor` is the path of a copy to keep, or NULL. A
+ * missing container is created as a file of `bytes` bytes. An existing one must be blank
+ * (LUKS_DATA) unless flags has PL_LUKS_FORCE. A detached header is refused (LUKS_HEADER).
+ * *out_resumed says what became of an interrupted format. The handle is not loaded afterwards.
+ * It locks the container (LUKS_BUSY), and repeating an interrupted call completes it. */
+PL_API_CHECKED pl_err pl_luks_format(struct pl_luks *luks, const struct pl_split_order *order,
+                                     uint64_t bytes, unsigned flags, enum pl_resumed *out_resumed,
+                                     struct pl_report *report);
 
 /* ---- Opening ---------------------------------------------------------------------------------
  * These calls take the descriptor and the binding from the loaded header, and ignore those members
- * of the order. They return the errors of pl_recover, and before any vault is contacted:
+ * of the order. They return RECOVER_FEW or ANCHOR_*, and before any vault is contacted:
  * LUKS_TOKEN, LUKS_KEYSLOT, ANCHOR_BOUND (the header changed) and LUKS_UNSAFE (a null cipher, or a
  * re-encryption in progress). */
 
@@ -89,60 +224,11 @@ enum { PL_LUKS_READ_ONLY = 1, PL_LUKS_DISCARD = 2, PL_LUKS_SAFE_FLAGS = 8 };
  * these flags (LUKS_MAPPER). */
 PL_API_CHECKED pl_err pl_luks_open(struct pl_luks *luks, const struct pl_recover_order *order,
                                    const char *mapper, unsigned flags, struct pl_report *report);
-/* Tries a passphrase, typed or recovered, on these keyslots (LUKS_PASSPHRASE), and maps the
- * container as pl_luks_open does. No vault is contacted and no token is needed, so the header is
- * not compared with any binding; but an unsafe header is refused (LUKS_UNSAFE). */
-PL_API_CHECKED pl_err pl_luks_open_with(struct pl_luks *luks, uint32_t keyslots,
-                                        const struct pl_secret *passphrase, const char *mapper,
-                                        unsigned flags);
 /* Recovers the passphrase of one token's keyslot. The caller must use it with this header only,
  * and free it with pl_secret_free. */
 PL_API_CHECKED pl_err pl_luks_recover(struct pl_luks *luks, unsigned token,
                                       const struct pl_recover_order *order, struct pl_secret *out,
                                       struct pl_report *report);
-
-/* ---- Changing --------------------------------------------------------------------------------
- * These calls lock the container (LUKS_BUSY) and read its header again. If one is interrupted,
- * every other keyslot still works, and repeating the call completes it. */
-
-enum { PL_LUKS_FORCE = 4 };
-
-/* Writes a new header, generates a key and splits it as the order says. The order's `secret`,
- * `bound` and `policy` are ignored; its `descriptor` is the path of a copy to keep, or NULL. A
- * missing container is created as a file of `bytes` bytes. An existing one must be blank
- * (LUKS_DATA) unless flags has PL_LUKS_FORCE. A detached header is refused (LUKS_HEADER).
- * *out_resumed says what became of an interrupted format. The handle is not loaded afterwards. */
-PL_API_CHECKED pl_err pl_luks_format(struct pl_luks *luks, const struct pl_split_order *order,
-                                     uint64_t bytes, unsigned flags, enum pl_resumed *out_resumed,
-                                     struct pl_report *report);
-/* Adds a keyslot and a token to a container that `passphrase` opens (LUKS_PASSPHRASE). The order's
- * `secret` and `bound` are ignored; its `descriptor` is the path of a copy to keep, or NULL. Tokens
- * of the same owner and name that no longer work are removed with their keyslots. *out_resumed is
- * PL_RESUMED_DONE if an earlier call, finished or not, had split the key: then no new key is made.
- * Returns LUKS_UNSAFE and LUKS_SPACE before any vault is contacted, and the errors of pl_split. */
-PL_API_CHECKED pl_err pl_luks_bind(struct pl_luks *luks, const struct pl_split_order *order,
-                                   const struct pl_secret *passphrase, enum pl_resumed *out_resumed,
-                                   struct pl_report *report);
-/* Removes a token, and those of its keyslots that no other token uses. The key stays at its vaults.
- * Unless flags has PL_LUKS_FORCE, it returns LUKS_LAST if no other keyslot is known to open the
- * container. The keyslot of another split key does not count, since that key may have been deleted;
- * nor does one without a token that has a split key's derivation (PBKDF2, 1000 iterations). */
-PL_API_CHECKED pl_err pl_luks_unbind(struct pl_luks *luks, unsigned token, unsigned flags);
-/* Replaces a token's descriptor in one atomic, durable write. The new descriptor must be for the
- * same secret, which is not checked, and have the same binding as the old one (ANCHOR_BOUND).
- * Returns LUKS_BUSY if the token changed since it was loaded, and LUKS_SPACE. */
-PL_API_CHECKED pl_err pl_luks_replace_descriptor(struct pl_luks *luks, unsigned token,
-                                                 const void *descriptor, size_t bytes);
-/* Sets the key derivation of pl_luks_add_passphrase. `type` is "argon2id", "argon2i" or "pbkdf2".
- * NULL and 0 select libcryptsetup's defaults; without `iterations` the cost is benchmarked. */
-PL_API void pl_luks_set_pbkdf(struct pl_luks *luks, const char *type, uint32_t iterations,
-                              uint32_t memory_kib);
-/* Recovers a key as pl_luks_open does, and adds a keyslot for `passphrase`. The new keyslot opens
- * the container without any vault. */
-PL_API_CHECKED pl_err pl_luks_add_passphrase(struct pl_luks *luks,
-                                             const struct pl_recover_order *order,
-                                             const struct pl_secret *passphrase,
-                                             unsigned *out_keyslot, struct pl_report *report);
 
 #ifdef __cplusplus
 }

@@ -2,8 +2,8 @@
 #ifndef PL_PRIVATE_AFTERMATH_H
 #define PL_PRIVATE_AFTERMATH_H
 
-#include "pleiad/changes.h"
-#include "pleiad/inventory.h"
+#include "private/changes.h"
+#include "private/inventory.h"
 
 /* A number that changes whenever a hold, or the state, policy or minimum version of a copy does.
  * New keys and versions leave it as it is. */

@@ -3,7 +3,7 @@
 #ifndef PL_PRIVATE_AGENT_POLICIES_H
 #define PL_PRIVATE_AGENT_POLICIES_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 
 /* Their names in the roster. */
 #define PL_POLICY_TRANSIT "transit"

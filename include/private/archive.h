@@ -4,7 +4,7 @@
 #ifndef PL_PRIVATE_ARCHIVE_H
 #define PL_PRIVATE_ARCHIVE_H
 
-#include "pleiad/audit.h"
+#include "private/audit.h"
 
 /* A maintainer may not audit, so its folder has this second key, which is a member of the group. */
 #define PL_AUDITOR_KEY_FILE "auditor.pem"

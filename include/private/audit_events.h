@@ -5,7 +5,7 @@
 #ifndef PL_PRIVATE_AUDIT_EVENTS_H
 #define PL_PRIVATE_AUDIT_EVENTS_H
 
-#include "pleiad/audit.h"
+#include "private/audit.h"
 
 enum {
     PL_AUDIT_APART_S = 120, /* the vaults' clocks may differ by this much */
@@ -49,9 +49,9 @@ void pl_audit_events_find_departures(struct pl_audit_events *all, const struct p
 
 /* Copies an entry. `key` is the name to show. Of `info` it reads k, vaults and the id of the
  * entry's vault. NO_MEMORY, NO_SPACE. */
-__attribute__((warn_unused_result)) pl_err
-pl_audit_events_add(struct pl_audit_events *all, const struct pl_audit_entry *entry,
-                    const char *key, const struct pl_descriptor_info *info);
+[[nodiscard]] pl_err pl_audit_events_add(struct pl_audit_events *all,
+                                         const struct pl_audit_entry *entry, const char *key,
+                                         const struct pl_descriptor_info *info);
 /* Forms the acts, and sorts the events by them, oldest first. */
 void pl_audit_events_merge(struct pl_audit_events *all);
 /* In a merged list: the number of events in the act that begins at `first`. */
@@ -65,11 +65,10 @@ bool pl_audit_is_of_team(const char *kind);
  * their acts, and whatever follows a held event in its vault's log. */
 void pl_audit_events_hold(struct pl_audit_events *all, int64_t now_s);
 /* Moves the events that are not held to `to`. */
-__attribute__((warn_unused_result)) pl_err pl_audit_events_move(struct pl_audit_events *to,
-                                                                struct pl_audit_events *from);
+[[nodiscard]] pl_err pl_audit_events_move(struct pl_audit_events *to, struct pl_audit_events *from);
 /* The same, except for those whose log entries `to` has already, under whatever name. */
-__attribute__((warn_unused_result)) pl_err pl_audit_events_move_new(struct pl_audit_events *to,
-                                                                    struct pl_audit_events *from);
+[[nodiscard]] pl_err pl_audit_events_move_new(struct pl_audit_events *to,
+                                              struct pl_audit_events *from);
 void pl_audit_events_free(struct pl_audit_events *all); /* leaves an empty list */
 
 /* What somebody did: one act, with the acts that were only its steps. Steps are those of a ceremony
@@ -101,7 +100,7 @@ struct pl_audit_wording {
 };
 
 /* Merges the list, and delivers its sentences, oldest first. NO_MEMORY, or the callback's error. */
-__attribute__((warn_unused_result)) pl_err pl_audit_sentences(struct pl_audit_events *all,
-                                                              const struct pl_audit_wording *order);
+[[nodiscard]] pl_err pl_audit_sentences(struct pl_audit_events *all,
+                                        const struct pl_audit_wording *order);
 
 #endif

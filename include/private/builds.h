@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_BUILDS_H
 #define PL_PRIVATE_BUILDS_H
 
-#include "pleiad/policy.h"
-#include "pleiad/team.h"
+#include "private/policy.h"
+#include "private/team.h"
 
 enum { PL_BUILD_NAME_SIZE = 32, PL_BUILD_NOTE_SIZE = 513 };
 

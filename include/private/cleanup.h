@@ -3,14 +3,14 @@
 #ifndef PL_PRIVATE_CLEANUP_H
 #define PL_PRIVATE_CLEANUP_H
 
-#include "pleiad/admin.h"
-#include "pleiad/approval.h"
-#include "pleiad/audit.h"
-#include "pleiad/drill.h"
-#include "pleiad/import.h"
-#include "pleiad/kv.h"
-#include "pleiad/signer.h"
-#include "pleiad/team.h"
+#include "private/admin.h"
+#include "private/approval.h"
+#include "private/audit.h"
+#include "private/drill.h"
+#include "private/import.h"
+#include "private/kv.h"
+#include "private/signer.h"
+#include "private/team.h"
 
 static inline void pl_admin_cleanup(struct pl_admin **admin) { pl_admin_close(*admin); }
 static inline void pl_anchor_cleanup(struct pl_anchor **anchor) { pl_anchor_free(*anchor); }

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_CREATION_H
 #define PL_PRIVATE_CREATION_H
 
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "private/rights.h"
 
 /* For a caller that has itself decided to ask for a whole key. pl_hsm_key_caveat() then gives the

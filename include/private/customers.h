@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_CUSTOMERS_H
 #define PL_PRIVATE_CUSTOMERS_H
 
-#include "pleiad/inventory.h"
-#include "pleiad/team.h"
+#include "private/inventory.h"
+#include "private/team.h"
 
 #define PL_REPLY_CUSTOMER "customer" /* the role in a reply, and in the summary of an inventory */
 /* The start of the name of the file in which a customer's folder keeps a deleted disk's descriptor.
@@ -86,7 +86,7 @@ bool pl_customer_has_accepted(const struct pl_hsm *hsm, struct pl_bytes profile)
 /* Signs them, and stores that acceptance in the folder's anchor. Handles that are open keep the
  * earlier one. */
 pl_err pl_customer_accept(struct pl_hsm *hsm, const char *builds);
-/* Plans to give a secret's policy the folder's acceptance; see pleiad/policy.h. */
+/* Plans to give a secret's policy the folder's acceptance; see private/policy.h. */
 struct pl_admin;
 pl_err pl_admin_plan_acceptance(struct pl_admin *admin);
 

@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_DELETIONS_H
 #define PL_PRIVATE_DELETIONS_H
 
-#include "pleiad/admin.h"
-#include "pleiad/inventory.h"
+#include "private/admin.h"
+#include "private/inventory.h"
 
 /* Follows a restored key's name in those of the keys that hold its older versions. */
 #define TRANSIT_OLDER_INFIX ".vault-v"

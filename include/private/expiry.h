@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_EXPIRY_H
 #define PL_PRIVATE_EXPIRY_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 /* Returns the dates of this handle's collateral, which platform/expiry.h defines. It first reads
  * collateral that has been renewed. Any thread may call it. */

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_EXPLAIN_H
 #define PL_PRIVATE_EXPLAIN_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 /* Sets the thread's detail unless `e` is success, and returns `e`. If that is the thread's failure
  * already, only its words change, and its diagnosis stays. */

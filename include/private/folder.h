@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_FOLDER_H
 #define PL_PRIVATE_FOLDER_H
 
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 
 /* Returns DEV_NONE unless `folder` is a directory, and HOME_OTHERS unless it belongs to this user
  * and nobody else can write to it. On success, it calls pl_warn_if_replaceable(). */

@@ -5,7 +5,7 @@
 #ifndef PL_PRIVATE_FOUNDING_H
 #define PL_PRIVATE_FOUNDING_H
 
-#include "pleiad/custodian.h"
+#include "private/custodian.h"
 
 enum { PL_HOSTS_MAX = 16, PL_REPLY_BYTES = 80 * 1024 };
 

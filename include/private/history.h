@@ -4,8 +4,8 @@
 #ifndef PL_PRIVATE_HISTORY_H
 #define PL_PRIVATE_HISTORY_H
 
-#include "pleiad/inventory.h"
 #include "private/audit_events.h"
+#include "private/inventory.h"
 
 struct pl_audit_log;
 struct pl_build;
@@ -34,8 +34,8 @@ struct pl_history_paths {
 };
 
 /* Learns from any entry, which the history shows if it is `selected`. NO_MEMORY. */
-__attribute__((warn_unused_result)) pl_err pl_history_paths_learn(
-    struct pl_history_paths *all, const struct pl_audit_entry *entry, bool selected);
+[[nodiscard]] pl_err pl_history_paths_learn(struct pl_history_paths *all,
+                                            const struct pl_audit_entry *entry, bool selected);
 /* Lists the team's secrets if a path is lacking. After a failure, it stays unknown. */
 void pl_history_paths_complete(struct pl_history_paths *all, struct pl_hsm *hsm);
 const struct pl_history_path *pl_history_paths_find(const struct pl_history_paths *all,
@@ -79,19 +79,15 @@ struct pl_history_sources {
 };
 
 /* Begins a listing: drops the finished sources, and marks the others as not listed. */
-__attribute__((warn_unused_result)) pl_err pl_history_sources_begin(struct pl_history_sources *s,
-                                                                    const char *folder);
+[[nodiscard]] pl_err pl_history_sources_begin(struct pl_history_sources *s, const char *folder);
 /* Lists a descriptor, or the `error` that explains its absence. A named key brings its retired
  * copies, which have its history before a reshare or a move. */
-__attribute__((warn_unused_result)) pl_err pl_history_sources_add(struct pl_history_sources *s,
-                                                                  const char *name, bool named,
-                                                                  struct pl_span descriptor,
-                                                                  pl_err error);
+[[nodiscard]] pl_err pl_history_sources_add(struct pl_history_sources *s, const char *name,
+                                            bool named, struct pl_span descriptor, pl_err error);
 /* A whole listing of all named and tracked keys. After an error, it may lack some but can be used.
  */
-__attribute__((warn_unused_result)) pl_err pl_history_sources_list_all(struct pl_history_sources *s,
-                                                                       struct pl_hsm *hsm,
-                                                                       const char *folder);
+[[nodiscard]] pl_err pl_history_sources_list_all(struct pl_history_sources *s, struct pl_hsm *hsm,
+                                                 const char *folder);
 void pl_history_sources_free(struct pl_history_sources *s);
 
 /* The name under which a descriptor is shown. Freezing or deleting retired shares does not affect
@@ -114,8 +110,8 @@ struct pl_history_copies {
     size_t n;
 };
 
-__attribute__((warn_unused_result)) pl_err pl_history_copies_add(
-    struct pl_history_copies *all, const char *name, const struct pl_descriptor_info *key);
+[[nodiscard]] pl_err pl_history_copies_add(struct pl_history_copies *all, const char *name,
+                                           const struct pl_descriptor_info *key);
 void pl_history_copies_sort(struct pl_history_copies *all); /* prepares the list for searching */
 
 /* ---- Whether a vault that has left can have logged a part of a key's history ----------------- */
@@ -148,9 +144,9 @@ struct pl_history_positions {
 };
 
 /* Finds or adds the position of a copy. *out is valid until another is added. */
-__attribute__((warn_unused_result)) pl_err
-pl_history_position_of(struct pl_history_position **out, struct pl_history_positions *p,
-                       const struct pl_descriptor_place *copy);
+[[nodiscard]] pl_err pl_history_position_of(struct pl_history_position **out,
+                                            struct pl_history_positions *p,
+                                            const struct pl_descriptor_place *copy);
 
 /* Why a history may lack entries. */
 struct pl_history_problem {
@@ -206,26 +202,24 @@ struct pl_history {
 void pl_history_end(struct pl_history *h);
 
 /* Reports the failure of a key, a vault, or with neither of the listing. Success is ignored. */
-__attribute__((warn_unused_result)) pl_err pl_history_report(const struct pl_history *h,
-                                                             const char *key,
-                                                             const uint8_t *vault_id, pl_err why);
+[[nodiscard]] pl_err pl_history_report(const struct pl_history *h, const char *key,
+                                       const uint8_t *vault_id, pl_err why);
 /* Reads the logs of all sources. A log that cannot be read is a problem, and no error. */
-__attribute__((warn_unused_result)) pl_err pl_history_read(struct pl_history *h);
+[[nodiscard]] pl_err pl_history_read(struct pl_history *h);
 /* For entries from an archive: names the sources' copies, unless the reading has done that. */
-__attribute__((warn_unused_result)) pl_err pl_history_name_copies(struct pl_history *h);
+[[nodiscard]] pl_err pl_history_name_copies(struct pl_history *h);
 /* Adds such an entry to `named`, if it is selected. One whose copy has no name is left out unless
  * `any` is set, or it is about the whole vault. Rosters and holds need `any` too. The copies must
  * be sorted. */
-__attribute__((warn_unused_result)) pl_err pl_history_add_archived(
-    struct pl_audit_events *named, struct pl_history *h, const struct pl_audit_log *log,
-    const struct pl_audit_entry *entry, bool any);
+[[nodiscard]] pl_err pl_history_add_archived(struct pl_audit_events *named, struct pl_history *h,
+                                             const struct pl_audit_log *log,
+                                             const struct pl_audit_entry *entry, bool any);
 /* After a reading: completes `ready`, also with the team's changes, and the paths. */
-__attribute__((warn_unused_result)) pl_err pl_history_finish(struct pl_history *h);
+[[nodiscard]] pl_err pl_history_finish(struct pl_history *h);
 
 /* Searches the logged rosters for the profile of a retired build that its list has dropped.
  * STAGED_NONE. Free *out in any case. */
-__attribute__((warn_unused_result)) pl_err pl_history_find_profile(struct pl_wr *out,
-                                                                   struct pl_hsm *hsm,
-                                                                   const struct pl_build *build);
+[[nodiscard]] pl_err pl_history_find_profile(struct pl_wr *out, struct pl_hsm *hsm,
+                                             const struct pl_build *build);
 
 #endif

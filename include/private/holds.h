@@ -2,8 +2,8 @@
 #ifndef PL_PRIVATE_HOLDS_H
 #define PL_PRIVATE_HOLDS_H
 
-#include "pleiad/inventory.h"
-#include "pleiad/team.h"
+#include "private/inventory.h"
+#include "private/team.h"
 
 /* Finds out whether the caller is an administrator of a team that takes holds. It fails if neither
  * the folder nor a vault shows the roster's annex, which has the answer. */

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_KV_SETTINGS_H
 #define PL_PRIVATE_KV_SETTINGS_H
 
-#include "pleiad/kv.h"
+#include "private/kv.h"
 
 /* Whether others than the writers of this stored secret control the settings: the secret has a
  * policy, and the settings have another or none. Unlike pl_kv_beside_is_foreign(), it needs neither

@@ -4,7 +4,7 @@
 #ifndef PL_PRIVATE_NEW_KEY_H
 #define PL_PRIVATE_NEW_KEY_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 struct pl_new_key {
     /* The terms on which pl_hsm_key_check_provenance() has last accepted a key that this caller had

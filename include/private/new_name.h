@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_NEW_NAME_H
 #define PL_PRIVATE_NEW_NAME_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 static inline bool pl_may_be_new_name(const char *name) { return name[0] != '-'; }
 

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_ORIGIN_H
 #define PL_PRIVATE_ORIGIN_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 /* Verifies the vaults' statements in the key's descriptor. It is false also if the descriptor no
  * longer lists the vault that generated the key. */

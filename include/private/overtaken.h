@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_OVERTAKEN_H
 #define PL_PRIVATE_OVERTAKEN_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 
 /* Whether it unfreezes or restores a key, sets its minimum version or widens its policy. */
 bool pl_approval_undoes_restriction(const struct pl_approval *a);

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_OWNERS_H
 #define PL_PRIVATE_OWNERS_H
 
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 
 /* Records which vaults have these keys, so that a later inventory misses them if those vaults are
  * down or gone. It does nothing unless the record has changed and the caller is an administrator

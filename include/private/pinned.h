@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_PINNED_H
 #define PL_PRIVATE_PINNED_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 struct pl_usable_versions {
     uint32_t oldest; /* that is not retired */

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_PROVIDERS_H
 #define PL_PRIVATE_PROVIDERS_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 
 /* Whether the request is a roster with a new successor that may be at a provider. */
 bool pl_approval_concerns_providers(const struct pl_approval *a);
@@ -10,7 +10,6 @@ bool pl_approval_concerns_providers(const struct pl_approval *a);
  * APPROVAL_REFUSED if a provider that has fewer than k shares of a secret could then get k. A vault
  * that cannot be verified counts for each provider of the others. Any other error means that the
  * secrets could not be checked. */
-__attribute__((warn_unused_result)) pl_err pl_approval_check_providers(const struct pl_approval *a,
-                                                                       struct pl_hsm *hsm);
+[[nodiscard]] pl_err pl_approval_check_providers(const struct pl_approval *a, struct pl_hsm *hsm);
 
 #endif

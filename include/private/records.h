@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_RECORDS_H
 #define PL_PRIVATE_RECORDS_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 enum pl_record_check {
     PL_RECORD_UNCHECKED = 0, /* the vaults were not asked, and `meanwhile` has not run */

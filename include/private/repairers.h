@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_REPAIRERS_H
 #define PL_PRIVATE_REPAIRERS_H
 
-#include "pleiad/approval.h"
-#include "pleiad/inventory.h"
+#include "private/approval.h"
+#include "private/inventory.h"
 
 struct pl_admin;
 

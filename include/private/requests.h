@@ -1,5 +1,5 @@
 /* Requests that wait in a team's records until colleagues have approved them. The conventions of
- * pleiad/admin.h apply, and docs/review/protocols/requests.md describes the protocol.
+ * private/admin.h apply, and docs/review/protocols/requests.md describes the protocol.
  *
  * A waiting request is a list of items, each of which is a pl_approval: any number about keys, and
  * then at most one for the roster. Its requester signs the list. Whoever can write records can
@@ -14,8 +14,8 @@
 #ifndef PL_PRIVATE_REQUESTS_H
 #define PL_PRIVATE_REQUESTS_H
 
-#include "pleiad/inventory.h"
-#include "pleiad/team.h"
+#include "private/inventory.h"
+#include "private/team.h"
 
 enum {
     PL_WAITING_SLOTS = 32,

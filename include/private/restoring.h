@@ -1,9 +1,9 @@
 /* pl_backup_restore() in steps, so that only the administrator who leads a restore needs the
- * backups. Each step can be repeated. The conventions of pleiad/backup.h apply. */
+ * backups. Each step can be repeated. The conventions of private/backup.h apply. */
 #ifndef PL_PRIVATE_RESTORING_H
 #define PL_PRIVATE_RESTORING_H
 
-#include "pleiad/backup.h"
+#include "private/backup.h"
 
 struct pl_span;
 struct pl_wr;

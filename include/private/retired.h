@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_RETIRED_H
 #define PL_PRIVATE_RETIRED_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 /* The retired version whose public key verifies the signature of this call. If only a vault could
  * check that, as for secp256k1 and MACs, it is the newest retired one, and not proved. 0 if there

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_RIGHTS_H
 #define PL_PRIVATE_RIGHTS_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 
 enum { PL_CAVEAT_BYTES = 512 };
 struct pl_admin;

@@ -4,7 +4,7 @@
 #ifndef PL_PRIVATE_ROSTER_WARNINGS_H
 #define PL_PRIVATE_ROSTER_WARNINGS_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 
 struct pl_api_roster;
 struct pl_wr;

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_SAVED_SECRET_H
 #define PL_PRIVATE_SAVED_SECRET_H
 
-#include "pleiad/kv.h"
+#include "private/kv.h"
 
 struct pl_saved_secret {
     char backup[4096];           /* the path of the backup or file that had it */

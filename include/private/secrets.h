@@ -2,8 +2,8 @@
 #ifndef PL_PRIVATE_SECRETS_H
 #define PL_PRIVATE_SECRETS_H
 
-#include "pleiad/inventory.h"
-#include "pleiad/kv.h"
+#include "private/inventory.h"
+#include "private/kv.h"
 
 /* `record` is as in struct pl_audit_entry. */
 typedef void pl_secret_path_callback(void *arg, const char *record, const char *path);

@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_SPLITS_H
 #define PL_PRIVATE_SPLITS_H
 
-#include "pleiad/key.h"
-#include "pleiad/pleiad.h"
+#include "private/app.h"
+#include "private/key.h"
 
 struct pl_split_turn {
     bool is_taken, follows_kill;

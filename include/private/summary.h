@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_SUMMARY_H
 #define PL_PRIVATE_SUMMARY_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 
 struct pl_summary_spec {
     struct pl_approval *const *request;
@@ -34,6 +34,6 @@ pl_err pl_roster_change_summary(struct pl_hsm_result **out, const struct pl_appr
 
 /* pl_approval_current(), which then waits up to a minute if the change of a key is dated ahead.
  * Call it before a person sees the summary, so that their consent is no older than that date. */
-__attribute__((warn_unused_result)) pl_err pl_approval_await_date(const struct pl_approval *a);
+[[nodiscard]] pl_err pl_approval_await_date(const struct pl_approval *a);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_SUSPENSIONS_H
 #define PL_PRIVATE_SUSPENSIONS_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 
 struct pl_suspension {
     const char *member; /* NULL: all keys and secrets are suspended */

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_TEAM_NAMES_H
 #define PL_PRIVATE_TEAM_NAMES_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 
 enum { PL_NAMES_MEMBERS = 1, PL_NAMES_GROUPS = 2, PL_NAMES_APPLICATIONS = 4 };
 

@@ -3,8 +3,8 @@
 #ifndef PL_PRIVATE_TEMPLATES_H
 #define PL_PRIVATE_TEMPLATES_H
 
-#include "pleiad/policy.h"
-#include "pleiad/team.h"
+#include "private/policy.h"
+#include "private/team.h"
 
 struct pl_policy;
 

@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_USES_H
 #define PL_PRIVATE_USES_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 
 enum { PL_APPROVERS_SIZE = 256 };
 

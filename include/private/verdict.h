@@ -2,7 +2,7 @@
 #ifndef PL_PRIVATE_VERDICT_H
 #define PL_PRIVATE_VERDICT_H
 
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 /* Whether a vault that has failed like this may still give its answer later. */
 bool pl_failure_is_absence(pl_err why);

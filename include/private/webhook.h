@@ -3,7 +3,7 @@
 #ifndef PL_PRIVATE_WEBHOOK_H
 #define PL_PRIVATE_WEBHOOK_H
 
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 
 struct pl_span;
 struct pl_wr;

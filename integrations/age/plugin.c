@@ -4,9 +4,9 @@
 #include "integrations/age/age.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
-#include "pleiad/import.h"
-#include "pleiad/signer.h"
 #include "private/cleanup.h"
+#include "private/import.h"
+#include "private/signer.h"
 
 #include <sodium.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #define PL_INTEGRATIONS_CONSOLE_CHANGES_H
 
 #include "integrations/console/vaults.h"
-#include "pleiad/policy.h"
+#include "private/policy.h"
 
 /* ---- policies.c ------------------------------------------------------------------------------ */
 

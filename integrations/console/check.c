@@ -11,9 +11,9 @@
  * The page asks for the check, so that a silent vault does not delay a requester. */
 #include "integrations/console/roster.h"
 #include "integrations/console/vaults.h"
-#include "pleiad/access.h"
-#include "pleiad/inventory.h"
+#include "private/access.h"
 #include "private/cleanup.h"
+#include "private/inventory.h"
 #include "private/providers.h"
 
 #include <string.h>

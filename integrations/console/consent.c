@@ -7,8 +7,8 @@
  */
 #include "integrations/console/owners.h"
 #include "integrations/console/vaults.h"
-#include "pleiad/policy.h"
 #include "private/cleanup.h"
+#include "private/policy.h"
 
 #include <string.h>
 
@@ -79,7 +79,7 @@ struct reply consent_begin(const struct call *call)
     if (e == PL_OK) {
         json_auto_t *unreadable = unreadable_vaults(key.admin);
         vaults_not_awaited(unreadable);
-        e = pl_admin_request(key.admin, &PL_REQUEST_SPEC(.op = NULL), &request);
+        e = pl_admin_request(key.admin, &(struct pl_request_spec){.op = NULL}, &request);
         vaults_not_awaited(NULL);
     }
     if (e == PL_OK)
@@ -129,7 +129,7 @@ struct reply consent_finish(const struct call *call)
     const struct pl_bytes file = pl_approval_bytes(request);
     json_auto_t *unreadable = unreadable_vaults(key.admin);
     vaults_not_awaited(unreadable);
-    e = pl_admin_apply(key.admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+    e = pl_admin_apply(key.admin, &(struct pl_admin_options){.approval = &file, .approvals = 1});
     vaults_not_awaited(NULL);
     const size_t done = count_done(key.admin);
     if (e != PL_OK && done == 0)

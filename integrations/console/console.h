@@ -4,7 +4,7 @@
 #define PL_INTEGRATIONS_CONSOLE_CONSOLE_H
 
 #include "base/base.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 
 enum { CONSOLE_DETAIL_SIZE = 1024 };
 

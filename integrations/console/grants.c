@@ -1,12 +1,13 @@
-/* The keys that data owners own themselves (pleiad/data_owner.h). Each decision is a new grant: the
- * console drafts it, the passkey signs it, and the console stores it and relays it to the vaults.
+/* The keys that data owners own themselves (private/data_owner.h). Each decision is a new grant:
+ * the console drafts it, the passkey signs it, and the console stores it and relays it to the
+ * vaults.
  */
 #include "integrations/console/owners.h"
 #include "integrations/console/roster.h"
 #include "integrations/console/vaults.h"
 #include "platform/input/input.h"
-#include "pleiad/data_owner.h"
 #include "private/cleanup.h"
+#include "private/data_owner.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -149,9 +150,11 @@ static pl_err draft_next(struct pl_hsm_result **out, const struct terms *t, cons
                          const char *only)
 {
     return pl_data_grant_draft(
-        out,
-        &PL_DATA_GRANT_SPEC(.previous = bytes_of(&t->grant_text), .state = state, .only = only,
-                            .policy = state ? (struct pl_bytes){0} : bytes_of(&t->offer_text)));
+        out, &(struct pl_data_grant_spec){.previous = bytes_of(&t->grant_text),
+                                          .state = state,
+                                          .only = only,
+                                          .policy = state ? (struct pl_bytes){0}
+                                                          : bytes_of(&t->offer_text)});
 }
 
 /* Describes each part of a separable offer. Any other offer gives an empty array. */
@@ -228,9 +231,10 @@ static pl_err draft_first(struct pl_hsm_result **out, const struct call *call,
     PL_REQUIRE(access(path, F_OK) != 0, FILE_EXISTS);
     person_path(path, call, "passkey.json", "");
     PL_TRY(pl_input_read(&passkey, path, FILE_BYTES));
-    return pl_data_grant_draft(
-        out, &PL_DATA_GRANT_SPEC(.policy = bytes_of(&t->offer_text), .owner = bytes_of(&passkey),
-                                 .name = call->subject, .life_s = CREATION_S));
+    return pl_data_grant_draft(out, &(struct pl_data_grant_spec){.policy = bytes_of(&t->offer_text),
+                                                                 .owner = bytes_of(&passkey),
+                                                                 .name = call->subject,
+                                                                 .life_s = CREATION_S});
 }
 
 static struct reply refuse_changed(void)

@@ -2,7 +2,7 @@
  * opened with, and is therefore replaced when the folder changes. */
 #include "integrations/console/vaults.h"
 #include "platform/stamp.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -68,9 +68,8 @@ static pl_err open_hsm(struct pl_hsm **out, const struct console *c)
         app.client_key = c->handles->own_key;
     app.no_tee = true;
     config.app = &app;
-    config.owner = c->handles->owner;
     config.give_up = is_left_out;
-    return pl_hsm_open(out, &config);
+    return pl_hsm_open_as(out, &config, c->handles->owner);
 }
 
 void handle_release(struct handle **handle)

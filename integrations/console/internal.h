@@ -5,8 +5,8 @@
 #include "daemons/common/daemon.h"
 #include "integrations/console/console.h"
 #include "platform/platform.h"
-#include "pleiad/inbox.h"
 #include "private/explain.h"
+#include "private/inbox.h"
 
 #include <jansson.h>
 #include <limits.h>

@@ -1,9 +1,9 @@
 /* Reading one key: its policy, its staged profiles and its history. */
 #include "integrations/console/vaults.h"
-#include "pleiad/audit.h"
-#include "pleiad/policy.h"
-#include "pleiad/team.h"
+#include "private/audit.h"
 #include "private/cleanup.h"
+#include "private/policy.h"
+#include "private/team.h"
 
 #include <string.h>
 

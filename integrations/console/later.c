@@ -3,7 +3,7 @@
  * end, so that happens at most twice for each request and passkey. */
 #include "integrations/console/roster.h"
 #include "integrations/console/vaults.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/overtaken.h"
 #include "private/roster_warnings.h"
 

@@ -1,7 +1,7 @@
 /* The changes of a roster that need a check which only a signer's own computer can make. */
 #include "attest/tpm/personal.h"
 #include "integrations/console/roster.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 /* A member of the request's `current` or `next` roster. */
 static struct pl_span member_of(const struct pl_approval *request, const char *which,

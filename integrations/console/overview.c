@@ -3,7 +3,7 @@
  * finishes changes and follows a team's roster and waiting requests. */
 #include "integrations/console/changes.h"
 #include "integrations/console/waiting.h"
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -87,7 +87,7 @@ static void add_items(json_t *snapshot, const struct pl_health *health)
 static pl_err add_summary(struct pl_health **out, json_t *snapshot, struct pl_hsm *hsm)
 {
     struct pl_hsm_result *summary = NULL;
-    PL_TRY(pl_inventory_take(out, hsm, &PL_INVENTORY_ORDER(.deadline_ms = REQUEST_MS)));
+    PL_TRY(pl_inventory_take(out, hsm, &(struct pl_inventory_order){.deadline_ms = REQUEST_MS}));
     PL_TRY(pl_inventory_json(&summary, *out, false));
     json_object_set_new(snapshot, "summary", json_of(summary));
     return PL_OK;

@@ -12,7 +12,7 @@
  * NAME always comes from the session, never from the request. */
 #include "integrations/console/owners.h"
 #include "integrations/console/vaults.h"
-#include "pleiad/policy.h"
+#include "private/policy.h"
 
 #include <dirent.h>
 #include <errno.h>

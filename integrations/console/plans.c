@@ -2,9 +2,9 @@
 #include "integrations/console/changes.h"
 #include "integrations/console/waiting.h"
 #include "platform/failure.h"
-#include "pleiad/repair.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/cleanup.h"
+#include "private/repair.h"
 #include "private/verdict.h"
 
 #include <stdlib.h>
@@ -103,9 +103,12 @@ static pl_err stage(struct pl_admin *admin, const json_t *document)
     PL_REQUIRE(profile, STAGED_NONE);
     const pl_err e = pl_admin_stage(
         admin,
-        &PL_STAGE_SPEC(.app = text_of(document, "app"), .name = text_of(document, "name"),
-                       .profile = {profile, strlen(profile)}, .claim = claim, .claims = n,
-                       .note = json_string_value(json_object_get(document, "note"))),
+        &(struct pl_stage_spec){.app = text_of(document, "app"),
+                                .name = text_of(document, "name"),
+                                .profile = {profile, strlen(profile)},
+                                .claim = claim,
+                                .claims = n,
+                                .note = json_string_value(json_object_get(document, "note"))},
         NULL);
     free(profile);
     return pl_err_code(e) == PL_E_KEYS_SOME ? PL_OK : e;
@@ -252,16 +255,16 @@ static bool arrived_earlier(const json_t *change, pl_err planned)
 static void settle_wanted_state(const struct key *key, const json_t *change)
 {
     if (json_object_get(change, "only") && key->console->config->hsm.as_owner)
-        (void)!pl_hsm_repair(key->handle->hsm,
-                             &PL_REPAIR_ORDER(.key = text_of(change, "key"), .changes_only = true));
+        (void)!pl_hsm_repair(
+            key->handle->hsm,
+            &(struct pl_repair_order){.key = text_of(change, "key"), .changes_only = true});
 }
 
 struct outcome change_apply(struct key *key, const json_t *change, pl_err planned,
                             const char *approval)
 {
     const struct pl_bytes file = {approval, strlen(approval)};
-    const struct pl_admin_options options =
-        PL_ADMIN_OPTIONS(.approval = &file, .approvals = file.n > 0);
+    const struct pl_admin_options options = {.approval = &file, .approvals = file.n > 0};
     const enum pl_hsm_change state = change_is(change, "freeze") ? PL_HSM_FREEZE : PL_HSM_UNFREEZE;
     if (planned != PL_OK)
         return count(key->admin, change, arrived_earlier(change, planned) ? PL_OK : planned, false);
@@ -292,8 +295,8 @@ struct reply change_ask(struct key *key, json_t *change)
     vaults_only(op ? json_object_get(change, "only") : NULL);
     vaults_not_awaited(down);
     if (e == PL_OK)
-        e = pl_admin_request(key->admin, &PL_REQUEST_SPEC(.op = op, .life_s = REQUEST_LIFE_S),
-                             &request);
+        e = pl_admin_request(
+            key->admin, &(struct pl_request_spec){.op = op, .life_s = REQUEST_LIFE_S}, &request);
     if (e == PL_OK && key->console->roster) /* for the key's name in the summary */
         (void)!pl_approval_resolve_key(request, key->handle->hsm);
     vaults_not_awaited(NULL);

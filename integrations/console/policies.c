@@ -38,9 +38,10 @@ pl_err policy_plan(struct pl_admin *admin, const json_t *policy, const struct pl
     memcpy(seen, base->seen, sizeof(seen)); /* planning clears `base` */
     char *text = json_dumps(policy, JSON_COMPACT | JSON_SORT_KEYS);
     PL_REQUIRE(text, NO_MEMORY);
-    const pl_err e = pl_admin_plan_policy(admin, &PL_POLICY_SPEC(.policy = {text, strlen(text)},
-                                                                 .owner_name = policy_owner(policy),
-                                                                 .seen = seen));
+    const pl_err e =
+        pl_admin_plan_policy(admin, &(struct pl_policy_spec){.policy = {text, strlen(text)},
+                                                             .owner_name = policy_owner(policy),
+                                                             .seen = seen});
     free(text);
     return e;
 }

@@ -3,7 +3,7 @@
  * The console keeps the signatures of passkeys in STATE/signatures/ID, as `envelopes` with the
  * number of their item, because a member with the role `user` cannot write records. */
 #include "integrations/console/waiting.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/cleanup.h"
 
 #include <string.h>

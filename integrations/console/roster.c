@@ -1,8 +1,8 @@
 /* The roster of the team whose folder the console serves. The overview's thread reads it again, so
  * that no page and no requester waits for a vault. */
 #include "integrations/console/roster.h"
-#include "pleiad/custodian.h"
 #include "private/cleanup.h"
+#include "private/custodian.h"
 #include "private/templates.h"
 
 #include <stdlib.h>

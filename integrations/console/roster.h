@@ -3,7 +3,7 @@
 #define PL_INTEGRATIONS_CONSOLE_ROSTER_H
 
 #include "integrations/console/internal.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 /* A roster of one's own, which no other thread replaces. */
 struct reading {

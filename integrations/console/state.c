@@ -1,7 +1,7 @@
 /* The state directory: its layout, its version and the console's own key. */
 #include "integrations/console/internal.h"
 #include "platform/input/input.h"
-#include "pleiad/signer.h"
+#include "private/signer.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -72,8 +72,8 @@ static pl_err make_client_key(const char *path)
     if (access(path, F_OK) == 0)
         return PL_OK;
     return pl_hsm_explain(
-        pl_signing_key_create(NULL, path, &PL_KEY_FILE_OPTIONS(.no_public_file = true)), "%s",
-        path);
+        pl_signing_key_create(NULL, path, &(struct pl_key_file_options){.no_public_file = true}),
+        "%s", path);
 }
 
 pl_err console_client_principal(json_t **out, const char *key_path)

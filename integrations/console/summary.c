@@ -1,8 +1,8 @@
 /* What the page shows of a request. */
 #include "integrations/console/roster.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/summary.h"
+#include "private/team.h"
 #include "private/uses.h"
 
 #include <stdlib.h>

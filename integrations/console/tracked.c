@@ -2,8 +2,8 @@
  * call one `tracked-HANDLE`, after its first copy. As the commands do, the console keeps its
  * descriptor in the folder as disks/HANDLE.key. */
 #include "integrations/console/vaults.h"
-#include "pleiad/inventory.h"
 #include "private/cleanup.h"
+#include "private/inventory.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef PL_LOCKSMITH_CUSTODIAN_H
 #define PL_LOCKSMITH_CUSTODIAN_H
 
-#include "pleiad/custodian.h"
+#include "private/custodian.h"
 
 /* A key that has expired since still counts. Only one thread at a time may call it. */
 pl_keyring_verify_fn pl_ls_custodian_verify;

@@ -1,8 +1,8 @@
 #include "integrations/luks/disk.h"
 #include "integrations/luks/volume.h"
 #include "platform/platform.h"
-#include "pleiad/luks.h"
 #include "private/customers.h"
+#include "private/luks.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #ifndef PL_LUKS_DISK_H
 #define PL_LUKS_DISK_H
 
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 
 struct pl_disk_order {
     const char *path; /* the container: a file or a block device */

@@ -4,8 +4,8 @@
 
 #include "integrations/luks/libraries.h"
 #include "integrations/luks/volume.h"
-#include "pleiad/luks.h"
 #include "private/customers.h"
+#include "private/luks.h"
 
 #include <limits.h>
 

@@ -24,14 +24,14 @@ python = find_program('python3')
 client_env = {
   'PROBE': client_probe.full_path(), 'PLEIAD': pleiad.full_path(), 'SIMD': simd.full_path(),
   'VAULTD': vaultd_sim.full_path(), 'LYING': vaultd_lying.full_path(), 'RELAY': relay.full_path(), 'STRANGERS': strangers.full_path(),
-  'EXAMPLE': example_recover.full_path(), 'LIBPLEIAD': libpleiad.full_path(),
+  'EXAMPLE': example_recover.full_path(),
   'SOURCE': meson.project_source_root(), 'PYTHONDONTWRITEBYTECODE': '1',
 }
 foreach name : ['recover', 'relay', 'restarted', 'split', 'stays', 'strangers']
   test('client_' + name, name in ['stays', 'strangers'] ? unsimulated : simulated,
     args: ['python3', files(name + '.py')], env: client_env,
     suite: 'client',
-    depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad],
+    depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover],
     protocol: 'tap', timeout: 240)
 endforeach
 test('client_join', simulated, args: ['python3', files('join.py')], suite: 'client', protocol: 'tap', timeout: 240,

@@ -18,7 +18,7 @@
 #include "attest/identity.h"
 #include "crypto/crypto.h"
 #include "platform/platform.h"
-#include "pleiad/pleiad.h"
+#include "private/app.h"
 #include "policy/config.h"
 
 #include <fcntl.h>
@@ -44,10 +44,8 @@ static unsigned number(const char *name, unsigned otherwise)
 
 static int failed(const char *what, pl_err e)
 {
-    int line;
-    const char *file = pl_error_file(e, &line);
     printf("{\"error\":\"%s\",\"what\":\"%s\",\"site\":\"%s:%d\",\"detail\":\"%s\"}\n",
-           pl_error_name(e), what, file, line, pl_app_detail(app));
+           pl_error_name(e), what, e->file, e->line, pl_app_detail(app));
     return 1;
 }
 
@@ -239,8 +237,7 @@ static pl_err read_anchor(void)
     if (env("MEASURED", NULL))
         return pl_anchor_measured(&the_anchor, app, env("MEASURED", NULL));
     PL_TRY(load(&text, env("ANCHOR", "")));
-    return env("ANY_CONFIG", NULL) ? pl_anchor_insecure_any_config(&the_anchor, app, text.p, text.n)
-                                   : pl_anchor_read(&the_anchor, app, text.p, text.n);
+    return pl_anchor_read(&the_anchor, app, text.p, text.n);
 }
 
 static void print_report(void)
@@ -260,13 +257,11 @@ static void print_report(void)
 
 static int tell(pl_err e, const struct pl_secret *secret, const char *more)
 {
-    int line;
-    const char *file = pl_error_file(e, &line);
     char hex[8193] = "";
     if (secret && secret->n <= 4096)
         pl_hex(hex, pl_span(secret->p, secret->n));
     printf("{\"error\":\"%s\",\"site\":\"%s:%d\",\"secret\":\"%s\",\"more\":\"%s\"",
-           pl_ok(e) ? "" : pl_error_name(e), file, line, hex, more);
+           pl_ok(e) ? "" : pl_error_name(e), e->file, e->line, hex, more);
     print_report();
     printf("}\n");
     return pl_ok(e) ? 0 : 1;

@@ -5,7 +5,6 @@ import copy
 import hashlib
 import json
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -96,11 +95,10 @@ def anchors(x, t):
             json.dump({**anchor, "k": k}, f, sort_keys=True, separators=(",", ":"))
         r = x.app("recover", ANCHOR=x.path("least.json"))
         t.ok(r["exit"] == 0 if good else r["error"] == "ANCHOR_FEW", f"an anchor that demands {k} of a key that 2 give back", r)
-    x.anchor("any.json", x.profile(x.vaults[0], config_root=False))
+    with open(x.path("any.json"), "w") as f:
+        json.dump({**anchor, "vault_profiles": [x.profile(x.vaults[0], config_root=False)]}, f, sort_keys=True, separators=(",", ":"))
     r = x.app("recover", ANCHOR=x.path("any.json"))
     t.ok(r["error"] == "ANCHOR_CONFIG", "a profile without configuration root", r)
-    r = x.app("recover", ANCHOR=x.path("any.json"), ANY_CONFIG="1")
-    t.ok(r["exit"] == 0, "passes under its insecure name only", r)
     r = x.app("recover", BOUND="ab" * 32)
     t.ok(r["error"] == "ANCHOR_BOUND" and all(v["step"] == "nothing" for v in r["vaults"]), "bound to something else", r)
     a, b = x.vaults[0]["port"], x.vaults[1]["port"]
@@ -277,18 +275,11 @@ def example(x, t):
     r = x.app("split", GRANT=x.path("grant3.json"), DESCRIPTOR=x.path("example.pleiad"))
     t.ok(r["exit"] == 0, "a key for both programs", r)
     r = x.run([x.pleiad, "sim", "run", "--as", "billing", "--socket", x.app_socket, "--measured", anchor, "--", program,
-               x.path("A", "collateral"), x.path("example.pleiad"), x.path("A", "root.pem")])
+               x.path("A", "collateral"), x.path("example.pleiad"), "disk", x.path("A", "root.pem")])
     t.ok(r["exit"] == 0 and "a key of 16 bytes" in r["error"], "the example recovers it", r)
     r = x.run([x.pleiad, "sim", "run", "--as", "billing", "--socket", x.app_socket, "--measured", anchor, "--", program,
-               x.path("A", "collateral"), x.path("disk.pleiad"), x.path("A", "root.pem")])
+               x.path("A", "collateral"), x.path("disk.pleiad"), "disk", x.path("A", "root.pem")])
     t.ok(r["exit"] == 1 and "DENIED" in r["stderr"] and "127.0.0.1:" in r["stderr"], "the example is refused another app's key, and says by whom", r)
-    names = subprocess.run(["nm", "-D", "--defined-only", w.env_path("LIBPLEIAD")], capture_output=True, text=True).stdout.split()[2::3]
-    names = [name.split("@@")[0] for name in names if not name.startswith("PLEIAD_")]  # without symbol versions
-    folder = os.path.join(w.env_path("SOURCE"), "include", "pleiad")
-    header = "".join(open(os.path.join(folder, name)).read() for name in os.listdir(folder))
-    declared = {n for n in re.findall(r"\b(pl_\w+)\(", re.sub(r"typedef[^;]*;", "", header))}
-    declared -= set(re.findall(r"static inline [^(]*\b(pl_\w+)\(", header))
-    t.ok(set(names) == declared, "the shared library exports what the header declares", set(names) ^ declared)
 
 
 def killed(x, t):

@@ -3,7 +3,7 @@
 
 #include "client/kv/kv.h"
 #include "key/type.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -37,7 +37,7 @@ static void read_attestation(struct pl_span in)
     if (pl_anchor_read(&anchor, &app, line.p, line.n) != PL_OK)
         return;
     const pl_err e = pl_attestation_verify(&report, &app, pl_bytes_of(in),
-                                           &PL_ATTESTATION_OPTIONS(.anchor = anchor));
+                                           &(struct pl_attestation_options){.anchor = anchor});
     pl_anchor_free(anchor);
     FUZZ_CHECK(pl_err_code(e) != PL_E_BUG && (e == PL_OK) == (report != NULL));
     FUZZ_CHECK(!report || pl_input_json_check(pl_span(report->bytes, report->n), "") == PL_OK);

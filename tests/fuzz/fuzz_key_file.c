@@ -14,8 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < 1)
         return 0;
     const char *type = types[(data[0] & 0x3FU) % (sizeof(types) / sizeof(*types))];
-    const struct pl_import_options options =
-        PL_IMPORT_OPTIONS(.format = (enum pl_import_format)(data[0] >> 6));
+    const struct pl_import_options options = {.format = (enum pl_import_format)(data[0] >> 6)};
     const pl_err e =
         pl_import_key_read(&key, type, (struct pl_bytes){data + 1, size - 1}, &options);
     FUZZ_CHECK((e == PL_OK) == (key != NULL) && pl_err_code(e) != PL_E_BUG);

@@ -434,7 +434,8 @@ static void read_inbox(struct pl_span in)
     size_t added = 0;
     curl_answers = in;
     if (pl_approval_open(&request, "request", strlen("request")) == PL_OK &&
-        pl_inbox_post(&inbox, &PL_INBOX_CONFIG(.url = url, .token_file = "token", .from = "me"),
+        pl_inbox_post(&inbox,
+                      &(struct pl_inbox_config){.url = url, .token_file = "token", .from = "me"},
                       request) == PL_OK) {
         check_printable(pl_inbox_link(inbox));
         for (size_t i = 0; i < REQUESTS_MAX && curl_answers.n; i++)

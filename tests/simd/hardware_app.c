@@ -1,5 +1,5 @@
 /* An app linked with the production library, which knows hardware alone. Prints what it finds. */
-#include "pleiad/pleiad.h"
+#include "pleiad/luks.h"
 
 #include <stdio.h>
 

@@ -4,8 +4,8 @@
 #include "api_sample.h"
 #include "client/records/kinds/request_head.h"
 #include "daemons/agent/capacity.h"
-#include "pleiad/kv.h"
-#include "pleiad/threshold.h"
+#include "private/kv.h"
+#include "private/threshold.h"
 #include "policy/team/roster.h"
 #include "shamir/shamir.h"
 

@@ -3,8 +3,8 @@
 #include "client/hsm/attempts.h"
 #include "client/hsm/compat/older.h"
 #include "client/internal.h"
-#include "pleiad/approval.h"
-#include "pleiad/key.h"
+#include "private/approval.h"
+#include "private/key.h"
 #include "vault/internal.h"
 #include "vault_world.h"
 

@@ -1,6 +1,6 @@
 /* The options of `pleiad agent`. */
 #include "tools/agent/command.h"
-#include "pleiad/replicas.h"
+#include "private/replicas.h"
 #include "tools/cli/session.h"
 #include "tools/console/send.h"
 

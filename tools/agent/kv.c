@@ -61,8 +61,9 @@ static pl_err print_json(const struct command *c, json_t *value)
 static pl_err open_store(struct command *c)
 {
     pl_kv_close(c->x.store);
-    return agent_sdk(pl_kv_open(&c->x.store, c->hsm,
-                                &PL_KV_CONFIG(.policy = agent_bytes(pl_wr_span(&c->policy)))));
+    return agent_sdk(
+        pl_kv_open(&c->x.store, c->hsm,
+                   &(struct pl_kv_config){.policy = agent_bytes(pl_wr_span(&c->policy))}));
 }
 
 static pl_err require_policy(struct command *c)
@@ -412,9 +413,10 @@ static pl_err migrate(struct command *c)
 {
     struct pl_hsm_result *key PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(require_policy(c));
-    const pl_err e = agent_sdk(pl_kv_migrate(&key, c->x.store,
-                                             &PL_KV_MIGRATION(.mount = c->x.path, .report = on_path,
-                                                              .progress = on_progress, .arg = c)));
+    const pl_err e = agent_sdk(pl_kv_migrate(
+        &key, c->x.store,
+        &(struct pl_kv_migration){
+            .mount = c->x.path, .report = on_path, .progress = on_progress, .arg = c}));
     tool_progress_end(c->t);
     PL_TRY(e);
     const char *name = pl_hsm_result_bytes(key, NULL);

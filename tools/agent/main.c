@@ -1,7 +1,7 @@
 /* pleiad-agent: turns the command line into the agent's configuration. */
 #include "daemons/agent/agent.h"
 #include "base/message.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/agent/command.h"
 #include "tools/cli/noun_main.h"
 #include "tools/console/send.h"

@@ -1,5 +1,5 @@
 #include "tools/approval/names.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "policy/params.h"
 #include "tools/cli/retired.h"
 #include "tools/client.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_APPROVAL_NAMES_H
 #define PL_TOOLS_APPROVAL_NAMES_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/tool.h"
 
 /* Zero it first. The members are opened when a request needs them. */

@@ -1,7 +1,7 @@
 #include "tools/approval_show.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/roster_warnings.h"
+#include "private/team.h"
 #include "tools/cli/screen.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"

@@ -1,7 +1,7 @@
 /* The summary of many requests, and their details. In those, requests share a group only if they
  * differ in nothing that is signed but their keys, their present policies and their times. */
 #include "platform/input/input.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "policy/change.h"
 #include "tools/approval_show.h"
 #include "tools/seats.h"

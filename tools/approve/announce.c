@@ -1,7 +1,7 @@
 /* Telling a chat of each new waiting request. The file `announced` in the maintainer's folder has
  * the ids of those that the chat knows of, so that a restart repeats no message. */
 #include "platform/platform.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "private/summary.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_APPROVE_ATTEND_H
 #define PL_TOOLS_APPROVE_ATTEND_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 #include "tools/tool.h"
 
 /* Completes each change of the team that the quorum has signed and that its last signer has left

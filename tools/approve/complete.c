@@ -1,9 +1,9 @@
 /* Making a change that the quorum has approved. */
-#include "pleiad/repair.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "private/explain.h"
+#include "private/repair.h"
+#include "private/restore.h"
 #include "tools/team/restore.h"
 #include "tools/approve/approve.h"
 #include "tools/constellation/backup.h"
@@ -135,7 +135,7 @@ int approve_repair(struct tool *t)
     if (e == PL_OK && pl_hsm_awaits_restore(hsm))
         return -1;
     if (e == PL_OK)
-        e = pl_hsm_repair(hsm, &PL_REPAIR_ORDER(.report = count, .arg = &tally));
+        e = pl_hsm_repair(hsm, &(struct pl_repair_order){.report = count, .arg = &tally});
     tool_progress_end(t);
     if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)
         return tool_use_fail(t, "the repair", e);

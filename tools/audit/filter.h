@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_AUDIT_FILTER_H
 #define PL_TOOLS_AUDIT_FILTER_H
 
-#include "pleiad/audit.h"
+#include "private/audit.h"
 #include "tools/tool.h"
 
 enum {

@@ -75,11 +75,12 @@ static void post(const struct tool *t, struct boot_request *r)
     char ca[PATH_MAX];
     tool_path(token, r->home, "console-token");
     tool_path(ca, r->home, "console-ca.pem");
-    const pl_err e =
-        pl_inbox_post(&r->inbox,
-                      &PL_INBOX_CONFIG(.url = console_url(), .token_file = token,
-                                       .ca_file = tool_exists(ca) ? ca : NULL, .from = r->key),
-                      r->approval);
+    const pl_err e = pl_inbox_post(&r->inbox,
+                                   &(struct pl_inbox_config){.url = console_url(),
+                                                             .token_file = token,
+                                                             .ca_file = tool_exists(ca) ? ca : NULL,
+                                                             .from = r->key},
+                                   r->approval);
     r->post_ms = pl_err_code(e) == PL_E_NET_CONNECT ? pl_clock_mono_ms() + POST_AGAIN_MS : 0;
     if (e == PL_OK)
         tool_note(t, "%s: approve it at %s", r->name, pl_inbox_link(r->inbox));
@@ -131,7 +132,7 @@ bool boot_request_make(struct tool *t, struct boot_request *r, struct pl_app *ap
     if (e == PL_OK)
         e = pl_admin_attach(&admin, app, order, NULL);
     if (e == PL_OK)
-        e = pl_admin_request(admin, &PL_REQUEST_SPEC(.op = "export"), &r->approval);
+        e = pl_admin_request(admin, &(struct pl_request_spec){.op = "export"}, &r->approval);
     if (e == PL_OK && needs_approval(r->approval) && !is_withdrawn(admin))
         publish(t, r);
     else

@@ -5,8 +5,8 @@
 
 #include "integrations/luks/plugin/settings.h"
 #include "platform/tee/tee.h"
-#include "pleiad/inbox.h"
-#include "pleiad/luks.h"
+#include "private/inbox.h"
+#include "private/luks.h"
 #include "tools/client.h"
 
 #include <termios.h>

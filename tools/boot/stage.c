@@ -1,6 +1,6 @@
 /* pleiad luks predict and stage: a kernel update that does not lock the machine out. */
-#include "pleiad/policy.h"
 #include "private/cleanup.h"
+#include "private/policy.h"
 #include "tools/boot/predict.h"
 #include "tools/luks.h"
 
@@ -118,9 +118,12 @@ static pl_err propose(const struct tool *t, struct pl_admin *admin, const struct
         claim[i] = text[i];
     return pl_admin_stage(
         admin,
-        &PL_STAGE_SPEC(.app = tool_text(t, "app") ? tool_text(t, "app") : "machine",
-                       .name = p->name, .profile = {p->profile.p, p->profile.n}, .claim = claim,
-                       .claims = n, .note = tool_text(t, "note")),
+        &(struct pl_stage_spec){.app = tool_text(t, "app") ? tool_text(t, "app") : "machine",
+                                .name = p->name,
+                                .profile = {p->profile.p, p->profile.n},
+                                .claim = claim,
+                                .claims = n,
+                                .note = tool_text(t, "note")},
         out_id);
 }
 

@@ -1,9 +1,9 @@
 #include "tools/cli/asking.h"
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/restore.h"
 #include "private/uses.h"
 #include "tools/console/send.h"
 

@@ -1,5 +1,5 @@
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/team.h"
 #include "private/team_names.h"
 #include "tools/cli/completion.h"
 #include "tools/home.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLI_DATA_GRANT_H
 #define PL_TOOLS_CLI_DATA_GRANT_H
 
-#include "pleiad/data_owner.h"
+#include "private/data_owner.h"
 #include "tools/tool.h"
 
 /* Prints what the owner decides, and who else could read the data. With `previous`, which may be

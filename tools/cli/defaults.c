@@ -1,5 +1,5 @@
 /* The defaults that let the owner leave out --anchor and --as. */
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/name.h"
 

@@ -2,10 +2,10 @@
 #include "base/message.h"
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/policy.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/policy.h"
 #include "private/repairers.h"
+#include "private/team.h"
 #include "tools/cli/each_run.h"
 #include "tools/cli/keys.h"
 
@@ -43,9 +43,10 @@ bool tool_plan_is_due(const struct pl_admin *admin)
 /* A list counts a vault that has made the change before as done. For one key it is a refusal. */
 struct pl_admin_options tool_change_options(const struct tool_changing *k)
 {
-    return PL_ADMIN_OPTIONS(.approval = k->approvals->file, .approvals = k->approvals->n,
-                            .client_key = tool_text(k->each->t, "identity") != NULL,
-                            .resume = !k->each->alone);
+    return (struct pl_admin_options){.approval = k->approvals->file,
+                                     .approvals = k->approvals->n,
+                                     .client_key = tool_text(k->each->t, "identity") != NULL,
+                                     .resume = !k->each->alone};
 }
 
 /* What the files of --approval hold for one key. */

@@ -15,7 +15,7 @@
 #ifndef PL_TOOLS_CLI_EACH_CHANGE_H
 #define PL_TOOLS_CLI_EACH_CHANGE_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "tools/cli/each_key.h"
 #include "tools/seats.h"
 

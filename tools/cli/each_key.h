@@ -3,8 +3,8 @@
 #ifndef PL_TOOLS_CLI_EACH_KEY_H
 #define PL_TOOLS_CLI_EACH_KEY_H
 
-#include "pleiad/admin.h"
-#include "pleiad/drill.h"
+#include "private/admin.h"
+#include "private/drill.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/name.h"
 #include "tools/cli/retired.h"

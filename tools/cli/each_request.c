@@ -1,8 +1,8 @@
 /* Requests for changes of keys: writing them to files, and asking colleagues. */
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/team.h"
 #include "tools/cli/each_run.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
@@ -55,9 +55,11 @@ pl_err tool_change_request(struct pl_approval **out, const struct tool_changing 
         PL_TRY(tool_key_new(tool_owner_requester(t)));
     PL_TRY(own ? PL_OK : tool_key_digest(requester, tool_owner_requester(t)));
     return pl_admin_request(k->admin,
-                            &PL_REQUEST_SPEC(.op = op, .requester = own ? NULL : requester,
-                                             .life_s = k->life_s, .reason = tool_text(t, "reason"),
-                                             .file_name = tool_text(t, "file-name")),
+                            &(struct pl_request_spec){.op = op,
+                                                      .requester = own ? NULL : requester,
+                                                      .life_s = k->life_s,
+                                                      .reason = tool_text(t, "reason"),
+                                                      .file_name = tool_text(t, "file-name")},
                             out);
 }
 

@@ -1,7 +1,7 @@
 #include "tools/cli/failures.h"
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "base/message.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -85,7 +85,7 @@ bool tool_denial_is_loss(struct pl_hsm *hsm, const char *key, const struct pl_re
 {
     struct pl_health *health;
     if (!find_bare_denial(report) ||
-        pl_hsm_drill(&health, hsm, &PL_DRILL_ORDER(.key = key)) != PL_OK)
+        pl_hsm_drill(&health, hsm, &(struct pl_drill_order){.key = key}) != PL_OK)
         return false;
     const bool is_lost = pl_health_key(health, 0)->verdict == PL_VERDICT_LOST;
     pl_health_free(health);

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLI_FAILURES_H
 #define PL_TOOLS_CLI_FAILURES_H
 
-#include "pleiad/drill.h"
+#include "private/drill.h"
 #include "tools/job.h"
 
 /* Prints a line for each vault on standard error. If all have failed for the same cause, it prints

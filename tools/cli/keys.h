@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_CLI_KEYS_H
 #define PL_TOOLS_CLI_KEYS_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/job.h"
 
 /* Whether the command line has the form for several keys: it gives several, a pattern, or a folder

@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_CLI_LATER_H
 #define PL_TOOLS_CLI_LATER_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "private/requests.h"
 #include "private/roster_warnings.h"
 

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLI_NAME_H
 #define PL_TOOLS_CLI_NAME_H
 
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 #include "tools/job.h"
 
 /* In the order in which they are tried. */

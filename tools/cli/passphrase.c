@@ -1,7 +1,7 @@
 /* The passphrase of an encrypted private key, and the PIN of a token. */
 #include "platform/platform.h"
-#include "pleiad/import.h"
-#include "pleiad/signer.h"
+#include "private/import.h"
+#include "private/signer.h"
 #include "tools/cli/input.h"
 
 #include <stdlib.h>
@@ -76,7 +76,7 @@ void tool_keys_end(void)
 pl_err tool_key_file_new(const char *path, bool encrypted, bool public_file)
 {
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
-    struct pl_key_file_options options = PL_KEY_FILE_OPTIONS(.no_public_file = !public_file);
+    struct pl_key_file_options options = {.no_public_file = !public_file};
     PL_REQUIRE(access(path, F_OK) != 0, FILE_EXISTS); /* before anyone types a passphrase */
     if (encrypted) {
         PL_TRY(pl_locked_map(&locked, 2 * (size_t)PASSPHRASE_MAX));

@@ -1,8 +1,8 @@
 #include "tools/cli/pins.h"
-#include "pleiad/access.h"
-#include "pleiad/team.h"
-#include "platform/retry.h"
+#include "private/access.h"
 #include "private/cleanup.h"
+#include "platform/retry.h"
+#include "private/team.h"
 #include "tools/client.h"
 
 #include <string.h>

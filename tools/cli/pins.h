@@ -2,8 +2,8 @@
 #ifndef PL_TOOLS_CLI_PINS_H
 #define PL_TOOLS_CLI_PINS_H
 
-#include "pleiad/approval.h"
-#include "pleiad/inventory.h"
+#include "private/approval.h"
+#include "private/inventory.h"
 
 struct tool;
 

@@ -1,6 +1,6 @@
 #include "tools/cli/retired.h"
 #include "platform/platform.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 #include "tools/client.h"
 
 #include <dirent.h>

@@ -1,8 +1,8 @@
 #include "tools/cli/session.h"
 #include "platform/platform.h"
-#include "pleiad/restore.h"
-#include "pleiad/threshold.h"
 #include "private/places.h"
+#include "private/restore.h"
+#include "private/threshold.h"
 
 const char *tool_use_option(const struct tool *t, const char *name)
 {

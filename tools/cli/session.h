@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLI_SESSION_H
 #define PL_TOOLS_CLI_SESSION_H
 
-#include "pleiad/key.h"
+#include "private/key.h"
 #include "tools/job.h"
 
 /* The value of an option that the command may lack; NULL then. */

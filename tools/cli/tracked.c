@@ -1,9 +1,9 @@
 #include "tools/cli/tracked.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/customers.h"
 #include "private/inventory.h"
+#include "private/team.h"
 #include "tools/cli/keys.h"
 #include "tools/home.h"
 

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CLI_TRACKED_H
 #define PL_TOOLS_CLI_TRACKED_H
 
-#include "pleiad/luks.h"
+#include "private/luks.h"
 #include "tools/cli/name.h"
 
 /* Whether the folder is a member's or a customer's. */

@@ -1,7 +1,7 @@
 #include "tools/cli/tracking.h"
-#include "pleiad/inventory.h"
-#include "pleiad/key.h"
 #include "private/customers.h"
+#include "private/inventory.h"
+#include "private/key.h"
 #include "tools/home.h"
 #include "tools/job.h"
 

@@ -1,6 +1,6 @@
 /* pleiad-console: turns the command line into the console's configuration. */
 #include "integrations/console/console.h"
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "tools/cli/noun_main.h"
 #include "tools/console/command.h"
 #include "tools/cli/input.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CONSOLE_SEND_H
 #define PL_TOOLS_CONSOLE_SEND_H
 
-#include "pleiad/inbox.h"
+#include "private/inbox.h"
 #include "tools/tool.h"
 
 /* The console of --to. `token_path` holds the default of --to-token, which is in the folder. */

@@ -25,9 +25,9 @@ static int change_authority(struct constellation *c)
 static pl_err list_vaults(struct constellation *c)
 {
     struct pl_place place[PL_VAULTS_MAX];
-    struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.place = place);
-    const struct pl_team_change change =
-        PL_TEAM_CHANGE(.vaults = &spec, .config = {c->r.config.p, c->r.config.n});
+    struct pl_vault_list_spec spec = {.place = place};
+    const struct pl_team_change change = {.vaults = &spec,
+                                          .config = {c->r.config.p, c->r.config.n}};
     struct pl_succession succession[TOOL_SUCCESSIONS_MAX];
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         PL_TRY(pl_unhex(place[spec.places].vault_id, PL_ID_BYTES, pl_span_str(m->id)));

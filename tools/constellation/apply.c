@@ -89,7 +89,7 @@ static pl_err update_list(struct constellation *c, bool transition, struct pl_re
 {
     struct pl_place place[PL_VAULTS_MAX];
     struct pl_succession succession[PL_VAULTS_MAX];
-    struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.place = place, .succession = succession);
+    struct pl_vault_list_spec spec = {.place = place, .succession = succession};
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         const struct member *next = *m->successor ? record_find(&c->r, m->successor) : NULL;
         const bool awaits_successor = transition && next && next->joins;

@@ -1,6 +1,6 @@
 /* pleiad constellation backup. */
 #include "tools/constellation/backup.h"
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 #include "private/restoring.h"
 #include "private/team_state.h"
 #include "tools/constellation/constellation.h"
@@ -151,7 +151,7 @@ struct pl_backup_order tool_backup_order(struct tool_backup_output *out, struct 
 {
     *out = (struct tool_backup_output){.t = t, .declined = -1, .json = pl_wr_heap(JSON_BYTES)};
     pl_wr_u8(&out->json, '[');
-    return PL_BACKUP_ORDER(.folder = folder, .report = on_event, .arg = out);
+    return (struct pl_backup_order){.folder = folder, .report = on_event, .arg = out};
 }
 
 int tool_backup_end(struct tool_backup_output *out, const char *folder, pl_err e)
@@ -253,7 +253,7 @@ static uint64_t serial_of(const struct tool_home *h)
 static int update_folder(struct tool *t, const struct tool_home *h, const uint8_t *team, int code)
 {
     const uint64_t before = serial_of(h);
-    const pl_err e = pl_backup_learn(h->dir, &PL_BACKUP_ORDER(.folder = t->args[0]), team);
+    const pl_err e = pl_backup_learn(h->dir, &(struct pl_backup_order){.folder = t->args[0]}, team);
     if (pl_err_code(e) == PL_E_ROSTER_FORK)
         return tool_use_fail(t, h->dir, e);
     if (e != PL_OK && code == TOOL_DONE)
@@ -366,8 +366,8 @@ static void check_coverage(const struct tool_backup_output *out, struct pl_hsm *
     struct pl_health *h = NULL;
     struct pl_backup_index *index = NULL;
     (void)!pl_backup_index_read(&index, hsm, out->path);
-    const pl_err e =
-        pl_inventory_take(&h, hsm, &PL_INVENTORY_ORDER(.progress = show_progress, .arg = out->t));
+    const pl_err e = pl_inventory_take(
+        &h, hsm, &(struct pl_inventory_order){.progress = show_progress, .arg = out->t});
     tool_progress_end(out->t);
     if (e == PL_OK)
         name_unindexed(out, h, index);

@@ -1,8 +1,8 @@
-/* The commands of pleiad/backup.h. Each returns an exit code. */
+/* The commands of private/backup.h. Each returns an exit code. */
 #ifndef PL_TOOLS_CONSTELLATION_BACKUP_H
 #define PL_TOOLS_CONSTELLATION_BACKUP_H
 
-#include "pleiad/backup.h"
+#include "private/backup.h"
 #include "tools/custodian/custodian.h"
 
 /* ---- backup.c -------------------------------------------------------------------------------- */

@@ -329,9 +329,8 @@ static int set_defaults(const struct constellation *c)
 {
     if (tool_defaults_check(c->t, c->r.members) >= 0)
         return TOOL_USAGE;
-    const struct pl_team_change change =
-        PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(c->t, "replicas", 0),
-                       .threshold = (unsigned)tool_number(c->t, "threshold", 0));
+    const struct pl_team_change change = {.replicas = (unsigned)tool_number(c->t, "replicas", 0),
+                                          .threshold = (unsigned)tool_number(c->t, "threshold", 0)};
     const pl_err e =
         c->team.team ? pl_team_change(c->team.team, &change) : tool_defaults_write(&c->h, c->t);
     return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);

@@ -10,8 +10,8 @@
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
 #include "attest/tpm/authority.h"
-#include "pleiad/inventory.h"
-#include "pleiad/unlock.h"
+#include "private/inventory.h"
+#include "private/unlock.h"
 #include "tools/config.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/team/team.h"

@@ -10,7 +10,7 @@ enum { AWAIT_MS = 4000, POLL_MS = 50 };
 pl_err parts_ask(struct pl_unlock_info *out, const struct pl_team *team, const char *id)
 {
     uint8_t vault_id[PL_ID_BYTES];
-    *out = PL_UNLOCK_INFO;
+    *out = (struct pl_unlock_info){};
     PL_TRY(pl_unhex(vault_id, sizeof(vault_id), pl_span_str(id)));
     return pl_unlock_status(out, team, vault_id);
 }

@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_PROVIDERS_H
 #define PL_TOOLS_CONSTELLATION_PROVIDERS_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "tools/tool.h"
 
 struct constellation;

@@ -2,7 +2,7 @@
 #include "attest/entry.h"
 #include "base/message.h"
 #include "platform/platform.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 #include "policy/config.h"
 #include "policy/backup/unlock.h"
 #include "tools/constellation/ssh.h"

@@ -1,6 +1,6 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
-#include "pleiad/restore.h"
 #include "private/aftermath.h"
+#include "private/restore.h"
 #include "tools/team/restore.h"
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
@@ -158,9 +158,12 @@ static int propose(struct confirmation *c)
     pl_err e = backup ? read_backups(c, backup) : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(c->t, backup, e);
-    e = pl_backup_review(c->hsm,
-                         &PL_REVIEW_ORDER(.vault = c->vault, .vaults = c->vaults, .report = on_key,
-                                          .arg = c, .losses = &losses, .index = c->index));
+    e = pl_backup_review(c->hsm, &(struct pl_review_order){.vault = c->vault,
+                                                           .vaults = c->vaults,
+                                                           .report = on_key,
+                                                           .arg = c,
+                                                           .losses = &losses,
+                                                           .index = c->index});
     const bool some = pl_err_code(e) == PL_E_KEYS_SOME;
     if (some && !tool_flag(c->t, "force"))
         return tool_fail_with(c->t, c->team.h.dir, e,
@@ -177,8 +180,9 @@ static int propose(struct confirmation *c)
     const int code = losses ? tool_review_for_cosigners(c->t, &c->team, losses) : -1;
     if (code >= 0)
         return code;
-    e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults,
-                                                     .losses = losses));
+    e = pl_team_change(
+        c->team.team,
+        &(struct pl_team_change){.restored = c->vault, .restores = c->vaults, .losses = losses});
     return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
 }
 
@@ -204,7 +208,8 @@ static int propose_listed(struct confirmation *c)
     if (count_unfreezing(c) == c->vaults)
         return -1;
     c->team.caveat = names;
-    e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults));
+    e = pl_team_change(c->team.team,
+                       &(struct pl_team_change){.restored = c->vault, .restores = c->vaults});
     const int outcome =
         e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
     c->team.caveat = NULL;

@@ -6,9 +6,9 @@
  *
  * A closing roster then accepts only the new configuration. If this desk cannot sign it alone, it
  * is left to the next change of the vaults. */
-#include "pleiad/restore.h"
-#include "policy/config.h"
 #include "private/customers.h"
+#include "policy/config.h"
+#include "private/restore.h"
 #include "private/team_state.h"
 #include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
@@ -38,9 +38,10 @@ static pl_err add_succession(struct listing *l, const char *from, const char *to
 /* The vaults that stay, with the profiles that are in l->profiles. */
 static pl_err list_vaults(struct listing *l, const struct record *r)
 {
-    l->spec =
-        PL_VAULT_LIST_SPEC(.place = l->place, .succession = l->succession,
-                           .vault_profile = l->profiles.text, .vault_profiles = l->profiles.n);
+    l->spec = (struct pl_vault_list_spec){.place = l->place,
+                                          .succession = l->succession,
+                                          .vault_profile = l->profiles.text,
+                                          .vault_profiles = l->profiles.n};
     for (const struct member *m = r->member; m < r->member + r->members; m++) {
         if (m->leaves)
             continue;
@@ -74,8 +75,8 @@ static pl_err draft(struct constellation *c)
     struct profiles drafts PL_CLEANUP(profiles_free) = {0};
     struct profiles kept PL_CLEANUP(profiles_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost,
-                                                  .new_basis = c->new_authorities);
+    struct pl_team_change change = {
+        .vaults = &l.spec, .quorum_lost = c->quorum_lost, .new_basis = c->new_authorities};
     const bool configures = c->pending && !c->same_config;
     /* Without a quorum nothing serves under the previous configuration. */
     const bool transition = configures && !c->quorum_lost;
@@ -158,7 +159,7 @@ pl_err roster_set_profiles(struct constellation *c, const struct profiles *profi
     struct listing l PL_CLEANUP(listing_free) = {0};
     PL_TRY(terms_narrow_each(&l.profiles, c, profiles));
     PL_TRY(list_vaults(&l, &c->r));
-    return pl_team_change(c->team.team, &PL_TEAM_CHANGE(.vaults = &l.spec));
+    return pl_team_change(c->team.team, &(struct pl_team_change){.vaults = &l.spec});
 }
 
 int roster_close(struct constellation *c, const char *still)

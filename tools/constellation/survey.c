@@ -37,12 +37,13 @@ pl_err survey_take(struct survey *s, bool unlisted)
     char operator_key[PATH_MAX];
     struct pl_hsm *hsm;
     tool_path(operator_key, &c->h, "operator.pem");
-    const struct pl_inventory_order order =
-        PL_INVENTORY_ORDER(.deadline_ms = c->quorum_lost ? WITHOUT_QUORUM_MS : 0,
-                           .place = s->without, .places = unlisted ? s->n : 0,
-                           .progress = show_progress, .arg = c->t,
-                           .operator_key =
-                               !c->team.team && tool_exists(operator_key) ? operator_key : NULL);
+    const struct pl_inventory_order order = {
+        .deadline_ms = c->quorum_lost ? WITHOUT_QUORUM_MS : 0,
+        .place = s->without,
+        .places = unlisted ? s->n : 0,
+        .progress = show_progress,
+        .arg = c->t,
+        .operator_key = !c->team.team && tool_exists(operator_key) ? operator_key : NULL};
     PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)));
     const pl_err e = pl_inventory_take(&s->health, hsm, &order);
     tool_progress_end(c->t);

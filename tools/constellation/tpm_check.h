@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_TPM_CHECK_H
 #define PL_TOOLS_CONSTELLATION_TPM_CHECK_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "tools/tool.h"
 
 #define TOOL_TPM_OPT                                                                               \

@@ -57,7 +57,7 @@ static void look(struct update *u, size_t i)
     const bool answers = s->health.error == PL_OK;
     if ((!answers && pl_err_code(s->health.error) != PL_E_VAULT_LOCKED) ||
         parts_ask(&s->unlock, u->c->team.team, m->id) != PL_OK)
-        s->unlock = PL_UNLOCK_INFO;
+        s->unlock = (struct pl_unlock_info){};
     if (answers || s->unlock.locked)
         (void)!builds_read(&s->runs,
                            pl_span_str(answers ? s->health.evidence : s->unlock.evidence));

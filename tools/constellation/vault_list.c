@@ -1,8 +1,8 @@
 /* pleiad vault-list: the owner's signed list of vaults, and the anchor that follows it. */
 #include "tools/constellation/vault_list.h"
 #include "platform/platform.h"
-#include "pleiad/key.h"
 #include "private/cleanup.h"
+#include "private/key.h"
 #include "tools/team/customers.h"
 #include "tools/job.h"
 #include "tools/team/team.h"
@@ -246,9 +246,8 @@ static int sign(struct tool *t)
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     char *list PL_CLEANUP(tool_text_free) = NULL;
     struct pl_succession succession[TOOL_VALUES_MAX];
-    struct pl_vault_list_spec spec =
-        PL_VAULT_LIST_SPEC(.succession = succession,
-                           .quorum = (unsigned)tool_number(t, "quorum", 0));
+    struct pl_vault_list_spec spec = {.succession = succession,
+                                      .quorum = (unsigned)tool_number(t, "quorum", 0)};
     struct tool_home h;
     if (pl_team_is_folder(tool_home_name(t)))
         return tool_not_for_team(t, "a team's roster lists its vaults; change them with `pleiad "

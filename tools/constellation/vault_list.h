@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_VAULT_LIST_H
 #define PL_TOOLS_CONSTELLATION_VAULT_LIST_H
 
-#include "pleiad/vault_list.h"
+#include "private/vault_list.h"
 #include "tools/client.h"
 
 enum { TOOL_SOURCES_MAX = 16, TOOL_SUCCESSIONS_MAX = 192 };

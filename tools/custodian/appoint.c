@@ -66,8 +66,8 @@ static int renew(struct tool *t, struct tool_custodian *c)
         code = c->pgp->export_own(c->pgp);
     return code >= 0 ? code
                      : commit(t, &c->team, c->pgp,
-                              PL_TEAM_CHANGE(.renew_custodian = c->pgp->who[0].fingerprint,
-                                             .certificate = c->pgp->certificate));
+                              (struct pl_team_change){.renew_custodian = c->pgp->who[0].fingerprint,
+                                                      .certificate = c->pgp->certificate});
 }
 
 static int replace(struct tool *t, struct tool_custodian *c)
@@ -84,8 +84,9 @@ static int replace(struct tool *t, struct tool_custodian *c)
     const unsigned present = pl_custodian_quorum(c->team.team);
     const unsigned quorum = (unsigned)tool_number(t, "quorum", present ? present : DEFAULT_QUORUM);
     return commit(t, &c->team, c->pgp,
-                  PL_TEAM_CHANGE(.custodian = c->pgp->who, .custodians = c->pgp->n,
-                                 .custodian_quorum = quorum));
+                  (struct pl_team_change){.custodian = c->pgp->who,
+                                          .custodians = c->pgp->n,
+                                          .custodian_quorum = quorum});
 }
 
 int tool_custodians_set(struct tool *t)
@@ -167,8 +168,10 @@ int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
 struct pl_team_change tool_custodians_first(const struct tool *t, const struct tool_pgp *pgp)
 {
     const unsigned quorum = (unsigned)tool_number(t, "custodian-quorum", DEFAULT_QUORUM);
-    return PL_TEAM_CHANGE(.custodian = pgp->who, .custodians = pgp->n, .custodian_quorum = quorum,
-                          .openpgp = &pgp->openpgp);
+    return (struct pl_team_change){.custodian = pgp->who,
+                                   .custodians = pgp->n,
+                                   .custodian_quorum = quorum,
+                                   .openpgp = &pgp->openpgp};
 }
 
 int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp)

@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_CUSTODIAN_CUSTODIAN_H
 #define PL_TOOLS_CUSTODIAN_CUSTODIAN_H
 
-#include "pleiad/custodian.h"
+#include "private/custodian.h"
 #include "tools/team/team.h"
 
 /* ---- OpenPGP, which only pleiad-secret has: see tools/secret/custodian.c --------------------- */

@@ -238,9 +238,8 @@ static void add_late_successors(struct change *x)
 static int propose(struct change *x)
 {
     struct tool *t = x->d->t;
-    const struct pl_team_change defaults =
-        PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(t, "replicas", 0),
-                       .threshold = (unsigned)tool_number(t, "threshold", 0));
+    const struct pl_team_change defaults = {.replicas = (unsigned)tool_number(t, "replicas", 0),
+                                            .threshold = (unsigned)tool_number(t, "threshold", 0)};
     add_late_successors(x);
     if (!x->d->team || !(x->c->pending || x->d->members_change || defaults.replicas ||
                          defaults.threshold || has_new_build(x)))

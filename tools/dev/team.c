@@ -269,14 +269,13 @@ static pl_err add_member(struct dev *d, struct pl_team *team, const struct perso
     PL_TRY(tool_dev_about(d, path, pl_public_key_read(spki, &n, path)));
     if (strcmp(p->role, "agent") == 0)
         return tool_team_draft_agent(team, p->name, (struct pl_bytes){spki, n});
-    return pl_team_change(team,
-                          &PL_TEAM_CHANGE(.member = p->name, .role = p->role, .key = {spki, n}));
+    return pl_team_change(
+        team, &(struct pl_team_change){.member = p->name, .role = p->role, .key = {spki, n}});
 }
 
 static pl_err add_auditor(struct dev *d, struct pl_team *team)
 {
-    struct pl_team_change change =
-        PL_TEAM_CHANGE(.member = "maintainer-audit", .group = PL_AUDITORS);
+    struct pl_team_change change = {.member = "maintainer-audit", .group = PL_AUDITORS};
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
     char path[PATH_MAX];
     tool_path(path, &d->h, "maintainer/" PL_AUDITOR_KEY_FILE);
@@ -302,8 +301,8 @@ static pl_err add_policy(struct dev *d, struct pl_team *team, const struct polic
     PL_TRY(RUN(d, file, "pleiad", "policy", "new", p->kind, p->user));
     PL_TRY(append_file(&text, d, file));
     PL_TRY(strcmp(p->kind, "secret") == 0 ? rename_rule(d, file, &text) : PL_OK);
-    return pl_team_change(team,
-                          &PL_TEAM_CHANGE(.policy_name = p->kind, .policy = {text.p, text.n}));
+    return pl_team_change(
+        team, &(struct pl_team_change){.policy_name = p->kind, .policy = {text.p, text.n}});
 }
 
 /* It takes two rosters, because a policy can name only a group that exists. */
@@ -317,7 +316,8 @@ static pl_err complete(struct dev *d)
     for (size_t i = 0; i < PEOPLE; i++)
         PL_TRY(people[i].role ? add_member(d, team.team, &people[i]) : PL_OK);
     /* New policies name this group, so a console that joins it later sees every key. */
-    PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.member = "ann", .group = "auditors")));
+    PL_TRY(
+        pl_team_change(team.team, &(struct pl_team_change){.member = "ann", .group = "auditors"}));
     PL_TRY(add_auditor(d, team.team));
     PL_TRY(tool_team_commit_now(d->t, &team));
     for (size_t i = 0; i < POLICIES; i++) {

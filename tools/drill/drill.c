@@ -21,9 +21,8 @@ static void drill_end(struct drill *d)
 static pl_err examine(struct tool *t, struct drill *d)
 {
     const char *key = tool_key_locator(&d->use.found);
-    struct pl_drill_order order =
-        PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"),
-                       .exercise = true);
+    struct pl_drill_order order = {
+        .key = key, .require_access = tool_flag(t, "require-access"), .exercise = true};
     if (!key)
         return tool_inventory(&d->report, t, d->use.hsm);
     if (d->use.found.form == TOOL_FORM_DISK) { /* its key must also be bound to this container */

@@ -1,8 +1,8 @@
 #include "tools/grant/data_owner.h"
 #include "platform/platform.h"
-#include "pleiad/sdk.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/key.h"
+#include "private/team.h"
 #include "tools/policy_set.h"
 
 #include <string.h>
@@ -67,10 +67,10 @@ static int sign(struct tool *t, struct pl_data_grant_spec *spec, const char *sub
 int tool_data_grant_issue(struct tool *t, struct pl_bytes template)
 {
     static const char *const unused[] = {"profile", "owner", "auto-migrate", "count", NULL};
-    struct pl_data_grant_spec spec =
-        PL_DATA_GRANT_SPEC(.policy = template, .name = tool_text(t, "name"),
-                           .type = tool_text(t, "type"),
-                           .life_s = (int64_t)tool_number(t, "days", 1) * DAY_S);
+    struct pl_data_grant_spec spec = {.policy = template,
+                                      .name = tool_text(t, "name"),
+                                      .type = tool_text(t, "type"),
+                                      .life_s = (int64_t)tool_number(t, "days", 1) * DAY_S};
     if (!spec.name)
         return tool_usage(t, "a data owner's grant needs --name, the name of the key");
     const int code = refuse_options(t, unused);
@@ -102,8 +102,10 @@ int tool_grant_amend(struct tool *t)
             t, "warning: this declines any new vault build in the template, and you LOSE your key "
                "when the provider has moved to that build");
     return sign(t,
-                &PL_DATA_GRANT_SPEC(.policy = bytes_of(&template), .previous = bytes_of(&previous),
-                                    .state = state, .only = tool_text(t, "only")),
+                &(struct pl_data_grant_spec){.policy = bytes_of(&template),
+                                             .previous = bytes_of(&previous),
+                                             .state = state,
+                                             .only = tool_text(t, "only")},
                 t->args[0]);
 }
 

@@ -1,7 +1,7 @@
 /* pleiad image: the verbs. */
 #include "attest/path.h"
 #include "attest/snp/snp.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/config.h"
 #include "tools/image/image.h"
 #include "tools/tee/tpm_ca.h"

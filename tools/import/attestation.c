@@ -1,5 +1,5 @@
 /* pleiad key attest and verify-attestation. */
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 #include "tools/import/import.h"
 
 int tool_key_attest(struct tool *t)
@@ -41,12 +41,13 @@ int tool_key_verify_attestation(struct tool *t)
         code = tool_input_read(t, &file, PL_IMPORT_DOCUMENT_MAX);
     if (code >= 0)
         return code;
-    const struct pl_attestation_options options =
-        PL_ATTESTATION_OPTIONS(.anchor = o.anchor, .vault_profile = tool_bytes(&profile),
-                               .at_s = tool_time(t, "at", 0),
-                               .require_generated = tool_flag(t, "require-generated"),
-                               .require_threshold = tool_number(t, "require-threshold", 0),
-                               .public_key = tool_bytes(&public_key));
+    const struct pl_attestation_options options = {
+        .anchor = o.anchor,
+        .vault_profile = tool_bytes(&profile),
+        .at_s = tool_time(t, "at", 0),
+        .require_generated = tool_flag(t, "require-generated"),
+        .require_threshold = tool_number(t, "require-threshold", 0),
+        .public_key = tool_bytes(&public_key)};
     const pl_err e = pl_attestation_verify(&o.report, o.app, tool_bytes(&file), &options);
     if (e != PL_OK)
         return tool_use_fail(t, tool_input_name(t), e);

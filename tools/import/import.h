@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_IMPORT_IMPORT_H
 #define PL_TOOLS_IMPORT_IMPORT_H
 
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "tools/use/use.h"
 
 /* ---- input.c --------------------------------------------------------------------------------- */

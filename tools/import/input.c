@@ -83,7 +83,7 @@ static int read_file(const struct tool *t, struct pl_import_key **out, const cha
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr passphrase PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_import_options o = PL_IMPORT_OPTIONS(.format = format_of(tool_text(t, "format")));
+    struct pl_import_options o = {.format = format_of(tool_text(t, "format"))};
     int code = tool_input_read(t, &file, PL_IMPORT_KEY_FILE_MAX);
     if (code >= 0)
         return code;

@@ -1,6 +1,6 @@
 /* Verifying without a vault: what is trusted, and the report for people. */
 #include "platform/platform.h"
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 #include "tools/import/import.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* pleiad key access, and what it shares with allow and disallow. */
 #include "platform/input/input.h"
-#include "pleiad/signer.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/holds.h"
+#include "private/signer.h"
+#include "private/team.h"
 #include "tools/key/access.h"
 
 #include <stdlib.h>
@@ -15,7 +15,7 @@ enum { JSON_MAX = 64 << 20 };
 int tool_grantee_read(struct tool_grantee *out, const struct tool *t, const char *option)
 {
     const char *who = tool_text(t, option);
-    out->spec = PL_ACCESS_SPEC(.who = who);
+    out->spec = (struct pl_access_spec){.who = who};
     if (!who || (pl_signing_key_names_file(who) && !(strpbrk(who, "./") && tool_exists(who))))
         return -1;
     const pl_err e = tool_key_digest(out->key_sha256, who);

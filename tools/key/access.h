@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_KEY_ACCESS_H
 #define PL_TOOLS_KEY_ACCESS_H
 
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "tools/cli/each_key.h"
 
 int tool_key_allow(struct tool *t);
@@ -21,7 +21,7 @@ int tool_grantee_read(struct tool_grantee *out, const struct tool *t, const char
 /* Connects, and lists the keys of --key or --all. With `approved`, an owner gets the client key
  * that requests name. End *e in any case. */
 int tool_access_begin(struct tool_each *e, struct tool *t, bool approved);
-/* Gives a key the outcome that an error of pleiad/access.h calls for, or returns the error. */
+/* Gives a key the outcome that an error of private/access.h calls for, or returns the error. */
 pl_err tool_access_failed(struct tool_each *e, struct tool_each_key *key, pl_err why);
 /* Fails if every key was skipped, so that a misspelt name does not pass for success. */
 int tool_access_check_skipped(const struct tool_each *e);

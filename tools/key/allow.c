@@ -51,13 +51,13 @@ static pl_err apply_by_console(const struct tool_changing *k)
     pl_inbox_close(inbox, e == PL_OK ? PL_INBOX_COLLECTED : PL_INBOX_WITHDRAWN);
     PL_TRY(e);
     const struct pl_bytes file = pl_approval_bytes(request);
-    return pl_admin_apply(k->admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+    return pl_admin_apply(k->admin, &(struct pl_admin_options){.approval = &file, .approvals = 1});
 }
 
 static pl_err apply(const struct tool_changing *k)
 {
-    const struct pl_admin_options options =
-        PL_ADMIN_OPTIONS(.approval = k->approvals->file, .approvals = k->approvals->n);
+    const struct pl_admin_options options = {.approval = k->approvals->file,
+                                             .approvals = k->approvals->n};
     const bool by_console = k->key->approvals && tool_text(k->each->t, "console");
     const pl_err e = by_console ? apply_by_console(k) : pl_admin_apply(k->admin, &options);
     return tool_access_failed(k->each, k->key, tool_note_unsearched(k->each->t, e));

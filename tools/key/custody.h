@@ -3,8 +3,8 @@
 #ifndef PL_TOOLS_KEY_CUSTODY_H
 #define PL_TOOLS_KEY_CUSTODY_H
 
-#include "pleiad/custody.h"
-#include "pleiad/threshold.h"
+#include "private/custody.h"
+#include "private/threshold.h"
 #include "tools/cli/each_change.h"
 #include "tools/registry.h"
 #include "tools/use/use.h"

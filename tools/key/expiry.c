@@ -1,5 +1,5 @@
 #include "tools/key/expiry.h"
-#include "pleiad/vault_list.h"
+#include "private/vault_list.h"
 
 #include <string.h>
 #include <time.h>

@@ -1,7 +1,7 @@
 #include "tools/key/given.h"
 #include "platform/platform.h"
-#include "pleiad/sdk.h"
 #include "private/cleanup.h"
+#include "private/key.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/session.h"

@@ -65,8 +65,9 @@ int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_h
 
 int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order)
 {
-    *order = PL_HAND_OVER_ORDER(.from = tool_text(t, "from"), .to = tool_text(t, "to"),
-                                .allow_unreachable = tool_flag(t, "allow-unreachable"));
+    *order = (struct pl_hand_over_order){.from = tool_text(t, "from"),
+                                         .to = tool_text(t, "to"),
+                                         .allow_unreachable = tool_flag(t, "allow-unreachable")};
     if (tool_flag(t, "abort") && tool_flag(t, "destroy-source"))
         return tool_usage(t, "give --abort or --destroy-source, not both");
     if (tool_flag(t, "abort"))

@@ -1,6 +1,6 @@
 /* pleiad key replicate. */
-#include "pleiad/replicas.h"
 #include "private/cleanup.h"
+#include "private/replicas.h"
 #include "tools/key/custody.h"
 
 enum { JSON_BYTES = 8192 };
@@ -41,12 +41,13 @@ static pl_err replicate(const struct tool_changing *k)
 {
     struct pl_hsm_key **key = k->arg;
     const struct tool *t = k->each->t;
-    const struct pl_replicate_order order =
-        PL_REPLICATE_ORDER(.replicas = tool_number(t, "replicas", 0), .to = tool_text(t, "to"),
-                           .replace = tool_text(t, "replace"),
-                           .update_policy = tool_flag(t, "update-policy"),
-                           .approval = k->approvals->file, .approvals = k->approvals->n,
-                           .life_s = k->life_s);
+    const struct pl_replicate_order order = {.replicas = tool_number(t, "replicas", 0),
+                                             .to = tool_text(t, "to"),
+                                             .replace = tool_text(t, "replace"),
+                                             .update_policy = tool_flag(t, "update-policy"),
+                                             .approval = k->approvals->file,
+                                             .approvals = k->approvals->n,
+                                             .life_s = k->life_s};
     if (k->text)
         return pl_hsm_key_replicate_request(k->text, k->each->hsm, k->path, &order);
     pl_hsm_key_close(*key);

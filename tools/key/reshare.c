@@ -1,8 +1,8 @@
 /* pleiad key reshare. */
 #include "tools/cli/tracking.h"
 #include "tools/key/custody.h"
-#include "pleiad/inventory.h"
-#include "pleiad/team.h"
+#include "private/inventory.h"
+#include "private/team.h"
 
 #include <dirent.h>
 #include <inttypes.h>
@@ -58,11 +58,13 @@ static int find_vaults(struct tool *t, struct tool_reshare *r)
 static int read_order(struct tool *t, struct tool_reshare *r)
 {
     struct pl_reshare_order *o = &r->order;
-    *o = PL_RESHARE_ORDER(.k = (unsigned)tool_number(t, "k", 0),
-                          .n = (unsigned)tool_number(t, "n", 0), .replace = r->replace,
-                          .replaced = collect(t, "replace", r->replace), .add = r->add,
-                          .added = collect(t, "to", r->add),
-                          .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
+    *o = (struct pl_reshare_order){.k = (unsigned)tool_number(t, "k", 0),
+                                   .n = (unsigned)tool_number(t, "n", 0),
+                                   .replace = r->replace,
+                                   .replaced = collect(t, "replace", r->replace),
+                                   .add = r->add,
+                                   .added = collect(t, "to", r->add),
+                                   .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
     if (tool_flag(t, "retire") && (o->k || o->n || o->replaced || o->added))
         return tool_usage(t, "--retire makes no shares: leave out -k, -n, --replace and --to");
     return tool_diversity(t, &o->vendors) ? -1 : TOOL_USAGE;
@@ -144,7 +146,7 @@ pl_err tool_reshare_run(struct tool *t, struct tool_reshare *r, const char *subj
                         const struct tool_approvals *approvals)
 {
     const struct pl_reshare_outcome *o = &r->outcome;
-    r->outcome = PL_RESHARE_OUTCOME();
+    r->outcome = (struct pl_reshare_outcome){};
     r->order.approval = approvals->file;
     r->order.approvals = approvals->n;
     const pl_err e = (tool_flag(t, "retire") ? pl_reshare_retire : pl_reshare)(

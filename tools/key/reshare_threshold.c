@@ -1,6 +1,6 @@
 /* pleiad key reshare, for a threshold key. */
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/team.h"
 #include "tools/key/custody.h"
 
 #include <inttypes.h>
@@ -62,15 +62,20 @@ pl_err tool_threshold_reshare(const struct tool_changing *k)
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     struct pl_threshold_outcome *o = &((struct tool_reshare *)k->arg)->of_threshold;
     const struct pl_reshare_order *given = &((struct tool_reshare *)k->arg)->order;
-    const struct pl_threshold_order order =
-        PL_THRESHOLD_ORDER(.threshold = given->k, .members = given->n, .replace = given->replace,
-                           .replaced = given->replaced, .add = given->add, .added = given->added,
-                           .vendors = given->vendors, .force = tool_flag(k->each->t, "force"),
-                           .approval = k->approvals->file, .approvals = k->approvals->n,
-                           .life_s = k->life_s);
+    const struct pl_threshold_order order = {.threshold = given->k,
+                                             .members = given->n,
+                                             .replace = given->replace,
+                                             .replaced = given->replaced,
+                                             .add = given->add,
+                                             .added = given->added,
+                                             .vendors = given->vendors,
+                                             .force = tool_flag(k->each->t, "force"),
+                                             .approval = k->approvals->file,
+                                             .approvals = k->approvals->n,
+                                             .life_s = k->life_s};
     if (k->text)
         return pl_hsm_key_reshare_request(k->text, k->each->hsm, k->path, &order);
-    *o = PL_THRESHOLD_OUTCOME();
+    *o = (struct pl_threshold_outcome){};
     PL_TRY(pl_hsm_key_open(&key, k->each->hsm, k->path));
     PL_TRY(pl_hsm_key_reshare(o, k->each->hsm, k->path, &order));
     advise(k->each->t, o, pl_hsm_key_type(key));

@@ -1,9 +1,9 @@
 /* pleiad key rotate. */
-#include "pleiad/replicas.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/pinned.h"
+#include "private/replicas.h"
 #include "private/rotation.h"
+#include "private/team.h"
 #include "tools/key/custody.h"
 
 #include <string.h>

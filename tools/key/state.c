@@ -1,11 +1,11 @@
 /* pleiad key status, freeze, unfreeze, delete, restore and destroy. */
 #include "tools/key/custody.h"
 #include "platform/failure.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/deletions.h"
 #include "private/holds.h"
 #include "private/repairers.h"
+#include "private/team.h"
 #include "tools/cli/failures.h"
 #include "tools/cli/later.h"
 #include "tools/cli/screen.h"

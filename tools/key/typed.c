@@ -1,6 +1,6 @@
 /* pleiad key create, public and export. */
-#include "pleiad/replicas.h"
-#include "pleiad/team.h"
+#include "private/replicas.h"
+#include "private/team.h"
 #include "base/message.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"

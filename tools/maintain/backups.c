@@ -178,11 +178,17 @@ bool maintain_back_up(struct maintainer *m)
 {
     struct attempt a = {.m = m, .upload = PL_OK};
     const pl_err e = pl_backup_take(
-        m->use.hsm,
-        &PL_BACKUP_ORDER(.folder = m->folder, .keep = (unsigned)tool_number(m->t, "keep", 0),
-                         .keep_hours = TOOL_MAINTAINED_HOURS, .keep_days = TOOL_MAINTAINED_DAYS,
-                         .makes_room = true, .needed = on_needed, .rehearse = true,
-                         .replaced = on_replaced, .stored = upload, .report = on_vault, .arg = &a));
+        m->use.hsm, &(struct pl_backup_order){.folder = m->folder,
+                                              .keep = (unsigned)tool_number(m->t, "keep", 0),
+                                              .keep_hours = TOOL_MAINTAINED_HOURS,
+                                              .keep_days = TOOL_MAINTAINED_DAYS,
+                                              .makes_room = true,
+                                              .needed = on_needed,
+                                              .rehearse = true,
+                                              .replaced = on_replaced,
+                                              .stored = upload,
+                                              .report = on_vault,
+                                              .arg = &a});
     const bool unrehearsed = pl_err_code(e) == PL_E_BACKUP_REHEARSAL;
     (void)maintain_outcome(m, STEP_BACKUP, unrehearsed || e == a.upload ? PL_OK : e,
                            pl_hsm_detail());
@@ -209,7 +215,7 @@ static pl_err verify_later(char out_path[static PATH_MAX], const struct maintain
         if (*one->d_name != '2' || strcmp(one->d_name, good) <= 0)
             continue;
         (void)snprintf(out_path, PATH_MAX, "%s/%s", m->folder, one->d_name);
-        e = pl_backup_verify(&PL_BACKUP_ORDER(.folder = out_path));
+        e = pl_backup_verify(&(struct pl_backup_order){.folder = out_path});
         e = pl_err_code(e) == PL_E_BACKUP_DAMAGED ? e : PL_OK;
     }
     if (folder)
@@ -225,7 +231,8 @@ bool maintain_verify(struct maintainer *m)
     pl_err e = verify_later(path, m);
     if (e == PL_OK && m->good.date_s) {
         (void)snprintf(path, sizeof(path), "%s", m->good.path);
-        e = pl_backup_verify(&PL_BACKUP_ORDER(.folder = path, .report = on_vault, .arg = &a));
+        e = pl_backup_verify(
+            &(struct pl_backup_order){.folder = path, .report = on_vault, .arg = &a});
     }
     m->backup.wanted |= e != PL_OK;
     return maintain_outcome(m, STEP_VERIFY, e, e == PL_OK ? NULL : path);

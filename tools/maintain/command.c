@@ -1,6 +1,6 @@
 /* The command line and the loop of pleiad maintain. */
 #include "daemons/common/daemon.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "private/webhook.h"
 #include "tools/maintain/maintain.h"
 

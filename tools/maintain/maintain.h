@@ -3,8 +3,8 @@
 #ifndef PL_TOOLS_MAINTAIN_MAINTAIN_H
 #define PL_TOOLS_MAINTAIN_MAINTAIN_H
 
-#include "pleiad/backup.h"
 #include "private/archive.h"
+#include "private/backup.h"
 #include "private/changes.h"
 #include "tools/status/status.h"
 

@@ -1,9 +1,9 @@
 /* What the maintainer does when. */
 #include "platform/platform.h"
-#include "pleiad/repair.h"
 #include "private/aftermath.h"
 #include "private/cleanup.h"
 #include "private/owners.h"
+#include "private/repair.h"
 #include "private/requests.h"
 #include "tools/approve/attend.h"
 #include "tools/maintain/maintain.h"
@@ -97,7 +97,8 @@ static void on_repair(void *arg, const struct pl_repair_event *event)
 
 static bool repair(struct maintainer *m)
 {
-    const pl_err e = pl_hsm_repair(m->use.hsm, &PL_REPAIR_ORDER(.report = on_repair, .arg = m));
+    const pl_err e =
+        pl_hsm_repair(m->use.hsm, &(struct pl_repair_order){.report = on_repair, .arg = m});
     if (m->lines > LINES_MAX)
         maintain_say(m, "repair", NULL, "--verbose would show %zu more lines",
                      m->lines - LINES_MAX);

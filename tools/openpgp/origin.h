@@ -6,7 +6,7 @@
 #ifndef PL_TOOLS_OPENPGP_ORIGIN_H
 #define PL_TOOLS_OPENPGP_ORIGIN_H
 
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "tools/use/use.h"
 
 /* Call it before the import, so that the key never exists without the file. It leaves the file of

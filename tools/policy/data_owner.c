@@ -1,5 +1,5 @@
 #include "tools/policy/data_owner.h"
-#include "pleiad/unlock.h"
+#include "private/unlock.h"
 #include "tools/client.h"
 
 /* A vault that does not answer must not make the template weaker. */
@@ -12,7 +12,7 @@ static pl_err has_sealed_vaults(bool *out, const struct pl_team *team, struct pl
     PL_TRY(pl_undecimal(&replicas, pl_json_member(roster, "replicas")));
     pl_json_init(&list, pl_json_member(roster, "vaults"));
     for (pl_json_array(&list); pl_json_item(&list) && pl_json_raw(&list, &vault); listed++) {
-        struct pl_unlock_info info = PL_UNLOCK_INFO;
+        struct pl_unlock_info info = (struct pl_unlock_info){};
         uint8_t vault_id[PL_ID_BYTES];
         pl_json_init(&id, pl_json_member(vault, "vault_id"));
         PL_REQUIRE(pl_json_hex_exact(&id, vault_id, sizeof(vault_id)), BUG);

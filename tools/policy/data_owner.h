@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_POLICY_DATA_OWNER_H
 #define PL_TOOLS_POLICY_DATA_OWNER_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/tool.h"
 
 /* Appends `vault_profiles` and `lifecycle`: for sealed vaults if enough of them are listed, and

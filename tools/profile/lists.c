@@ -170,9 +170,12 @@ int tool_list_stage(struct tool *t)
     while (claims < TOOL_VALUES_MAX && (claim[claims] = tool_nth(t, "claim", claims)))
         claims++;
     e = pl_build_stage(l.hsm,
-                       &PL_STAGE_SPEC(.app = l.application, .name = tool_text(t, "name"),
-                                      .profile = {profile.p, profile.n}, .claim = claim,
-                                      .claims = claims, .note = tool_text(t, "note")),
+                       &(struct pl_stage_spec){.app = l.application,
+                                               .name = tool_text(t, "name"),
+                                               .profile = {profile.p, profile.n},
+                                               .claim = claim,
+                                               .claims = claims,
+                                               .note = tool_text(t, "note")},
                        sha256);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
@@ -372,10 +375,10 @@ static int draft_template(struct list *l, const char *kind)
     if (code >= 0)
         return code;
     const struct pl_bytes policy = {text.p, text.n};
-    pl_err e =
-        pl_team_versions_of(l->team.team, name)
-            ? pl_team_add_template(l->team.team, name, policy)
-            : pl_team_change(l->team.team, &PL_TEAM_CHANGE(.policy_name = name, .policy = policy));
+    pl_err e = pl_team_versions_of(l->team.team, name)
+                   ? pl_team_add_template(l->team.team, name, policy)
+                   : pl_team_change(l->team.team, &(struct pl_team_change){.policy_name = name,
+                                                                           .policy = policy});
     if (e != PL_OK)
         return tool_use_fail(l->t, "--template", e);
     e = save_template(path, pl_wr_span(&text));

@@ -1,9 +1,9 @@
 /* pleiad profile stage, review, promote, retire and revoke, and the file in which a review pins a
  * promotion. */
 #include "platform/platform.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
 #include "private/customers.h"
+#include "private/team.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
@@ -334,10 +334,12 @@ int tool_profile_stage(struct tool *t)
     unsigned claims = 0;
     while (claims < TOOL_VALUES_MAX && (claim[claims] = tool_nth(t, "claim", claims)))
         claims++;
-    const struct pl_stage_spec spec =
-        PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
-                      .profile = {profile.p, profile.n}, .claim = claim, .claims = claims,
-                      .note = tool_text(t, "note"));
+    const struct pl_stage_spec spec = {.app = tool_text(t, "app"),
+                                       .name = tool_text(t, "name"),
+                                       .profile = {profile.p, profile.n},
+                                       .claim = claim,
+                                       .claims = claims,
+                                       .note = tool_text(t, "note")};
     return run(t, &spec,
                (struct tool_change){.apply = stage,
                                     .one = {NULL, print_staged, NULL},

@@ -1,11 +1,11 @@
 /* pleiad repair. */
-#include "pleiad/repair.h"
-#include "base/message.h"
-#include "pleiad/kv.h"
-#include "pleiad/luks.h"
-#include "pleiad/restore.h"
-#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "base/message.h"
+#include "private/kv.h"
+#include "private/luks.h"
+#include "private/repair.h"
+#include "private/restore.h"
+#include "private/team.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracked.h"
 #include "tools/key/custody.h"
@@ -279,11 +279,14 @@ static int repair(struct tool *t)
         return tool_fail(t, key, PL_FAIL(NO_MEMORY));
     tally->t = t;
     tally->output = PL_OK;
-    const pl_err e = pl_hsm_repair(
-        u.hsm, &PL_REPAIR_ORDER(.key = key, .dry_run = tool_flag(t, "dry-run"),
-                                .jobs = (unsigned)tool_number(t, "jobs", 0), .report = on_event,
-                                .progress = on_progress, .arg = tally,
-                                .accept_loss = tool_flag(t, "accept-loss")));
+    const pl_err e =
+        pl_hsm_repair(u.hsm, &(struct pl_repair_order){.key = key,
+                                                       .dry_run = tool_flag(t, "dry-run"),
+                                                       .jobs = (unsigned)tool_number(t, "jobs", 0),
+                                                       .report = on_event,
+                                                       .progress = on_progress,
+                                                       .arg = tally,
+                                                       .accept_loss = tool_flag(t, "accept-loss")});
     tool_progress_end(t);
     print_groups(tally);
     if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)

@@ -9,11 +9,11 @@
  *  5. Repair the keys. */
 #include "platform/failure.h"
 #include "platform/platform.h"
-#include "pleiad/restore.h"
-#include "pleiad/vault_list.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/restore.h"
 #include "private/restoring.h"
+#include "private/vault_list.h"
 #include "tools/approve/approve.h"
 #include "tools/cli/tracked.h"
 #include "tools/constellation/backup.h"
@@ -476,8 +476,8 @@ int restore_lead(struct tool *t, const char *const *name, size_t names)
                                                                        : "restore.json"};
     l.parts = pl_wr_heap(PL_TEAM_STATE_BYTES);
     l.plan.backup = l.listed.plan = &l.parts;
-    l.order = PL_BACKUP_ORDER(.folder = t->args[0], .force = tool_flag(t, "force"),
-                              .report = on_event, .arg = &l);
+    l.order = (struct pl_backup_order){
+        .folder = t->args[0], .force = tool_flag(t, "force"), .report = on_event, .arg = &l};
     int code = -1;
     for (size_t i = 0; code < 0 && i < sizeof(steps) / sizeof(*steps); i++)
         code = steps[i](&l);

@@ -96,10 +96,13 @@ int restore_open(struct tool *t)
         code = tool_custodian_show_roster(t, &o.c);
     if (code >= 0)
         return code;
-    const pl_err e = pl_restore_open(
-        o.c.custodian, tool_span(pl_team_state_about(o.file)->backup),
-        &PL_BACKUP_ORDER(.folder = o.path, .force = tool_flag(t, "force"), .report = on_vault,
-                         .show = tool_show_successor, .agrees = agrees, .arg = &o));
+    const pl_err e = pl_restore_open(o.c.custodian, tool_span(pl_team_state_about(o.file)->backup),
+                                     &(struct pl_backup_order){.folder = o.path,
+                                                               .force = tool_flag(t, "force"),
+                                                               .report = on_vault,
+                                                               .show = tool_show_successor,
+                                                               .agrees = agrees,
+                                                               .arg = &o});
     if (e != PL_OK)
         return o.c.pgp->fail(o.c.pgp, o.path, e);
     return o.declined < 0 ? pass_on(&o) : o.declined;

@@ -8,7 +8,7 @@
 #ifndef PL_TOOLS_RESTORE_RESTORE_H
 #define PL_TOOLS_RESTORE_RESTORE_H
 
-#include "pleiad/backup.h"
+#include "private/backup.h"
 #include "private/team_state.h"
 #include "tools/team/team.h"
 

@@ -1,9 +1,9 @@
 /* pleiad status: the inventory on one screen. */
-#include "pleiad/restore.h"
+#include "private/cleanup.h"
 #include "private/customers.h"
 #include "private/holds.h"
-#include "private/cleanup.h"
 #include "private/inventory.h"
+#include "private/restore.h"
 #include "private/summary.h"
 #include "tools/cli/requests.h"
 #include "tools/cli/screen.h"
@@ -20,8 +20,8 @@ static void show_progress(void *t, const char *doing, uint64_t done)
 
 pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm)
 {
-    const pl_err e =
-        pl_inventory_take(out, hsm, &PL_INVENTORY_ORDER(.progress = show_progress, .arg = t));
+    const pl_err e = pl_inventory_take(
+        out, hsm, &(struct pl_inventory_order){.progress = show_progress, .arg = t});
     tool_progress_end(t);
     return e;
 }

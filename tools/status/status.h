@@ -2,7 +2,7 @@
 #ifndef PL_TOOLS_STATUS_STATUS_H
 #define PL_TOOLS_STATUS_STATUS_H
 
-#include "pleiad/inventory.h"
+#include "private/inventory.h"
 #include "tools/use/use.h"
 
 /* Takes an inventory, and shows its progress. */

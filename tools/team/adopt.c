@@ -1,9 +1,9 @@
 #include "tools/team/adopt.h"
 #include "platform/platform.h"
-#include "pleiad/policy.h"
+#include "private/cleanup.h"
 #include "platform/failure.h"
 #include "policy/change.h"
-#include "private/cleanup.h"
+#include "private/policy.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/each_key.h"
 #include "tools/seats.h"
@@ -200,9 +200,9 @@ static pl_err change(struct pl_admin *admin, const struct keys *k, enum adoption
     }
     if (!due)
         return found ? PL_OK : PL_FAIL(KEYS_SOME);
-    PL_TRY(pl_admin_plan_policy(
-        admin, &PL_POLICY_SPEC(.policy = {t.policy.p, t.policy.n}, .owner_name = t.owner)));
-    return pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.client_key = step == ADOPT_OWNER));
+    PL_TRY(pl_admin_plan_policy(admin, &(struct pl_policy_spec){.policy = {t.policy.p, t.policy.n},
+                                                                .owner_name = t.owner}));
+    return pl_admin_apply(admin, &(struct pl_admin_options){.client_key = step == ADOPT_OWNER});
 }
 
 /* The owner could not see that the vaults of an earlier run have the change too. */
@@ -210,7 +210,7 @@ static void record_as_finished(const struct keys *k, const char *name)
 {
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     if (pl_admin_open(&admin, k->as_member, name) == PL_OK &&
-        pl_admin_plan_policy(admin, &PL_POLICY_SPEC(.seen = NULL)) == PL_OK)
+        pl_admin_plan_policy(admin, &(struct pl_policy_spec){.seen = NULL}) == PL_OK)
         (void)!pl_admin_apply(admin, NULL);
 }
 

@@ -45,9 +45,10 @@ static bool is_agent(const struct tool_team *team, const char *name)
 
 pl_err tool_team_draft_agent(struct pl_team *team, const char *name, struct pl_bytes key)
 {
-    PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key)));
-    PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = CLIENTS)));
-    return pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = PL_GROUP_AGENTS));
+    PL_TRY(pl_team_change(team,
+                          &(struct pl_team_change){.member = name, .role = "creator", .key = key}));
+    PL_TRY(pl_team_change(team, &(struct pl_team_change){.member = name, .group = CLIENTS}));
+    return pl_team_change(team, &(struct pl_team_change){.member = name, .group = PL_GROUP_AGENTS});
 }
 
 /* ---- Their policies -------------------------------------------------------------------------- */
@@ -96,7 +97,7 @@ static int add_policy(struct tool *t, struct tool_team *team, struct wanted_poli
     if (e != PL_OK)
         return tool_fail(t, path, e);
     e = pl_team_change(team->team,
-                       &PL_TEAM_CHANGE(.policy_name = name, .policy = {text.p, text.n}));
+                       &(struct pl_team_change){.policy_name = name, .policy = {text.p, text.n}});
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 
@@ -152,8 +153,8 @@ int tool_agents_add(struct tool_agents *a, const char *name, struct pl_bytes key
     const int code = check_own_keys(t, a->team, name);
     if (code >= 0)
         return code;
-    const pl_err e =
-        pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key));
+    const pl_err e = pl_team_change(
+        team, &(struct pl_team_change){.member = name, .role = "creator", .key = key});
     a->has_own = true;
     return e == PL_OK ? add_policies(t, a->team, name, a->auditors) : tool_use_fail(t, name, e);
 }

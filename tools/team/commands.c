@@ -1,9 +1,9 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
 #include "platform/platform.h"
-#include "pleiad/data_owner.h"
-#include "policy/team/roster.h"
 #include "private/archive.h"
+#include "policy/team/roster.h"
 #include "private/cleanup.h"
+#include "private/data_owner.h"
 #include "private/team_state.h"
 #include "private/templates.h"
 #include "tools/team/customers.h"
@@ -61,11 +61,13 @@ static int add_member(struct tool *t, struct tool_team *team, const char *argume
         tool_note_unchanged_key(t, team, name, pl_span(spki, n));
     if (code < 0)
         code = change(t, team, name,
-                      PL_TEAM_CHANGE(.member = name, .role = tool_text(t, "role"), .key = {spki, n},
-                                     .passkey = {passkey.p, passkey.n},
-                                     .drop_passkeys = tool_flag(t, "drop-passkeys")));
+                      (struct pl_team_change){.member = name,
+                                              .role = tool_text(t, "role"),
+                                              .key = {spki, n},
+                                              .passkey = {passkey.p, passkey.n},
+                                              .drop_passkeys = tool_flag(t, "drop-passkeys")});
     for (unsigned i = 0; code < 0 && (group = tool_nth(t, "group", i)); i++)
-        code = change(t, team, name, PL_TEAM_CHANGE(.member = name, .group = group));
+        code = change(t, team, name, (struct pl_team_change){.member = name, .group = group});
     return code;
 }
 
@@ -108,7 +110,7 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
     if (pl_team_versions_of(team->team, argument))
         warn_of_replacement(t, argument, (struct pl_bytes){policy.p, policy.n});
     return change(t, team, path,
-                  PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
+                  (struct pl_team_change){.policy_name = argument, .policy = {policy.p, policy.n}});
 }
 
 static bool is_in_group(const struct tool_team *team, const char *name, const char *group)
@@ -129,13 +131,13 @@ static int remove_auditor(struct tool *t, struct tool_team *team, const char *ma
             return -1;
     return is_in_group(team, maintainer, PL_GROUP_MAINTAINERS) &&
                    is_in_group(team, name, PL_AUDITORS)
-               ? change(t, team, name, PL_TEAM_CHANGE(.remove = true, .member = name))
+               ? change(t, team, name, (struct pl_team_change){.remove = true, .member = name})
                : -1;
 }
 
 static int remove_one(struct tool *t, struct tool_team *team, const char *name)
 {
-    struct pl_team_change c = PL_TEAM_CHANGE(.remove = true, .group = tool_text(t, "group"));
+    struct pl_team_change c = {.remove = true, .group = tool_text(t, "group")};
     const char *kind = tool_team_kind(team, name);
     if (!kind && !c.group && !tool_flag(t, "policy") && tool_is_customer(team, name))
         return tool_customer_remove(t, team, name);
@@ -165,8 +167,9 @@ static int change_settings(struct tool *t, struct tool_team *team, unsigned repl
 {
     const char *p256 = tool_nth_if_taken(t, "p256", 0);
     const int code = change(t, team, "roster",
-                            PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0),
-                                           .replicas = replicas, .threshold = threshold));
+                            (struct pl_team_change){.quorum = (unsigned)tool_number(t, "quorum", 0),
+                                                    .replicas = replicas,
+                                                    .threshold = threshold});
     if (code >= 0 || !p256)
         return code;
     const pl_err e = pl_team_choose_p256(team->team, strcmp(p256, "threshold") == 0);

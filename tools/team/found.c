@@ -49,7 +49,7 @@ static int propose(struct constellation *c, const struct tool_replies *replies)
         code = tool_replies_check(t, replies, &c->team);
     if (code >= 0)
         return code;
-    const pl_err e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.group = AUDITORS));
+    const pl_err e = pl_team_change(c->team.team, &(struct pl_team_change){.group = AUDITORS});
     code =
         e == PL_OK ? tool_replies_draft(t, replies, &c->team, true) : tool_use_fail(t, AUDITORS, e);
     if (code < 0)

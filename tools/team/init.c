@@ -44,7 +44,8 @@ static int add_admin(struct founders *f, struct tool *t, const char *argument)
     const pl_err e = tool_colleague_key(t, f->key[f->n], &n, equals + 1);
     if (e != PL_OK)
         return tool_use_fail(t, equals + 1, e);
-    add_change(f, PL_TEAM_CHANGE(.member = name, .role = "admin", .key = {f->key[f->n], n}));
+    add_change(f,
+               (struct pl_team_change){.member = name, .role = "admin", .key = {f->key[f->n], n}});
     return -1;
 }
 
@@ -57,7 +58,7 @@ static int read_founders(struct founders *f, struct tool *t, const struct tool_p
     }
     f->admins = f->n + 1;
     struct pl_team_change rest =
-        custodians ? tool_custodians_first(t, custodians) : PL_TEAM_CHANGE();
+        custodians ? tool_custodians_first(t, custodians) : (struct pl_team_change){};
     rest.quorum = (unsigned)tool_number(t, "quorum", f->n ? DEFAULT_QUORUM : 1);
     if (rest.quorum > f->n + 1)
         return tool_usage(
@@ -109,10 +110,10 @@ static bool is_repetition(const struct tool *t, const struct tool_home *h,
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
-    const struct pl_team_change own =
-        PL_TEAM_CHANGE(.member = t->args[0], .role = "admin",
-                       .replicas = (unsigned)tool_number(t, "replicas", 0),
-                       .threshold = (unsigned)tool_number(t, "threshold", 0));
+    const struct pl_team_change own = {.member = t->args[0],
+                                       .role = "admin",
+                                       .replicas = (unsigned)tool_number(t, "replicas", 0),
+                                       .threshold = (unsigned)tool_number(t, "threshold", 0)};
     pl_err e = tool_team_open(&team, h);
     if (e == PL_OK)
         e = pl_team_change(team.team, &own);
@@ -128,12 +129,14 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
                   struct tool_pgp *custodians)
 {
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
-    struct pl_team_spec spec =
-        PL_TEAM_SPEC(.name = team_name(t), .member = t->args[0], .key = {spki, 0},
-                     .replicas = (unsigned)tool_number(t, "replicas", 0),
-                     .threshold =
-                         (unsigned)tool_number(t, "threshold", others->n ? DEFAULT_THRESHOLD : 0),
-                     .change = others->list, .changes = others->n);
+    struct pl_team_spec spec = {
+        .name = team_name(t),
+        .member = t->args[0],
+        .key = {spki, 0},
+        .replicas = (unsigned)tool_number(t, "replicas", 0),
+        .threshold = (unsigned)tool_number(t, "threshold", others->n ? DEFAULT_THRESHOLD : 0),
+        .change = others->list,
+        .changes = others->n};
     const bool adopts = tool_flag(t, "adopt");
     int code = adopts ? adopt_prepare(t, h, &spec, owner) : -1;
     if (code < 0)

@@ -1,7 +1,7 @@
 #include "tools/team/leaving.h"
 #include "platform/retry.h"
-#include "pleiad/changes.h"
 #include "private/archive.h"
+#include "private/changes.h"
 #include "private/cleanup.h"
 
 #include <string.h>

@@ -166,12 +166,14 @@ static pl_err draft_one(struct pl_team *team, const struct pl_reply *reply)
         return pl_team_admit_customer(team, r->name, r->key_sha256);
     PL_TRY(r->custodian.name ? pl_reply_draft_custodian(reply, team) : PL_OK);
     if (r->auditor)
-        PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = r->auditor, .key = r->auditor_key,
-                                                    .group = PL_AUDITORS)));
+        PL_TRY(pl_team_change(team, &(struct pl_team_change){.member = r->auditor,
+                                                             .key = r->auditor_key,
+                                                             .group = PL_AUDITORS}));
     if (has_role(r, PL_REPLY_CUSTODIAN) || has_role(r, PL_REPLY_AGENT) ||
         pl_team_member(team, r->key_sha256))
         return PL_OK;
-    return pl_team_change(team, &PL_TEAM_CHANGE(.member = r->name, .role = r->role, .key = r->key));
+    return pl_team_change(
+        team, &(struct pl_team_change){.member = r->name, .role = r->role, .key = r->key});
 }
 
 static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all,
@@ -182,7 +184,7 @@ static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all
         quorum = DEFAULT_CUSTODIAN_QUORUM;
     if (tool_takes(t, "custodian-quorum"))
         quorum = (unsigned)tool_number(t, "custodian-quorum", quorum);
-    const pl_err e = pl_team_change(team, &PL_TEAM_CHANGE(.custodian_quorum = quorum));
+    const pl_err e = pl_team_change(team, &(struct pl_team_change){.custodian_quorum = quorum});
     if (e == PL_OK && quorum && quorum == all->custodians && !pl_custodian_quorum(team))
         tool_note(t,
                   "warning: a recovery needs %u of %u custodians, so no backup opens once one of "
@@ -234,7 +236,7 @@ static int join_groups(struct tool *t, const struct tool_replies *all, struct pl
             if (has_role(r, PL_REPLY_CUSTODIAN) || has_role(r, PL_REPLY_CUSTOMER))
                 return tool_usage(t, "%s adds no member, so omit --group", all->path[i]);
             const pl_err e =
-                pl_team_change(team, &PL_TEAM_CHANGE(.member = r->name, .group = group));
+                pl_team_change(team, &(struct pl_team_change){.member = r->name, .group = group});
             if (e != PL_OK)
                 return tool_use_fail(t, all->path[i], e);
         }

@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_TEAM_RESTORE_H
 #define PL_TOOLS_TEAM_RESTORE_H
 
-#include "pleiad/restore.h"
+#include "private/restore.h"
 #include "tools/team/team.h"
 
 /* Whether the request confirms a restore, of a whole backup or of listed copies. */

@@ -1,7 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/restore.h"
 #include "private/roster_warnings.h"
 #include "private/summary.h"
 #include "tools/team/restore.h"

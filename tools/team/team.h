@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_TEAM_TEAM_H
 #define PL_TOOLS_TEAM_TEAM_H
 
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/client.h"
 
 struct tool_team;

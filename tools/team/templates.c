@@ -202,8 +202,8 @@ static pl_err change_roster(struct pl_team *team, const struct tool_templates *a
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
         const struct pl_bytes policy = {d->policy, strlen(d->policy)};
         PL_TRY(all->adds ? pl_team_add_template(team, d->name, policy)
-                         : pl_team_change(
-                               team, &PL_TEAM_CHANGE(.policy_name = d->name, .policy = policy)));
+                         : pl_team_change(team, &(struct pl_team_change){.policy_name = d->name,
+                                                                         .policy = policy}));
     }
     return PL_OK;
 }

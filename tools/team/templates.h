@@ -4,7 +4,7 @@
 #ifndef PL_TOOLS_TEAM_TEMPLATES_H
 #define PL_TOOLS_TEAM_TEMPLATES_H
 
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "private/builds.h"
 #include "private/templates.h"
 #include "tools/cli/each_key.h"

@@ -1,7 +1,7 @@
 /* pleiad team upgrade: gives a team the annex, the holds and the strict rules that it lacks. */
-#include "pleiad/inventory.h"
 #include "private/cleanup.h"
 #include "private/holds.h"
+#include "private/inventory.h"
 #include "private/secrets.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
@@ -81,7 +81,7 @@ static int propose(struct tool *t, struct tool_team *team)
                      "first");
         return TOOL_REFUSED;
     }
-    e = is_partial ? pl_team_change(team->team, &PL_TEAM_CHANGE(.upgrade = true))
+    e = is_partial ? pl_team_change(team->team, &(struct pl_team_change){.upgrade = true})
                    : pl_team_upgrade_fully(team->team);
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);

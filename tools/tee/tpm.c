@@ -2,7 +2,7 @@
 #include "crypto/crypto.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "tools/boot/boot.h"
 #include "tools/client.h"
 #include "tools/tee/tee.h"

@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_USE_USE_H
 #define PL_TOOLS_USE_USE_H
 
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 #include "tools/cli/name.h"
 #include "tools/cli/session.h"
 #include "tools/openpgp/packets.h"

@@ -160,7 +160,7 @@ pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
     struct migration m PL_CLEANUP(migration_free) = {0};
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&m.order, sizeof(m.order), order));
+    m.order = PL_OR_DEFAULTS(order);
     const char *mount = m.order.mount ? m.order.mount : "";
     const size_t n = strcspn(mount, "/");
     if (!n || n >= PL_KV_PATH_MAX || (mount[n] && mount[n + 1]))

@@ -5,7 +5,7 @@
 #include "client/kv/compat/seal.h"
 #include "client/records/sync/sync.h"
 #include "client/split.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 
 #include <stdio.h>
 #include <stdlib.h>

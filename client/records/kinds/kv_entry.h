@@ -4,7 +4,7 @@
 
 #include "client/records/guarded/guarded.h"
 #include "client/store/kv_names.h"
-#include "pleiad/kv.h"
+#include "private/kv.h"
 
 enum pl_kv_method { PL_KV_SPLIT = 1, PL_KV_WRAPPED };
 enum pl_kv_state { PL_KV_OLD = 0, PL_KV_MIGRATING, PL_KV_NEW }; /* of a mount */

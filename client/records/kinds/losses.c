@@ -5,7 +5,7 @@
 #include "client/records/kinds/kv_entry.h"
 #include "client/records/kinds/tracked.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 #include "policy/backup/backup.h"
 
 #include <stdatomic.h>

@@ -1,9 +1,9 @@
-/* The loss report of pleiad/restore.h: its record, and what it says about a failed call. */
+/* The loss report of private/restore.h: its record, and what it says about a failed call. */
 #ifndef PL_CLIENT_RECORDS_KINDS_LOSSES_H
 #define PL_CLIENT_RECORDS_KINDS_LOSSES_H
 
 #include "client/records/kinds/tracked.h"
-#include "pleiad/restore.h"
+#include "private/restore.h"
 
 /* The kinds of a loss_item. */
 #define PL_LOSS_LOST      "lost"

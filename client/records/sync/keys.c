@@ -1,12 +1,12 @@
-/* The functions of pleiad/key.h that use a team's records, and keys that follow theirs. */
+/* The functions of private/key.h that use a team's records, and keys that follow theirs. */
 #include "client/holds/holds.h"
 #include "client/records/kinds/followers.h"
 #include "client/records/kinds/losses.h"
 #include "client/records/sync/internal.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
 #include "private/aftermath.h"
 #include "private/records.h"
+#include "private/team.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

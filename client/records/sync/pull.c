@@ -5,7 +5,7 @@
  * every vault has the removal. Pins (pins.h) come first: the files follow the pinned key, whatever
  * the newest value says. */
 #include "client/records/sync/internal.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "client/store/kv_names.h"
 #include "client/store/lock.h"
 #include "client/vault_list/team.h"
-#include "pleiad/team.h"
+#include "private/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -116,8 +116,8 @@ struct pl_sync_order {
     bool pins_restored;
     bool dry_run;     /* write to no vault */
     bool only_listed; /* do not look for files that have changed */
-    bool values;      /* also the split keys that hold the values of pleiad/kv.h */
-    /* With `values`: hears of each entry of pleiad/kv.h that all vaults agree on. May be NULL. */
+    bool values;      /* also the split keys that hold the values of private/kv.h */
+    /* With `values`: hears of each entry of private/kv.h that all vaults agree on. May be NULL. */
     void (*entry)(void *arg, const struct pl_cell *cell);
     void *arg;
     struct pl_steps *steps; /* may be NULL */

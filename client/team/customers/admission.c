@@ -3,11 +3,11 @@
 #include "client/team/documents.h"
 #include "client/team/draft.h"
 #include "client/team/state.h"
-#include "pleiad/unlock.h"
+#include "private/founding.h"
 #include "policy/customer.h"
 #include "policy/team/annex.h"
-#include "private/founding.h"
 #include "private/new_name.h"
+#include "private/unlock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +23,7 @@ bool pl_customer_takes_file(const char *relative)
 
 static pl_err check_sealed(const struct pl_team *team, const struct pl_api_team_vault *vault)
 {
-    struct pl_unlock_info info = PL_UNLOCK_INFO;
+    struct pl_unlock_info info = (struct pl_unlock_info){};
     PL_TRY(pl_hsm_explain(pl_unlock_status(&info, team, vault->vault_id), "the vault at %s",
                           vault->endpoint));
     if (info.unlockable)

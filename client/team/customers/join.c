@@ -111,7 +111,8 @@ static pl_err accept_builds(struct joining *j, const char *new_key)
 {
     struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CUSTOMER_ANCHOR_BYTES);
     PL_TRY(pl_file_there(new_key) ? pl_remove_file(new_key) : PL_OK);
-    PL_TRY(pl_signing_key_create(&j->key, new_key, &PL_KEY_FILE_OPTIONS(.no_public_file = true)));
+    PL_TRY(pl_signing_key_create(&j->key, new_key,
+                                 &(struct pl_key_file_options){.no_public_file = true}));
     pl_err e = write_anchor(&anchor, j);
     if (e == PL_OK)
         e = verify_vaults(j, pl_wr_span(&anchor));

@@ -1,7 +1,7 @@
 /* The connected clients: who they are, what they may use, and how long they may take. */
 #include "daemons/agent/clients/clients.h"
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/logins.h"
+#include "private/logins.h"
 #include "platform/input/input.h"
 
 #include <netdb.h>

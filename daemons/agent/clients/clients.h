@@ -10,7 +10,7 @@
 #include "platform/net/slots.h"
 #include "platform/platform.h"
 #include "platform/short_path.h"
-#include "pleiad/mounts.h"
+#include "private/mounts.h"
 
 #include <jansson.h>
 #include <limits.h>

@@ -8,7 +8,7 @@
  * whose signatures are tried like a file. */
 #include "daemons/agent/keys/keys.h"
 #include "platform/failure.h"
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "private/cleanup.h"
 
 #include <dirent.h>

@@ -1,6 +1,6 @@
 /* The files that lie beside a key's descriptor NAME.key, and the deletion of a key with them. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/deletions.h"
 #include "private/records.h"
 

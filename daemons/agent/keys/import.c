@@ -1,6 +1,6 @@
 /* Keys whose material a client supplies. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/replicas.h"
+#include "private/replicas.h"
 
 pl_err agent_key_import(const struct agent_client *c, const struct agent_key_order *order,
                         const struct pl_import_key *material)
@@ -9,8 +9,7 @@ pl_err agent_key_import(const struct agent_client *c, const struct agent_key_ord
     const struct pl_type_row *type = order->type;
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key_spec spec = session->new_key;
-    const struct pl_replicate_order replicate =
-        PL_REPLICATE_ORDER(.replicas = spec.replicas, .update_policy = true);
+    const struct pl_replicate_order replicate = {.replicas = spec.replicas, .update_policy = true};
     struct pl_hsm_key *handle = NULL;
     spec.name = name;
     spec.type = type->word;

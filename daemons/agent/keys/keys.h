@@ -4,9 +4,9 @@
 
 #include "daemons/agent/clients/clients.h"
 #include "key/key.h"
-#include "pleiad/import.h"
+#include "private/import.h"
 #include "private/origin.h"
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 
 /* FNV-1a, for spreading values that no attacker chooses. */
 static inline uint32_t agent_hash(struct pl_span value)

@@ -4,13 +4,13 @@
  * opened. The same thread has the agent follow a restore, and polls the feed of changes. */
 #include "daemons/agent/keys/keys.h"
 #include "platform/memory_limit.h"
-#include "pleiad/access.h"
-#include "pleiad/restore.h"
-#include "pleiad/team.h"
+#include "private/access.h"
 #include "private/aftermath.h"
-#include "private/pinned.h"
 #include "private/agent_policies.h"
+#include "private/pinned.h"
 #include "private/records.h"
+#include "private/restore.h"
+#include "private/team.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -167,8 +167,7 @@ static pl_err open_session(const struct agent_config *config)
     open_further(session, config->hsm);
     PL_TRY(agent_policies_fetch(&session->fetched, session->hsm, config));
     session->new_key.policy = policy_of(session->fetched.transit, config->new_key.policy);
-    const struct pl_kv_config kv =
-        PL_KV_CONFIG(.policy = policy_of(session->fetched.kv, config->kv_policy));
+    const struct pl_kv_config kv = {.policy = policy_of(session->fetched.kv, config->kv_policy)};
     if (config->hsm.parallel_values)
         PL_TRY(agent_sdk(pl_kv_open(&session->kv, session->hsm, &kv)));
     if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))

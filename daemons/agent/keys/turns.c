@@ -2,7 +2,7 @@
  * PL_NET_CONN_BODY_MAX bytes of requests and responses, so a few clients could otherwise make
  * everyone's calls fail. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/replicas.h"
+#include "private/replicas.h"
 
 #include <pthread.h>
 #include <time.h>

@@ -1,8 +1,8 @@
 /* Reading, writing and patching the values of secrets. */
 #include "daemons/agent/kv/kv.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/kv_settings.h"
+#include "private/restore.h"
 
 #include <poll.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Vault's KV secrets engine, versions 1 and 2, on the store of pleiad/kv.h. */
+/* Vault's KV secrets engine, versions 1 and 2, on the store of private/kv.h. */
 #ifndef PL_DAEMONS_AGENT_KV_H
 #define PL_DAEMONS_AGENT_KV_H
 

@@ -1,8 +1,8 @@
 /* The requests that recover no value: listing, deleting, metadata and a mount's settings. */
 #include "daemons/agent/kv/kv.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/kv_settings.h"
+#include "private/restore.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -39,7 +39,7 @@ static pl_err make(struct agent_key **out, const struct agent_client *c,
         return agent_key_generate(out, c, order);
     PL_TRY(agent_key_check_manager(c, order->name));
     PL_TRY(agent_sdk(pl_import_key_read(&material, order->type->word, agent_bytes(raw),
-                                        &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));
+                                        &(struct pl_import_options){.format = PL_IMPORT_RAW})));
     PL_TRY(agent_key_import(c, order, material));
     return agent_key_get(out, c, order->name);
 }

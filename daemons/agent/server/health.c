@@ -3,7 +3,7 @@
  * dropped gets no other request from which it could learn that its trouble has passed. */
 #include "daemons/agent/server/server.h"
 #include "daemons/agent/auth/auth.h"
-#include "pleiad/admin.h"
+#include "private/admin.h"
 #include "private/cleanup.h"
 
 enum { VERDICT_MS = 2000 }; /* anybody may ask for the health, so a verdict is kept this long */

@@ -1,8 +1,8 @@
 /* Transit's routes below keys/: list, read, create, rotate, config and delete. */
 #include "daemons/agent/transit/transit.h"
-#include "pleiad/access.h"
-#include "pleiad/restore.h"
+#include "private/access.h"
 #include "private/cleanup.h"
+#include "private/restore.h"
 
 #include <stdlib.h>
 #include <string.h>

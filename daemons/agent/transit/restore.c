@@ -9,8 +9,8 @@
  * meanwhile, and the same request continues an interrupted one. */
 #include "api/api.h"
 #include "daemons/agent/transit/transit.h"
-#include "pleiad/replicas.h"
 #include "private/cleanup.h"
+#include "private/replicas.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -52,7 +52,7 @@ static pl_err read_material(struct pl_import_key **out, const struct restore *r,
     const struct transit_version *v = &r->backup.version[version - 1];
     const pl_err e = pl_import_key_read(
         out, r->backup.type->word, agent_bytes(pl_wr_span(&v->key)),
-        &PL_IMPORT_OPTIONS(.format = v->is_pem ? PL_IMPORT_DETECT : PL_IMPORT_RAW));
+        &(struct pl_import_options){.format = v->is_pem ? PL_IMPORT_DETECT : PL_IMPORT_RAW});
     return agent_explain(e, "version %u: %s", version, pl_hsm_detail());
 }
 
@@ -91,7 +91,7 @@ static pl_err read_hmac_material(struct pl_import_key **out, const struct restor
     const pl_err e =
         pl_import_key_read(out, pl_type_row(PL_KEY_HMAC_SHA256)->word,
                            agent_bytes(pl_wr_span(&r->backup.version[version - 1].hmac_key)),
-                           &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW));
+                           &(struct pl_import_options){.format = PL_IMPORT_RAW});
     return agent_explain(e, "the HMAC key of version %u: %s", version, pl_hsm_detail());
 }
 
@@ -214,8 +214,8 @@ static pl_err import(const struct restore *r, const char *name, uint32_t version
 static pl_err finish_import(const char *name)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    const struct pl_replicate_order order =
-        PL_REPLICATE_ORDER(.replicas = session->new_key.replicas, .update_policy = true);
+    const struct pl_replicate_order order = {.replicas = session->new_key.replicas,
+                                             .update_policy = true};
     return order.replicas < 2
                ? PL_OK
                : agent_sdk(pl_hsm_key_replicate(NULL, agent_hsm_for(session, name), name, &order));

@@ -4,7 +4,6 @@
  * libcryptsetup then uses the key with. */
 #include "integrations/luks/plugin/settings.h"
 
-#include <pleiad/key.h>
 #include <pleiad/luks.h>
 
 #include <errno.h>

@@ -37,7 +37,7 @@ class AppConfig(ctypes.Structure):
 class HsmConfig(Sized):
     _fields_ = [('size', c_size_t), ('folder', c_char_p), ('anchor', c_char_p), ('measured_anchor', c_bool),
                 ('as_owner', c_bool), ('app', POINTER(AppConfig)), ('place', c_void_p), ('places', c_size_t),
-                ('connections', c_uint), ('deadline_ms', c_uint), ('owner', c_void_p), ('give_up', c_void_p),
+                ('connections', c_uint), ('deadline_ms', c_uint), ('give_up', c_void_p),
                 ('give_up_arg', c_void_p), ('patience_ms', c_uint), ('parallel_values', c_uint)]
 
 
@@ -131,7 +131,7 @@ class Library(ctypes.CDLL):
 
 @functools.cache
 def library(simulated: bool) -> Library:
-    return Library('libpleiad-sim.so.0' if simulated else 'libpleiad.so.0')
+    return Library('libpleiad-sim.so.1' if simulated else 'libpleiad.so.1')
 
 
 class _Handle:

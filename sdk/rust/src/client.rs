@@ -59,7 +59,6 @@ impl Client {
             places: 0,
             connections: config.connections,
             deadline_ms: milliseconds(config.timeout),
-            owner: null_mut(),
             give_up: null_mut(),
             give_up_arg: null_mut(),
             patience_ms: 0,

@@ -36,7 +36,6 @@ pub struct HsmConfig {
     pub places: usize,
     pub connections: u32,
     pub deadline_ms: u32,
-    pub owner: Handle,
     pub give_up: Handle,
     pub give_up_arg: Handle,
     pub patience_ms: u32,

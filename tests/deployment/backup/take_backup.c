@@ -5,7 +5,7 @@
  * for (first, changes, keys, last), "late" for the first vault, "rehearse", and "stored". The line
  * "fail" fails the upload. At the end it prints the outcome, and the newest good backup. */
 #include "client/hsm/round.h"
-#include "pleiad/backup.h"
+#include "private/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,8 +70,7 @@ int main(int argc, char **argv)
         pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)) != PL_OK)
         return 2;
     behind_s = strtol(argv[5], NULL, 10) * 24 * 3600;
-    const struct pl_backup_order order = {.size = sizeof(order),
-                                          .folder = argv[2],
+    const struct pl_backup_order order = {.folder = argv[2],
                                           .keep = (unsigned)strtoul(argv[3], NULL, 10),
                                           .keep_days = (unsigned)strtoul(argv[4], NULL, 10),
                                           .rehearse = true,

@@ -1,7 +1,7 @@
 /* When `pleiad constellation confirm` asks the quorum to confirm a restore, and when they sign. */
 #include "platform/failure.h"
-#include "pleiad/restore.h"
 #include "private/aftermath.h"
+#include "private/restore.h"
 #include "private/restoring.h"
 #include "private/team_state.h"
 #include "rows.h"

@@ -2,7 +2,7 @@
 #include "shelf.h"
 #include "client/backup/file.c" // NOLINT(bugprone-suspicious-include)
 
-static const struct pl_backup_order all = {.size = sizeof(all), .folder = "backups"};
+static const struct pl_backup_order all = {.folder = "backups"};
 
 TEST(each_fault_of_a_backup_is_found)
 {
@@ -39,7 +39,7 @@ TEST(each_fault_of_a_backup_is_found)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         SHELF(rows[i].backup);
         const pl_err forced = pl_backup_examine(
-            &source, &PL_BACKUP_ORDER(.folder = "backups", .force = true), ID(SHELF_TEAM));
+            &source, &(struct pl_backup_order){.folder = "backups", .force = true}, ID(SHELF_TEAM));
         if (!CHECK(pl_err_code(pl_backup_verify(&all)) == rows[i].verified) ||
             !CHECK(pl_err_code(pl_backup_examine(&source, &all, ID(SHELF_TEAM))) ==
                    rows[i].examined) ||

@@ -108,7 +108,7 @@ static struct pl_backup_order set_up(struct disaster facts)
     shelf.anchor.has_instance = facts.has_instance;
     shelf_lose(SHELF_VAULTS - facts.survivors);
     shelf.roster.basis[0] = facts.unknown_basis;
-    return PL_BACKUP_ORDER(.folder = "backups", .force = facts.force, .agrees = agrees);
+    return (struct pl_backup_order){.folder = "backups", .force = facts.force, .agrees = agrees};
 }
 
 static pl_err recover(struct disaster facts)

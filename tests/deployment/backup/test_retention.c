@@ -17,7 +17,7 @@ static pl_err read_clock(struct pl_api_status *out, struct pl_span answer)
 #define KEY(oldest, newest)     .has = {{9, 1, 1, 0}, {1, oldest, newest, 0}}
 #define SECRET(version, values) .has = {{9, 1, 1, 0}, {2, 0, version, values}}
 #define NEITHER                 .has = {{9, 1, 1, 0}}
-#define ORDER(...)              PL_BACKUP_ORDER(.folder = "backups", __VA_ARGS__)
+#define ORDER(...)              (struct pl_backup_order){.folder = "backups", __VA_ARGS__}
 
 static struct pl_backup_order wish;
 

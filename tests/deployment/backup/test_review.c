@@ -375,8 +375,8 @@ TEST(a_confirmation_needs_the_holds_in_every_restored_vault)
     for (size_t lacking = 0; lacking < 3; lacking++) {
         h.holds = (struct pl_hold_set){.roster = &shelf.roster, .n = 1};
         h.holds.undelivered[lacking] = PL_FAIL(DISK_FULL);
-        CHECK((pl_review_delivery(&h, &PL_REVIEW_ORDER(.vault = vault, .vaults = 2)) == PL_OK) ==
-              (lacking == 2));
+        CHECK((pl_review_delivery(&h, &(struct pl_review_order){.vault = vault, .vaults = 2}) ==
+               PL_OK) == (lacking == 2));
     }
 }
 

@@ -145,7 +145,7 @@ static bool is_in_backup(struct noted noted)
     CHECK_OK(pl_backup_append("backups/disk.key.position", pl_wr_span(&position), false));
     return pl_position_is_saved(
         "backups/disk.key", &shelf.roster,
-        &PL_REVIEW_ORDER(.vault = vault, .vaults = SHELF_VAULTS - noted.survivors));
+        &(struct pl_review_order){.vault = vault, .vaults = SHELF_VAULTS - noted.survivors});
 }
 #define OUTDATED(...) is_in_backup((struct noted){__VA_ARGS__})
 
@@ -172,9 +172,10 @@ static pl_err review_disk(struct disk facts)
     const struct pl_restored vault[] = {{.vault_id = {11}}, {.vault_id = {12}}};
     struct pl_health *lists = NULL;
     disk = facts;
-    return review_file(&(struct pl_run){0}, &lists,
-                       &PL_REVIEW_ORDER(.vault = vault, .vaults = 2, .report = check_report),
-                       "disk.key", "disk");
+    return review_file(
+        &(struct pl_run){0}, &lists,
+        &(struct pl_review_order){.vault = vault, .vaults = 2, .report = check_report}, "disk.key",
+        "disk");
 }
 #define FREEZES(n, ...) CHECK(review_disk((struct disk){__VA_ARGS__}) == PL_OK && disk.frozen == (n))
 

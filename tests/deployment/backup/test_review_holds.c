@@ -69,7 +69,7 @@ static pl_err review(struct lapse facts)
     const struct pl_restored restored = {.vault_id = {11 + facts.survived}};
     return pl_review_retirements(
         &shelf.hsm, &h,
-        &PL_REVIEW_ORDER(.vault = &restored, .vaults = 1, .report = count_question));
+        &(struct pl_review_order){.vault = &restored, .vaults = 1, .report = count_question});
 }
 #define RETIRES(holds, asked, ...)                                                                 \
     (CHECK_OK(review((struct lapse){__VA_ARGS__})),                                                \

@@ -3,8 +3,8 @@
 #include "client/backup/later.h"
 #include "client/backup/listed.h"
 #include "client/backup/unrecorded.h"
-#include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/restore.h"
 #include "rows.h"
 
 enum { DATE = 1000, SIZE = 7 };

@@ -104,9 +104,11 @@ static pl_err take(struct attempt facts)
     shelf.backup[NEW] = facts.fetched;
     shelf.roster.m.custodians.n = !facts.no_custodians;
     return pl_backup_take(&shelf.hsm,
-                          &PL_BACKUP_ORDER(.folder = "backups", .keep = 1, .rehearse = true,
-                                           .makes_room = facts.makes_room,
-                                           .stored = facts.no_upload ? NULL : upload));
+                          &(struct pl_backup_order){.folder = "backups",
+                                                    .keep = 1,
+                                                    .rehearse = true,
+                                                    .makes_room = facts.makes_room,
+                                                    .stored = facts.no_upload ? NULL : upload});
 }
 #define TAKE(...) take((struct attempt){__VA_ARGS__})
 #define FAILS(code, uploaded, ...)                                                                 \
@@ -151,7 +153,7 @@ TEST(room_is_made_only_on_a_full_disk_and_on_request)
 
 TEST(a_later_rehearsal_needs_every_vault_and_item)
 {
-    const struct pl_backup_order order = PL_BACKUP_ORDER(.folder = "backups");
+    const struct pl_backup_order order = {.folder = "backups"};
     CHECK_OK(TAKE(.no_upload = true));
     CHECK_OK(pl_backup_rehearse(&shelf.hsm, &order));
     attempt.refusal = PL_FAIL(NET_DEADLINE);
@@ -166,10 +168,12 @@ TEST(a_later_rehearsal_needs_every_vault_and_item)
 TEST(a_backup_goes_neither_into_a_backup_nor_into_a_folder_that_is_in_use)
 {
     CHECK_ERR(TAKE(.disk_full = true), DISK_FULL);
-    CHECK_ERR(pl_backup_take(&shelf.hsm, &PL_BACKUP_ORDER(.folder = shelf_path('a'))), FILE_EXISTS);
+    CHECK_ERR(pl_backup_take(&shelf.hsm, &(struct pl_backup_order){.folder = shelf_path('a')}),
+              FILE_EXISTS);
     const int other PL_CLEANUP(pl_fd_cleanup) = open("backups", O_RDONLY | O_CLOEXEC);
     NEED(CHECK(pl_lock_file(other) == 0 && mkdir("backups" PL_UNFINISHED, 0700) == 0));
-    CHECK_ERR(pl_backup_take(&shelf.hsm, &PL_BACKUP_ORDER(.folder = "backups")), FILE_EXISTS);
+    CHECK_ERR(pl_backup_take(&shelf.hsm, &(struct pl_backup_order){.folder = "backups"}),
+              FILE_EXISTS);
     CHECK(pl_file_there("backups" PL_UNFINISHED));
 }
 

@@ -1,8 +1,8 @@
 /* A serving vault leaves only once the maintainer has archived its log. */
 #include "deployment/backup/rows.h"
 #include "platform/retry.h"
-#include "pleiad/changes.h"
 #include "private/archive.h"
+#include "private/changes.h"
 #include "tools/team/leaving.h"
 
 #define HEX(first)   "\"" first "00000000000000000000000000000000000000000000000000000000000000\""

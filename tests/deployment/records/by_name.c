@@ -3,7 +3,8 @@
  *
  *     by_name ANCHOR ROOT COLLATERAL IDENTITY NAME
  */
-#include "pleiad/key.h"
+#include "private/key.h"
+#include "tests/fixture/operations.h"
 
 #include <semaphore.h>
 #include <stdio.h>
@@ -40,8 +41,8 @@ int main(int argc, char **argv)
     print(e);
     while (pl_ok(e) && fgets(line, sizeof(line), stdin)) {
         if (*line != 'a')
-            print(pl_hsm_sign(key, "text", 4, NULL, NULL));
-        else if (pl_ok(pl_hsm_sign_start(key, "text", 4, NULL, on_done, NULL)))
+            print(run_op(PL_HSM_SIGN, key, "text", 4, NULL, NULL));
+        else if (pl_ok(start_signing(key, "text", 4, on_done, NULL)))
             sem_wait(&finished);
     }
     pl_hsm_key_close(key);

@@ -5,8 +5,8 @@
  *                                       one in the record of its name */
 #include "client/records/sync/bundle.h"
 #include "client/records/kinds/tracked.h"
-#include "pleiad/inventory.h"
 #include "private/cleanup.h"
+#include "private/inventory.h"
 
 #include <stdio.h>
 

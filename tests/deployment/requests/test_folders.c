@@ -11,8 +11,9 @@
 static pl_err found(struct pl_team_state **out, const char *folder)
 {
     (void)mkdir(folder, 0700);
-    PL_TRY(pl_team_create(folder, &PL_TEAM_SPEC(.name = "team", .member = "ann",
-                                                .key = pl_bytes_of(test_hex(ED25519_SPKI)))));
+    PL_TRY(pl_team_create(
+        folder, &(struct pl_team_spec){
+                    .name = "team", .member = "ann", .key = pl_bytes_of(test_hex(ED25519_SPKI))}));
     return pl_team_state_read(out, folder, NULL);
 }
 

@@ -1,10 +1,10 @@
 /* Prints a request that approves one policy under many names, since `pleiad team add` takes one.
  *
  *     many_policies FOLDER POLICY NAME... */
-#include "pleiad/approval.h"
-#include "pleiad/team.h"
-#include "platform/input/input.h"
+#include "private/approval.h"
 #include "private/cleanup.h"
+#include "platform/input/input.h"
+#include "private/team.h"
 
 #include <stdio.h>
 
@@ -17,7 +17,7 @@ static pl_err print_request(struct pl_app *app, const char *folder, const char *
     PL_TRY(pl_team_open(&team, app, folder));
     for (; *name; name++)
         PL_TRY(pl_team_change(
-            team, &PL_TEAM_CHANGE(.policy_name = *name, .policy = {policy.p, policy.n})));
+            team, &(struct pl_team_change){.policy_name = *name, .policy = {policy.p, policy.n}}));
     const pl_err e = pl_team_request(team, NULL, &request);
     if (e == PL_OK && request)
         (void)fwrite(pl_approval_bytes(request).p, 1, pl_approval_bytes(request).n, stdout);

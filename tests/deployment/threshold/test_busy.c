@@ -1,8 +1,8 @@
 /* Calls on a busy 2-of-4 key ask fewer members, and share requests. busy.py starts the vaults. */
 #include "fixture/pause.h"
 #include "platform/net/net.h"
-#include "pleiad/logins.h"
-#include "pleiad/threshold.h"
+#include "private/logins.h"
+#include "private/threshold.h"
 #include "test.h"
 
 #include <poll.h>
@@ -110,7 +110,11 @@ TEST(four_signatures_share_two_rounds_with_two_members)
     NEED(begin("release", PL_HSM_SIGN));
     CHECK(settles_at(CALLS / 4 * 2 * 2));
     for (size_t i = 0; i < CALLS; i++)
-        CHECK_OK(pl_hsm_verify(key, calls[i].call.data, bytes_of(calls[i].result), NULL));
+        CHECK_OK(pl_hsm_run(key,
+                            &(struct pl_hsm_call){.op = PL_HSM_VERIFY,
+                                                  .data = calls[i].call.data,
+                                                  .proof = bytes_of(calls[i].result)},
+                            NULL));
     end();
 }
 

@@ -2,8 +2,9 @@
  * four vaults, of which the last lies. */
 #include "crypto/crypto.h"
 #include "fixture/pause.h"
-#include "pleiad/threshold.h"
+#include "private/threshold.h"
 #include "test.h"
+#include "tests/fixture/operations.h"
 
 #include <semaphore.h>
 #include <signal.h>
@@ -66,7 +67,7 @@ static struct pl_hsm_result *run_with_liar(const char *name, const struct pl_hsm
                                         : pl_hsm_start(key, calls, on_result, NULL));
     for (unsigned i = 0; i < 2; i++) {
         struct pl_hsm_result *r = NULL;
-        CHECK_OK(pl_hsm_sign(probe, "probe", 5, NULL, &r));
+        CHECK_OK(run_op(PL_HSM_SIGN, probe, "probe", 5, NULL, &r));
         pl_hsm_result_free(r);
     }
     kill(vault_pid("SECOND_PID"), SIGCONT);
@@ -149,7 +150,7 @@ static void check_blobs(void)
 
     /* Two honest members still open a blob, but cannot confirm every part of a new one. */
     kill(vault_pid("FIRST_PID"), SIGKILL);
-    CHECK_OK(pl_hsm_unwrap(key, blob.p, blob.n, NULL, &r));
+    CHECK_OK(run_op(PL_HSM_UNWRAP, key, blob.p, blob.n, NULL, &r));
     CHECK_BYTES(bytes_of(r), PL_LIT("secret"));
     pl_hsm_result_free(r);
     r = NULL;

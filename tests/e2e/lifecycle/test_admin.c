@@ -3,9 +3,9 @@
 #include "client/hsm/silence.h"
 #include "crypto/crypto.h"
 #include "fixture/pause.h"
-#include "pleiad/approval.h"
-#include "pleiad/audit.h"
-#include "pleiad/policy.h"
+#include "private/approval.h"
+#include "private/audit.h"
+#include "private/policy.h"
 #include "test.h"
 
 #include <poll.h>
@@ -109,9 +109,10 @@ static pl_err open_hsm(struct fixture *f, const char *client_key)
 {
     const struct pl_app_config app = {.client_key = client_key};
     pl_hsm_close(f->hsm);
-    return pl_hsm_open(&f->hsm,
-                       &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"), .owner = f->owner.key,
-                                      .app = &app, .deadline_ms = PATIENCE_MS));
+    return pl_hsm_open_as(
+        &f->hsm,
+        &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"), .app = &app, .deadline_ms = PATIENCE_MS),
+        f->owner.key);
 }
 
 static pl_err begin(struct fixture *f, const char *guarded)
@@ -202,27 +203,35 @@ static void check_refused_signatures(struct fixture *f)
     CHECK(pl_approval_about(f->approval)->signatures == 1);
 }
 
+static pl_err recover_approved(struct fixture *f, struct pl_hsm_result **out)
+{
+    return pl_hsm_secret_recover(
+        f->hsm, "recovered", &PL_HSM_SECRET_OPTIONS(.approval = &f->signed_file, .approvals = 1),
+        out);
+}
+
 TEST(a_split_key_is_recovered_once_with_both_approvals)
 {
     struct fixture f PL_CLEANUP(fixture_end) = {0};
-    struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0}, none;
-    const struct pl_admin_options with =
-        PL_ADMIN_OPTIONS(.approval = &f.signed_file, .approvals = 1);
+    struct pl_hsm_result *secret = NULL, *none;
+    struct pl_span bytes;
     NEED(CHECK_OK(begin_split(&f, "recovered")));
-    NEED(CHECK_OK(pl_admin_request(f.admin, &PL_REQUEST_SPEC(.op = "export"), &f.approval)));
+    NEED(CHECK_OK(
+        pl_admin_request(f.admin, &(struct pl_request_spec){.op = "export"}, &f.approval)));
     CHECK(strcmp(pl_approval_state(f.approval), "asked") == 0);
     NEED(CHECK_OK(pl_approval_sign(f.approval, f.ann.key)));
     check_refused_signatures(&f);
     f.signed_file = pl_approval_bytes(f.approval);
-    CHECK_ERR(pl_admin_recover(f.admin, &with, &none), RECOVER_FEW);
-    CHECK(strstr(pl_hsm_detail(), "DENIED") != NULL);
+    CHECK_ERR(recover_approved(&f, &none), DENIED);
     NEED(CHECK_OK(bob_approves(&f)));
     CHECK(strcmp(pl_approval_signature_at(f.approval, 1)->principal, "managers/bob") == 0);
     CHECK_OK(pl_approval_describe(f.approval, &f.json));
     CHECK(says(&f, "\"principal\":\"managers/ann\"") && says(&f, "\"rp_id\":\"vault.example\""));
-    CHECK_OK(pl_admin_recover(f.admin, &with, &secret));
-    CHECK(secret.n == 32 && pl_span_zero(pl_span(secret.p, secret.n)));
-    CHECK_ERR(pl_admin_recover(f.admin, &with, &none), RECOVER_FEW);
+    NEED(CHECK_OK(recover_approved(&f, &secret)));
+    bytes.p = pl_hsm_result_bytes(secret, &bytes.n);
+    CHECK(bytes.n == 32 && pl_span_zero(bytes));
+    pl_hsm_result_free(secret);
+    CHECK_ERR(recover_approved(&f, &none), DENIED);
 }
 
 static bool everywhere(const struct fixture *f, enum pl_admin_outcome outcome)
@@ -239,7 +248,8 @@ TEST(a_promotion_needs_its_approvals)
     char id[65];
     NEED(CHECK_OK(begin_split(&f, "upgraded")));
     NEED(CHECK_OK(pl_admin_stage(
-        f.admin, &PL_STAGE_SPEC(.app = "app", .name = "v2", .profile = {v2, sizeof(v2) - 1}), id)));
+        f.admin,
+        &(struct pl_stage_spec){.app = "app", .name = "v2", .profile = {v2, sizeof(v2) - 1}}, id)));
     NEED(CHECK_OK(pl_admin_plan_promote(f.admin, id)));
     CHECK_ERR(pl_admin_apply(f.admin, NULL), KEYS_SOME);
     CHECK_ERR(pl_admin_apply(f.admin, NULL), CALL_ARGUMENT);
@@ -247,8 +257,8 @@ TEST(a_promotion_needs_its_approvals)
     NEED(CHECK_OK(pl_admin_request(f.admin, NULL, &f.approval)));
     CHECK_OK(pl_approval_sign(f.approval, f.ann.key));
     CHECK_OK(bob_approves(&f));
-    CHECK_OK(
-        pl_admin_apply(f.admin, &PL_ADMIN_OPTIONS(.approval = &f.signed_file, .approvals = 1)));
+    CHECK_OK(pl_admin_apply(
+        f.admin, &(struct pl_admin_options){.approval = &f.signed_file, .approvals = 1}));
     CHECK(everywhere(&f, PL_ADMIN_PROMOTED));
     CHECK_OK(pl_admin_plan_retire(f.admin, "v1"));
     CHECK_OK(pl_admin_apply(f.admin, NULL));
@@ -264,8 +274,7 @@ TEST(a_policy_changes_and_the_history_shows_it)
     char *removed = strstr(f.policy, "\"describe\",");
     NEED(removed != NULL);
     memset(removed, ' ', strlen("\"describe\","));
-    struct pl_policy_spec spec =
-        PL_POLICY_SPEC(.policy = {f.policy, strlen(f.policy)}, .seen = DIGEST);
+    struct pl_policy_spec spec = {.policy = {f.policy, strlen(f.policy)}, .seen = DIGEST};
     CHECK_ERR(pl_admin_plan_policy(f.admin, &spec), POLICY_VERSION);
     spec.seen = NULL;
     CHECK_OK(pl_admin_plan_policy(f.admin, &spec));
@@ -307,7 +316,7 @@ static pl_err request_ahead(struct fixture *f, const char *op, int ahead_s)
 {
     char date[PL_TIME_LEN + 1];
     pl_approval_close(f->approval);
-    PL_TRY(pl_admin_request(f->admin, &PL_REQUEST_SPEC(.op = op), &f->approval));
+    PL_TRY(pl_admin_request(f->admin, &(struct pl_request_spec){.op = op}, &f->approval));
     char *text PL_CLEANUP(pl_heap_cleanup) = strdup(pl_approval_bytes(f->approval).p);
     char *iat = text ? strstr(text, "\"iat\":\"") : NULL;
     PL_REQUIRE(iat, APPROVAL_FILE);
@@ -380,8 +389,9 @@ TEST(a_silent_vault_is_waited_for_once_and_used_again_when_it_answers)
     pl_admin_close(f.admin);
     pl_hsm_close(f.hsm);
     f.admin = NULL;
-    NEED(CHECK_OK(pl_hsm_open(&f.hsm, &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"),
-                                                     .owner = f.owner.key, .deadline_ms = 3000))));
+    NEED(CHECK_OK(
+        pl_hsm_open_as(&f.hsm, &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"), .deadline_ms = 3000),
+                       f.owner.key)));
     NEED(CHECK_OK(pl_admin_open(&f.admin, f.hsm, "./silent")));
     CHECK_OK(pl_admin_status(f.admin));
     NEED(CHECK(pause_process(vault)));

@@ -1,9 +1,10 @@
 /* Threads keep signing while the vaults of PLEIAD_HOME hang, return and die. failover.sh starts two
  * vaults, and passes the id and pid of each. */
 #include "crypto/crypto.h"
-#include "pleiad/drill.h"
-#include "pleiad/replicas.h"
+#include "private/drill.h"
+#include "private/replicas.h"
 #include "test.h"
+#include "tests/fixture/operations.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -26,7 +27,7 @@ static void *keep_signing(void *arg)
     struct signer *s = arg;
     while (!s->stop) {
         struct pl_hsm_result *r;
-        const bool valid = pl_hsm_sign(s->key, "hello", 5, NULL, &r) == PL_OK &&
+        const bool valid = run_op(PL_HSM_SIGN, s->key, "hello", 5, NULL, &r) == PL_OK &&
                            pl_ed25519_verify(s->public_key, PL_LIT("hello"),
                                              pl_hsm_result_bytes(r, NULL)) == PL_OK;
         atomic_fetch_add(valid ? &s->good : &s->bad, 1);
@@ -92,7 +93,7 @@ TEST(calls_survive_a_vault_that_hangs_and_one_that_dies)
         pthread_join(thread[i], NULL);
     CHECK(s.bad == 0);
 
-    CHECK_OK(pl_hsm_drill(&report, hsm, &PL_DRILL_ORDER(.key = "release")));
+    CHECK_OK(pl_hsm_drill(&report, hsm, &(struct pl_drill_order){.key = "release"}));
     const struct pl_key_health *k = pl_health_key(report, 0);
     CHECK(k->status == PL_HEALTH_DEGRADED && k->margin == 0);
     CHECK(pl_health_holder(k, 0)->version == 2 && !pl_health_holder(k, 1)->ready);

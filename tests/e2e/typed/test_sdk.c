@@ -1,8 +1,9 @@
 /* The SDK for typed keys against the two vaults of PLEIAD_HOME, which sdk.sh starts. */
 #include "crypto/crypto.h"
 #include "fixture/pause.h"
-#include "pleiad/key.h"
+#include "private/key.h"
 #include "test.h"
+#include "tests/fixture/operations.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -56,6 +57,18 @@ static bool signs(const struct fixture *f, const struct pl_hsm_result *r, struct
            pl_ed25519_verify(f->public_key, message, bytes_of(r).p) == PL_OK;
 }
 
+static pl_err change_state(const struct fixture *f, const char *action)
+{
+    char arguments[64];
+    struct pl_hsm_result *result;
+    const int n =
+        snprintf(arguments, sizeof(arguments), "{\"key\":\"%s\"}", pl_hsm_key_name(f->key));
+    const pl_err e =
+        pl_hsm_manage(f->hsm, action, (struct pl_bytes){arguments, (size_t)n}, &result);
+    pl_hsm_result_free(result);
+    return e;
+}
+
 static bool dev(const char *verb)
 {
     const char *program = getenv("PLEIAD");
@@ -101,7 +114,7 @@ static void *sign_many(void *arg)
     for (unsigned i = 0; i < PER_THREAD; i++) {
         struct pl_hsm_result *r PL_CLEANUP(result_end) = NULL;
         const unsigned message[] = {s->number, i};
-        if (pl_ok(pl_hsm_sign(s->f->key, message, sizeof(message), NULL, &r)))
+        if (pl_ok(run_op(PL_HSM_SIGN, s->f->key, message, sizeof(message), NULL, &r)))
             s->good += signs(s->f, r, PL_ARR(message));
     }
     return NULL;
@@ -142,8 +155,8 @@ static void sign_again(void *arg, struct pl_hsm_result *result)
 {
     struct slot *s = arg;
     pl_hsm_result_free(result);
-    s->blocking = pl_hsm_sign(s->key, "x", 1, NULL, NULL);
-    s->chained = pl_hsm_sign_start(s->key, "second", 6, NULL, keep, s);
+    s->blocking = run_op(PL_HSM_SIGN, s->key, "x", 1, NULL, NULL);
+    s->chained = start_signing(s->key, "second", 6, keep, s);
     if (!pl_ok(s->chained))
         sem_post(s->done);
 }
@@ -158,7 +171,7 @@ TEST(more_calls_than_the_connections_carry_complete_after_the_key_is_closed)
     NEED(CHECK_OK(begin(&f, "ed25519", "async")));
     for (unsigned i = 0; i < IN_FLIGHT; i++) {
         slot[i].done = &done;
-        started += pl_ok(pl_hsm_sign_start(f.key, &i, sizeof(i), NULL, keep, &slot[i]));
+        started += pl_ok(start_signing(f.key, &i, sizeof(i), keep, &slot[i]));
     }
     pl_hsm_key_close(f.key);
     f.key = NULL;
@@ -178,7 +191,7 @@ TEST(a_callback_may_start_a_call_but_not_wait_for_one)
     sem_init(&done, 0, 0);
     NEED(CHECK_OK(begin(&f, "ed25519", "callback")));
     struct slot s = {.done = &done, .key = f.key};
-    NEED(CHECK_OK(pl_hsm_sign_start(f.key, "first", 5, NULL, sign_again, &s)));
+    NEED(CHECK_OK(start_signing(f.key, "first", 5, sign_again, &s)));
     sem_wait(&done);
     CHECK_ERR(s.blocking, CALL_BLOCKING);
     CHECK(signs(&f, s.result, PL_LIT("second")));
@@ -193,8 +206,9 @@ TEST(a_silent_vault_ends_calls_at_their_deadline_or_at_close)
     struct slot s = {.done = &done};
     NEED(CHECK_OK(begin(&f, "ed25519", "silent")));
     CHECK(signal_vault(1, SIGSTOP) && signal_vault(2, SIGSTOP));
-    CHECK_OK(pl_hsm_sign_start(f.key, "x", 1, NULL, keep, &s));
-    CHECK_ERR(pl_hsm_sign(f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 100), NULL), NET_DEADLINE);
+    CHECK_OK(start_signing(f.key, "x", 1, keep, &s));
+    CHECK_ERR(run_op(PL_HSM_SIGN, f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 100), NULL),
+              NET_DEADLINE);
     CHECK(strstr(pl_hsm_detail(), "127.0.0.1") != NULL);
     pl_hsm_close(f.hsm);
     f.hsm = NULL;
@@ -236,7 +250,7 @@ TEST(a_batch_has_a_result_for_each_call)
     CHECK_OK(pl_hsm_result_error(pl_hsm_result_item(verdicts, 0)));
     CHECK_ERR(pl_hsm_result_error(pl_hsm_result_item(verdicts, 1)), SIGNATURE);
     CHECK_ERR(pl_hsm_result_error(pl_hsm_result_item(verdicts, 2)), KEY_VERSION);
-    CHECK_ERR(pl_hsm_sign(f.key, "x", 1, &(struct pl_hsm_options){0}, NULL), CALL_ARGUMENT);
+    CHECK_ERR(run_op(PL_HSM_SIGN, f.key, "x", 1, &(struct pl_hsm_options){0}, NULL), CALL_ARGUMENT);
 }
 
 TEST(plain_gcm_round_trips_and_a_frozen_key_refuses)
@@ -249,10 +263,10 @@ TEST(plain_gcm_round_trips_and_a_frozen_key_refuses)
     NEED(CHECK_OK(pl_hsm_wrap(f.key, "secret", 6, &gcm, &sealed)));
     const struct pl_span blob = bytes_of(sealed);
     CHECK(blob.n == PL_GCM_IV_BYTES + 6 + PL_GCM_TAG_BYTES);
-    CHECK_OK(pl_hsm_key_change(f.key, PL_HSM_FREEZE, NULL));
-    CHECK_ERR(pl_hsm_unwrap(f.key, blob.p, blob.n, &gcm, &plain), STATE);
-    CHECK_OK(pl_hsm_key_change(f.key, PL_HSM_UNFREEZE, NULL));
-    NEED(CHECK_OK(pl_hsm_unwrap(f.key, blob.p, blob.n, &gcm, &plain)));
+    CHECK_OK(change_state(&f, "key.freeze"));
+    CHECK_ERR(run_op(PL_HSM_UNWRAP, f.key, blob.p, blob.n, &gcm, &plain), STATE);
+    CHECK_OK(change_state(&f, "key.unfreeze"));
+    NEED(CHECK_OK(run_op(PL_HSM_UNWRAP, f.key, blob.p, blob.n, &gcm, &plain)));
     CHECK_BYTES(bytes_of(plain), PL_LIT("secret"));
 }
 
@@ -264,9 +278,10 @@ TEST(a_handle_outlives_a_restart_of_its_vault)
     struct pl_hsm_result *r PL_CLEANUP(result_end) = NULL;
     NEED(CHECK_OK(begin(&f, "ed25519", "restart")));
     NEED(CHECK(dev("down")));
-    CHECK_ERR(pl_hsm_sign(f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 2000), NULL), NET_CONNECT);
+    CHECK_ERR(run_op(PL_HSM_SIGN, f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 2000), NULL),
+              NET_CONNECT);
     NEED(CHECK(dev("up")));
-    CHECK_OK(pl_hsm_sign(f.key, "x", 1, NULL, &r));
+    CHECK_OK(run_op(PL_HSM_SIGN, f.key, "x", 1, NULL, &r));
     CHECK(signs(&f, r, PL_LIT("x")));
 }
 
@@ -290,7 +305,7 @@ static pl_err add_twin(struct pl_wr *descriptor, struct pl_hsm *hsm, int number,
     const size_t from = descriptor->n ? (size_t)(list.p + 1 - text.p) : 0;
     pl_wr_bytes(descriptor, pl_span(text.p + from, (size_t)(list.p + list.n - 1 - text.p) - from));
     pl_wr_str(descriptor, number == 1 ? "," : "]}");
-    return pl_hsm_mac(twin.key, "x", 1, NULL, out_tag);
+    return run_op(PL_HSM_MAC, twin.key, "x", 1, NULL, out_tag);
 }
 
 /* Two independent keys stand in for replicas, so each tag shows which vault has answered. */
@@ -306,10 +321,10 @@ TEST(a_call_fails_over_to_the_next_vault_of_the_descriptor)
     NEED(CHECK_OK(add_twin(&descriptor, f.hsm, 1, &first)));
     NEED(CHECK_OK(add_twin(&descriptor, f.hsm, 2, &second)));
     NEED(CHECK_OK(pl_hsm_key_load(&pair.key, f.hsm, descriptor.p, descriptor.n, "pair")));
-    NEED(CHECK_OK(pl_hsm_mac(pair.key, "x", 1, NULL, &before)));
+    NEED(CHECK_OK(run_op(PL_HSM_MAC, pair.key, "x", 1, NULL, &before)));
     CHECK_BYTES(bytes_of(before), bytes_of(first));
     CHECK(signal_vault(1, SIGKILL));
-    NEED(CHECK_OK(pl_hsm_mac(pair.key, "x", 1, NULL, &after)));
+    NEED(CHECK_OK(run_op(PL_HSM_MAC, pair.key, "x", 1, NULL, &after)));
     CHECK_BYTES(bytes_of(after), bytes_of(second));
     CHECK(dev("up"));
 }

@@ -51,7 +51,7 @@ pl_err __wrap_pl_kv_entry_store(struct pl_kv_entry *e)
     if (!pl_kv_slot_of(e, 2))
         return __real_pl_kv_entry_store(e);
     PL_TRY(destroys || strcmp(fate, "stored") == 0 ? __real_pl_kv_entry_store(e) : PL_OK);
-    PL_ASSERT(pl_kv_migrate(&key, other, &PL_KV_MIGRATION(.mount = fate)) == PL_OK);
+    PL_ASSERT(pl_kv_migrate(&key, other, &(struct pl_kv_migration){.mount = fate}) == PL_OK);
     PL_ASSERT(!destroys || pl_kv_change(other, path, none, destroy, NULL) == PL_OK);
     PL_ASSERT(strcmp(fate, "rival") != 0 || pl_kv_change(other, path, value, add, NULL) == PL_OK);
     e->cell.offered = true;
@@ -67,7 +67,7 @@ static pl_err play(struct pl_hsm *hsm, const char *file)
     struct pl_kv *bare PL_CLEANUP(close_store) = NULL, *own PL_CLEANUP(close_store) = NULL;
     struct pl_kv_entry *after PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     PL_TRY(pl_file_read(&policy, file, PL_POLICY_BYTES));
-    const struct pl_kv_config config = PL_KV_CONFIG(.policy = {policy.p, policy.n});
+    const struct pl_kv_config config = {.policy = {policy.p, policy.n}};
     PL_TRY(pl_kv_open(&bare, hsm, NULL));
     PL_TRY(pl_kv_open(&own, hsm, &config));
     PL_TRY(pl_kv_open(&other, hsm, &config));

@@ -8,7 +8,6 @@
 
 static pl_err request_change(struct pl_approval **out, struct pl_team_change change)
 {
-    change.size = sizeof(change);
     PL_TRY(pl_team_change(&world.team, &change));
     return pl_team_request(&world.team, NULL, out);
 }
@@ -75,9 +74,9 @@ TEST(a_change_takes_away_all_that_it_names)
 TEST(only_a_confirmation_ends_a_restore)
 {
     world_start(NULL, SPEC(.fields = AWAITING));
-    CHECK_ERR(
-        pl_team_change(&world.team, &PL_TEAM_CHANGE(.group = PL_GROUP_AWAITING, .remove = true)),
-        TEAM_CHANGE);
+    CHECK_ERR(pl_team_change(&world.team,
+                             &(struct pl_team_change){.group = PL_GROUP_AWAITING, .remove = true}),
+              TEAM_CHANGE);
 }
 
 TEST(the_loss_of_most_vaults_starts_a_new_basis_and_awaits_a_restore)
@@ -167,7 +166,8 @@ TEST(a_withdrawal_ends_every_version_and_no_earlier_request_undoes_it)
     MUST(request_change(&replacement, approval_of("shop", OWNER(TEAM_ID))));
     PL_ASSERT(replacement);
     CHECK(replacement->content->roster.next->approved.n == 1);
-    MUST(request_change(&withdrawal, PL_TEAM_CHANGE(.policy_name = "shop", .remove = true)));
+    MUST(request_change(&withdrawal,
+                        (struct pl_team_change){.policy_name = "shop", .remove = true}));
     PL_ASSERT(withdrawal);
     CHECK(withdrawal->content->roster.next->approved.n == 0);
     pl_roster_draft_free(&world.team.draft);
@@ -187,9 +187,9 @@ static void draft_version(const char *name, unsigned version)
 {
     struct pl_team_change change =
         approval_of(name, TEXT("'v%u':{'kind':'team','team':'" TEAM_ID "'}", version));
-    change.size = sizeof(change);
     MUST(pl_team_change(&world.team,
-                        version ? &change : &PL_TEAM_CHANGE(.policy_name = name, .remove = true)));
+                        version ? &change
+                                : &(struct pl_team_change){.policy_name = name, .remove = true}));
 }
 
 static struct pl_roster *request_draft(struct pl_approval **out)

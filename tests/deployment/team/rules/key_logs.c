@@ -1,5 +1,5 @@
 #include "key_logs.h"
-#include "pleiad/changes.h"
+#include "private/changes.h"
 
 #include "rows.h"
 

@@ -65,7 +65,8 @@ static struct pl_approval *draft_with(const char *removed, unsigned resumed)
 {
     struct pl_team *team = &world.team;
     struct pl_approval *request;
-    MUST(pl_team_change(team, &PL_TEAM_CHANGE(.replicas = 4, .remove = true, .member = removed)));
+    MUST(pl_team_change(
+        team, &(struct pl_team_change){.replicas = 4, .remove = true, .member = removed}));
     if (resumed == V1)
         MUST(pl_team_readmit(team, "shop", world.hold[3]->m.profile));
     else if (resumed == DEV)

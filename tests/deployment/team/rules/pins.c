@@ -1,6 +1,6 @@
 /* Signers refuse a request that would leave a name without pins, or a secret without its KV key. */
 #include "client/inventory/health.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "policy/params.h"
 
 #include "team_world.h"

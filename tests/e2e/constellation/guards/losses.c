@@ -1,6 +1,6 @@
 /* Which removals and updates are refused for what they would lose. A double of the inventory has
  * two keys, of which the first is on every vault. */
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/customers.h"
 #include "private/deletions.h"
 #include "private/holds.h"

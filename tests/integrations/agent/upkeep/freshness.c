@@ -1,6 +1,6 @@
 /* How long the agent relies on what it knows of a key. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/access.h"
+#include "private/access.h"
 #include "private/deletions.h"
 #include "private/records.h"
 #include "table.h"

@@ -1,8 +1,8 @@
 /* While a restore is awaited, Transit gives no listing from which keys may be missing. */
 #include "daemons/agent/transit/transit.h"
-#include "pleiad/access.h"
-#include "pleiad/restore.h"
+#include "private/access.h"
 #include "private/cleanup.h"
+#include "private/restore.h"
 #include "test.h"
 
 static struct agent_session serving = {.references = 1};

@@ -1,11 +1,11 @@
 /* When the agent opens its vaults again, and what the new handle must keep. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/access.h"
-#include "pleiad/restore.h"
-#include "pleiad/team.h"
+#include "private/access.h"
 #include "private/aftermath.h"
 #include "private/agent_policies.h"
 #include "private/records.h"
+#include "private/restore.h"
+#include "private/team.h"
 #include "test.h"
 
 #include <semaphore.h>

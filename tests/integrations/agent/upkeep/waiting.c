@@ -1,6 +1,6 @@
 /* How many calls may wait for approvals, and when a console ends the wait. */
 #include "daemons/agent/keys/keys.h"
-#include "pleiad/approval.h"
+#include "private/approval.h"
 #include "test.h"
 
 static pl_err consoles_answer;

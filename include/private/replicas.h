@@ -1,19 +1,14 @@
-/* libpleiad: keeping a typed key in several vaults. The conventions of pleiad/key.h apply.
+/* Keeping a typed key in several vaults. The conventions of private/key.h apply.
  *
  * A key is created with replicas through pl_hsm_key_spec.replicas. Calls on it then fail over by
- * themselves, and pl_hsm_rotate() and pl_hsm_key_change() act on every replica.
- * pleiad/repair.h replaces lost replicas, and catches up those that missed a change. */
-#ifndef PLEIAD_REPLICAS_H
-#define PLEIAD_REPLICAS_H
+ * themselves, and pl_hsm_rotate() and pl_admin_change() act on every replica.
+ * private/repair.h replaces lost replicas, and catches up those that missed a change. */
+#ifndef PL_PRIVATE_REPLICAS_H
+#define PL_PRIVATE_REPLICAS_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 struct pl_replicate_order {
-    size_t size;
     /* How many vaults are to hold the key, at most PL_HSM_REPLICAS_MAX. By default: as many as now
      * with `replace`, enough to include `to`, and otherwise the policy's lifecycle.replicas. */
     size_t replicas;
@@ -29,8 +24,6 @@ struct pl_replicate_order {
     size_t approvals;
     int64_t life_s; /* pl_hsm_key_replicate_request(): as in struct pl_approval_order */
 };
-#define PL_REPLICATE_ORDER(...)                                                                    \
-    ((struct pl_replicate_order){.size = sizeof(struct pl_replicate_order), __VA_ARGS__})
 
 /* Copies a typed key to further vaults and rewrites its descriptor; handles that are open keep the
  * old one. Replicas that missed a rotation get their versions. Blocks. The caller must be the
@@ -40,24 +33,20 @@ struct pl_replicate_order {
  * After an interruption, the same call or pl_hsm_repair() finishes the work.
  * Errors: REPLICA_FEW, REPLICA_LAGS, REPLICA_DIFFERS, TRANSFER_*, DESCRIPTOR_BUSY, NET_*, and the
  * vault's refusal. */
-PL_API_CHECKED pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                                           const char *name_or_path,
-                                           const struct pl_replicate_order *order);
+[[nodiscard]] pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                          const char *name_or_path,
+                                          const struct pl_replicate_order *order);
 
 /* Makes the file that approvers sign if mutability.vault_profiles demands approvals. It is valid
  * for one copy, from the first replica that answers to order->to. Blocks, and changes nothing. */
-PL_API_CHECKED pl_err pl_hsm_key_replicate_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                                   const char *name_or_path,
-                                                   const struct pl_replicate_order *order);
+[[nodiscard]] pl_err pl_hsm_key_replicate_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                                  const char *name_or_path,
+                                                  const struct pl_replicate_order *order);
 
 /* The number of vaults in the key's descriptor. */
-PL_API size_t pl_hsm_key_replicas(const struct pl_hsm_key *key);
+size_t pl_hsm_key_replicas(const struct pl_hsm_key *key);
 /* The vault of replica i, valid until the key is closed; NULL when i is out of range. Calls prefer
  * the replicas in this order. */
-PL_API const struct pl_place *pl_hsm_key_replica(const struct pl_hsm_key *key, size_t i);
-
-#ifdef __cplusplus
-}
-#endif
+const struct pl_place *pl_hsm_key_replica(const struct pl_hsm_key *key, size_t i);
 
 #endif

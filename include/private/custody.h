@@ -1,13 +1,9 @@
-/* libpleiad: moving keys between vaults. The conventions of pleiad/key.h apply. A vault is named by
+/* Moving keys between vaults. The conventions of private/key.h apply. A vault is named by
  * its id in hex, or by the first 8 or more digits. */
-#ifndef PLEIAD_CUSTODY_H
-#define PLEIAD_CUSTODY_H
+#ifndef PL_PRIVATE_CUSTODY_H
+#define PL_PRIVATE_CUSTODY_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 /* A descriptor that is stored elsewhere than in a file, such as in a LUKS2 token. */
 struct pl_descriptor_slot {
@@ -22,7 +18,6 @@ struct pl_descriptor_slot {
 /* ---- Resharing ------------------------------------------------------------------------------- */
 
 struct pl_reshare_order {
-    size_t size;
     /* The descriptor's file. With `slot` it is neither read nor written, and only gives its name to
      * the files beside it. */
     const char *descriptor;
@@ -49,12 +44,9 @@ struct pl_reshare_order {
     unsigned vendors;     /* the new shares' TEEs are of at least so many vendors; 0: any */
     unsigned deadline_ms; /* of each step; 0: the defaults of pl_recover() and pl_split() */
 };
-#define PL_RESHARE_ORDER(...)                                                                      \
-    ((struct pl_reshare_order){.size = sizeof(struct pl_reshare_order), __VA_ARGS__})
 
-/* Initialise it with PL_RESHARE_OUTCOME(). */
+/* Initialise it with (struct pl_reshare_outcome){}. */
 struct pl_reshare_outcome {
-    size_t size;
     uint64_t generation; /* of the descriptor that is now in place */
     unsigned k, n;
     bool changed; /* false: no vault in `replace` held a share, so no new ones were made */
@@ -65,8 +57,6 @@ struct pl_reshare_outcome {
     /* Enough shares of one earlier generation may still be active to recover the secret. */
     bool old_recoverable;
 };
-#define PL_RESHARE_OUTCOME()                                                                       \
-    ((struct pl_reshare_outcome){.size = sizeof(struct pl_reshare_outcome)})
 
 /* Recovers a split key, splits the same secret again, replaces the descriptor, and then deletes the
  * old shares, or freezes them if the caller may only do that. Present vaults keep a share unless
@@ -79,12 +69,12 @@ struct pl_reshare_outcome {
  * Errors are those of pl_recover() and pl_split(), and CHANGE_ALONE when the vaults that stay do
  * not agree on the policy. pl_app_detail() says more. `report`, which may be NULL, is of the step
  * that failed, or else of the new shares. */
-PL_API_CHECKED pl_err pl_reshare(struct pl_app *app, const struct pl_reshare_order *order,
-                                 struct pl_reshare_outcome *out, struct pl_report *report);
+[[nodiscard]] pl_err pl_reshare(struct pl_app *app, const struct pl_reshare_order *order,
+                                struct pl_reshare_outcome *out, struct pl_report *report);
 /* Only the last step: deletes the shares that earlier calls left. RECOVER_FEW, and nothing is
  * deleted, unless k shares of the present descriptor are active. */
-PL_API_CHECKED pl_err pl_reshare_retire(struct pl_app *app, const struct pl_reshare_order *order,
-                                        struct pl_reshare_outcome *out, struct pl_report *report);
+[[nodiscard]] pl_err pl_reshare_retire(struct pl_app *app, const struct pl_reshare_order *order,
+                                       struct pl_reshare_outcome *out, struct pl_report *report);
 
 /* ---- Handing over ---------------------------------------------------------------------------- */
 
@@ -113,7 +103,6 @@ enum pl_hand_over_action {
 };
 
 struct pl_hand_over_order {
-    size_t size;
     const char *from, *to; /* `to` is one of the places of the pl_hsm */
     enum pl_hand_over_action action;
     const struct pl_bytes *approval; /* signed files of pl_hsm_hand_over_request() */
@@ -129,16 +118,11 @@ struct pl_hand_over_order {
     unsigned jobs;  /* pl_hsm_hand_over_all(): keys in progress at a time, up to 256; 0: 32 */
     int64_t life_s; /* pl_hsm_hand_over_request(): as in pl_approval_order */
 };
-#define PL_HAND_OVER_ORDER(...)                                                                    \
-    ((struct pl_hand_over_order){.size = sizeof(struct pl_hand_over_order), __VA_ARGS__})
 
 /* Performs the order for one key. The caller must be its only owner, and be allowed `describe`. */
-PL_API_CHECKED pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm,
-                                           const char *name_or_path,
-                                           const struct pl_hand_over_order *order);
-/* pl_hsm_hand_over_key() with an order that has only `from` and `to`. */
-PL_API_CHECKED pl_err pl_hsm_hand_over(enum pl_handed_over *out, struct pl_hsm *hsm,
-                                       const char *name_or_path, const char *from, const char *to);
+[[nodiscard]] pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm,
+                                          const char *name_or_path,
+                                          const struct pl_hand_over_order *order);
 
 /* Reports one of `total` keys. Calls come from several threads, one at a time, and may use
  * pl_hsm_detail(). */
@@ -147,18 +131,14 @@ typedef void pl_hand_over_done(void *arg, const char *name, pl_err e, enum pl_ha
 /* Performs the order for every key in the folder, in constant memory. A key's failure goes to
  * `done` only. If a vault is unreachable, locked or full, no further key is started and that error
  * is also returned. */
-PL_API_CHECKED pl_err pl_hsm_hand_over_all(struct pl_hsm *hsm,
-                                           const struct pl_hand_over_order *order,
-                                           pl_hand_over_done *done, void *arg);
+[[nodiscard]] pl_err pl_hsm_hand_over_all(struct pl_hsm *hsm,
+                                          const struct pl_hand_over_order *order,
+                                          pl_hand_over_done *done, void *arg);
 
 /* Makes the approval file for the order's next step: hand_over, unfreeze, delete or destroy. It is
  * valid only for this key at this source, and for a move only to this target. */
-PL_API_CHECKED pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                               const char *name_or_path,
-                                               const struct pl_hand_over_order *order);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                              const char *name_or_path,
+                                              const struct pl_hand_over_order *order);
 
 #endif

@@ -1,21 +1,17 @@
-/* libpleiad: importing keys, and proving to others how a key is held.
+/* Importing keys, and proving to others how a key is held.
  *
  * A key enters a vault sealed with HPKE (RFC 9180) to an import key that the vault's evidence
  * vouches for. pl_hsm_key_import() does that in one step. When the key is on a machine without a
  * network, the owner calls pl_hsm_import_prepare(), that machine calls pl_import_seal(), and the
  * owner calls pl_hsm_import_load().
  *
- * The conventions of <pleiad/key.h> apply: outputs are NULL on error, pl_hsm_detail() explains an
+ * The conventions of <private/key.h> apply: outputs are NULL on error, pl_hsm_detail() explains an
  * error, and structs start with their size. Every function blocks. Those that take a pl_app contact
  * no vault, and one thread at a time may use that app. */
-#ifndef PLEIAD_IMPORT_H
-#define PLEIAD_IMPORT_H
+#ifndef PL_PRIVATE_IMPORT_H
+#define PL_PRIVATE_IMPORT_H
 
-#include <pleiad/key.h>
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 enum {
     PL_IMPORT_KEY_FILE_MAX = 64 * 1024, /* bytes of a key file */
@@ -39,19 +35,16 @@ enum pl_import_format {
 };
 
 struct pl_import_options {
-    size_t size;
     enum pl_import_format format;
     struct pl_bytes passphrase; /* of an encrypted file */
 };
-#define PL_IMPORT_OPTIONS(...)                                                                     \
-    ((struct pl_import_options){.size = sizeof(struct pl_import_options), __VA_ARGS__})
 
 /* Reads a key of `type`, as in struct pl_hsm_key_spec, from the contents of a file. A public key
  * gives a key that only verifies. `options` may be NULL. Errors: KEY_TYPE, KEY_SIZE,
  * IMPORT_KEY_FILE, IMPORT_KEY_TYPE, IMPORT_AMBIGUOUS, IMPORT_PASSPHRASE. */
-PL_API_CHECKED pl_err pl_import_key_read(struct pl_import_key **out, const char *type,
-                                         struct pl_bytes file,
-                                         const struct pl_import_options *options);
+[[nodiscard]] pl_err pl_import_key_read(struct pl_import_key **out, const char *type,
+                                        struct pl_bytes file,
+                                        const struct pl_import_options *options);
 
 /* Takes a key of `type` out of a PKCS#11 token. `uri` (RFC 7512) selects one token by token,
  * serial, manufacturer and model, and one key by object, id and type. `module` is the library to
@@ -61,21 +54,20 @@ PL_API_CHECKED pl_err pl_import_key_read(struct pl_import_key **out, const char 
  * clear if it is not sensitive. Either way the key is in this process's memory afterwards. No other
  * thread may use the module meanwhile. Errors: IMPORT_URI, IMPORT_MODULE, IMPORT_OBJECT,
  * IMPORT_PIN, IMPORT_KEY_TYPE, IMPORT_UNEXTRACTABLE, KEY_SIZE. */
-PL_API_CHECKED pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type,
-                                           const char *module, const char *uri,
-                                           struct pl_bytes pin);
+[[nodiscard]] pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type,
+                                          const char *module, const char *uri, struct pl_bytes pin);
 
 /* How the key was obtained, for people, such as "an OpenSSH private key". The text is static. */
-PL_API const char *pl_import_key_source(const struct pl_import_key *key);
+const char *pl_import_key_source(const struct pl_import_key *key);
 /* What identifies an OpenPGP key beyond its numbers. Vaults do not store it. */
 struct pl_import_openpgp {
     uint32_t created_s; /* Unix time */
     unsigned char fingerprint[20];
 };
 /* NULL unless the key came from an OpenPGP file. Valid until the key is freed. */
-PL_API const struct pl_import_openpgp *pl_import_key_openpgp(const struct pl_import_key *key);
+const struct pl_import_openpgp *pl_import_key_openpgp(const struct pl_import_key *key);
 /* Wipes and frees the key. NULL is allowed. */
-PL_API void pl_import_key_free(struct pl_import_key *key);
+void pl_import_key_free(struct pl_import_key *key);
 
 /* ---- The caller's own keys ------------------------------------------------------------------- */
 
@@ -84,8 +76,8 @@ enum { PL_PRIVATE_KEY_PKCS8_MAX = 512 };
 /* Reads a P-256 or Ed25519 private key, in any form of PL_IMPORT_DETECT that states its type, and
  * writes it as PKCS#8 in DER, which the caller wipes. libpleiad reads owner and client keys in the
  * same way. Errors: FILE_*, KEY_FORMAT, KEY_NOT_IN_FILE, IMPORT_PASSPHRASE. */
-PL_API_CHECKED pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX],
-                                          size_t *out_n, const char *path);
+[[nodiscard]] pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX], size_t *out_n,
+                                         const char *path);
 
 /* Writes the passphrase of the key file at `path`, at most `cap` bytes, and its length. For a
  * token's PIN, `path` is the start of its URI. */
@@ -94,50 +86,50 @@ typedef pl_err (*pl_passphrase_fn)(void *arg, const char *path, void *out, size_
 /* Sets the function that is called when an encrypted key or a key in a token is opened, for the
  * whole process. Call it before other threads use the library. Without one, such a key is refused.
  */
-PL_API void pl_passphrase_source(pl_passphrase_fn fn, void *arg);
+void pl_passphrase_source(pl_passphrase_fn fn, void *arg);
 
 /* ---- Importing ------------------------------------------------------------------------------- */
 
 /* Creates a key as pl_hsm_key_create() does, but from `key`, whose type must be spec->type. The
  * certificates of the key's file go to keys/NAME.crt; pl_hsm_key_caveat() tells if some did not.
  * Errors: those of pl_hsm_key_create(), IMPORT_KEY_TYPE, KEY_VALUE. */
-PL_API_CHECKED pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                                        const struct pl_hsm_key_spec *spec,
-                                        const struct pl_import_key *key);
+[[nodiscard]] pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                       const struct pl_hsm_key_spec *spec,
+                                       const struct pl_import_key *key);
 
 /* Makes an offer: one vault's evidence and import key, and the new key's name, type, flags and
  * policy, all signed by the caller, who is the owner or a team's member who may create keys. The
  * result is the file's text, which holds no secret and is valid for seven days. spec->descriptor
  * does not apply. Errors: those of pl_hsm_key_create(). */
-PL_API_CHECKED pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                            const struct pl_hsm_key_spec *spec);
+[[nodiscard]] pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                           const struct pl_hsm_key_spec *spec);
 
 /* Reads a team's anchor as pl_anchor_read() does, but asks no vault. `rosters` is the text of
  * rosters.ID.json in a member's folder, and the caller vouches that it is current. Errors: those
  * of pl_anchor_read(), with pl_app_detail(). */
-PL_API_CHECKED pl_err pl_anchor_offline(struct pl_anchor **out, struct pl_app *app,
-                                        struct pl_bytes anchor, struct pl_bytes rosters);
+[[nodiscard]] pl_err pl_anchor_offline(struct pl_anchor **out, struct pl_app *app,
+                                       struct pl_bytes anchor, struct pl_bytes rosters);
 
 /* Verifies an offer: the owner's or creator's signature, the vault's evidence under the app's
  * roots and collateral, the anchor's vault profiles, and the vault's signature on the import key.
  * The result is a JSON object, described in libpleiad-import(3). Errors: IMPORT_FILE,
  * IMPORT_ALTERED, IMPORT_EXPIRED, ANCHOR_KEY, PROFILE_*, and those of evidence. */
-PL_API_CHECKED pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
-                                       const struct pl_anchor *anchor, struct pl_bytes offer);
+[[nodiscard]] pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
+                                      const struct pl_anchor *anchor, struct pl_bytes offer);
 
 /* Verifies an offer as pl_import_review() does, and seals the key to it. The result is the text of
  * the sealed import, which only that vault can open, once, for exactly the key that the offer
  * describes. Errors: those of pl_import_review(), IMPORT_KEY_TYPE, HYBRID_REQUIRED. */
-PL_API_CHECKED pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
-                                     const struct pl_anchor *anchor, struct pl_bytes offer,
-                                     const struct pl_import_key *key);
+[[nodiscard]] pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
+                                    const struct pl_anchor *anchor, struct pl_bytes offer,
+                                    const struct pl_import_key *key);
 
 /* Creates the key of a sealed import, as its owner, or as the member who prepared it. A team's key
  * gets the team's number of replicas. `descriptor` is the file to write, or NULL for
  * keys/NAME.key in the folder. Errors: those of pl_hsm_key_create(), IMPORT_FILE, IMPORT_ALTERED,
  * IMPORT_EXPIRED, IMPORT_USED, HPKE_OPEN, KEY_VALUE. */
-PL_API_CHECKED pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                                         struct pl_bytes sealed, const char *descriptor);
+[[nodiscard]] pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                        struct pl_bytes sealed, const char *descriptor);
 
 /* ---- Key attestation ------------------------------------------------------------------------- */
 
@@ -146,10 +138,9 @@ PL_API_CHECKED pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm 
  * permissions. For a threshold key it has the statements of all members, which must all answer.
  * Errors: those of pl_hsm_run(); KEYS_PENDING while a change is not yet cosigned; CEREMONY_STATE if
  * the members disagree. */
-PL_API_CHECKED pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out);
 
 struct pl_attestation_options {
-    size_t size;
     /* Exactly one of these two says which vaults are genuine. An anchor also verifies the key's
      * name and owner. The profile is JSON, as in an anchor, and must name a config_root. */
     const struct pl_anchor *anchor;
@@ -161,8 +152,6 @@ struct pl_attestation_options {
      * key; with require_generated, it is also one that no machine had whole before. */
     size_t require_threshold;
 };
-#define PL_ATTESTATION_OPTIONS(...)                                                                \
-    ((struct pl_attestation_options){.size = sizeof(struct pl_attestation_options), __VA_ARGS__})
 
 /* Verifies an attestation: the evidence under the app's roots and collateral, the vault's identity
  * and key list, its statement about the key, and the policy's digest. The vault's certificate may
@@ -170,12 +159,8 @@ struct pl_attestation_options {
  * complete, run on different machines, and agree. The result is a JSON object, described in
  * libpleiad-import(3). Errors: ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET, ANCHOR_*,
  * PROFILE_*, and those of evidence. */
-PL_API_CHECKED pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
-                                            struct pl_bytes attestation,
-                                            const struct pl_attestation_options *options);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
+                                           struct pl_bytes attestation,
+                                           const struct pl_attestation_options *options);
 
 #endif

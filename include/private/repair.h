@@ -1,18 +1,14 @@
-/* libpleiad: bringing keys back to their wanted state. The conventions of pleiad/key.h apply.
+/* Bringing keys back to their wanted state. The conventions of private/key.h apply.
  *
  * The owner's commands record what they intend in DESCRIPTOR.wanted before they act. A repair asks
  * the vaults what they hold and does what is missing: it replaces copies whose vaults have left the
  * constellation, catches up copies that missed a change, finishes interrupted commands, deletes
  * former copies and removes vault profiles of builds that no vault runs. It has only its caller's
  * rights, and leaves to a person whatever is not safe to decide. */
-#ifndef PLEIAD_REPAIR_H
-#define PLEIAD_REPAIR_H
+#ifndef PL_PRIVATE_REPAIR_H
+#define PL_PRIVATE_REPAIR_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 enum pl_repair_news {
     PL_REPAIR_ACTION = 1, /* an action was taken, or in a dry run would be */
@@ -20,7 +16,7 @@ enum pl_repair_news {
     PL_REPAIR_FINISHED,   /* the last event of a key */
 };
 
-/* It is valid during the callback. Later versions may add members. */
+/* It is valid during the callback. */
 struct pl_repair_event {
     enum pl_repair_news news;
     const char *key; /* for a value of a KV secret, that secret's path */
@@ -38,7 +34,6 @@ struct pl_repair_event {
 };
 
 struct pl_repair_order {
-    size_t size;
     const char *key;   /* a name in the folder, or the path of a descriptor; NULL: every key */
     bool dry_run;      /* change nothing, and report the actions that would be tried */
     bool changes_only; /* only finish changes of state and policy; move and remove no copy */
@@ -55,18 +50,12 @@ struct pl_repair_order {
      */
     void (*progress)(void *arg, const char *doing, uint64_t done);
 };
-#define PL_REPAIR_ORDER(...)                                                                       \
-    ((struct pl_repair_order){.size = sizeof(struct pl_repair_order), __VA_ARGS__})
 
-/* Repairs one key, or every item of the inventory (pleiad/inventory.h). A member who is no
+/* Repairs one key, or every item of the inventory (private/inventory.h). A member who is no
  * administrator leaves out other members' KV secrets, and their keys if those are hidden. Blocks.
  * It may be interrupted and repeated, and applications can use the keys meanwhile. Errors:
  * KEYS_SOME if something is left of any key, NAME_UNKNOWN, CALL_ARGUMENT, and FILE_* of the folder.
  */
-PL_API_CHECKED pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order);
 
 #endif

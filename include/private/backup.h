@@ -1,4 +1,4 @@
-/* libpleiad: backups of a team's vaults, which a quorum of custodians can restore on new machines.
+/* Backups of a team's vaults, which a quorum of custodians can restore on new machines.
  *
  * A backup is a folder with a file for each vault, the rosters, the configuration and the roots of
  * trust. It has the keys whose policy says lifecycle.recoverable, the team's records, and an index
@@ -10,16 +10,12 @@
  *     pl_backup_restore()   each custodian, once the roster names successors of the lost vaults
  *     pl_backup_review()    an administrator; then the quorum signs pl_team_change.restored
  *
- * Each may be interrupted and repeated. The conventions of pleiad/key.h apply. */
-#ifndef PLEIAD_BACKUP_H
-#define PLEIAD_BACKUP_H
+ * Each may be interrupted and repeated. The conventions of private/key.h apply. */
+#ifndef PL_PRIVATE_BACKUP_H
+#define PL_PRIVATE_BACKUP_H
 
-#include "custodian.h"
-#include "drill.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/custodian.h"
+#include "private/drill.h"
 
 /* What happened to one vault's file, or to a whole backup. It is valid during the callback. Later
  * versions may add members. */
@@ -50,7 +46,6 @@ struct pl_backup_event {
 };
 
 struct pl_backup_order {
-    size_t size;
     /* It holds one backup for each run, named by its time. Apart from pl_backup_take(), this may
      * also be one of those. */
     const char *folder;
@@ -82,8 +77,6 @@ struct pl_backup_order {
      * reached its limit. The backup is valid in either case. May be NULL. */
     void (*replaced)(void *arg, pl_err error, const char *detail);
 };
-#define PL_BACKUP_ORDER(...)                                                                       \
-    ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})
 
 /* Adds a backup to the folder, and verifies it. `hsm` is from a member's folder. The backup is
  * *good* if it has every vault, lacks nothing that they could give, and has passed `rehearse` and
@@ -98,7 +91,7 @@ struct pl_backup_order {
  *     BACKUP_REHEARSAL    the detail says why; a vault's file that is damaged is not kept
  *
  * and other BACKUP_*, TEAM_MEMBER, FILE_* and those of `stored`. */
-PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);
+[[nodiscard]] pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);
 
 struct pl_good_backup {
     char path[4096];
@@ -113,24 +106,24 @@ struct pl_good_backup {
 };
 /* Finds the folder's newest good backup. It reads only the start of the large files, so it does not
  * replace pl_backup_verify(). A backup without an index can be good. FILE_MISSING if none is. */
-PL_API_CHECKED pl_err pl_backup_newest(struct pl_good_backup *out, const char *folder);
+[[nodiscard]] pl_err pl_backup_newest(struct pl_good_backup *out, const char *folder);
 
 /* Has each vault open its file of the folder's newest backup as a restore would, and compares what
  * opened with the index. Nothing changes. Errors: BACKUP_REHEARSAL, for which the events have each
  * vault's reason, BACKUP_INCOMPLETE, ROSTER_TEAM, and those of pl_backup_verify(). */
-PL_API_CHECKED pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_backup_order *order);
+[[nodiscard]] pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_backup_order *order);
 
 /* Verifies every backup in the folder, and returns the first fault: BACKUP_DAMAGED, BACKUP_PARTIAL,
  * BACKUP_MIXED or BACKUP_INCOMPLETE. FILE_MISSING if there is no backup. The caller compares
  * event->team. Apart from the newest, a backup that lacks no item may lack vaults. */
-PL_API_CHECKED pl_err pl_backup_verify(const struct pl_backup_order *order);
+[[nodiscard]] pl_err pl_backup_verify(const struct pl_backup_order *order);
 
 /* Takes the newest backup that has lost keys, and verifies it and each successor before anything
  * is sent. Then it gives each successor the custodian's part, and the pages if it has enough parts.
  * It succeeds also while further custodians are needed. Errors: BACKUP_*, UNLOCK_HOLDER, and those
  * of a connection. */
-PL_API_CHECKED pl_err pl_backup_restore(struct pl_custodian *custodian,
-                                        const struct pl_backup_order *order);
+[[nodiscard]] pl_err pl_backup_restore(struct pl_custodian *custodian,
+                                       const struct pl_backup_order *order);
 
 /* ---- The index ------------------------------------------------------------------------------- */
 
@@ -145,7 +138,7 @@ enum pl_backup_lack {
     PL_LACK_CHANGING, /* it changed during each attempt */
 };
 
-/* An item of the team's records, as in pleiad/inventory.h. Later versions may add members. */
+/* An item of the team's records, as in private/inventory.h. */
 struct pl_backup_item {
     const char *name;   /* of a key, or the path of a KV secret, or a tracked descriptor's label */
     const char *record; /* the name of its record */
@@ -165,9 +158,9 @@ struct pl_backup_index {
 /* Reads the index of a backup, or of the newest in a folder of backups that has one. `hsm` is from
  * a member's folder, and no vault is asked. Errors: FILE_MISSING if there is no index, ROSTER_TEAM,
  * TEAM_FOLDER, BACKUP_DAMAGED, BACKUP_PARTIAL, BACKUP_MIXED. */
-PL_API_CHECKED pl_err pl_backup_index_read(struct pl_backup_index **out, struct pl_hsm *hsm,
-                                           const char *folder);
-PL_API void pl_backup_index_free(struct pl_backup_index *index); /* NULL is allowed */
+[[nodiscard]] pl_err pl_backup_index_read(struct pl_backup_index **out, struct pl_hsm *hsm,
+                                          const char *folder);
+void pl_backup_index_free(struct pl_backup_index *index); /* NULL is allowed */
 
 /* ---- Confirming ------------------------------------------------------------------------------ */
 
@@ -181,32 +174,25 @@ struct pl_restored {
 };
 /* Asks every vault. Unless `force` is set, it fails if one does not answer, and with
  * BACKUP_UNRESTORED if one has begun to restore a backup and not finished. */
-PL_API_CHECKED pl_err pl_backup_restored(struct pl_hsm *hsm, bool force,
-                                         struct pl_restored out[PL_VAULTS_MAX], size_t *out_n);
+[[nodiscard]] pl_err pl_backup_restored(struct pl_hsm *hsm, bool force,
+                                        struct pl_restored out[PL_VAULTS_MAX], size_t *out_n);
 
 struct pl_review_order {
-    size_t size;
     const struct pl_restored *vault; /* those that are not confirmed */
     size_t vaults;
     /* Hears of each key that needs attention; `error` is NULL if the key stays frozen as it should.
      * Calls come from several threads, one at a time. May be NULL. */
     void (*report)(void *arg, const char *key, const char *text, pl_err error);
     void *arg;
-    /* Receives the report of pleiad/restore.h for pl_team_change.losses, also after KEYS_SOME. Free
-     * it with free(). May be NULL. */
+    /* Receives the report of private/restore.h for pl_team_change.losses, also after KEYS_SOME.
+     * Free it with free(). May be NULL. */
     char **losses;
     const struct pl_backup_index *index; /* a further source for that report; may be NULL */
 };
-#define PL_REVIEW_ORDER(...)                                                                       \
-    ((struct pl_review_order){.size = sizeof(struct pl_review_order), __VA_ARGS__})
 /* For an administrator. Makes the restored records the team's, as pl_repair_order.accept_loss
  * would. Then it freezes the restored copies of each key for which another vault or the
  * wanted state shows a later freeze, deletion or policy, so that the confirmation leaves them
  * frozen. Last, it stores the loss report. KEYS_SOME if that failed for any key. */
-PL_API_CHECKED pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order);
 
 #endif

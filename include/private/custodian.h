@@ -1,18 +1,14 @@
-/* libpleiad: a team's custodians, a quorum of whom can open vaults that their peers cannot.
+/* A team's custodians, a quorum of whom can open vaults that their peers cannot.
  *
  * Each custodian has a recovery key, to which every vault seals one part. The key comes from a seed
  * that the roster keeps as an OpenPGP message to the custodian. pl_team_change() sets the
  * custodians. The library has no OpenPGP of its own, so the caller supplies it.
  *
- * One thread at a time may use a pl_custodian. The conventions of pleiad/key.h apply. */
-#ifndef PLEIAD_CUSTODIAN_H
-#define PLEIAD_CUSTODIAN_H
+ * One thread at a time may use a pl_custodian. The conventions of private/key.h apply. */
+#ifndef PL_PRIVATE_CUSTODIAN_H
+#define PL_PRIVATE_CUSTODIAN_H
 
-#include "team.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/team.h"
 
 /* Transforms `in` with the certificate that has this fingerprint. *n is the capacity of `out`, and
  * becomes the length of the result. */
@@ -41,8 +37,8 @@ struct pl_custodian_info {
     bool former; /* only an earlier roster lists them */
 };
 /* The present custodians, and then the former ones. False if there is no i-th. */
-PL_API bool pl_custodian_at(const struct pl_team *team, size_t i, struct pl_custodian_info *out);
-PL_API unsigned pl_custodian_quorum(const struct pl_team *team); /* 0: there are none */
+bool pl_custodian_at(const struct pl_team *team, size_t i, struct pl_custodian_info *out);
+unsigned pl_custodian_quorum(const struct pl_team *team); /* 0: there are none */
 
 /* Verifies a detached signature with the certificate of `keyring` that has this fingerprint. The
  * keyring may come from an attacker. CUSTODIAN_UNKNOWN if it lacks that certificate. */
@@ -52,17 +48,17 @@ typedef pl_err pl_keyring_verify_fn(struct pl_bytes keyring, const char *fingerp
  * `keyring` is not empty. The certificates come from `keyring`, or else from the request.
  * CUSTODIAN_SIGNATURE if a signature is false; TEAM_CHANGE if a certificate is missing, or if there
  * is something to verify and `verify` is NULL. */
-PL_API_CHECKED pl_err pl_custodian_verify_request(const struct pl_approval *request,
-                                                  struct pl_bytes keyring,
-                                                  pl_keyring_verify_fn *verify);
+[[nodiscard]] pl_err pl_custodian_verify_request(const struct pl_approval *request,
+                                                 struct pl_bytes keyring,
+                                                 pl_keyring_verify_fn *verify);
 
 struct pl_custodian;
 
 /* Acts as this present or former custodian. The seed is decrypted when it is first needed. `team`
  * and `openpgp` must outlive the result. CUSTODIAN_UNKNOWN. */
-PL_API_CHECKED pl_err pl_custodian_open(struct pl_custodian **out, struct pl_team *team,
-                                        const char *fingerprint, const struct pl_openpgp *openpgp);
-PL_API void pl_custodian_close(struct pl_custodian *custodian); /* NULL is allowed */
+[[nodiscard]] pl_err pl_custodian_open(struct pl_custodian **out, struct pl_team *team,
+                                       const char *fingerprint, const struct pl_openpgp *openpgp);
+void pl_custodian_close(struct pl_custodian *custodian); /* NULL is allowed */
 
 enum pl_custodian_state {
     PL_CUSTODIAN_UNKNOWN = 0, /* it did not answer, or its answer does not verify */
@@ -96,11 +92,11 @@ struct pl_recovery;
  * Locked vaults cannot log a roster. So `request` may be a signed request that follows the folder's
  * roster, which then judges the builds; or NULL. It and `custodian` must outlive the result.
  * Errors: ROSTER_*, UNLOCK_ROSTER. */
-PL_API_CHECKED pl_err pl_recovery_open(struct pl_recovery **out, struct pl_custodian *custodian,
-                                       const struct pl_approval *request);
-PL_API void pl_recovery_close(struct pl_recovery *recovery); /* NULL is allowed */
+[[nodiscard]] pl_err pl_recovery_open(struct pl_recovery **out, struct pl_custodian *custodian,
+                                      const struct pl_approval *request);
+void pl_recovery_close(struct pl_recovery *recovery); /* NULL is allowed */
 
-/* What the custodian should see before they agree. Later versions may add members. */
+/* What the custodian should see before they agree. */
 struct pl_recovery_info {
     uint64_t serial; /* of the roster that judges the builds */
     uint8_t roster_sha256[32];
@@ -110,12 +106,12 @@ struct pl_recovery_info {
     const struct pl_custodian_vault *vault;
     size_t vaults;
 };
-PL_API const struct pl_recovery_info *pl_recovery_about(const struct pl_recovery *recovery);
+const struct pl_recovery_info *pl_recovery_about(const struct pl_recovery *recovery);
 
 /* Sends each vault that passed its own part, and waits for those that then have a quorum to open.
  * Once most vaults are open it applies the request. It updates the rows; a vault's failure, or the
  * need for more custodians, is no error. Errors: CUSTODIAN_KEY, OpenPGP's, ROSTER_*. */
-PL_API_CHECKED pl_err pl_recovery_send(struct pl_recovery *recovery, unsigned wait_ms);
+[[nodiscard]] pl_err pl_recovery_send(struct pl_recovery *recovery, unsigned wait_ms);
 
 /* ---- Drills ---------------------------------------------------------------------------------- */
 
@@ -124,9 +120,9 @@ PL_API_CHECKED pl_err pl_recovery_send(struct pl_recovery *recovery, unsigned wa
  * CUSTODIAN_PARTS. No part leaves the process. The vaults get a signed statement that names those
  * which passed. It fails if none passed or none stored that, and with CUSTODIAN_* or OpenPGP's
  * errors. The rows are valid until the roster changes. */
-PL_API_CHECKED pl_err pl_custodian_drill(struct pl_custodian *custodian,
-                                         struct pl_custodian_vault out[PL_VAULTS_MAX],
-                                         size_t *out_n);
+[[nodiscard]] pl_err pl_custodian_drill(struct pl_custodian *custodian,
+                                        struct pl_custodian_vault out[PL_VAULTS_MAX],
+                                        size_t *out_n);
 
 struct pl_custodian_drilled {
     int64_t date_s;  /* 0: there has been no drill with the present recovery key */
@@ -134,11 +130,7 @@ struct pl_custodian_drilled {
 };
 /* The newest drill of each present custodian that any vault has, in the order of pl_custodian_at().
  * It fails only if no vault answers. */
-PL_API_CHECKED pl_err pl_custodian_drills(const struct pl_team *team,
-                                          struct pl_custodian_drilled out[PL_CUSTODIANS_MAX]);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_custodian_drills(const struct pl_team *team,
+                                         struct pl_custodian_drilled out[PL_CUSTODIANS_MAX]);
 
 #endif

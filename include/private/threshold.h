@@ -1,56 +1,48 @@
-/* libpleiad: threshold keys, which are whole in no process. The conventions of pleiad/key.h apply.
+/* Threshold keys, which are whole in no process. The conventions of private/key.h apply.
  *
- * pl_hsm_key_spec.threshold creates or imports one, and the calls of pleiad/key.h then use it like
- * any other key. pleiad/repair.h replaces lost members and finishes an interrupted reshare. */
-#ifndef PLEIAD_THRESHOLD_H
-#define PLEIAD_THRESHOLD_H
+ * pl_hsm_key_spec.threshold creates or imports one, and the calls of private/key.h then use it like
+ * any other key. private/repair.h replaces lost members and finishes an interrupted reshare. */
+#ifndef PL_PRIVATE_THRESHOLD_H
+#define PL_PRIVATE_THRESHOLD_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 enum { PL_HSM_MEMBERS_MAX = 16 };
 
 /* How many members can use the key; 0 unless it is a threshold key. pl_hsm_key_replica() lists the
  * members. */
-PL_API size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
+size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
 /* How many bytes longer than its plaintext a blob of this AES key is: 36 for a whole key, and 345
  * for one that is 2 of 4. It never changes. */
-PL_API size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
+size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
 /* Whether pl_hsm_rotate() has given a threshold key a version that no earlier backup can derive. */
-PL_API bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r);
+bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r);
 
 /* Whether this is an upgraded team whose default is threshold keys. That default then also covers
  * applications' keys, and keys whose uses need approval get a size at which one approval is one use
  * if the vaults allow it. */
-PL_API bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm);
+bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm);
 /* One line for the creator of a key, or NULL in *out if there is nothing to say: that the key is
  * whole although threshold keys are the default, that it needs all its members, that one
  * approval can be spent more than once, or that an import has not stored some certificates. `key`
  * is the handle that the creation returned, and `spec` what created it, or NULL. Contacts no vault.
  */
-PL_API_CHECKED pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key,
-                                        const struct pl_hsm_key_spec *spec,
-                                        struct pl_hsm_result **out);
-/* One line that says how many members each vendor has, and which vendors could use the key alone.
- * *out is NULL for a whole key. Blocks while it asks the vaults. */
-PL_API_CHECKED pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key,
+                                       const struct pl_hsm_key_spec *spec,
+                                       struct pl_hsm_result **out);
 
 /* Hears of a member that has sent a wrong part, and was passed over. It may run in any thread, and
  * must not block or call this library. */
 typedef void pl_hsm_faulty(void *arg, const char *key_name, const struct pl_place *member);
 /* Call it before the first operation. */
-PL_API void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg);
+void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg);
 /* A wrong part of a P-256 signature does not always show its sender. This callback hears that one
  * of these n members has sent one, and that the signature has succeeded. It has the same rules. */
 typedef void pl_hsm_suspected(void *arg, const char *key_name, const struct pl_place *members,
                               size_t n);
-PL_API void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected, void *arg);
+void pl_hsm_on_suspected(struct pl_hsm *hsm, pl_hsm_suspected *suspected, void *arg);
 
 struct pl_threshold_order {
-    size_t size;
     size_t threshold, members; /* 0: as now. An encryption key keeps both */
     /* Vaults are named by 8 or more hex digits of their ids. */
     const char *const *replace; /* members that leave */
@@ -65,11 +57,8 @@ struct pl_threshold_order {
     size_t approvals;
     int64_t life_s; /* pl_hsm_key_reshare_request(): as in struct pl_approval_order */
 };
-#define PL_THRESHOLD_ORDER(...)                                                                    \
-    ((struct pl_threshold_order){.size = sizeof(struct pl_threshold_order), __VA_ARGS__})
 
 struct pl_threshold_outcome {
-    size_t size;
     bool changed; /* false: the key had these members already */
     bool resumed; /* an interrupted ceremony was finished */
     size_t threshold, members;
@@ -79,8 +68,6 @@ struct pl_threshold_outcome {
     size_t absent;
     uint8_t absent_id[PL_HSM_MEMBERS_MAX][PL_ID_BYTES];
 };
-#define PL_THRESHOLD_OUTCOME()                                                                     \
-    ((struct pl_threshold_outcome){.size = sizeof(struct pl_threshold_outcome)})
 
 /* Gives a signing key's members new shares, or changes a key's members or threshold, and rewrites
  * its descriptor. Public keys and blobs stay valid. Blocks. The caller must be the owner, and the
@@ -89,17 +76,13 @@ struct pl_threshold_outcome {
  * After an interruption, the same call or pl_hsm_repair() finishes the work.
  * Errors: RESHARE_QUORUM, THRESHOLD_*, SUBKEY_*, CEREMONY_*, SPLIT_FEW, DESCRIPTOR_BUSY, NET_*, and
  * a vault's refusal. */
-PL_API_CHECKED pl_err pl_hsm_key_reshare(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
-                                         const char *name_or_path,
-                                         const struct pl_threshold_order *order);
+[[nodiscard]] pl_err pl_hsm_key_reshare(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
+                                        const char *name_or_path,
+                                        const struct pl_threshold_order *order);
 /* Makes the file that approvers sign for that call. It names the threshold, the new members and any
  * absent ones. Blocks, and changes nothing. */
-PL_API_CHECKED pl_err pl_hsm_key_reshare_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                                 const char *name_or_path,
-                                                 const struct pl_threshold_order *order);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_hsm_key_reshare_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                                const char *name_or_path,
+                                                const struct pl_threshold_order *order);
 
 #endif

@@ -1,5 +1,5 @@
-/* libpleiad: approvals. One file describes one operation by one client at all vaults of a key, and
- * collects the signatures of those who agree. The conventions of pleiad/admin.h apply.
+/* Approvals. One file describes one operation by one client at all vaults of a key, and
+ * collects the signatures of those who agree. The conventions of private/admin.h apply.
  *
  * The requester makes the file with pl_admin_request(), or pl_hsm_approval_request() for the use of
  * a typed key. Each approver opens it, reads it and adds a signature. The requester then presents
@@ -8,15 +8,11 @@
  * program that waits can try again after each new signature.
  *
  * One thread at a time may use a pl_approval. Only pl_admin_request() contacts vaults. */
-#ifndef PLEIAD_APPROVAL_H
-#define PLEIAD_APPROVAL_H
+#ifndef PL_PRIVATE_APPROVAL_H
+#define PL_PRIVATE_APPROVAL_H
 
-#include "admin.h"
-#include "signer.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/admin.h"
+#include "private/signer.h"
 
 enum { PL_APPROVAL_BYTES_MAX = 1 << 20 };
 
@@ -29,44 +25,41 @@ struct pl_approval;
 /* ---- Requesting ------------------------------------------------------------------------------ */
 
 struct pl_request_spec {
-    size_t size;
     /* "export" (the recovery of a split key), "freeze", "unfreeze", "delete", "restore", "destroy",
-     * "describe" or "read_policy". NULL: the handle's plan, see pleiad/policy.h. */
+     * "describe" or "read_policy". NULL: the handle's plan, see private/policy.h. */
     const char *op;
     /* The 32-byte SPKI hash of the client key that will present it; default: the caller's own. */
     const uint8_t *requester;
     int64_t life_s;                 /* as in struct pl_approval_order */
     const char *reason, *file_name; /* as for pl_approval_set_claims() */
 };
-#define PL_REQUEST_SPEC(...)                                                                       \
-    ((struct pl_request_spec){.size = sizeof(struct pl_request_spec), __VA_ARGS__})
 /* Makes a request that nobody has signed yet, and keeps the handle's plan. The caller must be
  * allowed to read the key's policy. Errors: APPROVAL_OP; CALL_ARGUMENT without a requester or a
  * plan; POLICY_SAME if every vault has the change; RECOVER_FEW. */
-PL_API_CHECKED pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
-                                       struct pl_approval **out);
+[[nodiscard]] pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
+                                      struct pl_approval **out);
 /* Tells approvers why the request is made and which file it is about, in at most 1024 and 255 bytes
  * of UTF-8 (CALL_ARGUMENT). NULL or "" leaves one out. Nobody signs or verifies these claims, and
  * programs that predate them cannot read a file that has any. */
-PL_API_CHECKED pl_err pl_approval_set_claims(struct pl_approval *a, const char *reason,
-                                             const char *file_name);
+[[nodiscard]] pl_err pl_approval_set_claims(struct pl_approval *a, const char *reason,
+                                            const char *file_name);
 /* Gives an app that has no `client_key` a new one, in memory only, so that it can be a requester.
  * All later connections use it. Does nothing if the app has one. */
-PL_API_CHECKED pl_err pl_app_make_client_key(struct pl_app *app);
+[[nodiscard]] pl_err pl_app_make_client_key(struct pl_app *app);
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 /* Parses an untrusted file, and checks that the statement to be signed covers exactly what the file
  * shows. A byte order mark and reformatted JSON are accepted. Errors: APPROVAL_FILE, JSON_*. */
-PL_API_CHECKED pl_err pl_approval_open(struct pl_approval **out, const void *text, size_t n);
+[[nodiscard]] pl_err pl_approval_open(struct pl_approval **out, const void *text, size_t n);
 /* Frees an approval. NULL is allowed. */
-PL_API void pl_approval_close(struct pl_approval *a);
+void pl_approval_close(struct pl_approval *a);
 
 /* What the following four functions return is valid until a signature is added or the approval is
- * closed. Later versions may add members to the structs. */
+ * closed. */
 
 /* The file with all its signatures, followed by a NUL that is not counted. */
-PL_API struct pl_bytes pl_approval_bytes(const struct pl_approval *a);
+struct pl_bytes pl_approval_bytes(const struct pl_approval *a);
 
 struct pl_approval_info {
     const char *key;     /* the key's name according to the requester; not verified */
@@ -91,7 +84,7 @@ struct pl_approval_info {
      * grouped. It is zero for a roster. */
     uint8_t change_sha256[32];
 };
-PL_API const struct pl_approval_info *pl_approval_about(const struct pl_approval *a);
+const struct pl_approval_info *pl_approval_about(const struct pl_approval *a);
 
 struct pl_approval_target {
     uint8_t vault_id[PL_ID_BYTES], handle[16], policy_sha256[32];
@@ -99,8 +92,7 @@ struct pl_approval_target {
     struct pl_bytes policy, next; /* `next` is empty unless the operation changes the policy */
 };
 /* The key at vault i; NULL when i is out of range. */
-PL_API const struct pl_approval_target *pl_approval_target_at(const struct pl_approval *a,
-                                                              size_t i);
+const struct pl_approval_target *pl_approval_target_at(const struct pl_approval *a, size_t i);
 
 struct pl_approval_signature {
     pl_err error;              /* success, or why it proves nothing */
@@ -111,25 +103,24 @@ struct pl_approval_signature {
     struct pl_bytes envelope;  /* the signed statement, as vaults receive it */
 };
 /* Signature i; NULL when i is out of range. */
-PL_API const struct pl_approval_signature *pl_approval_signature_at(const struct pl_approval *a,
-                                                                    size_t i);
+const struct pl_approval_signature *pl_approval_signature_at(const struct pl_approval *a, size_t i);
 
 /* By this machine's clock: "expired", "early" (dated in the future), "asked" (not signed yet),
  * "approved" (at least one valid signature), "claimed" (tokens only) or "unproved". Static. */
-PL_API const char *pl_approval_state(const struct pl_approval *a);
+const char *pl_approval_state(const struct pl_approval *a);
 /* STATEMENT_EXPIRED or STATEMENT_EARLY in the first two of those states. APPROVAL_UNLISTED for a
  * batch whose items the file does not list. */
-PL_API_CHECKED pl_err pl_approval_current(const struct pl_approval *a);
+[[nodiscard]] pl_err pl_approval_current(const struct pl_approval *a);
 /* All of the above as JSON, with the policy's differences and the passkeys that it names;
  * libpleiad-admin(3) lists the members. Its strings come from other parties: show them as text. */
-PL_API_CHECKED pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **out);
 
 /* Looks for the request's vaults and handles in the folder's descriptors, and sets `known_key` if
  * one key has them all. Only descriptors that verify against `anchor` count, unless it is NULL. No
  * vault is contacted, so a team's key stays unknown: see access.h. APPROVAL_FILE if any handle
  * belongs to another key than the request names; `known_key` is then that key. FILE_*. */
-PL_API_CHECKED pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app *app,
-                                           const struct pl_anchor *anchor, const char *folder);
+[[nodiscard]] pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app *app,
+                                          const struct pl_anchor *anchor, const char *folder);
 
 /* ---- Signing --------------------------------------------------------------------------------- */
 
@@ -137,7 +128,7 @@ PL_API_CHECKED pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app 
  * with APPROVAL_TWICE if that key has signed already, and with STATEMENT_COUNT above 16. */
 
 /* Signs with a key. Show the approver what they sign first. */
-PL_API_CHECKED pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key);
+[[nodiscard]] pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key);
 
 /* The result of navigator.credentials.get(), called with the approval's `challenge` and
  * userVerification "required". All members are raw bytes. This struct is final. */
@@ -146,16 +137,12 @@ struct pl_passkey_assertion {
 };
 /* Adds an assertion by a passkey that the policy names. Errors: FIDO2_PERSON if it names none with
  * this credential id, PASSKEY_*, SIGNATURE. The vaults also check the origin and the RP ID. */
-PL_API_CHECKED pl_err pl_approval_add_passkey(struct pl_approval *a,
-                                              const struct pl_passkey_assertion *assertion);
+[[nodiscard]] pl_err pl_approval_add_passkey(struct pl_approval *a,
+                                             const struct pl_passkey_assertion *assertion);
 /* Adds the ID token of a sign-in with the approval's `nonce`. JWT_FORM, JWT_CLAIM, JWT_NONCE. */
-PL_API_CHECKED pl_err pl_approval_add_token(struct pl_approval *a, struct pl_bytes token);
+[[nodiscard]] pl_err pl_approval_add_token(struct pl_approval *a, struct pl_bytes token);
 /* Adds the `envelope` of a signature from another copy of the same request. APPROVAL_FILE if it is
  * for another request. */
-PL_API_CHECKED pl_err pl_approval_add_envelope(struct pl_approval *a, struct pl_bytes envelope);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_approval_add_envelope(struct pl_approval *a, struct pl_bytes envelope);
 
 #endif

@@ -1,5 +1,5 @@
-/* libpleiad: the private key of a person or job, held in a file, an ssh-agent or a PKCS#11 token,
- * or behind a callback. The conventions of pleiad/key.h apply.
+/* The private key of a person or job, held in a file, an ssh-agent or a PKCS#11 token,
+ * or behind a callback. The conventions of private/key.h apply.
  *
  * A key's name, here and as `client_key` of struct pl_app_config, is one of these:
  *
@@ -9,15 +9,11 @@
  * - ssh-agent:SHA256:...: the key in that agent with this fingerprint, as `ssh-add -l` prints it.
  * - pkcs11:...: a key in a token (RFC 7512), with module-path and pin-source if needed.
  *
- * Passphrases and PINs come from pl_passphrase_source() of pleiad/import.h. */
-#ifndef PLEIAD_SIGNER_H
-#define PLEIAD_SIGNER_H
+ * Passphrases and PINs come from pl_passphrase_source() of private/import.h. */
+#ifndef PL_PRIVATE_SIGNER_H
+#define PL_PRIVATE_SIGNER_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 struct pl_signing_key;
 
@@ -31,42 +27,33 @@ typedef bool pl_sign_callback(void *arg, const void *input, size_t n, uint8_t si
  * passphrase or PIN, unless its file has changed. Any thread may use a key. Errors: FILE_*,
  * KEY_FORMAT, IMPORT_PASSPHRASE; SSH_AGENT, SSH_AGENT_KEY; IMPORT_URI, IMPORT_MODULE,
  * IMPORT_OBJECT, IMPORT_PIN. */
-PL_API_CHECKED pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path);
+[[nodiscard]] pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path);
 /* Wraps a key that stays elsewhere. `spki` is its P-256 or Ed25519 SubjectPublicKeyInfo in DER
  * (KEY_FORMAT otherwise). A call that needs a signature fails with SIGNATURE, or with a TLS error
  * during a handshake, if the callback fails or signs with another key. */
-PL_API_CHECKED pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
-                                          pl_sign_callback *sign, void *arg);
+[[nodiscard]] pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
+                                         pl_sign_callback *sign, void *arg);
 /* Closes a key; the last user wipes and frees it. NULL is allowed. */
-PL_API void pl_signing_key_close(struct pl_signing_key *key);
+void pl_signing_key_close(struct pl_signing_key *key);
 /* The SHA-256 of the key's SubjectPublicKeyInfo, 32 bytes: its `spki_sha256` in a policy. */
-PL_API const uint8_t *pl_signing_key_sha256(const struct pl_signing_key *key);
+const uint8_t *pl_signing_key_sha256(const struct pl_signing_key *key);
 
-/* The key's SubjectPublicKeyInfo in DER, valid until the key is closed. */
-PL_API struct pl_bytes pl_signing_key_spki(const struct pl_signing_key *key);
-/* Signs a message with Ed25519, or its SHA-256 with ECDSA as r || s. Errors: SIGNATURE, SSH_AGENT*,
- * TOKEN_SIGN. */
-PL_API_CHECKED pl_err pl_signing_key_sign(const struct pl_signing_key *key, struct pl_bytes message,
-                                          uint8_t signature[64]);
 /* After a call with true, every key that the process opens or creates stays open until a call with
  * false. A command that opens a key several times thus asks for its passphrase once. */
-PL_API void pl_signing_keys_keep(bool keep);
+void pl_signing_keys_keep(bool keep);
 /* False for a name that starts with ssh-agent: or pkcs11:, and true for any other. */
-PL_API bool pl_signing_key_names_file(const char *name);
+bool pl_signing_key_names_file(const char *name);
 
 struct pl_key_file_options {
-    size_t size;
     struct pl_bytes passphrase; /* at most 1024 bytes; empty: the file is not encrypted */
     bool no_public_file;
 };
-#define PL_KEY_FILE_OPTIONS(...)                                                                   \
-    ((struct pl_key_file_options){.size = sizeof(struct pl_key_file_options), __VA_ARGS__})
 
 /* Generates a P-256 key and writes it to `path` (PKCS#8, PEM, mode 0600), and its public key to
  * that path plus ".pub" in OpenSSH's format. It overwrites nothing, and an error leaves neither
  * file. `out` and `options` may be NULL. Errors: FILE_*, CALL_ARGUMENT. */
-PL_API_CHECKED pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
-                                            const struct pl_key_file_options *options);
+[[nodiscard]] pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
+                                           const struct pl_key_file_options *options);
 
 enum { PL_PUBLIC_KEY_SPKI_MAX = 128 };
 
@@ -74,11 +61,11 @@ enum { PL_PUBLIC_KEY_SPKI_MAX = 128 };
  * file with a public key or certificate in PEM or DER, a JSON Web Key, or one line of OpenSSH's
  * .pub or authorized_keys format. A file needs no agent, and an OpenSSH private key no passphrase.
  * Errors: those of pl_signing_key_open(). */
-PL_API_CHECKED pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n,
-                                         const char *name);
+[[nodiscard]] pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n,
+                                        const char *name);
 
 /* Makes a P-256 key the owner's root key of an app that has none, as `owner_key` of struct
- * pl_app_config does with a file; for a pl_hsm, set `owner` in its configuration. The key must
+ * pl_app_config does with a file; for a pl_hsm, use pl_hsm_open_as(). The key must
  * outlive the app. Errors: KEY_FORMAT, CALL_ARGUMENT; KEY_NOT_IN_FILE for a key in an agent or a
  * token.
  *
@@ -86,10 +73,6 @@ PL_API_CHECKED pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], si
  * the owner's at every vault, which lets vaults tell that they serve the same owner, and it signs
  * twice for each connection. A key that was created one way cannot be administered the other way.
  */
-PL_API_CHECKED pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key);
 
 #endif

@@ -1,18 +1,14 @@
-/* libpleiad: a team's secrets, by path. The conventions of pleiad/key.h apply, and all functions
+/* A team's secrets, by path. The conventions of private/key.h apply, and all functions
  * that take a pl_kv block.
  *
  * A path has one entry in the team's records: metadata, which every member can read, and numbered
  * values, which no vault can. The caller defines the metadata and numbers the values. Reading an
  * entry needs a majority of the vaults, and so gives the newest one. In an old mount, only the
- * member who first wrote a path, or an administrator, can change it; see pleiad/mounts.h. */
-#ifndef PLEIAD_KV_H
-#define PLEIAD_KV_H
+ * member who first wrote a path, or an administrator, can change it; see private/mounts.h. */
+#ifndef PL_PRIVATE_KV_H
+#define PL_PRIVATE_KV_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 enum {
     PL_KV_PATH_MAX = 1024,          /* bytes */
@@ -24,36 +20,34 @@ struct pl_kv;
 struct pl_kv_entry; /* a path as it was read; for one thread */
 
 struct pl_kv_config {
-    size_t size;
     /* The policy of new values. The team must have approved it, since it lets the caller destroy
      * them; see `pleiad policy new kv`. Empty: no value can be added. */
     struct pl_bytes policy;
 };
-#define PL_KV_CONFIG(...) ((struct pl_kv_config){.size = sizeof(struct pl_kv_config), __VA_ARGS__})
 
 /* Contacts no vault. `hsm` must outlive the handle, and `config` may be NULL. TEAM_FOLDER unless
  * the constellation is a team's. */
-PL_API_CHECKED pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm,
-                                 const struct pl_kv_config *config);
-PL_API void pl_kv_close(struct pl_kv *kv); /* NULL is allowed */
+[[nodiscard]] pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm,
+                                const struct pl_kv_config *config);
+void pl_kv_close(struct pl_kv *kv); /* NULL is allowed */
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 /* An unused path has an entry without metadata. CALL_ARGUMENT, DENIED, RECORD_*. */
-PL_API_CHECKED pl_err pl_kv_read(struct pl_kv_entry **out, struct pl_kv *kv, const char *path);
-PL_API void pl_kv_entry_free(struct pl_kv_entry *entry); /* NULL is allowed */
+[[nodiscard]] pl_err pl_kv_read(struct pl_kv_entry **out, struct pl_kv *kv, const char *path);
+void pl_kv_entry_free(struct pl_kv_entry *entry); /* NULL is allowed */
 /* Valid until the entry is changed or freed. */
-PL_API struct pl_bytes pl_kv_metadata(const struct pl_kv_entry *entry);
+struct pl_bytes pl_kv_metadata(const struct pl_kv_entry *entry);
 /* Recovers one value, which each vault decides and logs. NAME_UNKNOWN if the entry has no such
  * version, or if that has been dropped since; read the path again then. Other errors are those of
  * pl_recover(), or the vaults' refusal. */
-PL_API_CHECKED pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry,
-                                  uint32_t version);
+[[nodiscard]] pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry,
+                                 uint32_t version);
 /* One item, in ascending order, for each way in which a path with metadata goes on after `prefix`,
  * up to and including the next slash. The first call fetches all of the team's records, and later
  * ones only those that have changed. For members only. An agent gets no path of an agent that
  * shares no keys with it. */
-PL_API_CHECKED pl_err pl_kv_list(struct pl_hsm_result **out, struct pl_kv *kv, const char *prefix);
+[[nodiscard]] pl_err pl_kv_list(struct pl_hsm_result **out, struct pl_kv *kv, const char *prefix);
 
 /* ---- Changing -------------------------------------------------------------------------------- */
 
@@ -66,17 +60,13 @@ typedef pl_err pl_kv_edit(void *arg, struct pl_kv_entry *entry);
  * Values that the edit has dropped are destroyed. If that fails at some vault, the call succeeds
  * and leaves a pl_hsm_detail(). pl_hsm_repair() destroys those, and what an interrupted call has
  * left. */
-PL_API_CHECKED pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value,
-                                   pl_kv_edit *edit, void *arg);
+[[nodiscard]] pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value,
+                                  pl_kv_edit *edit, void *arg);
 /* With neither metadata nor values, the path is unused again. RECORD_SIZE. */
-PL_API_CHECKED pl_err pl_kv_set_metadata(struct pl_kv_entry *entry, struct pl_bytes metadata);
+[[nodiscard]] pl_err pl_kv_set_metadata(struct pl_kv_entry *entry, struct pl_bytes metadata);
 /* Adds the value of pl_kv_change() under a number above 0 that is not in use. CALL_ARGUMENT. */
-PL_API_CHECKED pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version);
+[[nodiscard]] pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version);
 /* Drops the values with the numbers from `first` to `last`. */
-PL_API void pl_kv_drop(struct pl_kv_entry *entry, uint32_t first, uint32_t last);
-
-#ifdef __cplusplus
-}
-#endif
+void pl_kv_drop(struct pl_kv_entry *entry, uint32_t first, uint32_t last);
 
 #endif

@@ -1,4 +1,4 @@
-/* libpleiad: a team that owns keys together.
+/* A team that owns keys together.
  *
  * A team's roster lists its members, groups, vaults and accepted builds, and a quorum of its
  * administrators signs each change. Vaults judge requests by it wherever a policy names the team.
@@ -8,37 +8,32 @@
  *
  *     pl_team_open()      the newest roster
  *     pl_team_change()    any number of times
- *     pl_team_request()   a request, which is a pl_approval: see pleiad/approval.h
+ *     pl_team_request()   a request, which is a pl_approval: see private/approval.h
  *     pl_team_check()     by each signer, before pl_approval_sign() or pl_approval_add_passkey()
  *     pl_team_apply()     once pl_team_missing() is 0
  *
- * One thread at a time may use a pl_team. The conventions of pleiad/key.h apply. */
-#ifndef PLEIAD_TEAM_H
-#define PLEIAD_TEAM_H
+ * One thread at a time may use a pl_team. The conventions of private/key.h apply. */
+#ifndef PL_PRIVATE_TEAM_H
+#define PL_PRIVATE_TEAM_H
 
-#include "approval.h"
-#include "vault_list.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/approval.h"
+#include "private/vault_list.h"
 
 /* ---- Folders --------------------------------------------------------------------------------- */
 
-PL_API bool pl_team_is_folder(const char *folder);
+bool pl_team_is_folder(const char *folder);
 /* Returns NAME/KEY if a descriptor's name is that of an application's key, and otherwise `stored`.
  * Functions that open a key by name accept both forms. */
-PL_API const char *pl_team_key_name(char buffer[PL_HSM_NAME_MAX + 1], const char *stored);
+const char *pl_team_key_name(char buffer[PL_HSM_NAME_MAX + 1], const char *stored);
 /* The name of the key with which the folder's user acts: the member's, or else owner.pem. It is a
  * name for pl_signing_key_open(). */
-PL_API_CHECKED pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder);
+[[nodiscard]] pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder);
 /* Records the name of the member's key; NULL: it is the folder's identity.pem. */
-PL_API_CHECKED pl_err pl_team_set_identity(const char *folder, const char *key_name);
+[[nodiscard]] pl_err pl_team_set_identity(const char *folder, const char *key_name);
 
 struct pl_team_change;
 
 struct pl_team_spec {
-    size_t size;
     const char *name, *member; /* of the team, and of its first administrator */
     struct pl_bytes key;       /* that administrator's SubjectPublicKeyInfo */
     unsigned replicas;         /* of a new typed key; 0: the folder's default, or three */
@@ -49,15 +44,14 @@ struct pl_team_spec {
     const struct pl_team_change *const *change;
     size_t changes;
 };
-#define PL_TEAM_SPEC(...) ((struct pl_team_spec){.size = sizeof(struct pl_team_spec), __VA_ARGS__})
 /* Makes an existing folder that of a new team. It keeps the folder's instance id, if there
  * is one. Errors: TEAM_FOLDER, TEAM_CHANGE, ROSTER_FORM, FILE_*. */
-PL_API_CHECKED pl_err pl_team_create(const char *folder, const struct pl_team_spec *spec);
+[[nodiscard]] pl_err pl_team_create(const char *folder, const struct pl_team_spec *spec);
 
 /* Fills an existing folder from an invitation, which decides whom the folder trusts and must come
  * from an administrator unaltered. The same team's invitation renews a folder. Errors: TEAM_FOLDER,
  * ANCHOR_FORM, ROSTER_*, FILE_*. */
-PL_API_CHECKED pl_err pl_team_join(const char *folder, struct pl_bytes invitation);
+[[nodiscard]] pl_err pl_team_join(const char *folder, struct pl_bytes invitation);
 
 /* ---- The roster ------------------------------------------------------------------------------ */
 
@@ -65,10 +59,10 @@ struct pl_team;
 
 /* Asks the vaults for a newer roster, and uses the folder's if too few answer. `app` is from
  * pl_hsm_folder_app(), and must outlive the team. Errors: TEAM_FOLDER, ROSTER_*. */
-PL_API_CHECKED pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder);
-PL_API void pl_team_close(struct pl_team *team); /* NULL is allowed */
+[[nodiscard]] pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder);
+void pl_team_close(struct pl_team *team); /* NULL is allowed */
 
-/* Valid until the roster changes. Later versions may add members. */
+/* Valid until the roster changes. */
 struct pl_team_info {
     uint8_t id[PL_ID_BYTES], roster_sha256[32];
     uint8_t operator_id[32]; /* for the first start of a vault */
@@ -79,16 +73,16 @@ struct pl_team_info {
     struct pl_bytes roster; /* the message `roster` of the vaults' OpenAPI document */
     bool upgraded;          /* the roster has an annex; see `upgrade` in pl_team_change */
 };
-PL_API const struct pl_team_info *pl_team_about(const struct pl_team *team);
+const struct pl_team_info *pl_team_about(const struct pl_team *team);
 /* The member whose key has this SPKI hash, or NULL. */
-PL_API const char *pl_team_member(const struct pl_team *team, const uint8_t spki_sha256[32]);
+const char *pl_team_member(const struct pl_team *team, const uint8_t spki_sha256[32]);
 
 /* An anchor for applications, which stays the same when members and vaults change. `k` may be 0. */
-PL_API_CHECKED pl_err pl_team_anchor(const struct pl_team *team, unsigned k,
-                                     struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_team_anchor(const struct pl_team *team, unsigned k,
+                                    struct pl_hsm_result **out);
 /* An invitation: that anchor, the rosters and the folder's roots of trust. It gives no rights. It
  * shows the names of keys to whoever can also list them, so do not publish it. */
-PL_API_CHECKED pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out);
 
 /* ---- Changes --------------------------------------------------------------------------------- */
 
@@ -99,7 +93,6 @@ struct pl_restored;
 
 /* Members that are zero change nothing. */
 struct pl_team_change {
-    size_t size;
 
     const char *member;      /* is added or changed by the next four, or with `remove` removed */
     const char *role;        /* "admin", "creator", "maintainer", or "user", which is the default */
@@ -125,7 +118,7 @@ struct pl_team_change {
      * without them, and the team's records go on from what the others have. */
     bool quorum_lost;
 
-    /* See pleiad/custodian.h. These replace the custodians. Those who stay keep their recovery
+    /* See private/custodian.h. These replace the custodians. Those who stay keep their recovery
      * keys, and the others' are generated in this process. */
     const struct pl_custodian_name *custodian;
     size_t custodians;
@@ -134,7 +127,7 @@ struct pl_team_change {
     const char *renew_custodian;
     const struct pl_openpgp *openpgp;
 
-    /* See pleiad/backup.h. It confirms the backups that these vaults have restored. */
+    /* See private/backup.h. It confirms the backups that these vaults have restored. */
     const struct pl_restored *restored;
     size_t restores;
 
@@ -151,23 +144,21 @@ struct pl_team_change {
     /* Makes the roster a new basis, as a change of administrators does, so that the vaults renew
      * their secrets. */
     bool new_basis;
-    /* A report of pleiad/restore.h, which the request carries to its signers. Like `restored`, it
+    /* A report of private/restore.h, which the request carries to its signers. Like `restored`, it
      * ends the wait for a restore. */
     const char *losses;
 };
-#define PL_TEAM_CHANGE(...)                                                                        \
-    ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})
 /* Changes the draft of the next roster. CALL_ARGUMENT. */
-PL_API_CHECKED pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *change);
+[[nodiscard]] pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *change);
 /* The member `survivors` of a configuration that these vaults adopt without their quorum of
  * witnesses: a JSON array with the newest checkpoint of each, which is malloc'ed. There may be
  * none. CONFIG_SURVIVOR if one lacks what another has cosigned for it; CONFIG_PINNED. */
-PL_API_CHECKED pl_err pl_team_survivors(struct pl_app *app, const struct pl_place *vault, size_t n,
-                                        char **out_json);
+[[nodiscard]] pl_err pl_team_survivors(struct pl_app *app, const struct pl_place *vault, size_t n,
+                                       char **out_json);
 /* A request for the draft that nobody has signed; *out is NULL if the roster says the same already.
  * `reason` may be NULL. ROSTER_FORM. */
-PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
-                                      struct pl_approval **out);
+[[nodiscard]] pl_err pl_team_request(struct pl_team *team, const char *reason,
+                                     struct pl_approval **out);
 
 /* Tells any request who the team's members are, so that it names its signers and accepts their
  * passkeys. A request for a roster cannot be signed before this, because the file could show a
@@ -177,19 +168,15 @@ PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
  * restrictions: CHANGE_OVERTAKEN if the request would bypass a suspension. The request's summary
  * then names each restriction that ends with its signer.
  * Also call pl_custodian_verify_request() before signing. */
-PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
+[[nodiscard]] pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
 /* How many more administrators must sign a request for a roster, at least. *out_who, unless it is
  * NULL, becomes their possible names, valid until a signature is added. */
-PL_API unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
+unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
 /* Sends the roster to the vaults, and saves it once most of the old ones have logged it. Vaults
  * that it declares lost do not count, and if all are, the new ones do. With NULL it sends the
  * present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*, and
  * CHANGE_OVERTAKEN as in pl_team_check(). */
-PL_API_CHECKED pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
-                                    struct pl_report *report);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
+                                   struct pl_report *report);
 
 #endif

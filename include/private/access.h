@@ -1,22 +1,17 @@
-/* libpleiad: who may use a key, and giving or taking away one right. These functions read and plan
- * as those of pleiad/policy.h do, and pl_admin_apply() makes the change.
+/* Who may use a key, and giving or taking away one right. These functions read and plan
+ * as those of private/policy.h do, and pl_admin_apply() makes the change.
  *
- *     pl_err e = pl_admin_plan_allow(admin, &PL_ACCESS_SPEC(.who = "ci", .operations = "sign"));
- *     if (pl_ok(e) && pl_admin_planned(admin)->approvals == 0)
- *         e = pl_admin_apply(admin, NULL);
+ *     pl_err e = pl_admin_plan_allow(admin, &(struct pl_access_spec){.who = "ci", .operations =
+ * "sign"}); if (pl_ok(e) && pl_admin_planned(admin)->approvals == 0) e = pl_admin_apply(admin,
+ * NULL);
  */
-#ifndef PLEIAD_ACCESS_H
-#define PLEIAD_ACCESS_H
+#ifndef PL_PRIVATE_ACCESS_H
+#define PL_PRIVATE_ACCESS_H
 
-#include "approval.h"
-#include "policy.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/approval.h"
+#include "private/policy.h"
 
 struct pl_access_spec {
-    size_t size;
     /* A member or group of the team, or a principal of the policy: "ci" or "clients/ci". With
      * `key_sha256`, the name that a new principal gets; it may then be NULL. */
     const char *who;
@@ -25,58 +20,55 @@ struct pl_access_spec {
     /* Separated by commas: "sign,verify". Those that the key's type lacks are left out. */
     const char *operations;
 };
-#define PL_ACCESS_SPEC(...)                                                                        \
-    ((struct pl_access_spec){.size = sizeof(struct pl_access_spec), __VA_ARGS__})
 
 /* Plans to allow the operations, together with `describe` and `list`, and changes nothing else. No
  * vault is `due` if they are allowed already. Errors: POLICY_NAME for an unknown name or operation;
  * KEY_TYPE if the key has none of the operations; POLICY_UNUSABLE if the policy cannot be changed
  * so, or denies them; POLICY_WEAK if a wildcard would give a new principal more; CHANGE_ALONE if
  * the vaults' policies differ. */
-PL_API_CHECKED pl_err pl_admin_plan_allow(struct pl_admin *admin,
-                                          const struct pl_access_spec *spec);
+[[nodiscard]] pl_err pl_admin_plan_allow(struct pl_admin *admin, const struct pl_access_spec *spec);
 /* Plans the opposite, always as a change that only removes rights. If a right also comes through a
  * group or a shared rule, the plan's `summary` says so, and pl_admin_apply() removes what it can
  * and fails with ACCESS_REMAINS. */
-PL_API_CHECKED pl_err pl_admin_plan_disallow(struct pl_admin *admin,
-                                             const struct pl_access_spec *spec);
+[[nodiscard]] pl_err pl_admin_plan_disallow(struct pl_admin *admin,
+                                            const struct pl_access_spec *spec);
 
 /* Reads the policy, and returns a JSON array of rights; libpleiad-admin(3) lists their members. If
  * `spec` is not NULL and names somebody, these are their rights only. Errors: POLICY_NAME,
  * CHANGE_ALONE. */
-PL_API_CHECKED pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
-                                      struct pl_hsm_result **out);
+[[nodiscard]] pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
+                                     struct pl_hsm_result **out);
 
 /* pl_approval_find_key() for a signer who can reach the vaults. Any member of a team can invent a
  * descriptor, so a name counts only if the vaults confirm it for each handle. Blocks. */
-PL_API_CHECKED pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
-                                              const struct pl_anchor *anchor, const char *folder);
+[[nodiscard]] pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
+                                             const struct pl_anchor *anchor, const char *folder);
 /* The same with the folder of `hsm`. It fetches the team's records if the folder lacks the key. */
-PL_API_CHECKED pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm);
+[[nodiscard]] pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm);
 
 struct pl_health;
 /* Whether a signer should call pl_approval_check_pins(): the request removes a vault or deletes
  * copies, whose pins of names end with them, or it destroys a key or retires versions. */
-PL_API bool pl_approval_ends_pins(const struct pl_approval *a);
+bool pl_approval_ends_pins(const struct pl_approval *a);
 /* APPROVAL_REFUSED if, according to this inventory, the request could end the pins that keep a name
  * with its key while that key stays, or deletes, destroys or retires a version of a KV key that a
  * secret needs. NULL stands for the removal of any vault. */
-PL_API_CHECKED pl_err pl_approval_check_pins(const struct pl_approval *a,
-                                             const struct pl_health *inventory);
+[[nodiscard]] pl_err pl_approval_check_pins(const struct pl_approval *a,
+                                            const struct pl_health *inventory);
 
 /* Whether the team is upgraded, but no roster that `hsm` knows has approved this policy, so that
  * pl_hsm_key_check_provenance() accepts every key. It contacts no vault. */
-PL_API bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy);
+bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy);
 
 /* For a program that keeps a team's key open, after pl_hsm_sync(). The handle then requires the
  * recorded version, and copies that have missed a rotation or retirement get it. While some copy
  * may lack a retirement, *out_oldest is the oldest version that the caller should use; otherwise it
  * may be 0. It is set after an error too. Contacts vaults only if a copy lags, and blocks. */
-PL_API_CHECKED pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest);
+[[nodiscard]] pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest);
 
 /* For a program that may be idle for a long time. From now on, `hsm` asks its vaults for a newer
  * roster or vault list every few seconds, so that it finds them even if all are replaced. */
-PL_API void pl_hsm_watch_vaults(struct pl_hsm *hsm);
+void pl_hsm_watch_vaults(struct pl_hsm *hsm);
 
 /* What a creation or rotation of a key with replicas has learned, or has left to do. */
 struct pl_hsm_change_report {
@@ -89,13 +81,9 @@ struct pl_hsm_change_report {
  * uses its description. A creation that finds another member's key fails with NAME_TAKEN. A
  * rotation that every replica has confirmed then returns before the last write of the team's
  * record, and keeps its lease. */
-PL_API void pl_hsm_report_changes(struct pl_hsm_change_report *report);
+void pl_hsm_report_changes(struct pl_hsm_change_report *report);
 /* Makes that write, and empties *report. Call it soon, in the same thread, and before closing the
  * pl_hsm. It blocks. */
-PL_API void pl_hsm_change_finish(struct pl_hsm_change_report *report);
-
-#ifdef __cplusplus
-}
-#endif
+void pl_hsm_change_finish(struct pl_hsm_change_report *report);
 
 #endif

@@ -1,14 +1,10 @@
-/* libpleiad: whether keys are available now, and how many more vaults each can lose. The
- * conventions of pleiad/key.h apply. The structs below belong to the library, which may append
+/* Whether keys are available now, and how many more vaults each can lose. The
+ * conventions of private/key.h apply. The structs below belong to the library, which may append
  * members to them; they and their strings are valid until the report is freed. */
-#ifndef PLEIAD_DRILL_H
-#define PLEIAD_DRILL_H
+#ifndef PL_PRIVATE_DRILL_H
+#define PL_PRIVATE_DRILL_H
 
-#include "key.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/key.h"
 
 enum pl_health_status {
     PL_HEALTH_UNAVAILABLE = 0, /* too few vaults are ready */
@@ -74,7 +70,7 @@ struct pl_key_health {
     enum pl_item_class item_class;
     bool whole;             /* it is a key that each of its vaults has whole */
     bool prefers_threshold; /* pl_hsm_prefers_threshold() of its deployment */
-    const char *vendors;    /* of a threshold key, as from pl_hsm_key_vendors(); otherwise "" */
+    const char *vendors;    /* of a threshold key, as from pl_key_own_vendors(); otherwise "" */
     /* The remaining members are set only by pl_inventory_take(). */
     bool is_path;       /* a KV secret: the name is its path, and the holders its weakest value's */
     bool outside;       /* it is tracked, so only the descriptor's user can repair it */
@@ -100,19 +96,18 @@ struct pl_health_expiries {
 
 struct pl_health; /* a report on some keys */
 
-PL_API size_t pl_health_keys(const struct pl_health *h);
+size_t pl_health_keys(const struct pl_health *h);
 /* Key i of the report; NULL when i is out of range. */
-PL_API const struct pl_key_health *pl_health_key(const struct pl_health *h, size_t i);
+const struct pl_key_health *pl_health_key(const struct pl_health *h, size_t i);
 /* Holder i of a key, in the order of its descriptor; NULL when i is out of range. */
-PL_API const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key, size_t i);
-PL_API const struct pl_health_expiries *pl_health_expiries(const struct pl_health *h);
+const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key, size_t i);
+const struct pl_health_expiries *pl_health_expiries(const struct pl_health *h);
 /* One key with its holders as a JSON object; pleiad-drill(1) lists the members. */
-PL_API_CHECKED pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *key);
+[[nodiscard]] pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *key);
 /* Frees a report. NULL is allowed. */
-PL_API void pl_health_free(struct pl_health *h);
+void pl_health_free(struct pl_health *h);
 
 struct pl_drill_order {
-    size_t size;
     const char *key;            /* a name in the folder, or the path of a descriptor */
     struct pl_bytes descriptor; /* instead of `key`, such as from pl_luks_token_descriptor() */
     const uint8_t *bound;       /* 32 bytes that the key must be bound to; NULL: any */
@@ -125,34 +120,28 @@ struct pl_drill_order {
      * approvals, and no quota counts them. */
     bool exercise;
 };
-#define PL_DRILL_ORDER(...)                                                                        \
-    ((struct pl_drill_order){.size = sizeof(struct pl_drill_order), __VA_ARGS__})
 
 /* Verifies a key's descriptor, and asks each of its vaults whether it holds that key, is able to
  * serve, and would allow its use. No key material is released, and no use is counted. Blocks. The
  * report has one key; an unavailable key is no error. Errors: NAME_UNKNOWN, DESCRIPTOR_FORM,
  * ANCHOR_*, CALL_ARGUMENT. */
-PL_API_CHECKED pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm,
-                                   const struct pl_drill_order *order);
+[[nodiscard]] pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm,
+                                  const struct pl_drill_order *order);
 
 /* Reports on every key of the folder, by name, from the vaults' lists: one request to each vault
  * for its status, and one for every 256 keys. The margin is computed as by pl_hsm_drill(), but
  * descriptors are not verified, and neither public keys nor the caller's access are checked. A
  * vault of an older release lists only the state of its keys. deadline_ms is for each request; 0: a
  * third of that of the pl_hsm. Blocks. Errors: CALL_ARGUMENT without a folder, FILE_*. */
-PL_API_CHECKED pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm,
-                                       unsigned deadline_ms);
+[[nodiscard]] pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm,
+                                      unsigned deadline_ms);
 
 /* For a program that has no pl_hsm and has called pl_keys_list() with `order`: pl_hsm_drill() of
  * `descriptor` or, if that is empty, pl_hsm_inventory() of `folder`. Vaults that were silent
  * according to `report` are not waited for again. */
-PL_API_CHECKED pl_err pl_keys_health(struct pl_health **out, struct pl_app *app,
-                                     const struct pl_list_order *order,
-                                     const struct pl_report *report, const char *folder,
-                                     struct pl_bytes descriptor);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_keys_health(struct pl_health **out, struct pl_app *app,
+                                    const struct pl_list_order *order,
+                                    const struct pl_report *report, const char *folder,
+                                    struct pl_bytes descriptor);
 
 #endif

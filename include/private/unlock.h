@@ -1,16 +1,12 @@
-/* libpleiad: whether a team's vaults would survive their update, and what a locked one waits for.
+/* Whether a team's vaults would survive their update, and what a locked one waits for.
  *
  * A vault's root is sealed to its build and machine. An *unlockable* vault also keeps it encrypted
  * under a key whose parts its peers and the team's custodians hold. After an update it is locked
- * until a quorum of either has sent their parts. The conventions of pleiad/key.h apply. */
-#ifndef PLEIAD_UNLOCK_H
-#define PLEIAD_UNLOCK_H
+ * until a quorum of either has sent their parts. The conventions of private/key.h apply. */
+#ifndef PL_PRIVATE_UNLOCK_H
+#define PL_PRIVATE_UNLOCK_H
 
-#include "team.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/team.h"
 
 struct pl_unlock_holders {
     unsigned holding;  /* of the roster's vaults or custodians, those that have a part */
@@ -20,7 +16,6 @@ struct pl_unlock_holders {
 };
 
 struct pl_unlock_info {
-    size_t size;
     bool unlockable, locked;
     struct pl_unlock_holders peers, custodians;
     /* What the vault says has last kept it locked, or kept it from renewing its parts; or NULL. */
@@ -31,20 +26,15 @@ struct pl_unlock_info {
     pl_err verdict;
     char evidence[8192];
 };
-#define PL_UNLOCK_INFO ((struct pl_unlock_info){.size = sizeof(struct pl_unlock_info)})
 
 /* Asks one of the roster's vaults. Errors: UNLOCK_UNLISTED, VAULT_OTHER, UNLOCK_PARTS, and those of
  * the network and of evidence. */
-PL_API_CHECKED pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
-                                       const uint8_t vault_id[PL_ID_BYTES]);
+[[nodiscard]] pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
+                                      const uint8_t vault_id[PL_ID_BYTES]);
 /* Explains why one of the roster's vaults has no witnesses. It fails if most of the other vaults
  * say that they refuse it: GENERATION_FORK, GENERATION_ORIGIN, TRANSFER_PROFILE for its build, or
  * an error of its evidence. Success proves nothing, since silent vaults are not counted. */
-PL_API_CHECKED pl_err pl_team_peers_accept(const struct pl_team *team,
-                                           const uint8_t vault_id[PL_ID_BYTES]);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_team_peers_accept(const struct pl_team *team,
+                                          const uint8_t vault_id[PL_ID_BYTES]);
 
 #endif

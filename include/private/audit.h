@@ -1,36 +1,29 @@
-/* libpleiad: the history of one key in the logs of its vaults. Every entry is checked against its
+/* The history of one key in the logs of its vaults. Every entry is checked against its
  * receipt and the vault's attested log key before the caller sees it. The conventions of
- * pleiad/admin.h apply. Reading needs the policy's `audit` permission, and is itself logged. */
-#ifndef PLEIAD_AUDIT_H
-#define PLEIAD_AUDIT_H
+ * private/admin.h apply. Reading needs the policy's `audit` permission, and is itself logged. */
+#ifndef PL_PRIVATE_AUDIT_H
+#define PL_PRIVATE_AUDIT_H
 
-#include "admin.h"
-
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "private/admin.h"
 
 struct pl_audit_reader;
 
 struct pl_audit_options {
-    size_t size;
     unsigned patience_s; /* the time that one call may spend on one vault; default 600 */
     bool proved_only;    /* stop before the first entry that has no receipt yet */
     /* A C2SP tlog-policy, whose logs and witness quorum each checkpoint must
      * satisfy too. It must outlive the reader. Empty: the vault's signature suffices. */
     struct pl_bytes log_policy;
 };
-#define PL_AUDIT_OPTIONS(...)                                                                      \
-    ((struct pl_audit_options){.size = sizeof(struct pl_audit_options), __VA_ARGS__})
 
 /* Opens a reader at the start of the key's history. No vault is contacted. `admin` must outlive it;
  * pl_admin_report() tells what happened at each vault. `options` may be NULL. ANCHOR_*. */
-PL_API_CHECKED pl_err pl_audit_open(struct pl_audit_reader **out, struct pl_admin *admin,
-                                    const struct pl_audit_options *options);
+[[nodiscard]] pl_err pl_audit_open(struct pl_audit_reader **out, struct pl_admin *admin,
+                                   const struct pl_audit_options *options);
 /* Frees a reader. NULL is allowed. */
-PL_API void pl_audit_close(struct pl_audit_reader *reader);
+void pl_audit_close(struct pl_audit_reader *reader);
 
-/* An entry, valid during the callback. Absent strings are NULL. Later versions may add members. */
+/* An entry, valid during the callback. Absent strings are NULL. */
 struct pl_audit_entry {
     size_t vault;                 /* its position in the descriptor */
     uint64_t index;               /* in that vault's log */
@@ -82,25 +75,25 @@ typedef bool pl_audit_callback(void *arg, const struct pl_audit_entry *entry);
 /* Delivers the entries of one vault that this reader has not delivered yet, oldest first. `each`
  * may be NULL. Errors: NET_*, the vault's refusal, VAULT_ANSWER if an entry or receipt does not
  * verify, AUDIT_TIME if there is more than the patience allows (call again). */
-PL_API_CHECKED pl_err pl_audit_read(struct pl_audit_reader *reader, size_t vault,
-                                    pl_audit_callback *each, void *arg);
+[[nodiscard]] pl_err pl_audit_read(struct pl_audit_reader *reader, size_t vault,
+                                   pl_audit_callback *each, void *arg);
 /* Checks with a consistency proof that the vault's public log extends the reader's checkpoint, and
  * keeps the new checkpoint. AUDIT_SMALLER: it was rolled back. AUDIT_FORKED. */
-PL_API_CHECKED pl_err pl_audit_check_growth(struct pl_audit_reader *reader, size_t vault);
+[[nodiscard]] pl_err pl_audit_check_growth(struct pl_audit_reader *reader, size_t vault);
 /* Reads what is left of the key's entries, then recomputes the vault's whole public log, and checks
  * that it extends the reader's checkpoint and that of the newest receipt. Errors: those of the two
  * functions above, AUDIT_TILE, AUDIT_ROOT, AUDIT_MISSING, TRUST_*. */
-PL_API_CHECKED pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault);
+[[nodiscard]] pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault);
 
 /* For a member of a team: delivers one vault's entries about all keys whose last policy lets the
  * caller audit them without conditions, including destroyed keys. *out_archived_s is as in
  * pl_audit_position. The errors are those of pl_audit_read(), and NO_ROUTE from an older vault. */
-PL_API_CHECKED pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
-                                          const struct pl_place *vault,
-                                          const struct pl_audit_options *options,
-                                          pl_audit_callback *each, void *arg);
+[[nodiscard]] pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
+                                         const struct pl_place *vault,
+                                         const struct pl_audit_options *options,
+                                         pl_audit_callback *each, void *arg);
 
-/* How far one vault's log was read. Later versions may add members. */
+/* How far one vault's log was read. */
 struct pl_audit_position {
     uint64_t next;              /* the index at which reading continues */
     uint64_t size;              /* of the reader's checkpoint; 0: none */
@@ -110,22 +103,17 @@ struct pl_audit_position {
     char log_key[160];          /* its verifier key (C2SP signed-note); "" until it has answered */
 };
 /* The position at one vault, which changes with each call; NULL when `vault` is out of range. */
-PL_API const struct pl_audit_position *pl_audit_tell(const struct pl_audit_reader *reader,
-                                                     size_t vault);
+const struct pl_audit_position *pl_audit_tell(const struct pl_audit_reader *reader, size_t vault);
 /* Continues from the `next`, `size` and `root` of an earlier reader. CALL_ARGUMENT. */
-PL_API_CHECKED pl_err pl_audit_seek(struct pl_audit_reader *reader, size_t vault, uint64_t next,
-                                    uint64_t size, const uint8_t root[32]);
+[[nodiscard]] pl_err pl_audit_seek(struct pl_audit_reader *reader, size_t vault, uint64_t next,
+                                   uint64_t size, const uint8_t root[32]);
 
 /* Reads every vault, and returns a JSON array with one object for each: `vault_id`, `endpoint`,
  * `error` ("" if all of its entries verified), `entries` and `omitted`. `entries` has the newest
  * `limit` (0: 1000; at most 100000), each with `index`, `kind`, `op`, `text` and `proved`, and
  * where known `when`, `error`, `reason`, `principals`, `build`, `member`, `approvers` and `rule`.
  * RECOVER_FEW if no vault could be read. */
-PL_API_CHECKED pl_err pl_admin_history(struct pl_admin *admin, size_t limit,
-                                       struct pl_hsm_result **out);
-
-#ifdef __cplusplus
-}
-#endif
+[[nodiscard]] pl_err pl_admin_history(struct pl_admin *admin, size_t limit,
+                                      struct pl_hsm_result **out);
 
 #endif
