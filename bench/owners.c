@@ -6,8 +6,8 @@
  * `enrol` creates a key for each owner, and wraps their number with it. `verify` unwraps them all.
  * The database has each owner's grant, descriptor and ciphertext. The owners' keys are discarded.
  */
+#include "client/identity/identity.h"
 #include "private/data_owner.h"
-#include <pleiad/sdk.h>
 
 #include <fcntl.h>
 #include <pthread.h>
@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { CALLERS = 256, ATTEMPTS = 10, DEADLINE_MS = 120000, SPKI_PREFIX = 12 };
+enum { CALLERS = 256, ATTEMPTS = 10, DEADLINE_MS = 120000 };
 
 struct row {
     size_t grant_n, descriptor_n, ciphertext_n;
@@ -73,20 +73,15 @@ static size_t keep(char *out, size_t room, struct pl_bytes bytes)
     return bytes.n;
 }
 
-static bool sign(void *secret, const void *input, size_t n, uint8_t signature[64])
-{
-    return crypto_sign_detached(signature, NULL, input, n, secret) == 0;
-}
-
 static void issue_grant(struct row *row)
 {
-    uint8_t spki[SPKI_PREFIX + crypto_sign_PUBLICKEYBYTES] =
-        "\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21";
-    uint8_t secret[crypto_sign_SECRETKEYBYTES];
+    struct pl_priv secret = {.type = PL_PUB_ED25519};
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_signing_key *owner;
     struct pl_hsm_result *draft, *grant;
-    crypto_sign_keypair(spki + SPKI_PREFIX, secret);
-    must(pl_signing_key_wrap(&owner, (struct pl_bytes){spki, sizeof(spki)}, sign, secret));
+    randombytes_buf(secret.raw, crypto_sign_SEEDBYTES);
+    must(pl_crypto_new(&crypto));
+    must(pl_identity_adopt(&owner, crypto, &secret, PL_ARR(secret.raw)));
     must(pl_data_grant_draft(
         &draft, &(struct pl_data_grant_spec){
                     .policy = {template, strlen(template)}, .key = owner, .name = "note"}));

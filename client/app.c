@@ -288,7 +288,7 @@ pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key)
 {
     pl_app_say(app, "", app->owner ? "it already has an owner" : "");
     PL_REQUIRE(key && !app->owner && !app->busy, CALL_ARGUMENT);
-    PL_REQUIRE(key->callback || !key->holder.sign, KEY_NOT_IN_FILE);
+    PL_REQUIRE(!key->holder.sign, KEY_NOT_IN_FILE);
     PL_REQUIRE(key->signer.pub.type == PL_PUB_P256, KEY_FORMAT);
     app->owner = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*app->owner));
     PL_REQUIRE(app->owner, NO_MEMORY);

@@ -78,7 +78,7 @@ struct pl_app {
     struct pl_pool *pool;  /* has the connections that no call uses */
     pl_progress *progress; /* NULL: nobody watches */
     void *progress_arg;
-    /* A pl_give_up_callback of private/key.h; NULL: none */
+    /* A pl_give_up_callback of pleiad/sdk.h; NULL: none */
     bool (*give_up)(void *arg, const struct pl_place *vault, unsigned waited_ms);
     void *give_up_arg;
     char *list_source[PL_LIST_SOURCES]; /* where to look for a vault list */

@@ -15,9 +15,7 @@ pl_err pl_owner_derive(struct pl_crypto *c, struct pl_priv *out, const struct pl
 {
     static const char label[] = "pleiad owner key 1";
     uint8_t info[sizeof(label) - 1 + 32], seed[PL_P256_SEED_BYTES], pub[PL_P256_PUB_BYTES];
-    *out = pl_is_reference(root) ? *root : (struct pl_priv){.type = root->type};
-    if (pl_is_reference(root))
-        return PL_OK;
+    *out = (struct pl_priv){.type = root->type};
     memcpy(info, label, sizeof(label) - 1);
     memcpy(info + sizeof(label) - 1, vault_id, 32);
     pl_err e = pl_hkdf(c, seed, sizeof(seed), PL_ARR(root->raw), pl_span(NULL, 0), PL_ARR(info));

@@ -38,8 +38,7 @@ enum {
 };
 
 /* The owner's key at a vault: HKDF-SHA-256(root key, info "pleiad owner key 1" || vault_id), of the
- * root's type. out is secret. Nothing can be derived from a key behind a callback: it is itself the
- * owner's key at every vault. */
+ * root's type. out is secret. */
 PL_CHECKED pl_err pl_owner_derive(struct pl_crypto *c, struct pl_priv *out,
                                   const struct pl_priv *root, const uint8_t vault_id[static 32]);
 

@@ -348,8 +348,8 @@ static pl_err begin(struct registry *r, struct pl_app *app, const struct pl_regi
     return PL_OK;
 }
 
-pl_err pl_registry_start(struct pl_work **out, struct pl_app *app,
-                         const struct pl_registry_order *order)
+static pl_err start_reading(struct pl_work **out, struct pl_app *app,
+                            const struct pl_registry_order *order)
 {
     *out = NULL;
     struct registry *r = calloc(1, sizeof(*r));
@@ -362,7 +362,7 @@ pl_err pl_registry_start(struct pl_work **out, struct pl_app *app,
     return e;
 }
 
-pl_err pl_registry_finish(struct pl_work *w, struct pl_registry_list *out)
+static pl_err finish_reading(struct pl_work *w, struct pl_registry_list *out)
 {
     struct registry *r = (struct registry *)(void *)w;
     pl_work_result(w, PL_FAIL(NET_CANCELLED));
@@ -381,9 +381,9 @@ pl_err pl_registry_read(struct pl_app *app, const struct pl_registry_order *orde
 {
     struct pl_work *w;
     *out = (struct pl_registry_list){0};
-    PL_TRY(pl_registry_start(&w, app, order));
+    PL_TRY(start_reading(&w, app, order));
     pl_work_run(w);
-    return pl_registry_finish(w, out);
+    return finish_reading(w, out);
 }
 
 pl_err pl_registry_page(char **out_json, const struct pl_registry_list *list)

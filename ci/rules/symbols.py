@@ -54,7 +54,7 @@ def main():
                   [f'{f} exports {s}' for f, a in libs for s, _ in nm('--extern-only', '--defined-only', a)
                    if not s.startswith('pl_')] +
                   [f'{p} exports {s}' for p in programs(build) for s, _ in nm('--dynamic', '--defined-only', p)
-                   if not s.startswith(('pl_', 'PLEIAD_0.'))])  # the second are symbol versions
+                   if not s.startswith(('pl_', 'PLEIAD_1'))])  # the second is the symbol version
         tap.check(f'{build}: core imports only what is listed',
                   sorted({f'core/{f} imports {s}' for f, a in core for s, _ in nm('--undefined-only', a)
                           if not s.startswith('pl_') and not allowed(f).fullmatch(s)}))

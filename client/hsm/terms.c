@@ -18,7 +18,6 @@ static pl_err digest_caller(struct pl_link_terms *out, const struct pl_app *app,
         key = PL_ARR(app->spki_sha256);
         certificates = pl_wr_span(&app->leaf);
     } else if (caller->key == PL_KEY_OF_OWNER) {
-        signer = pl_signer_of(app->owner);
         key = PL_ARR(app->owner_sha256);
     }
     /* An unfinished handshake may still call its signer, so the taker must have that one open. */

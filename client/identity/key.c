@@ -308,32 +308,3 @@ pl_err pl_identity_adopt(struct pl_signing_key **out, struct pl_crypto *c,
     key = NULL;
     return PL_OK;
 }
-
-/* ---- A caller's callback --------------------------------------------------------------------- */
-
-static pl_err sign_by_callback(void *state, uint8_t out[static 64], struct pl_span input)
-{
-    const struct pl_signing_key *key = state;
-    PL_REQUIRE(key->callback(key->callback_arg, input.p, input.n, out), SIGNATURE);
-    return PL_OK;
-}
-
-pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
-                           pl_sign_callback *sign, void *arg)
-{
-    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
-    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    *out = NULL;
-    pl_hsm_enter();
-    PL_REQUIRE(sign, CALL_ARGUMENT);
-    PL_TRY(new_key(&key));
-    PL_TRY(pl_pub_from_spki(&key->signer.pub, pl_span_of(spki)));
-    key->callback = sign;
-    key->callback_arg = arg;
-    key->holder = (struct pl_key_holder){.sign = sign_by_callback, .state = key};
-    PL_TRY(pl_crypto_new(&c));
-    PL_TRY(complete(key, c));
-    *out = key;
-    key = NULL;
-    return PL_OK;
-}

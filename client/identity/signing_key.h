@@ -22,8 +22,6 @@ struct pl_signing_key {
     struct pl_locked locked;     /* holds a struct pl_priv: the key, or a reference to `signer` */
     struct pl_tls_signer signer; /* the public half, and the way to `holder` */
     struct pl_key_holder holder;
-    pl_sign_callback *callback; /* of pl_signing_key_wrap() */
-    void *callback_arg;
     uint8_t spki[PL_SPKI_MAX], sha256[32];
     size_t spki_n;
     struct pl_wr certificates; /* those in the key's file, in PEM */

@@ -30,11 +30,10 @@ extern "C" {
 
 /* ---- This process and its anchor ------------------------------------------------------------- */
 
-struct pl_app; /* TEE, trust, the loop */
+struct pl_app; /* this process's TEE, and the roots that it trusts */
 
-/* Opens the TEE first: call early, before other threads exist and before anything uses OpenSSL: its
- * configuration file, which a variable can name and which can name code to load, is then not read
- * in this process. */
+/* Opens the TEE, and loads roots and collateral. Call it before other threads exist, and before
+ * anything uses OpenSSL or a pl_luks; libpleiad(3) says why. */
 PL_API_CHECKED pl_err pl_app_open(struct pl_app **out, const struct pl_app_config *cfg);
 /* pl_app_open() with the folder's development root, custom roots (roots/TEE/LABEL.pem) and
  * collateral, if it has them and `cfg` names no roots of its own. */
@@ -47,21 +46,24 @@ PL_API const char *pl_app_detail(const struct pl_app *app);
 
 struct pl_anchor; /* owner's root key, vault profiles, key id or instance id */
 
-/* From measured input: whoever changes it changes the measurement, and no vault answers. */
+/* Reads the anchor from measured input. Whoever changes that file changes the measurement, and no
+ * vault answers. If the anchor follows a roster or a vault list, this call and the next block until
+ * they have obtained and confirmed the current one; load the anchor again to get a newer one. */
 PL_API_CHECKED pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app,
                                          const char *file_name);
-/* From bytes that are as trustworthy as wherever the caller took them from. */
+/* Reads it from bytes that the caller vouches for, such as a part of its measured image. */
 PL_API_CHECKED pl_err pl_anchor_read(struct pl_anchor **out, struct pl_app *app, const void *json,
                                      size_t n);
 PL_API void pl_anchor_free(struct pl_anchor *a);
 
 /* ---- Where the vaults are -------------------------------------------------------------------- */
 
-/* Copies the vaults of that list, and returns their number. */
+/* Copies the vaults of the team's roster or the owner's list that the anchor follows, and returns
+ * their number. It is 0 for an anchor that follows neither. */
 PL_API size_t pl_anchor_places(const struct pl_anchor *anchor, struct pl_place out[PL_VAULTS_MAX]);
-/* "<64 hex digits>@host:port". */
+/* Parses "<64 hex digits>@host:port". */
 PL_API_CHECKED pl_err pl_place_parse(struct pl_place *out, const char *text);
-/* A file with such a line for each. cap: of out; a longer file is PLACE_FORM too. */
+/* Reads a file with one such line for each vault. PLACE_FORM also if it has more than `cap`. */
 PL_API_CHECKED pl_err pl_places_file(struct pl_place *out, size_t cap, size_t *out_n,
                                      const char *path);
 

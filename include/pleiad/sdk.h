@@ -254,6 +254,12 @@ PL_API_CHECKED pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hs
  * GRANT_VAULT, STATEMENT_EXPIRED, OWNER_KEYS, and a vault's error if too few can take the key. */
 PL_API_CHECKED pl_err pl_hsm_owner_key(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                        struct pl_bytes grant, struct pl_bytes descriptor);
+/* Asks the key's vaults whether one member can have planted it for the users of `policy`, which is
+ * given as in a pl_hsm_key_spec. It succeeds if one of that policy's apps or clients created the
+ * key under it, if the quorum created the key or has changed its policy, or if the key predates the
+ * team's upgrade. Otherwise it returns DENIED, or the error of vaults that cannot be reached. It
+ * checks nothing unless an upgraded team has approved `policy`. */
+PL_API_CHECKED pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy);
 /* Releases the handle; calls that are in flight still complete. NULL is allowed. */
 PL_API void pl_hsm_key_close(struct pl_hsm_key *key);
 /* The key's type, such as "ed25519", valid until the key is closed. */
@@ -271,7 +277,7 @@ enum pl_hsm_op {
     PL_HSM_MAC,        /* data -> 32 bytes */
     PL_HSM_MAC_VERIFY, /* data, proof (a tag) -> nothing */
     PL_HSM_DERIVE,     /* options.path -> the extended public key, as text */
-    PL_HSM_ROTATE,     /* -> the newest version */
+    PL_HSM_ROTATE,     /* -> the new version; libpleiad(3) has the cases with replicas */
     PL_HSM_EXPORT,     /* -> the private key's raw bytes */
     PL_HSM_DESCRIBE,   /* -> JSON, the schema `key` of docs/openapi.json */
     PL_HSM_AGREE,      /* data (the peer's public key, as PL_HSM_RAW) -> the shared secret */

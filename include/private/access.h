@@ -33,8 +33,8 @@ struct pl_access_spec {
 [[nodiscard]] pl_err pl_admin_plan_disallow(struct pl_admin *admin,
                                             const struct pl_access_spec *spec);
 
-/* Reads the policy, and returns a JSON array of rights; libpleiad-admin(3) lists their members. If
- * `spec` is not NULL and names somebody, these are their rights only. Errors: POLICY_NAME,
+/* Reads the policy, and returns a JSON array of rights; pleiad-key-access(1) lists their members.
+ * If `spec` is not NULL and names somebody, these are their rights only. Errors: POLICY_NAME,
  * CHANGE_ALONE. */
 [[nodiscard]] pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
                                      struct pl_hsm_result **out);

@@ -3,7 +3,7 @@
  * A pl_admin is the handle that private/policy.h, private/approval.h and private/audit.h work on.
  * It remembers what the vaults answered to its last call, also when that call failed. One thread at
  * a time may use it. Its calls block. Handles that share a pl_hsm work concurrently. The other
- * conventions of private/key.h apply.
+ * conventions of pleiad/sdk.h apply.
  *
  * A call that reads succeeds if at least one vault answered, and otherwise fails with RECOVER_FEW.
  * A call that changes something fails with KEYS_SOME unless every vault has the change or is
@@ -80,7 +80,7 @@ struct pl_admin_vault {
 /* Vault i, valid until the next call that contacts vaults; NULL when i is out of range. */
 const struct pl_admin_vault *pl_admin_vault_at(const struct pl_admin *admin, size_t i);
 
-/* All of the above, and the plan of private/policy.h, as one JSON document; libpleiad-admin(3)
+/* All of the above, and the plan of private/policy.h, as one JSON document; libpleiad-sdk(3)
  * lists its members. No vault is contacted. Its strings come from other parties: show them as text.
  */
 [[nodiscard]] pl_err pl_admin_describe(const struct pl_admin *admin, struct pl_hsm_result **out);

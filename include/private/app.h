@@ -1,29 +1,11 @@
-/* A key split over vaults that do not trust each other, put together again only here.
+/* The lower layer of the library, on which a pl_hsm and the calls of pleiad/luks.h are built: the
+ * registry (pl_registry_*), one vault (pl_vault_call), and secrets that are split over many
+ * (pl_split, pl_recover, pl_keys_*). The conventions of pleiad/luks.h apply.
  *
- *     struct pl_app *app;
- *     struct pl_anchor *anchor;
- *     struct pl_secret key;
- *     struct pl_report report;
- *     const struct pl_app_config cfg = {.collateral = "/etc/pleiad/collateral"};
- *     pl_err e = pl_app_open(&app, &cfg);
- *     if (pl_ok(e))
- *         e = pl_anchor_measured(&anchor, app, "anchor.json");
- *     if (pl_ok(e))
- *         e = pl_recover(app, &(struct pl_recover_order){.anchor = anchor, .descriptor = text,
- *                        .descriptor_bytes = n, .bound = bound}, &key, &report);
- *
- * Layers, usable one by one: discovery (pl_registry_*), one vault (pl_vault_call), the
- * constellation (pl_split, pl_recover, pl_keys_status, pl_keys_delete). The long ones exist as
- * start / step / finish too (pl_work_*); the blocking call is a loop over these.
- *
- * No vault is spoken to before it proved what the anchor asks of it: its evidence in the channel's
+ * A vault gets no request until it has proved what the anchor asks of it: evidence in the channel's
  * certificate under the roots of pl_app_config, one of the anchor's vault profiles (which must name
- * a configuration root), the vault_id that was expected, a key list of its identity. Nothing secret
- * leaves before its evidence over this very connection.
- *
- * What an order points to stays the caller's and must live until the call ends.
- * One thread at a time uses an app and what came from it; several apps may be used in parallel.
- * Outputs are NULL or zero on error. Errors stay valid for ever and are nobody's to free. */
+ * a configuration root), the expected vault_id, and a key list of its identity. No secret is sent
+ * before its evidence over this very connection. Several apps may be used in parallel. */
 #ifndef PL_PRIVATE_APP_H
 #define PL_PRIVATE_APP_H
 
@@ -307,8 +289,6 @@ struct pl_work; /* one call under way; at most one per app */
 
 [[nodiscard]] pl_err pl_split_start(struct pl_work **out, struct pl_app *app,
                                     const struct pl_split_order *order);
-[[nodiscard]] pl_err pl_registry_start(struct pl_work **out, struct pl_app *app,
-                                       const struct pl_registry_order *order);
 /* Fills fds for poll(2) and how long to wait at most. Returns how many of cap (PL_VAULTS_MAX) are
  * used. */
 size_t pl_work_poll(struct pl_work *w, struct pollfd *fds, size_t cap, int *out_timeout_ms);
@@ -319,6 +299,5 @@ bool pl_work_step(struct pl_work *w);
 [[nodiscard]] pl_err pl_recover_finish(struct pl_work *w, struct pl_secret *out,
                                        struct pl_report *report);
 [[nodiscard]] pl_err pl_split_finish(struct pl_work *w, struct pl_report *report);
-[[nodiscard]] pl_err pl_registry_finish(struct pl_work *w, struct pl_registry_list *out);
 
 #endif

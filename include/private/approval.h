@@ -112,7 +112,7 @@ const char *pl_approval_state(const struct pl_approval *a);
  * batch whose items the file does not list. */
 [[nodiscard]] pl_err pl_approval_current(const struct pl_approval *a);
 /* All of the above as JSON, with the policy's differences and the passkeys that it names;
- * libpleiad-admin(3) lists the members. Its strings come from other parties: show them as text. */
+ * libpleiad-sdk(3) lists the members. Its strings come from other parties: show them as text. */
 [[nodiscard]] pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **out);
 
 /* Looks for the request's vaults and handles in the folder's descriptors, and sets `known_key` if

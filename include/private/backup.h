@@ -10,7 +10,7 @@
  *     pl_backup_restore()   each custodian, once the roster names successors of the lost vaults
  *     pl_backup_review()    an administrator; then the quorum signs pl_team_change.restored
  *
- * Each may be interrupted and repeated. The conventions of private/key.h apply. */
+ * Each may be interrupted and repeated. The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_BACKUP_H
 #define PL_PRIVATE_BACKUP_H
 

@@ -1,5 +1,5 @@
 /* Noticing cheaply that a team's vaults have changed, for a service that maintains them.
- * The conventions of private/key.h apply. */
+ * The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_CHANGES_H
 #define PL_PRIVATE_CHANGES_H
 

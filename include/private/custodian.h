@@ -4,7 +4,7 @@
  * that the roster keeps as an OpenPGP message to the custodian. pl_team_change() sets the
  * custodians. The library has no OpenPGP of its own, so the caller supplies it.
  *
- * One thread at a time may use a pl_custodian. The conventions of private/key.h apply. */
+ * One thread at a time may use a pl_custodian. The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_CUSTODIAN_H
 #define PL_PRIVATE_CUSTODIAN_H
 

@@ -1,4 +1,4 @@
-/* Moving keys between vaults. The conventions of private/key.h apply. A vault is named by
+/* Moving keys between vaults. The conventions of pleiad/sdk.h apply. A vault is named by
  * its id in hex, or by the first 8 or more digits. */
 #ifndef PL_PRIVATE_CUSTODY_H
 #define PL_PRIVATE_CUSTODY_H

@@ -1,5 +1,5 @@
 /* The grants of a data owner, who is a user of an application and owns one of its keys.
- * The conventions of private/key.h apply. The application uses pl_hsm_owner_key() of pleiad/sdk.h.
+ * The conventions of pleiad/sdk.h apply. The application uses pl_hsm_owner_key() of pleiad/sdk.h.
  *
  * A grant is the key's policy with its name, state, a serial number and the owner's signature. The
  * first lets the application create the key, and each later one replaces the one before. A draft

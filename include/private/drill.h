@@ -1,6 +1,5 @@
-/* Whether keys are available now, and how many more vaults each can lose. The
- * conventions of private/key.h apply. The structs below belong to the library, which may append
- * members to them; they and their strings are valid until the report is freed. */
+/* Whether keys are available now, and how many more vaults each can lose. The conventions of
+ * pleiad/sdk.h apply. The structs below and their strings are valid until the report is freed. */
 #ifndef PL_PRIVATE_DRILL_H
 #define PL_PRIVATE_DRILL_H
 

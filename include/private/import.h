@@ -5,7 +5,7 @@
  * network, the owner calls pl_hsm_import_prepare(), that machine calls pl_import_seal(), and the
  * owner calls pl_hsm_import_load().
  *
- * The conventions of <private/key.h> apply: outputs are NULL on error, pl_hsm_detail() explains an
+ * The conventions of pleiad/sdk.h apply: outputs are NULL on error, pl_hsm_detail() explains an
  * error, and structs start with their size. Every function blocks. Those that take a pl_app contact
  * no vault, and one thread at a time may use that app. */
 #ifndef PL_PRIVATE_IMPORT_H
@@ -112,7 +112,7 @@ void pl_passphrase_source(pl_passphrase_fn fn, void *arg);
 
 /* Verifies an offer: the owner's or creator's signature, the vault's evidence under the app's
  * roots and collateral, the anchor's vault profiles, and the vault's signature on the import key.
- * The result is a JSON object, described in libpleiad-import(3). Errors: IMPORT_FILE,
+ * The result is a JSON object, described in pleiad-key-attest(1). Errors: IMPORT_FILE,
  * IMPORT_ALTERED, IMPORT_EXPIRED, ANCHOR_KEY, PROFILE_*, and those of evidence. */
 [[nodiscard]] pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
                                       const struct pl_anchor *anchor, struct pl_bytes offer);
@@ -157,8 +157,8 @@ struct pl_attestation_options {
  * and key list, its statement about the key, and the policy's digest. The vault's certificate may
  * have expired. For a threshold key it does so for every member, and verifies that the members are
  * complete, run on different machines, and agree. The result is a JSON object, described in
- * libpleiad-import(3). Errors: ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET, ANCHOR_*,
- * PROFILE_*, and those of evidence. */
+ * pleiad-key-attest(1). Errors: ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET,
+ * ANCHOR_*, PROFILE_*, and those of evidence. */
 [[nodiscard]] pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
                                            struct pl_bytes attestation,
                                            const struct pl_attestation_options *options);

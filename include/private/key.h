@@ -100,12 +100,6 @@ const char *pl_hsm_descriptor_type(const void *descriptor, size_t n);
  * DESCRIPTOR_FORM, ANCHOR_*. */
 [[nodiscard]] pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                      const char *name_or_path);
-/* Asks the key's vaults whether one member can have planted it for the users of `policy`, which is
- * given as in a pl_hsm_key_spec. It succeeds if one of that policy's apps or clients created the
- * key under it, if the quorum created the key or has changed its policy, or if the key predates the
- * team's upgrade. Otherwise it returns DENIED, or the error of vaults that cannot be reached. It
- * checks nothing unless an upgraded team has approved `policy`. */
-[[nodiscard]] pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy);
 /* The key's name, valid until the key is closed. */
 const char *pl_hsm_key_name(const struct pl_hsm_key *key);
 /* The newest version that this handle has seen in a result, or has been told of; 0: none. A call

@@ -1,4 +1,4 @@
-/* A team's secrets, by path. The conventions of private/key.h apply, and all functions
+/* A team's secrets, by path. The conventions of pleiad/sdk.h apply, and all functions
  * that take a pl_kv block.
  *
  * A path has one entry in the team's records: metadata, which every member can read, and numbered

@@ -4,7 +4,7 @@
  * roster's annex, so a quorum signs each change. An agent signs tokens with its member's key, and
  * accepts those of every member that the document names. Tokens are stored nowhere.
  *
- * The conventions of private/key.h apply. */
+ * The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_LOGINS_H
 #define PL_PRIVATE_LOGINS_H
 

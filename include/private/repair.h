@@ -1,4 +1,4 @@
-/* Bringing keys back to their wanted state. The conventions of private/key.h apply.
+/* Bringing keys back to their wanted state. The conventions of pleiad/sdk.h apply.
  *
  * The owner's commands record what they intend in DESCRIPTOR.wanted before they act. A repair asks
  * the vaults what they hold and does what is missing: it replaces copies whose vaults have left the

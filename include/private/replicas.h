@@ -1,4 +1,4 @@
-/* Keeping a typed key in several vaults. The conventions of private/key.h apply.
+/* Keeping a typed key in several vaults. The conventions of pleiad/sdk.h apply.
  *
  * A key is created with replicas through pl_hsm_key_spec.replicas. Calls on it then fail over by
  * themselves, and pl_hsm_rotate() and pl_admin_change() act on every replica.

@@ -1,5 +1,5 @@
-/* The private key of a person or job, held in a file, an ssh-agent or a PKCS#11 token,
- * or behind a callback. The conventions of private/key.h apply.
+/* The private key of a person or job, held in a file, an ssh-agent or a PKCS#11 token.
+ * The conventions of pleiad/sdk.h apply.
  *
  * A key's name, here and as `client_key` of struct pl_app_config, is one of these:
  *
@@ -17,22 +17,11 @@
 
 struct pl_signing_key;
 
-/* Writes a 64-byte signature and returns true, or returns false if it cannot sign. For a P-256 key
- * `input` is a SHA-256 digest and the signature is r || s; for an Ed25519 key `input` is the
- * message. It may be called from any thread that uses the key, the I/O thread of a pl_hsm included,
- * and must not call into the pl_hsm or pl_app that is calling it. */
-typedef bool pl_sign_callback(void *arg, const void *input, size_t n, uint8_t signature[64]);
-
 /* Opens the key with this name. A key that the process has open already is shared, without a second
  * passphrase or PIN, unless its file has changed. Any thread may use a key. Errors: FILE_*,
  * KEY_FORMAT, IMPORT_PASSPHRASE; SSH_AGENT, SSH_AGENT_KEY; IMPORT_URI, IMPORT_MODULE,
  * IMPORT_OBJECT, IMPORT_PIN. */
 [[nodiscard]] pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path);
-/* Wraps a key that stays elsewhere. `spki` is its P-256 or Ed25519 SubjectPublicKeyInfo in DER
- * (KEY_FORMAT otherwise). A call that needs a signature fails with SIGNATURE, or with a TLS error
- * during a handshake, if the callback fails or signs with another key. */
-[[nodiscard]] pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
-                                         pl_sign_callback *sign, void *arg);
 /* Closes a key; the last user wipes and frees it. NULL is allowed. */
 void pl_signing_key_close(struct pl_signing_key *key);
 /* The SHA-256 of the key's SubjectPublicKeyInfo, 32 bytes: its `spki_sha256` in a policy. */
@@ -67,12 +56,7 @@ enum { PL_PUBLIC_KEY_SPKI_MAX = 128 };
 /* Makes a P-256 key the owner's root key of an app that has none, as `owner_key` of struct
  * pl_app_config does with a file; for a pl_hsm, use pl_hsm_open_as(). The key must
  * outlive the app. Errors: KEY_FORMAT, CALL_ARGUMENT; KEY_NOT_IN_FILE for a key in an agent or a
- * token.
- *
- * From a file, the owner's key at each vault is derived. A callback cannot derive, so its key is
- * the owner's at every vault, which lets vaults tell that they serve the same owner, and it signs
- * twice for each connection. A key that was created one way cannot be administered the other way.
- */
+ * token. The owner's key at each vault is derived from it. */
 [[nodiscard]] pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key);
 
 #endif

@@ -12,7 +12,7 @@
  *     pl_team_check()     by each signer, before pl_approval_sign() or pl_approval_add_passkey()
  *     pl_team_apply()     once pl_team_missing() is 0
  *
- * One thread at a time may use a pl_team. The conventions of private/key.h apply. */
+ * One thread at a time may use a pl_team. The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_TEAM_H
 #define PL_PRIVATE_TEAM_H
 

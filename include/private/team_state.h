@@ -3,7 +3,7 @@
  * No source is trusted, because the rosters prove themselves from the team's id.
  *
  * A *restore file* is such a state, which may also carry a request and the parts of a backup. No
- * function here asks a vault. The conventions of private/key.h apply. */
+ * function here asks a vault. The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_TEAM_STATE_H
 #define PL_PRIVATE_TEAM_STATE_H
 

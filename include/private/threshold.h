@@ -1,4 +1,4 @@
-/* Threshold keys, which are whole in no process. The conventions of private/key.h apply.
+/* Threshold keys, which are whole in no process. The conventions of pleiad/sdk.h apply.
  *
  * pl_hsm_key_spec.threshold creates or imports one, and the calls of private/key.h then use it like
  * any other key. private/repair.h replaces lost members and finishes an interrupted reshare. */

@@ -2,7 +2,7 @@
  *
  * A vault's root is sealed to its build and machine. An *unlockable* vault also keeps it encrypted
  * under a key whose parts its peers and the team's custodians hold. After an update it is locked
- * until a quorum of either has sent their parts. The conventions of private/key.h apply. */
+ * until a quorum of either has sent their parts. The conventions of pleiad/sdk.h apply. */
 #ifndef PL_PRIVATE_UNLOCK_H
 #define PL_PRIVATE_UNLOCK_H
 

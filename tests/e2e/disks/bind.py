@@ -4,7 +4,6 @@
 With "kills" as its argument, it kills bind and unbind before every change that they make to a file."""
 import base64
 import contextlib
-import ctypes
 import fcntl
 import glob
 import json
@@ -623,27 +622,10 @@ def prompts():
 
 
 def replacing():
-    """pl_luks_replace_descriptor, through the shared library."""
-    lib = ctypes.CDLL(os.environ["LIBPLEIAD_SIM"])
-    lib.pl_error_name.restype = ctypes.c_char_p
-
-    def call(name, *args):
-        function = getattr(lib, name)
-        function.restype = ctypes.c_void_p
-        return lib.pl_error_name(ctypes.c_void_p(function(*args))).decode()
-
-    def replace(handle, text):
-        return call("pl_luks_replace_descriptor", handle, 0, text, ctypes.c_size_t(len(text)))
-
-    process, first, second = (ctypes.c_void_p() for _ in range(3))
-    assert call("pl_app_open", ctypes.byref(process), ctypes.create_string_buffer(256)) == "OK"
     copy("disk.img", "replaced.img")
-    for handle in first, second:
-        assert call("pl_luks_new", ctypes.byref(handle), process, b"replaced.img", None) == "OK"
-        assert call("pl_luks_load", handle) == "OK"
     ours, theirs = (luks("descriptor", file).stdout.encode() for file in ("disk.img", "old.img"))
     moved = ours.replace(b"127.0.0.1", b"localhost")
-    results = replace(first, theirs), replace(first, moved), replace(second, ours)
+    results = tuple(run(os.environ["REPLACE_DESCRIPTOR"], "replaced.img", theirs, moved, ours).stdout.split())
     ok(
         results == ("ANCHOR_BOUND", "OK", "LUKS_BUSY")
         and luks("descriptor", "replaced.img").stdout.encode() == moved != ours
@@ -651,9 +633,6 @@ def replacing():
         "a descriptor is replaced, but not with another container's and not from an outdated header",
         results,
     )
-    for handle in first, second:
-        lib.pl_luks_free(handle)
-    lib.pl_app_close(process)
 
 
 def libraries():

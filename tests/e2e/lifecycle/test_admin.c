@@ -1,6 +1,6 @@
-/* The SDK's lifecycle against the two vaults of PLEIAD_HOME, which lifecycle.sh starts. The owner's
- * key is behind a callback. */
+/* The SDK's lifecycle against the two vaults of PLEIAD_HOME, which lifecycle.sh starts. */
 #include "client/hsm/silence.h"
+#include "client/identity/identity.h"
 #include "crypto/crypto.h"
 #include "fixture/pause.h"
 #include "private/approval.h"
@@ -23,37 +23,23 @@ enum { PATIENCE_MS = 60000, TEXT_MAX = 4096 };
     "\"]},\"tcb\":[\"UpToDate\"],\"platforms\":\"any\"}"
 #define TWO_MANAGERS "{\"of\":[\"managers/*\"],\"at_least\":2,\"fresh_for\":\"1h\"}"
 
-/* Stands for a smart card: the library sees only its public key and its signatures. */
-struct card {
+struct person {
     struct pl_priv priv;
     struct pl_pub pub;
-    bool removed;
     struct pl_signing_key *key;
 };
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
-static bool card_sign(void *arg, const void *digest, size_t n, uint8_t signature[64])
+static pl_err person_new(struct person *person, struct pl_crypto *c, uint8_t seed)
 {
-    const struct card *card = arg;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    return !card->removed && n == PL_SHA256_BYTES && pl_crypto_new(&c) == PL_OK &&
-           pl_p256_sign(c, signature, card->priv.raw, digest) == PL_OK;
-}
-
-static pl_err card_new(struct card *card, struct pl_crypto *c, uint8_t seed)
-{
-    uint8_t spki[PL_SPKI_MAX];
-    card->priv.type = PL_PUB_P256;
-    memset(card->priv.raw, seed, sizeof(card->priv.raw));
-    PL_TRY(pl_priv_public(c, &card->pub, &card->priv));
-    const struct pl_bytes der = {spki, pl_pub_to_spki(spki, &card->pub)};
-    return pl_signing_key_wrap(&card->key, der, card_sign, card);
+    person->priv.type = PL_PUB_P256;
+    memset(person->priv.raw, seed, sizeof(person->priv.raw));
+    PL_TRY(pl_priv_public(c, &person->pub, &person->priv));
+    return pl_identity_adopt(&person->key, c, &person->priv, PL_ARR(person->priv.raw));
 }
 
 struct fixture {
     struct pl_crypto *c;
-    struct card owner, ann, passkey;
+    struct person owner, ann, passkey;
     char policy[TEXT_MAX];
     struct pl_hsm *hsm;
     struct pl_admin *admin;
@@ -118,9 +104,9 @@ static pl_err open_hsm(struct fixture *f, const char *client_key)
 static pl_err begin(struct fixture *f, const char *guarded)
 {
     PL_TRY(pl_crypto_new(&f->c));
-    PL_TRY(card_new(&f->owner, f->c, 1));
-    PL_TRY(card_new(&f->ann, f->c, 2));
-    PL_TRY(card_new(&f->passkey, f->c, 3));
+    PL_TRY(person_new(&f->owner, f->c, 1));
+    PL_TRY(person_new(&f->ann, f->c, 2));
+    PL_TRY(person_new(&f->passkey, f->c, 3));
     write_policy(f, guarded);
     return open_hsm(f, NULL);
 }
@@ -197,9 +183,10 @@ static void check_refused_signatures(struct fixture *f)
     CHECK_ERR(tap(f, "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA", "bob's credential"),
               PASSKEY_CHALLENGE);
     CHECK_ERR(tap(f, pl_approval_about(f->approval)->nonce, "eve's credential"), FIDO2_PERSON);
-    f->passkey.priv.raw[0] ^= 1;
+    struct pl_priv *held = (struct pl_priv *)(void *)f->passkey.key->locked.base;
+    held->raw[0] ^= 1; /* it now signs with another key than its public one */
     CHECK_ERR(pl_approval_sign(f->approval, f->passkey.key), SIGNATURE);
-    f->passkey.priv.raw[0] ^= 1;
+    held->raw[0] ^= 1;
     CHECK(pl_approval_about(f->approval)->signatures == 1);
 }
 
@@ -345,16 +332,6 @@ TEST(nobody_approves_a_change_before_its_date)
     /* A use cannot undo a restriction, so its requester's clock may be a little ahead. */
     NEED(CHECK_OK(request_ahead(&f, "export", 55)));
     CHECK_OK(pl_approval_sign(f.approval, f.ann.key));
-}
-
-TEST(an_owner_whose_callback_fails_gets_nothing)
-{
-    struct fixture f PL_CLEANUP(fixture_end) = {0};
-    NEED(CHECK_OK(begin_split(&f, "unplugged")));
-    f.owner.removed = true;
-    CHECK_ERR(pl_admin_read_policy(f.admin), RECOVER_FEW);
-    f.owner.removed = false;
-    CHECK_OK(pl_admin_read_policy(f.admin));
 }
 
 TEST(a_vault_is_trusted_only_under_its_own_id)

@@ -14,8 +14,10 @@ import subprocess
 import threading
 import time
 
+from harness.outside import load
 from harness.upgrades import Constellation, ok, play, refused, unb64u
 
+sdk = load("sdk/python/pleiad")
 c = Constellation()
 SOURCE, TARGET, OTHER, UNAPPROVED = 1, 2, 3, 4
 SEED = bytes(range(101, 133))
@@ -138,40 +140,18 @@ def editing_proxy():
 class Carrier:
     """Sends any request as the owner, through the library."""
 
-    class Config(ctypes.Structure):
-        _fields_ = [("tee", ctypes.c_char_p), ("must_attest", ctypes.c_bool), ("no_tee", ctypes.c_bool),
-                    ("collateral", ctypes.c_char_p), ("root", ctypes.c_void_p), ("roots", ctypes.c_size_t),
-                    ("client_key", ctypes.c_char_p), ("owner_key", ctypes.c_char_p), ("token", ctypes.c_char_p)]
-
-    class Order(ctypes.Structure):
-        _fields_ = [("place", ctypes.c_char_p), ("anchor", ctypes.c_void_p), ("method", ctypes.c_char_p),
-                    ("path", ctypes.c_char_p), ("body", ctypes.c_char_p), ("body_bytes", ctypes.c_size_t),
-                    ("idempotency_key", ctypes.c_char_p), ("if_match", ctypes.c_char_p), ("deadline_ms", ctypes.c_uint)]
-
-    class Answer(ctypes.Structure):
-        _fields_ = [("status", ctypes.c_int), ("body", ctypes.c_char_p), ("n", ctypes.c_size_t)]
-
     def __init__(self):
-        self.lib = ctypes.CDLL(os.environ["LIBPLEIAD"])
-        self.lib.pl_error_name.restype = ctypes.c_char_p
-        self.app, self.anchor, home = ctypes.c_void_p(), ctypes.c_void_p(), c.path("home").encode()
-        config = self.Config(no_tee=True, owner_key=home + b"/owner.pem")
-        assert self.call("pl_hsm_folder_app", ctypes.byref(self.app), ctypes.byref(config), home) == "OK"
-        assert self.call("pl_hsm_folder_anchor", ctypes.byref(self.anchor), self.app, home) == "OK"
-
-    def call(self, name, *args):
-        function = getattr(self.lib, name)
-        function.restype = ctypes.c_void_p
-        return self.lib.pl_error_name(ctypes.c_void_p(function(*args))).decode()
+        ctypes.CDLL(os.environ["LIBPLEIAD"])  # The binding then finds it by its soname.
+        self.client = sdk.Client(c.path("home"), as_owner=True, simulated=True)
 
     def ask(self, number, path, document=None):
         """Returns the response, or the name of the error."""
-        body = json.dumps(document, separators=(",", ":")).encode() if document else b""
-        place = bytes.fromhex(c.id[number]) + c.vault[number]["endpoint"].encode().ljust(256, b"\0")
-        order = self.Order(place, self.anchor, b"POST" if body else b"GET", path.encode(), body, len(body))
-        answer = self.Answer()
-        error = self.call("pl_vault_call", self.app, ctypes.byref(order), ctypes.byref(answer), None)
-        return json.loads(answer.body) if error == "OK" else error
+        body = json.dumps(document, separators=(",", ":")) if document else None
+        try:
+            return self.client.manage("vault.call", vault=f"{c.id[number]}@{c.vault[number]['endpoint']}", path=path,
+                                      method="POST" if body else "GET", body=body)["body"]
+        except sdk.Error as error:
+            return error.code
 
 
 def b64u(data):

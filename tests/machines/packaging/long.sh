@@ -40,7 +40,7 @@ readme() {
 # examples PREFIX: each is linked with both shared libraries, and one with the static library.
 examples() {
     inside "for example in $1/share/pleiad/examples/*.c; do for library in libpleiad libpleiad-sim; do
-            cc -Wall -Werror -DSHOP_VERSION='\"1\"' \$example \$(pkg-config --cflags --libs \$library)
+            cc -Wall -Werror -DSHOP_VERSION='\"1\"' \$example \$(pkg-config --cflags --libs \$library jansson)
             ./a.out 2> /dev/null || [[ \$? == 2 ]]
         done; done
         cc $1/share/pleiad/examples/sign.c \$(pkg-config --cflags --static --libs libpleiad | sed 's/-lpleiad /-l:libpleiad.a /')"
@@ -65,14 +65,6 @@ completes() {
         repeat 300 { zpty -r -t z more && all+=\$more; [[ \$all == *$2* ]] && exit; sleep 0.1 }; exit 1'"
 }
 
-# A program of a release whose library had no symbol versions.
-unversioned_program() {
-    echo 'void pl_library_version(void) {}' > "$root/srv/old.c"
-    printf '%s\n' '#include <pleiad/pleiad.h>' 'int main(void) { return !pl_library_version(); }' > "$root/srv/main.c"
-    inside 'cc -shared -Wl,-soname,libpleiad.so.0 -o old.so /srv/old.c; cc /srv/main.c old.so; rm old.so; ./a.out
-        nm -D /usr/lib/*/libpleiad.so.0' && prints 'pl_library_version@@PLEIAD_0.1' && ! grep . "$work/err"
-}
-
 packages() {
     local all
     build_debs
@@ -81,10 +73,10 @@ packages() {
         gpg{,-agent} openssh-client
     ok "the README's first example runs" readme
     mapfile -t all < <(sed -n 's/^Package: //p' debian/control)
-    ok "all packages install together" run 0 install_debs "$root" "${all[@]}" gcc libc6-dev pkg-config systemd kmod zsh
+    ok "all packages install together" run 0 install_debs "$root" "${all[@]}" gcc libc6-dev libjansson-dev pkg-config \
+        systemd kmod zsh
     ok "the site is installed whole" diff -r build/debs/source/build/site "$root/usr/share/doc/pleiad/html"
     ok "every example compiles against them" examples /usr
-    ok "a program linked without symbol versions runs" unversioned_program
     ok "systemd accepts the units" units_verify /lib/systemd/system /usr
     ok "the users exist" inside 'id pleiad pleiad-{registry,witness,collateral}'
     ok "no service is enabled" test -z "$(find "$root/etc/systemd" -name 'pleiad*')"
@@ -157,7 +149,8 @@ source_install() {
     mapfile -t libraries < <(find "$root/usr/local" -type f -perm -u+x -exec ldd {} + 2> /dev/null |
         grep -o '=> /[^ ]*' | sed 's|.*/|*/x86_64-linux-gnu/|' | sort -u | xargs dpkg-query -S | cut -d: -f1 | sort -u)
     ok "its libraries install" run 0 in_root "$root" bash -c "apt-get -qq update && apt-get -qq install \
-        --no-install-recommends ${libraries[*]} gpg{,-agent} openssh-client gcc libc6-dev pkg-config lib{ssl,sodium,nghttp2}-dev \
+        --no-install-recommends ${libraries[*]} gpg{,-agent} openssh-client gcc libc6-dev pkg-config \
+        lib{ssl,sodium,nghttp2,jansson}-dev \
         systemd kmod procps cryptsetup-bin && ldconfig"
     ok "the README's first example runs without the checkout" readme
     ok "every example compiles against the installation" examples /usr/local
