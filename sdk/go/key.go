@@ -48,7 +48,7 @@ type Call struct {
 	Proof      []byte   // the signature or tag to verify
 	Version    int      // the key version to use; by default the newest
 	Digest     bool     // with ECDSA and RSA, Data is a digest
-	Scheme     string   // such as "pss_sha256", "oaep_sha512" or "bip340"; see libpleiad-key(3)
+	Scheme     string   // such as "pss_sha256", "oaep_sha512" or "bip340"; see pleiad/sdk.h
 	Context    []byte   // data that a blob authenticates but does not contain
 	Path       string   // a BIP-32 derivation path
 	PlainGCM   bool     // use plain AES-GCM instead of a blob

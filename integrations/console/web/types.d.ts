@@ -1,4 +1,4 @@
-// The JSON that the console's server sends. libpleiad-admin(3) and pleiad-drill(1) define most of it.
+// The JSON that the console's server sends. libpleiad-sdk(3) and pleiad-drill(1) define most of it.
 
 type Child = Node | string | number | false | null | undefined | Child[];
 type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';

@@ -54,7 +54,7 @@ class Options:
     Attributes:
         version: The key version to use; by default the newest.
         digest: With ECDSA and RSA, the data is a digest.
-        scheme: Such as 'pss_sha256', 'oaep_sha512' or 'bip340'; see libpleiad-key(3).
+        scheme: Such as 'pss_sha256', 'oaep_sha512' or 'bip340'; see pleiad/sdk.h.
         context: Data that a blob authenticates but does not contain.
         path: A BIP-32 derivation path.
         plain_gcm: Use plain AES-GCM instead of a blob.

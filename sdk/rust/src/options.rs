@@ -150,7 +150,7 @@ builder! {
     Call(operation: Operation)
     paths {}
     optional {
-        /// Such as `pss_sha256`, `oaep_sha512` or `bip340`; see libpleiad-key(3).
+        /// Such as `pss_sha256`, `oaep_sha512` or `bip340`; see pleiad/sdk.h.
         scheme: &'a str,
         /// A BIP-32 derivation path.
         path: &'a str,
