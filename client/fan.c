@@ -102,7 +102,6 @@ static pl_err send_session(struct pl_vc *vc, struct pl_span body)
     const struct pl_request r = {.method = PL_LIT("POST"),
                                  .path = PL_LIT("/v1/session"),
                                  .content_type = PL_LIT("application/json"),
-                                 .features = PL_FEATURES_ALL,
                                  .body = body};
     vc->state = PL_VC_BINDING;
     vc->moved_ms = pl_now_ms();

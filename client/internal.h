@@ -138,11 +138,10 @@ struct pl_report_vault pl_report_row(const struct pl_place *place); /* before an
 size_t pl_answered(const struct pl_report *r); /* the vaults that answered without an error */
 /* A copy, in the place of what is there. */
 PL_CHECKED pl_err pl_answer_keep(struct pl_answer *out, int status, struct pl_span body);
-/* Reads a problem document: returns its error, and copies its request id and detail to `seen`.
- * `features` are those that the response named. */
+/* Reads a problem document: returns its error, and copies its request id and detail to `seen`. */
 struct pl_diagnosis;
 PL_CHECKED pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out,
-                                  struct pl_api_in *in, uint32_t features);
+                                  struct pl_api_in *in);
 /* The SPKI hash of the owner's key at this vault; app->owner is set. */
 PL_CHECKED pl_err pl_owner_sha256_at(uint8_t out[static 32], struct pl_app *app,
                                      const uint8_t vault_id[static 32]);
@@ -265,7 +264,6 @@ struct pl_vc {
     size_t profile;                  /* of the anchor, that it satisfies */
     struct pl_session_profiles want; /* that one; none without an anchor */
     struct pl_vault_self self;
-    uint32_t features;        /* that its last response named */
     unsigned tries, pause_ms; /* before the last connection, for want of room at the vault */
     struct pl_wr body;        /* of a request that may be repeated; wiped */
     char method[8], path[128], idem[33];

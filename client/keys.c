@@ -1,6 +1,5 @@
 /* One question to each vault of a descriptor, or to one vault. */
 #include "attest/entry.h"
-#include "client/hsm/compat/older.h"
 #include "client/ask.h"
 #include "client/hsm/round.h"
 #include "ledger/note.h"
@@ -275,19 +274,6 @@ static pl_err check_health(const struct pl_claims *c, struct pl_span body)
     return PL_OK;
 }
 
-/* An earlier release does not know the query, and may say first that it is not ready. */
-static pl_err ask_status(struct pl_round *r, struct pl_app *app, const struct pl_place *place)
-{
-    struct pl_round plain = *r;
-    const pl_err e = ask_one(r, app, NULL, place);
-    if (!pl_older_lacks(e, PL_NEW_ROUTE) && pl_err_class(e) != PL_C_LOCKED)
-        return e;
-    pl_round_free(r);
-    plain.path = "/v1/status";
-    *r = plain;
-    return ask_one(r, app, NULL, place);
-}
-
 enum shown { EVIDENCE, EVIDENCE_OF_ANY, HEALTH };
 
 static pl_err show(struct pl_app *app, const char *endpoint, enum shown what, unsigned deadline_ms,
@@ -313,7 +299,7 @@ static pl_err show(struct pl_app *app, const char *endpoint, enum shown what, un
     *out_json = NULL;
     PL_REQUIRE(strlen(endpoint) < sizeof(place.endpoint), PLACE_FORM);
     memcpy(place.endpoint, endpoint, strlen(endpoint) + 1);
-    PL_TRY(ask_status(&r, app, &place));
+    PL_TRY(ask_one(&r, app, NULL, &place));
     const struct pl_span status = pl_span(r.answer[0]->bytes, r.answer[0]->n);
     if (health) {
         PL_TRY(check_health(&claims, status));

@@ -308,7 +308,7 @@ static pl_err take_receipt(struct pl_vc *vc, struct pl_api_in *in)
     struct split *s = split_of(vc);
     struct candidate *c = &s->c[index_of(vc)];
     struct pl_api_receipt m;
-    if (s->phase == CARDS || s->phase == LATE_CARDS)
+    if (s->phase == CARDS)
         return pl_first_cards_take(s, c->share, in->body);
     PL_TRY(pl_api_read_receipt(&m, in));
     PL_REQUIRE(memcmp(m.handle, c->handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
@@ -435,10 +435,10 @@ static pl_err after_create(struct split *s)
 {
     if (chosen_failed(s))
         return begin_undo(s);
-    if (!exchanges_cards(s) || !pl_first_cards_come_early(s))
+    if (!exchanges_cards(s))
         return begin_activate(s);
     s->w.fan.refusals = 0;
-    pl_first_cards_begin(s, CARDS);
+    pl_first_cards_begin(s);
     PL_TRY(s->o.anchor->customer ? pl_split_describe(&s->cards.descriptor, s) : PL_OK);
     return after_cards(s);
 }
@@ -446,14 +446,6 @@ static pl_err after_create(struct split *s)
 size_t pl_split_least(const struct pl_split_order *o, size_t n)
 {
     return o->min_vaults && !o->vendors && o->min_vaults < n ? o->min_vaults : n;
-}
-
-static pl_err after_late_cards(struct split *s)
-{
-    phase_deadline(s);
-    if (chosen_failed(s) || !pl_first_cards_ask(s))
-        pl_work_result(&s->w, PL_OK);
-    return PL_OK;
 }
 
 static pl_err commit(struct split *s)
@@ -492,10 +484,6 @@ static pl_err after_activate(struct split *s)
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : commit(s));
     warn_of_provider(s);
-    if (exchanges_cards(s) && !pl_first_cards_come_early(s)) {
-        pl_first_cards_begin(s, LATE_CARDS);
-        return after_late_cards(s);
-    }
     pl_work_result(&s->w, PL_OK);
     return PL_OK;
 }
@@ -518,8 +506,7 @@ static bool step(struct pl_work *w)
                                                         [CREATE] = after_create,
                                                         [ACTIVATE] = after_activate,
                                                         [UNDO] = after_undo,
-                                                        [CARDS] = after_cards,
-                                                        [LATE_CARDS] = after_late_cards};
+                                                        [CARDS] = after_cards};
     struct split *s = (struct split *)(void *)w;
     pl_fan_step(&w->fan);
     if (s->phase == FIND || chosen_settled(s)) {
@@ -772,12 +759,12 @@ pl_err pl_split_finish(struct pl_work *w, struct pl_report *report)
 {
     struct split *s = (struct split *)(void *)w;
     pl_work_result(w, PL_FAIL(NET_CANCELLED));
-    pl_err e = s->phase == LATE_CARDS ? PL_OK : w->result;
+    pl_err e = w->result;
     /* Nothing is prepared anywhere and no descriptor was written: nothing to resume. */
     if (e != PL_OK && s->phase == FIND && s->journal.fd >= 0 && pl_split_forget(&s->files) != PL_OK)
         pl_app_say(w->app, s->files.journal, "could not be removed");
     if (report)
-        *report = s->phase == LATE_CARDS ? s->stored : w->report;
+        *report = w->report;
     w->end(w);
     return e;
 }

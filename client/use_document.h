@@ -25,8 +25,7 @@ PL_CHECKED pl_err pl_target_document_write(struct pl_wr *out, const struct pl_pa
  * against the summary too. APPROVAL_FILE. */
 PL_CHECKED pl_err pl_use_document_read(struct pl_params *out, char note[static PL_USE_NOTE_SIZE],
                                        struct pl_crypto *c, struct pl_span document);
-/* Whether a document that was read into `params` is of a batch and lacks its lines, as those of
- * older clients do. */
+/* Whether a document that was read into `params` is of a batch and lacks its lines. */
 bool pl_use_document_unlisted(const struct pl_params *params, struct pl_span document);
 
 /* Whether only the members of a threshold key accept an approval of this use. */

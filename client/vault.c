@@ -1,7 +1,7 @@
 /* One vault: connect, verify, bind the session, ask. The order is the state's: a request needs
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "api/api.h"
-#include "client/hsm/compat/older.h"
+#include "api/protocol.h"
 #include "client/hsm/pool.h"
 #include "client/vault_list/list.h"
 #include "client/base/behalf.h"
@@ -301,7 +301,6 @@ static pl_err send(struct pl_vc *vc)
         .on_behalf_of = vc->fan->anchor && *pl_on_behalf_of() ? pl_span_str(pl_on_behalf_of())
                                                               : (struct pl_span){0},
         .item = *vc->item ? pl_span_str(vc->item) : (struct pl_span){0},
-        .features = PL_FEATURES_ALL,
         .body = pl_wr_span(&vc->body),
     };
     return pl_link_request(vc->link, &stream, &r, left_ms(vc));
@@ -337,17 +336,8 @@ void pl_vc_ask_with(struct pl_vc *vc, const char *method, const char *path, stru
         lost(vc, e);
 }
 
-static void take_causes(struct pl_diagnosis *out, const struct pl_api_problem *p)
-{
-    out->cause = p->cause;
-    out->approvable = p->approvable;
-    out->culprit_bytes = p->has_culprit ? sizeof(out->culprit) : 0;
-    memcpy(out->culprit, p->culprit, sizeof(out->culprit));
-}
-
 /* What a problem document says; an answer that is none is no answer. */
-pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, struct pl_api_in *in,
-                       uint32_t features)
+pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, struct pl_api_in *in)
 {
     struct pl_api_problem p;
     *out = (struct pl_diagnosis){0};
@@ -355,11 +345,11 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
     if (p.has_request_id)
         pl_b64u(seen->request_id, PL_ARR(p.request_id));
     memcpy(out->request_id, seen->request_id, sizeof(out->request_id));
-    if (pl_features_have(features, PL_FEATURE_CAUSES))
-        take_causes(out, &p);
-    else
-        pl_older_diagnose(out, &p);
-    /* These travel under codes that released clients know. */
+    out->cause = p.cause;
+    out->approvable = p.approvable;
+    out->has_culprit = p.has_culprit;
+    memcpy(out->culprit, p.culprit, sizeof(out->culprit));
+    /* The protocol sends these two as causes of other codes. */
     PL_REQUIRE(out->cause != PL_API_CAUSE_GENERATION_AWAITED, GENERATION_AWAITED);
     PL_REQUIRE(out->cause != PL_API_CAUSE_GENERATION_STALE, GENERATION_STALE);
     snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
@@ -376,7 +366,7 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
 static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)
 {
     struct pl_diagnosis diagnosis; /* a report has no room for it */
-    const pl_err e = pl_problem_read(vc->seen, &diagnosis, in, vc->features);
+    const pl_err e = pl_problem_read(vc->seen, &diagnosis, in);
     vc->fan->app->approvable |= diagnosis.approvable;
     return e;
 }
@@ -413,7 +403,10 @@ static void on_binding(struct pl_vc *vc, const struct pl_response *r, bool good)
 {
     pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
     const bool is_early = pl_err_code(e) == PL_E_WITNESSES_AWAITED; /* it can be asked again */
-    if (e == PL_OK || (vc->fan->inspects && is_early))
+    /* Only these two outcomes lead to a request. A locked vault names no protocol at all. */
+    if ((good || is_early) && !pl_protocol_is_current(r->protocol))
+        pl_vc_fail(vc, PL_FAIL(VAULT_RELEASE));
+    else if (e == PL_OK || (vc->fan->inspects && is_early))
         pl_vc_ready(vc);
     else if (is_early)
         fail_call(vc, e);
@@ -424,7 +417,6 @@ static void on_binding(struct pl_vc *vc, const struct pl_response *r, bool good)
 static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 {
     bool good = r->status >= 200 && r->status < 300;
-    vc->features = r->features;
     if (vc->state == PL_VC_BINDING) {
         on_binding(vc, r, good);
         return;

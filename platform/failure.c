@@ -74,5 +74,5 @@ pl_err pl_warning_publish(const struct pl_warning *w, pl_err e)
 
 bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32])
 {
-    return d->culprit_bytes && memcmp(d->culprit, vault_id, d->culprit_bytes) == 0;
+    return d->has_culprit && memcmp(d->culprit, vault_id, sizeof(d->culprit)) == 0;
 }

@@ -25,9 +25,8 @@ struct pl_diagnosis {
     char request_id[24];     /* of its problem document; "": none */
     enum pl_api_cause cause; /* 0: none */
     bool approvable;         /* approvals alone would allow the request */
-    bool predates_route;     /* the vault's release is older than the request's route */
-    uint8_t culprit[32];     /* the participant of a ceremony whom the vault blames */
-    uint8_t culprit_bytes;   /* how many of those it has named; 0: it blames nobody */
+    bool has_culprit;
+    uint8_t culprit[32]; /* the participant of a ceremony whom the vault blames */
     enum pl_caveat caveat;
 };
 

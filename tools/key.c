@@ -162,8 +162,8 @@ static pl_err report_split(struct tool *t, const struct tool_job *j, enum pl_res
     tool_advise_tracking_split(t, j, tool_text(t, "descriptor"));
     if (tool_flag(t, "unlinkable"))
         tool_note(t, "the secret is unlinkable: after a vault is lost, its maker or an "
-                     "administrator must read and reshare it; a freeze or deletion misses a vault "
-                     "that is down; and Pleiad 0.4.0 cannot use it");
+                     "administrator must read and reshare it, and a freeze or deletion misses a "
+                     "vault that is down");
     if (t->json)
         return tell_split(t, &j->report, how);
     show_split(t);

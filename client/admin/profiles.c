@@ -397,43 +397,6 @@ pl_err pl_admin_plan_drop(struct pl_admin *admin, const char *name_or_id)
 
 /* ---- Retiring -------------------------------------------------------------------------------- */
 
-/* A vault of an older release does not know the name, or denies the request if nobody may change
- * `profiles`. */
-static bool is_too_old(const struct pl_admin *a, size_t i, const char *name)
-{
-    const struct pl_update_seat *s = &a->update.at[i];
-    const pl_err why = a->report.vault[i].why;
-    if (!why || !s->next || !pl_policy_retires_vault_profile(s->was, name))
-        return false;
-    const struct pl_span guards = pl_json_member(pl_policy_text(s->was), "mutability");
-    return pl_err_code(why) == PL_E_POLICY_NAME ||
-           (pl_err_code(why) == PL_E_DENIED && !pl_json_member(guards, "profiles").n);
-}
-
-/* Such a vault takes the same result as a change of policy, which `narrow` allows just the same.
- * Approvals of the retirement would not be valid for that. */
-static pl_err retire_by_update(struct pl_admin *a, const struct pl_admin_options *o,
-                               const char *name)
-{
-    bool skip[PL_VAULTS_MAX] = {false};
-    for (size_t i = 0; i < a->info.vaults; i++) {
-        skip[i] = !is_too_old(a, i, name);
-        if (!skip[i] && o->approvals) {
-            pl_app_say(a->app, "",
-                       "a vault of an older release needs `pleiad policy set` for this");
-            return PL_OK;
-        }
-        if (!skip[i])
-            a->report.vault[i].why = NULL;
-    }
-    const struct pl_ask ask = {.method = "PUT",
-                               .rest = "/policy",
-                               .member = {{.name = "policy"}},
-                               .meant = &a->update,
-                               .passed_over = skip};
-    return send_each(a, ask, o, PL_ADMIN_RETIRED);
-}
-
 static pl_err apply_retire(struct pl_admin *a, const struct pl_admin_options *o)
 {
     const struct pl_span quoted = pl_json_member(pl_wr_span(&a->document), "profile");
@@ -446,7 +409,6 @@ static pl_err apply_retire(struct pl_admin *a, const struct pl_admin_options *o)
             settle(a, i, PL_ADMIN_ABSENT);
     }
     PL_TRY(send_retire(a, o, quoted, skip));
-    PL_TRY(retire_by_update(a, o, name));
     for (size_t i = 0; i < a->info.vaults; i++)
         a->update.at[i].changed = a->view[i].outcome == PL_ADMIN_RETIRED;
     return PL_OK;

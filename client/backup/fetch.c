@@ -4,11 +4,8 @@
  *  2. All vaults add what has changed since, as of the moment at which they are asked.
  *  3. They add newer key material, because the newest record of one vault may need copies that
  *     another had not yet received.
- *  4. The inventory judges what was saved. If an item has a new gap, steps 2 to 4 are repeated.
- *
- * A vault of release 0.2.0 can only do the first step, so its backups have no index. */
+ *  4. The inventory judges what was saved. If an item has a new gap, steps 2 to 4 are repeated. */
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/inventory/saved.h"
 #include "client/backup/backup.h"
 #include "private/progress.h"
@@ -34,7 +31,7 @@ struct source {
     uint64_t log_size, keys_from, records_from;
     uint64_t material_from; /* keys_from in a pass for KEYS, which skips other changes */
     int64_t spare;          /* batches */
-    bool older, described, ended;
+    bool described, ended;
 };
 
 struct fetching {
@@ -67,16 +64,16 @@ static pl_err set_request(struct fetching *f, size_t i)
 {
     struct source *s = &f->source[i];
     const struct pl_span after = pl_wr_span(&f->d->file[i].header);
-    struct pl_api_backup_request m = {
-        .has_after = after.n > 0,
-        .after = after,
-        .has_keys_from = f->pass == CHANGES || f->pass == KEYS,
-        .keys_from = f->pass == KEYS ? s->material_from : s->keys_from,
-        .has_manifest = after.n == 0,
-        .has_open = !s->older && f->pass != LAST,
-        .open = true,
-        .has_records_from = !s->older && after.n > 0 && f->pass <= CHANGES,
-        .records_from = s->records_from};
+    struct pl_api_backup_request m = {.has_after = after.n > 0,
+                                      .after = after,
+                                      .has_keys_from = f->pass == CHANGES || f->pass == KEYS,
+                                      .keys_from =
+                                          f->pass == KEYS ? s->material_from : s->keys_from,
+                                      .has_manifest = after.n == 0,
+                                      .has_open = f->pass != LAST,
+                                      .open = true,
+                                      .has_records_from = after.n > 0 && f->pass <= CHANGES,
+                                      .records_from = s->records_from};
     memcpy(m.manifest, f->d->manifest, sizeof(m.manifest));
     pl_wr_free(&s->request);
     s->request = pl_wr_heap(REQUEST_BYTES);
@@ -152,7 +149,7 @@ static pl_err take_batch(bool *out_more, struct fetching *f, size_t i, struct pl
     s->material_from = m.keys_from;
     s->keys_from = f->pass == CHANGES ? m.keys_from : s->keys_from;
     s->records_from = m.has_records_from ? m.records_from : s->records_from;
-    *out_more = !s->ended && (m.more || s->older);
+    *out_more = !s->ended && m.more;
     return PL_OK;
 }
 
@@ -160,11 +157,6 @@ static pl_err take_answer(bool *out_more, struct fetching *f, size_t i,
                           const struct pl_hsm_result *a)
 {
     struct source *s = &f->source[i];
-    if (pl_older_lacks(a->error, PL_NEW_MEMBER) && !s->older && !f->d->file[i].header.n) {
-        *out_more = s->older = true;
-        stop_judging(f);
-        return set_request(f, i);
-    }
     PL_TRY(pl_result_check(a));
     PL_TRY(take_batch(out_more, f, i, pl_result_span(a)));
     if (*out_more && s->spare <= 0)

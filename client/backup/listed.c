@@ -455,10 +455,6 @@ static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
     if (!*l->choice.path && !has_begun)
         return explain_missing(l);
     memcpy(out->path, l->choice.path, sizeof(out->path));
-    if (l->vaults->older && !l->order->names && !has_begun) {
-        out->next = PL_LISTED_WHOLE;
-        return PL_OK;
-    }
     if (*l->choice.path) {
         PL_TRY(open_source(l));
         PL_TRY(keep_later_holds(l));
@@ -479,10 +475,8 @@ static pl_err take_steps(struct pl_listed_outcome *out, struct listing *l)
 static pl_err find_whole(struct pl_listed_outcome *out, const struct listing *l)
 {
     const struct pl_listed_vaults *all = l->vaults;
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = all->replica,
-                                                   .vaults = all->answered | all->older,
-                                                   .method = "GET",
-                                                   .path = "/v1/restore"};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {
+        .replica = all->replica, .vaults = all->answered, .method = "GET", .path = "/v1/restore"};
     if (r.vaults)
         PL_TRY(pl_round_run(&r, l->hsm));
     PL_EACH_IN_SET(i, r.vaults) {

@@ -20,7 +20,7 @@ struct pl_listed_vaults {
     struct pl_hsm *hsm;
     const struct pl_roster *roster;
     struct pl_replica *replica;
-    uint64_t answered, older; /* the latter take only whole backups */
+    uint64_t answered;
     struct pl_listed_vault {
         struct pl_api_listed_status m;
         struct pl_parsed memory;

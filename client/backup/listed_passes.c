@@ -1,6 +1,5 @@
 /* The requests of a listed restore: see listed.h. */
 #include "client/backup/listed.h"
-#include "client/hsm/compat/older.h"
 #include "client/hsm/round.h"
 #include "client/vault_list/team.h"
 
@@ -51,8 +50,6 @@ pl_err pl_listed_ask(struct pl_listed_vaults **out, struct pl_hsm *hsm)
         struct pl_listed_vault *v = &all->at[i];
         v->answer = r.answer[i];
         r.answer[i] = NULL;
-        if (pl_older_lacks(pl_result_check(v->answer), PL_NEW_ROUTE))
-            all->older |= UINT64_C(1) << i;
         if (v->answer->error != PL_OK)
             continue;
         PL_REQUIRE(pl_parse_answer(&v->memory, PL_API_listed_status, &v->m, v->answer) == PL_OK,
@@ -67,9 +64,9 @@ pl_err pl_listed_require(const struct pl_listed_vaults *all, uint64_t vaults)
 {
     PL_EACH_IN_SET(i, vaults & ~all->answered)
         return pl_hsm_explain(
-            all->at[i].answer->error, "the vault at %s %s", all->replica[i].place.endpoint,
-            all->older >> i & 1 ? "is too old to restore single items; update it first"
-                                : "must take part; start or replace it, or give --force");
+            all->at[i].answer->error,
+            "the vault at %s must take part; start or replace it, or give --force",
+            all->replica[i].place.endpoint);
     return PL_OK;
 }
 

@@ -1,6 +1,5 @@
 /* Rehearsing a backup: each page goes from the disk to the vault that made it. */
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/backup/backup.h"
 
 #include <stdlib.h>
@@ -87,8 +86,6 @@ static void conclude(struct rehearsing *r, size_t i, pl_err e)
 
 static pl_err explain_refusal(const struct sender *s, const struct pl_hsm_result *a)
 {
-    if (pl_older_lacks(a->error, PL_NEW_ROUTE))
-        return pl_hsm_explain(a->error, "this vault's release cannot rehearse; update it");
     if (pl_err_class(a->error) == PL_C_CORRUPT)
         return pl_hsm_explain(a->error, "%s, line %zu: the vault cannot open it", s->file.path,
                               s->file.lines);

@@ -3,7 +3,6 @@
 #include "client/hsm/round.h"
 #include "client/holds/numbered.h"
 #include "client/hsm/silence.h"
-#include "client/hsm/compat/older.h"
 #include "client/store/stored.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
@@ -227,7 +226,7 @@ static void on_rehearsed(void *arg, const struct pl_backup_event *event)
     struct taking *t = arg;
     const struct pl_roster *roster = t->d.roster;
     const size_t i = (size_t)(pl_roster_vault(roster, event->vault_id) - roster->m.vaults.v);
-    if (!event->error || (pl_older_lacks(event->error, PL_NEW_ROUTE) && !t->d.index.vaults))
+    if (!event->error)
         return;
     snprintf(t->unrehearsed, sizeof(t->unrehearsed), "the vault at %.80s: %.120s [%s]",
              t->d.vault[i].place.endpoint,
@@ -278,7 +277,7 @@ static pl_err check(struct taking *t)
 
 /* ---- Receipts -------------------------------------------------------------------------------- */
 
-/* The backup is valid whatever happens here. Vaults of release 0.2.0 take no receipts. */
+/* The backup is valid whatever happens here. */
 static void send_receipts(struct pl_backup_draft *d, enum pl_api_replaced_fault replaced)
 {
     const size_t n = d->roster->m.vaults.n;
@@ -294,11 +293,9 @@ static void send_receipts(struct pl_backup_draft *d, enum pl_api_replaced_fault 
                                                    .repeatable = true};
     pl_err e = PL_OK;
     for (size_t i = 0; e == PL_OK && i < n; i++) {
-        const bool takes_fault =
-            pl_vault_has_feature(d->hsm, &d->vault[i].place, PL_FEATURE_REPLACED_FAULT);
         const struct pl_api_backup_receipt m = {.header = pl_wr_span(&d->file[i].header),
                                                 .parts = pl_wr_span(&d->file[i].parts),
-                                                .has_replaced = replaced && takes_fault,
+                                                .has_replaced = replaced != 0,
                                                 .replaced = replaced};
         body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
         e = pl_api_write_backup_receipt(&body[i], &m);
@@ -308,7 +305,7 @@ static void send_receipts(struct pl_backup_draft *d, enum pl_api_replaced_fault 
         e = pl_round_run(&r, d->hsm);
     for (size_t i = 0; i < n; i++) {
         const pl_err outcome = e == PL_OK ? r.answer[i]->error : e;
-        if (outcome != PL_OK && !pl_older_lacks(outcome, PL_NEW_ROUTE))
+        if (outcome != PL_OK)
             d->file[i].event.receipt_error = outcome;
         pl_wr_free(&body[i]);
     }

@@ -7,7 +7,6 @@
  *     "pleiad-log-positions-1\n", and for some vaults: 32 the vault's id, u64 an index in its log
  */
 #include "client/backup/replaced.h"
-#include "client/hsm/compat/older.h"
 #include "client/hsm/round.h"
 #include "client/records/guarded/internal.h"
 #include "vault/map.h"
@@ -267,7 +266,7 @@ static pl_err take_page(struct collection *c, struct log_reader *log, const stru
     return PL_OK;
 }
 
-/* Vaults of release 0.5.0 lack the route, and only administrators and maintainers may use it. */
+/* Only administrators and maintainers may use the route. */
 static bool answered(struct pl_round *r, size_t i)
 {
     struct collection *c = r->user;
@@ -275,7 +274,7 @@ static bool answered(struct pl_round *r, size_t i)
     const pl_err refusal = r->answer[i]->error;
     pl_hsm_enter();
     pl_err e = take_page(c, log, r->answer[i]);
-    if (pl_older_lacks(refusal, PL_NEW_ROUTE) || pl_err_code(refusal) == PL_E_DENIED ||
+    if (pl_err_code(refusal) == PL_E_DENIED ||
         (e == PL_OK && log->has_position && log->position >= log->end)) {
         c->done |= UINT64_C(1) << i;
         return false;

@@ -20,7 +20,6 @@ struct pl_hsm_result {
     bool fresh;                    /* see pl_hsm_result_is_fresh() */
     char lagging[9];               /* see pl_rotation_lagging() */
     int status;                    /* HTTP, of an answer in a round; 0: there was no response */
-    uint32_t features;             /* that the vault named in that response; see api/feature.h */
     struct pl_diagnosis diagnosis; /* of an error */
     struct pl_hsm_result **item;
     size_t items;

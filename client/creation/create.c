@@ -649,12 +649,9 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     if (pl_acting_now()) {
         PL_TRY(pl_hsm_choose_custody(&recorded, &why_whole, hsm, PL_SOURCE_GENERATED));
         const bool had_file = pl_file_there(recorded.descriptor);
-        const pl_err e = generate_or_share(out, hsm, &recorded);
-        if (e == PL_OK) {
-            (*out)->why_whole = why_whole;
-            return check_custody(out, &s, &recorded, had_file);
-        }
-        PL_TRY(as.outdated ? PL_OK : e);
+        PL_TRY(generate_or_share(out, hsm, &recorded));
+        (*out)->why_whole = why_whole;
+        return check_custody(out, &s, &recorded, had_file);
     }
     PL_TRY(pl_hsm_choose_custody(&s, &why_whole, hsm, PL_SOURCE_GENERATED));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)

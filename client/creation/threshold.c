@@ -1,7 +1,6 @@
 /* A new threshold key. Its members keep it prepared until the descriptor is written, so an
  * interrupted ceremony leaves nothing that lasts. */
 #include "client/change.h"
-#include "client/hsm/compat/older.h"
 #include "client/custody/threshold.h"
 #include "client/hsm/verdict.h"
 #include "client/creation/create.h"
@@ -20,7 +19,6 @@ struct creation {
     struct pl_placement placement[PL_MEMBERS_MAX];
     struct pl_span vacancy[PL_VAULTS_MAX];
     size_t vacancies;
-    bool outdated; /* some vault knows neither vacancies nor a stored rule on vendors */
     struct pl_policy *policy;
     struct pl_ceremony ceremony;
     struct pl_sync *record;        /* NULL unless this creation pulls it */
@@ -69,7 +67,7 @@ static pl_err choose(struct pl_choice *out, struct creation *c, const struct pl_
             c->vacancy[unable++] = PL_ARR(c->candidate[i].vault_id);
         }
     }
-    size_t most = spec->members || c->outdated
+    size_t most = spec->members
                       ? 0
                       : pl_threshold_vacancies_max((unsigned)spec->threshold, (unsigned)members);
     most = most < unable ? most : unable;
@@ -115,7 +113,7 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
               .type = spec->type,
               .has_vacancies = c->vacancies > 0,
               .vacancies = {c->vacancy, c->vacancies},
-              .has_vendors = spec->vendors > 1 && !c->outdated,
+              .has_vendors = spec->vendors > 1,
               .vendors = spec->vendors},
         .parties = choice.n,
         .imported = imported,
@@ -133,13 +131,7 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
     memcpy(ceremony->m.commitment, c->placement[0].commitment, sizeof(ceremony->m.commitment));
     ceremony->kv = pl_kv_is_key_name(spec->name);
     PL_TRY(describe_policy(c));
-    const pl_err e = pl_ceremony_run(ceremony);
-    if (pl_err_code(e) != PL_E_THRESHOLD_TYPE)
-        return e;
-    return pl_hsm_explain(e,
-                          "%s runs a release without threshold %s keys; update the vaults, or "
-                          "create a whole key",
-                          pl_hsm_detail(), spec->type);
+    return pl_ceremony_run(ceremony);
 }
 
 /* Whether other terms may succeed after this failure. Each vault is given up at most once. */
@@ -148,10 +140,6 @@ static bool learn_from(struct creation *c, pl_err e)
     const struct pl_ceremony *failed = &c->ceremony;
     if (!failed->relay || failed->culprit >= failed->parties || failed->accused)
         return false;
-    if (pl_older_lacks(e, PL_NEW_MEMBER) && (failed->m.has_vacancies || failed->m.has_vendors)) {
-        c->outdated = true;
-        return true;
-    }
     /* A vault denies a key that it no longer has, as after its clock has jumped ahead. */
     const bool has_lost_key = failed->opened && pl_err_code(e) == PL_E_DENIED;
     if (pl_has_declined(pl_standing_of(e)) && !pl_refuses_all_keys(e) && !has_lost_key)
@@ -167,7 +155,7 @@ static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_
     struct pl_failure last = {0};
     pl_err e = generate(c, spec, imported);
     while (e != PL_OK && learn_from(c, e)) {
-        last.error = pl_older_lacks(e, PL_NEW_MEMBER) ? NULL : e;
+        last.error = e;
         snprintf(last.detail, sizeof(last.detail), "%s", pl_hsm_detail());
         forget_attempt(c);
         e = generate(c, spec, imported);

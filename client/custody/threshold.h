@@ -68,7 +68,6 @@ struct pl_members_view {
     struct pl_wr text;
     struct pl_membership m;
     uint8_t digest[32];
-    bool outdated; /* some vault is too old for derived versions and for membership format 2 */
     /* The copy that has each member's share, or NULL. Valid until the plan changes. */
     struct pl_copy *copy[PL_MEMBERS_MAX];
 };
@@ -88,7 +87,7 @@ PL_CHECKED pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_cust
 /* Completes those terms once they have their parties: they drop the oldest epochs if the key has no
  * room otherwise, and tell new members which epochs are long retired. The vaults decide whether an
  * epoch may be dropped. THRESHOLD_VERSIONS if a party's release cannot do that. */
-PL_CHECKED pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custody *c,
+PL_CHECKED pl_err pl_members_make_room(struct pl_ceremony *ceremony,
                                        const struct pl_members_view *v);
 /* The newest version that this copy's vault has described; 0 for NULL. */
 uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy);

@@ -1,7 +1,6 @@
 /* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
  * them, since a command may have been interrupted after they changed. */
 #include "client/custody/threshold.h"
-#include "client/hsm/compat/older.h"
 #include "threshold/dkg.h"
 
 #include <stdlib.h>
@@ -65,7 +64,6 @@ struct states {
     struct pl_parsed parsed[PL_VAULTS_MAX];
     struct pl_round round;
     size_t n;
-    bool outdated; /* some vault knows no epochs */
 };
 
 static void states_free(struct states **s)
@@ -86,22 +84,13 @@ static pl_err ask_states(struct states **out, const struct pl_custody *c)
             s->replica[s->n] = pl_location_of(c, copy)->replica;
             s->copy[s->n++] = copy;
         }
-    const struct pl_round request = {.replica = s->replica,
-                                     .vaults = pl_first_vaults(s->n),
-                                     .method = "GET",
-                                     .path = "/ceremony?epochs",
-                                     .deadline_ms = pl_round_ms(c->run->hsm, c->order.deadline_ms),
-                                     .as = PL_AS_OWNER};
-    s->round = request;
+    s->round = (struct pl_round){.replica = s->replica,
+                                 .vaults = pl_first_vaults(s->n),
+                                 .method = "GET",
+                                 .path = "/ceremony?epochs",
+                                 .deadline_ms = pl_round_ms(c->run->hsm, c->order.deadline_ms),
+                                 .as = PL_AS_OWNER};
     PL_TRY(pl_round_run(&s->round, c->run->hsm));
-    for (size_t i = 0; i < s->n; i++)
-        s->outdated |= pl_older_lacks(s->round.answer[i]->error, PL_NEW_QUERY);
-    if (s->outdated) {
-        pl_round_free(&s->round);
-        s->round = request;
-        s->round.path = "/ceremony";
-        PL_TRY(pl_round_run(&s->round, c->run->hsm));
-    }
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_hsm_result *r = s->round.answer[i];
         if (r->error == PL_OK)
@@ -156,7 +145,6 @@ pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
         PL_TRY(pl_wr_end(&out->text));
         PL_TRY(pl_membership_read(&out->m, pl_wr_span(&out->text)));
         PL_REQUIRE(out->m.body.n > 0, VAULT_ANSWER);
-        out->outdated = s->outdated;
         find_copies(out, c);
         return PL_OK;
     }
@@ -337,21 +325,7 @@ pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
     return pl_name_commitment(c->crypto, out->m.commitment, c->stored.d.m.key_id);
 }
 
-/* A party whose vault cannot drop epochs; NULL if there is none. */
-static const struct pl_copy *find_older_party(const struct pl_ceremony *ceremony,
-                                              const struct pl_custody *c)
-{
-    for (size_t i = 0; i < ceremony->parties; i++)
-        PL_EACH_COPY(copy, &c->plan)
-            if (memcmp(copy->vault_id, ceremony->party[i].place.vault_id, PL_ID_BYTES) == 0 &&
-                !pl_features_have(pl_location_of(c, copy)->seen.features,
-                                  PL_FEATURE_DROPPED_EPOCHS))
-                return copy;
-    return NULL;
-}
-
-pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custody *c,
-                            const struct pl_members_view *v)
+pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_members_view *v)
 {
     struct pl_api_terms *m = &ceremony->m;
     const bool rotates = m->kind == PL_API_CEREMONY_ROTATE;
@@ -363,13 +337,7 @@ pl_err pl_members_make_room(struct pl_ceremony *ceremony, const struct pl_custod
     }
     const uint32_t oldest =
         pl_threshold_oldest_with_room(&v->m, (unsigned)m->threshold, n, rotates);
-    const struct pl_copy *older = find_older_party(ceremony, c);
     PL_REQUIRE(oldest != UINT32_MAX, THRESHOLD_VERSIONS);
-    if (older && (oldest || pl_membership_oldest(&v->m) > 1))
-        return pl_hsm_explain(PL_FAIL(THRESHOLD_VERSIONS),
-                              "the key must drop old versions or has done so, which the release of "
-                              "vault %s does not support; update the vaults",
-                              pl_short_id_of(older->vault_id).text);
     if (oldest && !keeps_a_dealer)
         return pl_hsm_explain(PL_FAIL(THRESHOLD_VERSIONS),
                               "the key must drop old versions, which needs a member that stays; "

@@ -324,12 +324,12 @@ static void list_dates(struct reshare *r)
     m->dates = pl_span(r->dates, m->latest * sizeof(*r->dates));
 }
 
-/* The rule stays unless the order names another. Older vaults cannot store one. */
+/* The rule stays unless the order names another. */
 static void set_vendors(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
     m->vendors = r->o.vendors ? r->o.vendors : r->view.m.vendors;
-    m->has_vendors = r->view.m.vendors || (m->vendors > 1 && !r->view.outdated);
+    m->has_vendors = r->view.m.vendors || m->vendors > 1;
     m->has_latest |= m->has_vendors;
 }
 
@@ -510,29 +510,6 @@ static pl_err name_lagging_dealers(struct reshare *r)
                           current);
 }
 
-static pl_err require_feature(const struct reshare *r, enum pl_feature feature, const char *what)
-{
-    for (size_t i = 0; i < r->ceremony.parties; i++) {
-        const struct pl_copy *copy = copy_at(r->c, r->ceremony.party[i].place.vault_id);
-        if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, feature))
-            return pl_hsm_explain(
-                PL_FAIL(STATE), "vault %s runs a release that cannot reshare %s; update the vaults",
-                pl_short_id_of(copy->vault_id).text, what);
-    }
-    return PL_OK;
-}
-
-/* Every party reads the whole terms. */
-static pl_err check_features(const struct reshare *r)
-{
-    for (size_t i = 0; i < r->ceremony.parties; i++)
-        if (r->ceremony.party[i].lags)
-            PL_TRY(require_feature(r, PL_FEATURE_DEALER_POLICY,
-                                   "a key while a member lacks its policy"));
-    return r->ceremony.m.frozen ? require_feature(r, PL_FEATURE_FROZEN_TERMS, "a frozen key")
-                                : PL_OK;
-}
-
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
 {
     const struct pl_copy *copy = r->next[number - 1];
@@ -573,8 +550,7 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
-    PL_TRY(pl_members_make_room(&r->ceremony, r->c, &r->view));
-    return check_features(r);
+    return pl_members_make_room(&r->ceremony, &r->view);
 }
 
 /* ---- Resharing ------------------------------------------------------------------------------ */
@@ -702,7 +678,7 @@ static bool satisfies_order(const struct reshare *r)
     size_t added = 0;
     bool good = (!r->o.threshold || r->o.threshold == m->k) &&
                 (!r->o.members || r->o.members == m->n) && !r->c->plan.resharing;
-    good &= !r->o.vendors || r->view.outdated || r->o.vendors == (m->vendors ? m->vendors : 1);
+    good &= !r->o.vendors || r->o.vendors == (m->vendors ? m->vendors : 1);
     for (unsigned i = 1; i <= m->n; i++) {
         good &= !is_named(pl_membership_id(m, i), r->o.replace, r->o.replaced) &&
                 pl_run_find(r->c->run, pl_membership_id(m, i)) < r->c->run->places;

@@ -95,8 +95,6 @@ static const char *why_fresh(const struct rotation *r, bool asked)
         return "a rotation of this type of key";
     if (!pl_membership_derives(m, m->epochs))
         return "the first rotation after an import";
-    if (r->view.outdated)
-        return "until the vaults are updated, a rotation";
     if (r->c->plan.version > pl_plan_usable_version(&r->c->plan))
         return "the first rotation after a version was lost";
     return m->reshared ? "the first rotation after a reshare or repair" : NULL;
@@ -119,10 +117,10 @@ static pl_err begin_epoch(struct pl_rotated *out, struct rotation *r)
     struct pl_api_terms *m = &r->ceremony.m;
     PL_TRY(pl_members_begin(&r->ceremony, c, &r->view, PL_API_CEREMONY_ROTATE));
     /* The numbers of lost versions are not used again. */
-    m->has_first = c->plan.version > m->latest && !r->view.outdated;
+    m->has_first = c->plan.version > m->latest;
     m->first = (m->has_first ? c->plan.version : m->latest) + 1;
     /* Format 1 cannot record that a rotation has followed the last reshare. */
-    m->has_latest |= m->has_first || (r->view.m.reshared && !r->view.outdated);
+    m->has_latest |= m->has_first || r->view.m.reshared;
     PL_REQUIRE(m->first <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
     r->ceremony.parties = r->view.m.n;
     for (unsigned i = 1; i <= r->view.m.n; i++)
@@ -130,7 +128,7 @@ static pl_err begin_epoch(struct pl_rotated *out, struct rotation *r)
             (struct pl_party){.place = pl_location_of(c, r->view.copy[i - 1])->replica.place,
                               .member = i,
                               .dealer = i};
-    PL_TRY(pl_members_make_room(&r->ceremony, c, &r->view));
+    PL_TRY(pl_members_make_room(&r->ceremony, &r->view));
     out->begun = out->version = (uint32_t)m->first;
     return pl_ceremony_run(&r->ceremony);
 }
@@ -259,7 +257,7 @@ pl_err pl_members_rotation_params(struct pl_params *out, struct pl_hsm_key *key,
     PL_TRY(pl_members_read(&r->view, &c));
     /* Members that lag spend an approval on catching up, which has no parameters. */
     const uint32_t due = due_version(r, true);
-    if (r->view.outdated || !why_fresh(r, fresh) || count_with(r, due) < count_with(r, 1))
+    if (!why_fresh(r, fresh) || count_with(r, due) < count_with(r, 1))
         return PL_OK;
     const uint32_t oldest = pl_threshold_oldest_with_room(&r->view.m, r->view.m.k, r->view.m.n, 1);
     PL_REQUIRE(oldest != UINT32_MAX, THRESHOLD_VERSIONS);

@@ -2,7 +2,6 @@
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
 #include "client/custody/parcels.h"
-#include "client/hsm/compat/older.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -209,13 +208,8 @@ static void declare(struct pl_api_transfer *m, struct declaration *d, const stru
     m->has_replaces = m->replaces.n > 0;
 }
 
-static bool knows_shown(const struct pl_custody *c, const struct pl_copy *copy)
-{
-    return pl_features_have(pl_location_of(c, copy)->seen.features, PL_FEATURE_SHOWN);
-}
-
 /* Only the quorum declares a vault of the roster gone, unless that vault says its copy is frozen.
- * If either vault lacks the feature, the source judges the declaration by the caller alone. */
+ */
 static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
                           const struct pl_custody *c, const struct pl_copy *source,
                           const struct pl_copy *copy)
@@ -225,8 +219,6 @@ static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
     struct pl_api_identity identity;
     struct pl_api_key key;
     char query[sizeof("?frozen=") + PL_B64U_LEN(sizeof(key.challenge))] = "?frozen=";
-    if (!knows_shown(c, source) || !knows_shown(c, copy))
-        return PL_OK;
     PL_TRY(ask(&d->challenge, c, &pl_location_of(c, source)->replica, "?frozen",
                (struct pl_span){0}, false));
     PL_TRY(pl_parse(&d->challenge.parsed, PL_API_key, &key, pl_result_span(d->challenge.result)));
@@ -295,9 +287,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     if (!c->plan.moves)
         declare(&m, &d, &c->plan);
     const pl_err e = send_request(out, c, source, &m);
-    if (pl_older_lacks(e, PL_NEW_MEMBER) && !c->plan.moves)
-        m.has_holders = m.has_replaces = false; /* the source is of a release that keeps no count */
-    else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
+    if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
         m.has_replaces = false; /* the roster still lists that vault */
     else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && !c->plan.moves)
         PL_TRY(declare_outdated(&m, &d, c, source));
@@ -308,12 +298,12 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
 
 static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
                              const struct pl_custody *c, struct pl_copy *source,
-                             struct pl_copy *target, const char *path)
+                             struct pl_copy *target)
 {
     struct reply offer PL_CLEANUP(reply_free) = {0};
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
     *out_blamed = target;
-    PL_TRY(ask(&offer, c, &vault, path, (struct pl_span){0}, false));
+    PL_TRY(ask(&offer, c, &vault, "/v1/import-key?hybrid", (struct pl_span){0}, false));
     const pl_err e = seal(out, c, source, target, pl_result_span(offer.result));
     const enum pl_code code = pl_err_code(e);
     if (code != PL_E_TRANSFER_PROFILE && code != PL_E_TRANSFER_TARGET &&
@@ -335,18 +325,13 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     struct reply sealed PL_CLEANUP(reply_free) = {0};
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
-    pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
+    pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target);
     /* The administrators have changed since the target made its offer. */
     struct pl_retry retry =
         pl_retry_within(PL_GENERATION_TRIES * PL_GENERATION_MS, PL_GENERATION_MS);
     while (pl_err_code(e) == PL_E_GENERATION_STALE && *out_blamed == source &&
            pl_retry_pause(&retry))
-        e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
-    /* A target of an earlier release does not know the query, and such a source cannot read the
-     * offer. Either says so over its attested channel. */
-    if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_LENGTH) ||
-        pl_older_lacks(e, PL_NEW_MEMBER))
-        e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
+        e = offer_and_seal(&sealed, out_blamed, c, source, target);
     PL_TRY(e);
     PL_TRY(pl_parcel_delivery(&body, pl_result_span(sealed.result), (struct pl_span){0}));
     e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);

@@ -101,7 +101,7 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
 {
     struct pl_channels *all = c->channel->all;
     struct pl_report_vault seen = {0};
-    seen.why = pl_problem_read(&seen, &x->diagnosis, in, r->features);
+    seen.why = pl_problem_read(&seen, &x->diagnosis, in);
     const enum pl_code code = pl_err_code(seen.why);
     const bool expired = code == PL_E_SESSION_EXPIRED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
@@ -135,10 +135,8 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     struct pl_exchange *x = take_stream(c, id);
     c->heard_ms = pl_now_ms();
     c->suspected = false;
-    if (r) {
+    if (r)
         pl_silence_end(c->channel->silence);
-        c->channel->silence->features = r->features;
-    }
     if (!x)
         return;
     if (!r) {
@@ -151,7 +149,6 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     }
     struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
     x->status = r->status;
-    x->features = r->features;
     const bool good = r->status >= 200 && r->status < 300;
     const pl_err verdict = good && x->judge ? x->judge(x, &in) : PL_OK;
     if (!good) {
@@ -413,7 +410,6 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
                              : (struct pl_span){0},
         .on_behalf_of = header_of(x->on_behalf_of),
         .item = x->whole_item ? PL_LIT(PL_ITEM_WHOLE) : (struct pl_span){0},
-        .features = PL_FEATURES_ALL,
         .body = x->body,
     };
     PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,

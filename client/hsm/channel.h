@@ -22,7 +22,6 @@ enum { KEPT_RESPONSES = 3 };
 struct kept_response {
     const char *path; /* NULL: the entry is free */
     int64_t asked_ms;
-    uint32_t features;
     struct pl_wr body;
 };
 

@@ -108,7 +108,6 @@ struct pl_exchange {
     bool diverted;             /* `at` is not the preferred replica, although that is up */
     int64_t sent_ms;
     int status;                    /* of the last response; 0: none */
-    uint32_t features;             /* that it named */
     struct pl_diagnosis diagnosis; /* of the failure, when `done` is called */
     _Atomic bool cancelled;
     struct pl_pub signer; /* the attestation key of the vault that it was sent to */

@@ -58,10 +58,8 @@ struct pl_hsm_result *pl_exchange_result(const struct pl_exchange *x, pl_err e,
 {
     struct pl_hsm_result *r =
         e == PL_OK ? pl_result_new(in->body, 0) : pl_result_diagnosed(e, detail, x->diagnosis);
-    if (pl_err_code(r->error) != PL_E_NO_MEMORY) { /* that result is shared */
+    if (pl_err_code(r->error) != PL_E_NO_MEMORY) /* that result is shared */
         r->status = x->status;
-        r->features = x->features;
-    }
     return r;
 }
 

@@ -22,7 +22,7 @@ void pl_reuse_keep(struct connection *c, const struct pl_exchange *x, struct pl_
     if (!k)
         return;
     pl_wr_free(&k->body);
-    *k = (struct kept_response){x->path, x->sent_ms, x->features, pl_wr_heap(BODY_BYTES)};
+    *k = (struct kept_response){x->path, x->sent_ms, pl_wr_heap(BODY_BYTES)};
     pl_wr_bytes(&k->body, body);
 }
 
@@ -34,7 +34,6 @@ bool pl_reuse_answers(struct connection *c, struct pl_exchange *x, int64_t now_m
         all->hsm->changed_ms >= k->asked_ms || all->hsm->app->setback_ms >= k->asked_ms)
         return false;
     x->status = 200;
-    x->features = k->features;
     all->pending--;
     x->done(x, PL_OK, &(struct pl_api_in){.body = pl_wr_span(&k->body)}, "");
     return true;

@@ -52,13 +52,6 @@ bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place)
     return s && s->down;
 }
 
-bool pl_vault_has_feature(const struct pl_hsm *hsm, const struct pl_place *place,
-                          enum pl_feature feature)
-{
-    const struct pl_silence *s = find(hsm, place);
-    return s && pl_features_have(s->features, feature);
-}
-
 int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *place)
 {
     const struct pl_silence *s = find(hsm, place);

@@ -14,7 +14,6 @@ struct pl_silence {
     _Atomic pl_err down;       /* what pl_hsm_unreachable() reports; NULL: nothing */
     _Atomic int64_t failed_ms; /* since when each attempt to connect has failed; 0: not so */
     _Atomic int64_t until_ms;  /* when it is no longer watched */
-    _Atomic uint32_t features; /* that its last response has named */
     int64_t since_ms;          /* 0: it is not silent */
     int64_t patience_ms;       /* that of the pl_hsm, or more for a slow vault; 0: no limit */
     int64_t measured_ms;       /* when that was adjusted */
@@ -30,10 +29,6 @@ bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place);
 int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *place);
 /* Whether that is longer than a call's deadline, so that no further call need wait for it. */
 bool pl_silence_has_lasted(const struct pl_hsm *hsm, const struct pl_place *place);
-
-/* Whether its last response has named this feature. Any thread may ask. */
-bool pl_vault_has_feature(const struct pl_hsm *hsm, const struct pl_place *place,
-                          enum pl_feature feature);
 
 /* Watches the vault for a request of a round. */
 void pl_silence_watch(struct pl_silence *s, unsigned timeout_ms);

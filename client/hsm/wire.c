@@ -128,7 +128,7 @@ static pl_err encode_iv(struct pl_api_use *m, const struct pl_hsm_call *call,
     return PL_OK;
 }
 
-/* The default length is not sent, so that a vault without PL_FEATURE_SALT_LENGTH still signs. */
+/* The default length is not sent, so that a request has one form for its approvers. */
 static pl_err encode_salt(struct pl_api_use *m, const struct pl_type_row *row, enum pl_hsm_op op,
                           const struct pl_hsm_options *o)
 {

@@ -1,7 +1,6 @@
 /* Key attestations: evidence -> vault id -> key list -> statement about the key -> policy. That of
  * a threshold key is one such chain for each member. */
 #include "client/import/offline.h"
-#include "client/hsm/compat/older.h"
 #include "policy/change.h"
 #include "client/inventory/vendors.h"
 #include "threshold/threshold.h"
@@ -32,17 +31,6 @@ static pl_err get(struct response *r, struct pl_hsm *hsm, const struct pl_replic
     return pl_parse(&r->parsed, kind, out_message, pl_result_span(r->body));
 }
 
-/* An older vault knows no such query. */
-static pl_err describe(struct response *r, struct pl_hsm *hsm, const struct pl_replica *vault,
-                       struct pl_api_key *out)
-{
-    const pl_err e = get(r, hsm, vault, "?copies", PL_API_key, out);
-    if (!pl_older_lacks(e, PL_NEW_QUERY))
-        return e;
-    pl_hsm_enter();
-    return get(r, hsm, vault, "", PL_API_key, out);
-}
-
 /* What one vault has said. `m` and `state` borrow from the responses. */
 struct testimony {
     struct response described, policy_read, attested;
@@ -66,7 +54,7 @@ static pl_err ask_vault(struct testimony *t, struct pl_hsm_key *key, const struc
     struct pl_api_policy policy;
     struct pl_api_attestation evidence;
     pl_hsm_enter();
-    PL_TRY(describe(&t->described, key->hsm, replica, &t->state));
+    PL_TRY(get(&t->described, key->hsm, replica, "?copies", PL_API_key, &t->state));
     PL_TRY(get(&t->policy_read, key->hsm, replica, "/policy", PL_API_policy, &policy));
     PL_TRY(get(&t->attested, key->hsm, &vault, "/v1/attestation", PL_API_attestation, &evidence));
     PL_REQUIRE(!t->state.pending && memcmp(t->state.policy_sha256, policy.policy_sha256, 32) == 0,

@@ -5,7 +5,6 @@
  * to the same terms. */
 #include "client/import/offline.h"
 #include "client/import/certificates.h"
-#include "client/hsm/compat/older.h"
 #include "client/hsm/attempts.h"
 #include "client/creation/create.h"
 #include "client/identity/signing_key.h"
@@ -102,9 +101,10 @@ static void free_target(struct target *t)
 }
 
 static pl_err ask_offer(struct pl_hsm_result **out, struct pl_pub *out_signer, struct pl_hsm *hsm,
-                        const struct pl_replica *vault, const char *path)
+                        const struct pl_replica *vault)
 {
-    struct pl_exchange x = {.replica = vault, .replicas = 1, .method = "GET", .path = path};
+    struct pl_exchange x = {
+        .replica = vault, .replicas = 1, .method = "GET", .path = "/v1/import-key?hybrid"};
     pl_hsm_enter();
     PL_TRY(pl_hsm_exchange(hsm, &x, out));
     *out_signer = x.signer;
@@ -119,10 +119,7 @@ static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_
     const struct pl_replica vault = {.place = *place};
     struct pl_pub signer;
     struct pl_api_import_offer m;
-    pl_err e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key?hybrid");
-    if (pl_older_lacks(e, PL_NEW_ROUTE))
-        e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key");
-    PL_TRY(e);
+    PL_TRY(ask_offer(&r, &signer, hsm, &vault));
     PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_result_span(r)));
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(

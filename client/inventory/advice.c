@@ -1,7 +1,6 @@
 /* What needs attention, and what to run. */
 #include "client/inventory/customers.h"
 #include "client/inventory/deletions.h"
-#include "client/inventory/compat/issuers.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/groups.h"
 #include "client/inventory/lost.h"
@@ -417,7 +416,6 @@ static void advise_on_all(struct pl_health *h)
     pl_health_mounts(h);
     pl_health_exposures(h);
     pl_health_providers(h);
-    pl_health_issuers(h);
     pl_health_last_versions(h);
     pl_health_deletions(h);
 }

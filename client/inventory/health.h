@@ -25,7 +25,6 @@ enum pl_source {
     PL_FROM_HOLDINGS = 0,
     PL_FROM_DIGESTS, /* its holdings without details */
     PL_FROM_LIST,    /* which omits what policies hide from the caller */
-    PL_FROM_OLD_LIST,
 };
 
 /* What a holding says about rebuilding the other shares of a split secret. */
@@ -52,7 +51,7 @@ struct pl_held {
 
 /* What a vault has said of its host and its peers. What it has not said is zero. */
 struct pl_host_health {
-    bool reported; /* it has sent `health`, which older vaults lack */
+    bool reported; /* it has sent `health`, which only members are shown */
     enum pl_api_lock_cause cause;
     bool restarting;
     bool has_clock, has_space;
@@ -69,7 +68,6 @@ struct pl_health_vault {
     bool leaving;   /* the order names it, so it is asked even if it has left the list */
     bool inspected; /* it binds no session yet, so it is asked without one */
     bool answered;
-    bool is_older; /* its status named no features, as up to release 0.3.0 */
     struct pl_host_health host;
     pl_err error; /* why it does not serve */
     const char *detail;
@@ -88,7 +86,6 @@ struct pl_health_vault {
     uint64_t page;
     enum pl_source source;
     bool unwitnessed;  /* it has refused details because its witnesses are away */
-    bool no_grants;    /* it is too old for data owners' keys */
     struct pl_wr held; /* of struct pl_held, without the copies of those keys */
     int64_t backup_s;
     enum pl_api_replaced_fault replaced; /* 0: it reports none */
@@ -207,9 +204,7 @@ struct pl_health_entry {
     bool unlinkable;  /* pl_descriptor_is_unlinkable() */
     bool hidden;      /* some vault has a copy that it does not list to the caller */
     bool is_split;    /* it is a KV secret in the old format */
-    bool recounted;   /* see issuers.h */
-    pl_err owners_unread;
-    bool dated_ahead;                      /* it is a KV secret whose date no backup can have yet */
+    bool dated_ahead; /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */

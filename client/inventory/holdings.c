@@ -2,7 +2,6 @@
  */
 #include "vault/team/holdings.h"
 #include "threshold/terms.h"
-#include "client/hsm/compat/older.h"
 #include "client/inventory/owners.h"
 
 #include <inttypes.h>
@@ -72,11 +71,9 @@ static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held
 
 static void ask_page(struct pl_health_vault *v)
 {
-    const char *details = v->no_grants ? "details=1&" : "details=2&";
     (void)snprintf(v->path, sizeof(v->path), "/v1/%s?%spage=%" PRIu64,
                    v->source < PL_FROM_LIST ? "holdings" : "keys",
-                   v->source == PL_FROM_HOLDINGS || v->source == PL_FROM_LIST ? details : "",
-                   v->page);
+                   v->source == PL_FROM_DIGESTS ? "" : "details=2&", v->page);
 }
 
 static pl_err turn_page(struct pl_health_vault *v, bool has_next, uint64_t next)
@@ -134,16 +131,12 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
     return turn_page(v, m.has_next, m.next);
 }
 
-/* Returns the source to try after a refusal, or `source` if there is no other. Older vaults lack
- * holdings or details, only members and operators get holdings, and details need witnesses. */
+/* Returns the source to try after a refusal, or `source` if there is no other. Only members and
+ * operators get holdings, and details need witnesses. */
 static enum pl_source next_source(enum pl_source source, pl_err e)
 {
     const enum pl_code why = pl_err_code(e);
-    if (source == PL_FROM_LIST)
-        return pl_older_lacks(e, PL_NEW_QUERY) ? PL_FROM_OLD_LIST : source;
-    if (source == PL_FROM_OLD_LIST)
-        return source;
-    if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_QUERY) || why == PL_E_DENIED)
+    if (source == PL_FROM_LIST || why == PL_E_DENIED)
         return PL_FROM_LIST;
     const bool unwitnessed =
         why == PL_E_WITNESSES_AWAY || why == PL_E_TIME_UNKNOWN || why == PL_E_OUTCOME_UNKNOWN;
@@ -152,11 +145,6 @@ static enum pl_source next_source(enum pl_source source, pl_err e)
 
 static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
-    if (pl_older_lacks(r->error, PL_NEW_QUERY) && !v->no_grants) {
-        v->no_grants = true;
-        ask_page(v);
-        return PL_OK;
-    }
     const enum pl_source next = next_source(v->source, r->error);
     if (next != v->source) {
         v->source = next;

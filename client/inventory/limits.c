@@ -44,17 +44,6 @@ static void check_lists(struct pl_health *h, const struct pl_roster *r)
     }
 }
 
-static bool has_older_vault(const struct pl_health *h)
-{
-    for (size_t i = 0; i < h->vaults; i++) {
-        const struct pl_health_vault *v = h->vault[i];
-        if (v->member && v->answered && !v->inspected && v->error == PL_OK &&
-            !pl_vault_has_feature(h->hsm, &v->place, PL_FEATURE_SUPPLEMENTS))
-            return true;
-    }
-    return false;
-}
-
 /* Leaves *out empty if the roster names no annex, or if no source has it. The inventory has then
  * reported that it lacks the holds. */
 static void read_annex(struct pl_wr *out, struct pl_hsm *hsm, const struct pl_roster *r)
@@ -87,12 +76,10 @@ static void check_annex(struct pl_health *h, const struct pl_roster *r)
     struct usage logins = {pl_annex_logins_bytes(annex), PL_LIMIT_LOGINS_BYTES,
                            "bytes of logins documents",
                            "remove unused roles, or use patterns and jwks_url"};
-    if (!pl_roster_has_annex(r) || has_older_vault(h)) {
+    if (!pl_roster_has_annex(r)) {
         policies.limit = PL_ROSTER_LIST - 1;
         logins.limit = PL_LIMIT_ANNEX_LOGINS_BYTES;
-        policies.remedy = logins.remedy = pl_roster_has_annex(r)
-                                              ? "it rises once all vaults are updated"
-                                              : "`pleiad team upgrade` raises it";
+        policies.remedy = logins.remedy = "`pleiad team upgrade` raises it";
     }
     check(h, NULL, policies);
     check(h, NULL, logins);

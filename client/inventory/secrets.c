@@ -338,7 +338,7 @@ pl_err pl_secrets_check_room(struct pl_sources *s)
     const unsigned records = percent_used(room.records, PL_LIMIT_SECRETS);
     const unsigned bytes = percent_used(room.bytes, PL_LIMIT_SECRETS_BYTES);
     s->report->records.plain = s->listing.names;
-    if (!room.supporting)
+    if (!room.answered)
         return PL_OK;
     s->report->records.guarded =
         room.records < PL_LIMIT_SECRETS ? PL_LIMIT_SECRETS - room.records : 0;

@@ -20,7 +20,6 @@ static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
     o->detail = pl_hsm_result_detail(o->answer);
     o->answered = o->error == PL_OK || pl_err_code(o->error) == PL_E_DENIED;
     o->cause = o->answer->diagnosis.cause;
-    o->features = o->answer->features;
     o->signer = r->self[i].use[PL_USE_ATTESTATION];
     if (o->error == PL_OK)
         o->error = pl_parse(&o->parsed, PL_API_key, &o->key, pl_result_span(o->answer));

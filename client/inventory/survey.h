@@ -9,7 +9,6 @@ struct pl_observed {
     const char *detail;
     bool answered;           /* also with a refusal */
     enum pl_api_cause cause; /* of a refusal; 0: none */
-    uint32_t features;       /* of the vault; see api/feature.h */
     struct pl_pub signer;    /* the vault's attestation key */
     struct pl_hsm_result *answer;
     struct pl_api_key key;

@@ -147,7 +147,6 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
     PL_TRY(r->error);
     PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_result_span(r)));
     v->answered = true;
-    v->is_older = r->features == 0;
     take_host(&v->host, &m);
     v->host_readable = m.memory == PL_API_MEMORY_HOST_READABLE;
     memcpy(v->config_root, m.config_root, sizeof(v->config_root));

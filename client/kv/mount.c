@@ -180,11 +180,9 @@ static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)
 {
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     struct pl_hsm_result *old PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_guarded_room room;
     PL_TRY(pl_kv_mount_entry(&e, kv, path));
     PL_TRY(pl_kv_index_select(&old, kv, PL_KV_PLAIN_PATHS, e->path));
-    PL_TRY(pl_guarded_room(&room, &e->reg));
-    *out = !old->items && !room.outdated;
+    *out = !old->items;
     return PL_OK;
 }
 

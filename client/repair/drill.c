@@ -2,7 +2,6 @@
  * be decided, and the vault's status. None of them uses the key. On request, trial.c then
  * uses a threshold key. */
 #include "client/repair/trial.h"
-#include "client/hsm/compat/older.h"
 #include "client/vault_list/list.h"
 
 #include <stdio.h>
@@ -156,8 +155,8 @@ static void judge_access(struct drill *d, size_t i, pl_err e)
 }
 
 /* A vault notices that its witnesses are gone only when it needs them, so they are asked to cosign
- * this request. Adds to *out_older the vaults whose build cannot do that. */
-static pl_err explain(uint64_t *out_older, struct drill *d, uint64_t vaults, bool witnessed)
+ * this request. */
+static pl_err explain(struct drill *d, uint64_t vaults, bool witnessed)
 {
     char body[64];
     snprintf(body, sizeof(body), "{\"op\":\"%s\"%s}", d->entry->key.operation,
@@ -169,28 +168,22 @@ static pl_err explain(uint64_t *out_older, struct drill *d, uint64_t vaults, boo
                                                    .body = pl_span_str(body),
                                                    .deadline_ms = d->survey.deadline_ms};
     PL_TRY(pl_round_run(&r, d->hsm));
-    for (size_t i = 0; i < d->survey.n; i++) {
-        if (r.answer[i] && witnessed && pl_older_lacks(r.answer[i]->error, PL_NEW_MEMBER))
-            *out_older |= UINT64_C(1) << i;
-        else if (r.answer[i])
+    for (size_t i = 0; i < d->survey.n; i++)
+        if (r.answer[i])
             judge_access(d, i, decision(r.answer[i]));
-    }
     return PL_OK;
 }
 
 static pl_err check_access(struct drill *d)
 {
-    uint64_t ready = 0, witnessed = 0, older = 0;
+    uint64_t ready = 0, witnessed = 0;
     for (size_t i = 0; i < d->survey.n; i++) {
         pl_health_judge(d->report, d->entry, i);
         ready |= (uint64_t)d->entry->copy[i].holder.ready << i;
         witnessed |= (uint64_t)(d->entry->copy[i].vault->witnesses > 0) << i;
     }
-    PL_TRY(explain(&older, d, ready & witnessed, true));
-    if (older)
-        pl_health_warn(d->report, d->entry,
-                       "a vault's build is too old to prove that its witnesses are available");
-    return explain(&older, d, (ready & ~witnessed) | older, false);
+    PL_TRY(explain(d, ready & witnessed, true));
+    return explain(d, ready & ~witnessed, false);
 }
 
 /* ---- Key-encryption keys --------------------------------------------------------------------- */

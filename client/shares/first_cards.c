@@ -5,15 +5,7 @@
 
 enum { EVIDENCE = 1, OFFERS, STORE };
 
-bool pl_first_cards_come_early(const struct split *s)
-{
-    for (size_t i = 0; i < s->w.fan.n; i++)
-        if (s->c[i].chosen && !pl_features_have(s->w.fan.vc[i].features, PL_FEATURE_EARLY_CARDS))
-            return false;
-    return true;
-}
-
-void pl_first_cards_begin(struct split *s, enum phase phase)
+void pl_first_cards_begin(struct split *s)
 {
     struct pl_split_terms *terms = &s->cards.terms;
     *terms = (struct pl_split_terms){.generation = s->resplit.generation, .k = s->s.k, .n = s->s.n};
@@ -24,8 +16,7 @@ void pl_first_cards_begin(struct split *s, enum phase phase)
     for (size_t i = 0; i < s->choice.n; i++)
         memcpy(terms->origin[i], s->w.fan.vc[s->choice.chosen[i]].place.vault_id, PL_ID_BYTES);
     s->cards.of_customer = s->o.anchor->customer;
-    s->stored = s->w.report;
-    s->phase = phase;
+    s->phase = CARDS;
     s->card_rounds = 0;
 }
 

@@ -6,7 +6,7 @@
 #include "client/shares/rebuild.h"
 #include "client/split.h"
 
-enum phase { FIND = 0, CREATE, CARDS, ACTIVATE, UNDO, LATE_CARDS };
+enum phase { FIND = 0, CREATE, CARDS, ACTIVATE, UNDO };
 
 /* A vault that could take a share. */
 struct candidate {
@@ -39,7 +39,6 @@ struct split {
     struct pl_share_relay cards;
     unsigned card_rounds;       /* that have begun */
     struct pl_wr recovery_copy; /* of a customer's secret, for these shares; may be empty */
-    struct pl_report stored;    /* the report before a late exchange of cards */
 };
 
 /* split_descriptor.c: replaces *out by the descriptor's file. */
@@ -48,10 +47,8 @@ PL_CHECKED pl_err pl_split_describe(struct pl_wr *out, struct split *s);
 PL_CHECKED pl_err pl_split_write_descriptor(struct split *s);
 
 /* The holders of a team's secret exchange cards over the split's own connections. They do so before
- * the activation, so that a share can be rebuilt as soon as the secret exists. Vaults of release
- * 0.4.0 can only do so afterwards, when a failure leaves the exchange to a repair. */
-bool pl_first_cards_come_early(const struct split *s);
-void pl_first_cards_begin(struct split *s, enum phase phase);
+ * the activation, so that a share can be rebuilt as soon as the secret exists. */
+void pl_first_cards_begin(struct split *s);
 /* Once all vaults have answered: sends the next requests. False if there are none. */
 bool pl_first_cards_ask(struct split *s);
 PL_CHECKED pl_err pl_first_cards_take(struct split *s, unsigned position, struct pl_span answer);

@@ -5,17 +5,6 @@
 #include "client/team/team.h"
 #include "client/vault_list/documents.h"
 
-/* TEAM_CHANGE, with the cause, if a vault of this roster does not know the annex, which is
- * PL_ANNEX_EMPTY or PL_ANNEX_FIRST. */
-PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
-                                         const char *annex, bool must_answer);
-
-/* The same for PL_FEATURE_THRESHOLD_P256, with an annex that makes such keys the default, or for
- * PL_FEATURE_SUPPLEMENTS, with an annex that names supplements. */
-PL_CHECKED pl_err pl_team_supports_feature(const struct pl_team *team,
-                                           const struct pl_api_roster *m, enum pl_feature feature,
-                                           bool must_answer);
-
 /* draft_annex.c. The annex of the next roster; empty if there is none, or if its text is not known.
  */
 struct pl_span pl_team_draft_annex(const struct pl_team *team);

@@ -396,18 +396,11 @@ struct pl_spans pl_team_draft_documents(const struct pl_team *team)
     return (struct pl_spans){team->draft->document, team->draft->documents};
 }
 
-/* Unless it is `required`, a team whose vaults cannot take an annex goes on without one. */
-static pl_err upgrade(struct pl_team *team, bool required)
+static pl_err upgrade(struct pl_team *team)
 {
     if (team->info.upgraded || team->draft->annex.n)
         return PL_OK;
-    pl_err e = pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_EMPTY, true);
-    if (e == PL_OK)
-        e = pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
-    if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
-        return e;
-    pl_hsm_enter();
-    return PL_OK;
+    return pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
 }
 
 static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
@@ -428,7 +421,7 @@ static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spe
     d->m.successors.v = list.successors.v;
     d->m.successors.n = list.successors.n;
     d->m.vault_profiles = list.vault_profiles;
-    return pl_draft_check_newcomers(team);
+    return PL_OK;
 }
 
 static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
@@ -599,7 +592,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_TRY(change_restore(team, &c));
-    PL_TRY(c.upgrade ? upgrade(team, true) : PL_OK);
+    PL_TRY(c.upgrade ? upgrade(team) : PL_OK);
     d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
@@ -681,7 +674,7 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     if (is_new)
         PL_TRY(pl_draft_protect_new_team(team));
     if (is_new || rivals->has_annex)
-        PL_TRY(upgrade(team, false));
+        PL_TRY(upgrade(team));
     PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
     PL_TRY(pl_team_begin_lists(team));
     PL_TRY(load_draft(next, team, d->m));
@@ -712,8 +705,6 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     PL_TRY(complete(&next, &lists, team, &rivals));
     if (!next)
         return PL_OK;
-    PL_TRY(pl_draft_check_supplements(team));
-    PL_TRY(pl_draft_check_minimums(team, next));
     PL_TRY(pl_supplements_pack(&packed, d->supplement, now));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,

@@ -42,16 +42,9 @@ PL_CHECKED pl_err pl_draft_add_document(struct pl_roster_draft *d, struct pl_spa
 
 /* ---- draft_annex.c --------------------------------------------------------------------------- */
 
-/* Gives a team with its first vaults all that an upgrade would, unless a vault runs an earlier
- * release. TEAM_CHANGE if a vault does not answer. */
+/* Gives a team with its first vaults all that an upgrade would. */
 PL_CHECKED pl_err pl_draft_protect_new_team(struct pl_team *team);
 /* Has the annex name a supplement with the policies for which the roster has no room, or none. */
 PL_CHECKED pl_err pl_draft_supplement_policies(struct pl_team *team);
-/* TEAM_CHANGE if the draft would give an annex or a supplement to a vault that cannot take it. */
-PL_CHECKED pl_err pl_draft_check_newcomers(const struct pl_team *team);
-/* The same for all vaults, if the draft names supplements and the present roster does not. */
-PL_CHECKED pl_err pl_draft_check_supplements(const struct pl_team *team);
-/* The same, if `next` has a profile that needs PL_FEATURE_LINE_MINIMUMS. */
-PL_CHECKED pl_err pl_draft_check_minimums(const struct pl_team *team, const struct pl_roster *next);
 
 #endif

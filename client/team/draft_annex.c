@@ -1,5 +1,5 @@
 /* The approved policies, the annex and its supplements in the draft of a roster. A supplement is
- * used only for what does not fit without one, because older programs refuse it. */
+ * used only for what does not fit without one. */
 #include "client/change.h"
 #include "client/team/draft.h"
 #include "platform/input/input.h"
@@ -78,18 +78,7 @@ static pl_err add_protections(struct pl_team *team)
         PL_TRY(pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY)));
     if (!pl_json_member(pl_team_draft_annex(team), "holds").n)
         PL_TRY(pl_team_draft_annex_member(team, "holds", PL_LIT("{}")));
-    return pl_team_draft_annex_member(team, "strict", PL_LIT("true"));
-}
-
-/* Older vaults keep the other protections, and a later upgrade adds this one. */
-static pl_err add_numbered_holds(struct pl_team *team, const struct pl_api_roster *vaults)
-{
-    const pl_err e = pl_team_supports_feature(team, vaults, PL_FEATURE_NUMBERED_HOLDS, true);
-    if (pl_err_code(e) == PL_E_TEAM_CHANGE && !pl_team_is_strict(team)) {
-        pl_hsm_enter();
-        return PL_OK;
-    }
-    PL_TRY(e);
+    PL_TRY(pl_team_draft_annex_member(team, "strict", PL_LIT("true")));
     return pl_team_draft_annex_member(team, PL_ANNEX_NUMBERED, PL_LIT("true"));
 }
 
@@ -97,24 +86,12 @@ pl_err pl_team_upgrade_fully(struct pl_team *team)
 {
     pl_hsm_enter();
     PL_TRY(pl_team_require_annex(team));
-    const bool takes_holds = pl_json_member(pl_team_draft_annex(team), "holds").n > 0;
-    PL_TRY(pl_team_supports_annex(team, &pl_anchor_roster(team->anchor)->m, PL_ANNEX_FIRST,
-                                  !takes_holds));
-    PL_TRY(add_protections(team));
-    return add_numbered_holds(team, &pl_anchor_roster(team->anchor)->m);
+    return add_protections(team);
 }
 
 pl_err pl_draft_protect_new_team(struct pl_team *team)
 {
-    const pl_err e = pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, false);
-    if (pl_err_code(e) == PL_E_TEAM_CHANGE) { /* it has no vaults yet, or an older one */
-        pl_hsm_enter();
-        return PL_OK;
-    }
-    PL_TRY(e);
-    PL_TRY(pl_team_supports_annex(team, &team->draft->m, PL_ANNEX_FIRST, true));
-    PL_TRY(add_protections(team));
-    return add_numbered_holds(team, &team->draft->m);
+    return team->draft->m.vaults.n ? add_protections(team) : PL_OK;
 }
 
 /* ---- The default for P-256 keys -------------------------------------------------------------- */
@@ -132,7 +109,6 @@ pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
         return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
     if (!team->draft->m.has_threshold)
         return refuse("the team keeps all new keys whole; add --threshold 2");
-    PL_TRY(pl_team_supports_feature(team, &team->draft->m, PL_FEATURE_THRESHOLD_P256, true));
     return pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT("true"));
 }
 
@@ -232,76 +208,4 @@ pl_err pl_team_draft_set_logins(struct pl_team *team, struct pl_span canonical)
     PL_TRY(
         pl_team_draft_annex_member(team, PL_ANNEX_LOGINS_BYTES, fits ? none : pl_span_str(length)));
     return set_supplement(team, PL_PART_LOGINS, fits ? none : canonical);
-}
-
-/* ---- What the vaults must support ------------------------------------------------------------ */
-
-/* Whether some `min_tcb` in this canonical JSON names a processor line or mitigations. */
-static bool has_line_minimums(struct pl_span text)
-{
-    static const char field[] = "\"min_tcb\":";
-    while ((text = pl_text_from(text, field)).n) {
-        text = pl_span_sub(text, strlen(field), text.n - strlen(field));
-        PL_EACH_FIELD(minimum, text)
-            if (pl_claim_info(pl_claim_parse(pl_span_str(minimum.name)))->use !=
-                PL_CLAIM_USE_VERSION)
-                return true;
-    }
-    return false;
-}
-
-static bool needs_line_minimums(const struct pl_roster *r)
-{
-    return has_line_minimums(r->statement) || has_line_minimums(r->annex);
-}
-
-pl_err pl_draft_check_minimums(const struct pl_team *team, const struct pl_roster *next)
-{
-    if (!next->m.vaults.n || !needs_line_minimums(next) ||
-        needs_line_minimums(pl_anchor_roster(team->anchor)))
-        return PL_OK;
-    return pl_team_supports_feature(team, &next->m, PL_FEATURE_LINE_MINIMUMS, true);
-}
-
-static bool chain_needs_line_minimums(const struct pl_chain *chain)
-{
-    for (size_t i = 0; i < chain->n; i++)
-        if (needs_line_minimums(chain->roster[i]))
-            return true;
-    return false;
-}
-
-/* A new vault gets every roster of the chain. */
-pl_err pl_draft_check_newcomers(const struct pl_team *team)
-{
-    const struct pl_roster *now = pl_anchor_roster(team->anchor);
-    const struct pl_roster_draft *d = team->draft;
-    struct pl_api_team_vault vault[PL_VAULTS_MAX];
-    struct pl_api_roster added = {.vaults.v = vault};
-    for (size_t i = 0; i < d->m.vaults.n; i++)
-        if (!pl_roster_vault(now, d->vault[i].vault_id))
-            vault[added.vaults.n++] = d->vault[i];
-    if (added.vaults.n && chain_needs_line_minimums(&team->anchor->list->chain))
-        return pl_team_supports_feature(team, &added, PL_FEATURE_LINE_MINIMUMS, false);
-    if (!team->info.upgraded || !added.vaults.n)
-        return PL_OK;
-    if (now->numbered_holds)
-        return pl_team_supports_feature(team, &added, PL_FEATURE_NUMBERED_HOLDS, false);
-    if (now->customers.n)
-        return pl_team_supports_feature(team, &added, PL_FEATURE_CUSTOMERS, false);
-    if (now->threshold_p256)
-        return pl_team_supports_feature(team, &added, PL_FEATURE_THRESHOLD_P256, false);
-    if (pl_chain_has_supplements(&team->anchor->list->chain))
-        return pl_team_supports_feature(team, &added, PL_FEATURE_SUPPLEMENTS, false);
-    return pl_team_supports_annex(
-        team, &added, pl_roster_takes_holds(now) ? PL_ANNEX_FIRST : PL_ANNEX_EMPTY, false);
-}
-
-pl_err pl_draft_check_supplements(const struct pl_team *team)
-{
-    const struct pl_roster_draft *d = team->draft;
-    const bool names_any = d->supplement[PL_PART_POLICIES].n || d->supplement[PL_PART_LOGINS].n;
-    return names_any && !pl_annex_has_supplements(pl_anchor_roster(team->anchor))
-               ? pl_team_supports_feature(team, &d->m, PL_FEATURE_SUPPLEMENTS, true)
-               : PL_OK;
 }

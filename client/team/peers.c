@@ -2,7 +2,6 @@
  * verified about its peers (core/vault/team/lines.h). Vaults that then cannot verify each other
  * have no witnesses and deal no parts of their roots, so such a roster is not published. */
 #include "client/inventory/generations.h"
-#include "client/hsm/compat/older.h"
 #include "client/team/team.h"
 #include "private/unlock.h"
 #include "policy/team/generation.h"
@@ -160,8 +159,7 @@ static pl_err check_pairs(struct peers *p)
                 "the new roster: %s. Correct that on its host, or stop or replace it, and try "
                 "again",
                 p->vault[i].place.endpoint,
-                p->vault[__builtin_ctzll(p->unverified[i])].place.endpoint,
-                pl_older_lacks(e, PL_NEW_ROUTE) ? "it runs an earlier release" : pl_error_text(e));
+                p->vault[__builtin_ctzll(p->unverified[i])].place.endpoint, pl_error_text(e));
     }
     return PL_OK;
 }

@@ -1,7 +1,6 @@
 /* Finding the current vault list. Files and addresses are untrusted sources of candidates. A
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
-#include "client/hsm/compat/older.h"
 #include "client/hsm/round.h"
 #include "client/vault_list/ask.h"
 #include "client/vault_list/documents.h"
@@ -59,9 +58,8 @@ static bool answered(struct pl_round *r, size_t i)
         pl_wr_bytes(b->answer, pl_result_span(answer));
     if (b->owner && answer->error == PL_OK)
         pl_round_reject(r, i, take_list(b, pl_result_span(answer)));
-    /* A vault that has no list, or whose build stores none, knows no newer one. */
-    if (b->owner && !pl_anchor_follows_rosters(b->owner) &&
-        (code == PL_E_VAULT_LIST_NONE || pl_older_lacks(answer->error, PL_NEW_ROUTE)))
+    /* A vault that has no list knows no newer one. */
+    if (b->owner && !pl_anchor_follows_rosters(b->owner) && code == PL_E_VAULT_LIST_NONE)
         pl_round_accept(r, i);
     r->stop = b->newer || (b->enough && pl_answered(&b->report) >= b->enough);
     return false;

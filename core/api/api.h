@@ -39,8 +39,6 @@
 #ifndef PL_API_API_H
 #define PL_API_API_H
 
-#include "api/feature.h"
-#include "api/phrase.h"
 #include "base/base.h"
 
 #define PL_U53_MAX ((UINT64_C(1) << 53) - 1)

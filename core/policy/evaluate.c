@@ -279,27 +279,6 @@ static bool is_owner_quorum(const struct pl_policy *p, uint64_t agreeing, uint64
             independent == independent_owners(p, listed));
 }
 
-/* Whether the quorum can be filled without some key or issuer, by counting another issuer twice. */
-static bool issuer_raises_quorum(const struct pl_policy *p, uint64_t owners)
-{
-    for (uint64_t each = owners; each; each &= each - 1) {
-        const int absent = __builtin_ctzll(each);
-        uint64_t rest = owners & ~(UINT64_C(1) << absent);
-        for (uint64_t other = rest; other; other &= other - 1)
-            if (share_issuer(p, absent, __builtin_ctzll(other)))
-                rest &= ~(UINT64_C(1) << __builtin_ctzll(other));
-        const unsigned n = (unsigned)__builtin_popcountll(rest);
-        if (n >= p->owner_quorum && independent_owners(p, rest) < n)
-            return true;
-    }
-    return false;
-}
-
-bool pl_policy_issuer_raises_quorum(const struct pl_policy *p)
-{
-    return p->owner_quorum > 1 && issuer_raises_quorum(p, p->group[PL_GROUP_OWNER]);
-}
-
 /* Enough of `by` agree: one that is no owner, or owners in the number of the quorum, of whom one at
  * least asks himself (or, at a birth, by a grant) and the others may have signed approvals. */
 static enum pl_tri by_value(const struct eval *e, uint64_t by, uint64_t consent)

@@ -228,13 +228,6 @@ bool pl_params_are_batch(const struct pl_params *p)
     return memcmp(p->summary, batch_start, sizeof(batch_start) - 1) == 0;
 }
 
-void pl_batch_drop_list(struct pl_params *p)
-{
-    const size_t n = strnlen(p->summary, sizeof(p->summary)), list = sizeof(list_start) - 1 + 64;
-    PL_ASSERT(pl_params_are_batch(p) && n > list);
-    memset(p->summary + n - list, 0, list);
-}
-
 static pl_err summarize_items(struct pl_crypto *c, struct pl_params *out,
                               const struct pl_api_use *items, size_t n)
 {

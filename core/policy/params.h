@@ -50,8 +50,6 @@ PL_CHECKED pl_err pl_batch_summarize(struct pl_params *p, const struct pl_batch_
 /* Whether a summary, or a line of a batch, is one that only a threshold key's member makes. */
 bool pl_use_line_is_joint(struct pl_span line);
 bool pl_params_are_batch(const struct pl_params *p);
-/* Turns such a summary into the one that older clients sign, which has no list digest. */
-void pl_batch_drop_list(struct pl_params *p);
 
 /* How the first functions cover the members that have no fixed layout. For each member in the set,
  *   chain = SHA-256("pleiad further member of a request 1" || chain || name || 0 || value)

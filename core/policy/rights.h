@@ -22,8 +22,6 @@ uint64_t pl_policy_approved_ops(const struct pl_policy *p);
 uint64_t pl_policy_guard_by(const struct pl_policy *p, enum pl_guard g);
 /* Whether these principals, who are among those, need others to agree or approve. */
 bool pl_policy_guard_is_joint(const struct pl_policy *p, enum pl_guard g, uint64_t who);
-/* Whether some `owner_quorum` owners are no quorum, because those of one issuer count as one. */
-bool pl_policy_issuer_raises_quorum(const struct pl_policy *p);
 /* Whose approval counts for any rule or entry. */
 uint64_t pl_policy_approvers(const struct pl_policy *p);
 /* The members and groups among the principals that this member of the roster is. */

@@ -22,7 +22,7 @@ bool pl_owned_keeps_state(const struct record *r, enum pl_op op)
 const char *pl_owned_explain_state(const struct record *r)
 {
     if (r->state == PL_STATE_PREPARED)
-        return PL_PHRASE_PREPARED;
+        return "it is prepared";
     if (r->state == PL_STATE_DELETED)
         return "it is deleted by its owner's grant";
     if (r->accepted == 0)

@@ -386,8 +386,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
 
 static bool shows_restrictions(const struct pl_turn *t, const struct record *r)
 {
-    return pl_roster_numbers_holds(t->roster) && pl_copy_can_be_held(r) &&
-           pl_features_have(t->call.features, PL_FEATURE_NUMBERED_HOLDS);
+    return pl_roster_numbers_holds(t->roster) && pl_copy_can_be_held(r);
 }
 
 static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,

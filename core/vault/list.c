@@ -126,7 +126,7 @@ pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t, si
     if (!facts->may_describe)
         return PL_OK;
     const struct pl_customer *customer = pl_policy_customer(r->policy->policy);
-    item->has_customer = customer && pl_features_have(t->call.features, PL_FEATURE_CUSTOMERS);
+    item->has_customer = customer != NULL;
     if (item->has_customer)
         memcpy(item->customer, customer->key, sizeof(item->customer));
     item->has_expires = facts->expires_s != INT64_MAX;

@@ -449,24 +449,13 @@ static pl_err apply_statements(struct pl_turn *t, const struct pl_env *env)
     return PL_OK;
 }
 
-static pl_err check_shown(const struct pl_turn *t, const struct pl_statement *s,
-                          const struct pl_policy *next)
-{
-    const pl_err e = pl_statement_shows(s, &t->act, t->policy->policy, next);
-    if (e == PL_OK || !pl_params_are_batch(&t->act.params))
-        return e;
-    struct pl_act unlisted = t->act;
-    pl_batch_drop_list(&unlisted.params);
-    return pl_statement_shows(s, &unlisted, t->policy->policy, next);
-}
-
 /* What their signers read was what this does here. Grants were asked already. */
 static pl_err check_words(const struct pl_turn *t)
 {
     const struct pl_policy *next = t->next ? t->next->policy : NULL;
     for (unsigned i = 0; i < t->statements; i++)
         if (t->proofs->statement[i].typ != PL_TYP_GRANT)
-            PL_TRY(check_shown(t, &t->proofs->statement[i], next));
+            PL_TRY(pl_statement_shows(&t->proofs->statement[i], &t->act, t->policy->policy, next));
     return PL_OK;
 }
 

@@ -245,10 +245,10 @@ static void explain_state(struct pl_turn *t)
     struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
     const enum pl_state s = pl_record_state(t->record, t->since);
     const bool stale = pl_record_stale(t->record, t->since);
-    pl_wr_str(&why, s == PL_STATE_PREPARED ? PL_PHRASE_PREPARED : "it is ");
-    pl_wr_str(&why, s == PL_STATE_PREPARED ? "" : pl_state_word(s));
+    pl_wr_str(&why, "it is ");
+    pl_wr_str(&why, pl_state_word(s));
     if (t->record->state == PL_STATE_HANDED_OVER)
-        pl_wr_str(&why, " because it was " PL_PHRASE_HANDED_OVER " to another vault; use it there, "
+        pl_wr_str(&why, " because it was handed over to another vault; use it there, "
                         "or repeat an interrupted `pleiad key hand-over` or `pleiad luks "
                         "hand-over`");
     if (is_late_freeze(t))
@@ -331,7 +331,7 @@ static struct pl_told tell_non_principal(struct pl_turn *t, bool hidden)
 {
     struct pl_told told = {.code = PL_E_DENIED,
                            .pointer = "",
-                           .detail = PL_PHRASE_ABSENT,
+                           .detail = "",
                            .hidden = hidden,
                            .cause = PL_API_CAUSE_ABSENT};
     if (t->record && t->facts.retired) {
@@ -344,7 +344,7 @@ static struct pl_told tell_non_principal(struct pl_turn *t, bool hidden)
         return told;
     const bool prepared = t->record->state == PL_STATE_PREPARED;
     told.cause = prepared ? PL_API_CAUSE_PREPARED : PL_API_CAUSE_HIDDEN;
-    told.detail = prepared ? PL_PHRASE_PREPARED : PL_PHRASE_HIDDEN;
+    told.detail = prepared ? "it is prepared" : "the key's policy does not name you";
     return told;
 }
 

@@ -260,7 +260,6 @@ struct pl_call {
     struct pl_span if_match;        /* the version that a change of the policy is meant for */
     struct pl_span on_behalf_of;    /* whom the caller says it acts for; only logged */
     struct pl_span item;            /* Pleiad-Item: see policy/holds/numbered.h */
-    uint32_t features;              /* that the caller can read; see api/feature.h */
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
     bool grants;                    /* list: also with their member `data_owner` */

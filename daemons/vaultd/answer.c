@@ -34,7 +34,7 @@ struct pl_told told_compatibly(struct pl_told told)
         return told;
     const bool stale = told.code == PL_E_GENERATION_STALE;
     told.cause = stale ? PL_API_CAUSE_GENERATION_STALE : PL_API_CAUSE_GENERATION_AWAITED;
-    told.detail = stale ? PL_PHRASE_GENERATION_STALE : PL_PHRASE_GENERATION_AWAITED;
+    told.detail = pl_code_text(told.code);
     told.code = stale ? PL_E_TRANSFER_TARGET : PL_E_QUOTE_QUEUE_FULL;
     told.culprit = NULL;
     return told;
@@ -50,8 +50,7 @@ static void put_causes(struct pl_api_problem *p, const struct pl_told *told)
         memcpy(p->culprit, told->culprit, sizeof(p->culprit));
 }
 
-pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index,
-                     uint32_t features)
+pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index)
 {
     struct pl_api_problem p;
     struct pl_problem_text text;
@@ -69,8 +68,7 @@ pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *ind
     p.trace = told.trace;
     p.has_index = index != NULL;
     p.index = index ? *index : 0;
-    if (pl_features_have(features, PL_FEATURE_CAUSES))
-        put_causes(&p, &told);
+    put_causes(&p, &told);
     return pl_api_write_problem(out, &p);
 }
 
@@ -79,7 +77,7 @@ void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     told = told_compatibly(told);
-    pl_err e = write_problem(&body, told, index, pl_request_features(w->w, conn, stream));
+    pl_err e = write_problem(&body, told, index);
     if (e != PL_OK)
         pl_event_error("problem", NULL, e);
     send_body(w, conn, stream, pl_code_http(told.code), true, pl_wr_span(&body));

@@ -14,19 +14,6 @@ static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl
     return pl_api_read(kind, out, &(struct pl_api_in){.body = text, .scratch = &w->secrets});
 }
 
-/* The client adds the annexes to a backup. An older one would leave out their supplements, without
- * which no new vault takes the rosters. */
-static bool would_lack_supplements(const struct routed *q)
-{
-    struct vaultd *vd = q->w->vd;
-    if (pl_features_have(q->r->features, PL_FEATURE_SUPPLEMENTS))
-        return false;
-    pthread_mutex_lock(&vd->mutex);
-    const bool has_any = pl_chain_has_supplements(pl_vault_rosters(vd->vault));
-    pthread_mutex_unlock(&vd->mutex);
-    return has_any;
-}
-
 pl_err serve_backup(const struct routed *q, struct parked *p)
 {
     struct worker *w PL_CLEANUP(wipe_entropy) = q->w;
@@ -38,11 +25,8 @@ pl_err serve_backup(const struct routed *q, struct parked *p)
                                   .m = &m,
                                   .log_secret = vd->root->log[0].secret,
                                   .holds = &vd->backup_holds,
-                                  .takes_deleted =
-                                      pl_features_have(q->r->features, PL_FEATURE_DELETED_COPIES),
                                   .key_list = pl_wr_span(&vd->key_list)};
     PL_TRY(parse(&m, PL_API_backup_request, w, q->r->body));
-    PL_REQUIRE(!would_lack_supplements(q), ROSTER_ANNEX);
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
     PL_TRY(vaultd_about(vd, &call.now_s));
     PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));
@@ -97,7 +81,7 @@ pl_err serve_changes(const struct routed *q, struct parked *p)
     pthread_mutex_lock(&w->vd->mutex);
     const pl_err e = pl_vault_changes(&m, w->vd->vault, &cl->peer);
     pthread_mutex_unlock(&w->vd->mutex);
-    m.has_keys_changed = pl_features_have(q->r->features, PL_FEATURE_KEY_CHANGES);
+    m.has_keys_changed = true;
     return e == PL_OK ? pl_api_write_changes(&p->body, &m) : e;
 }
 

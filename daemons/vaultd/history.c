@@ -121,12 +121,10 @@ static pl_err put_chained(struct page *p, const struct pl_epoch *epoch,
     return pl_wr_end(&p->chained);
 }
 
-/* An earlier client would take an entry of a kind that it does not expect for a forgery. */
+/* The team's own entries belong to no key, so only the log of all keys has them. */
 static bool can_read(const struct job *job, unsigned kind)
 {
-    if (pl_kind_is_of_team(kind))
-        return job->all_keys && pl_features_have(job->features, PL_FEATURE_TEAM_LOG);
-    return kind != PL_ENTRY_SECRET || pl_features_have(job->features, PL_FEATURE_SECRET_LOG);
+    return job->all_keys || !pl_kind_is_of_team(kind);
 }
 
 static bool each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry)
@@ -216,8 +214,7 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job,
                        .c = c,
                        .job = job,
                        .note = pl_wr_heap(HEAD_NOTE_BYTES + 1),
-                       .chains = job->all_keys &&
-                                 pl_features_have(job->features, PL_FEATURE_CHAINED_RECEIPTS),
+                       .chains = job->all_keys,
                        .chained = pl_wr_heap(PAGE_BYTES + RECEIPT_BYTES),
                        .err = PL_OK};
     pl_err e = fill(p, job, auditors);
@@ -289,7 +286,6 @@ pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream, cons
     job->on = *on;
     job->from = pl_turn_history(t, job->handle);
     job->all_keys = pl_turn_auditor(t, job->auditor);
-    job->features = pl_turn_features(t);
     job_queue_push(&vd->history, job);
     return PL_OK;
 }

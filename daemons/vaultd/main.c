@@ -143,7 +143,7 @@ static pl_err serve(struct vaultd *vd)
         .tls = vd->leaf.ctx,
         .handler = &vaultd_handler,
         .arg = vd,
-        .features = PL_FEATURES_ALL,
+        .names_protocol = true,
         .large_path = route_path(serve_new_roster),
         .requests_per_s = vd->opt.rate,
         .requests_burst = vd->opt.rate / 5,

@@ -62,7 +62,7 @@ pl_err serve_status(const struct routed *q, struct parked *p)
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
     put_status(vd, &s, cause != 0, &m);
-    if (pl_features_have(q->r->features, PL_FEATURE_HEALTH) && health_is_shown(vd, &cl->peer)) {
+    if (health_is_shown(vd, &cl->peer)) {
         health_read(&health, vd, &s, cause);
         m.has_health = true;
         m.health.v = &health.m;

@@ -182,7 +182,6 @@ static struct request *request_new(const struct routed *routed, size_t scratch_b
     q->answer.wait = 0;
     q->call = (struct pl_register_call){.op = op_of(routed),
                                         .despite_loss = routed->query.n > 0,
-                                        .features = routed->r->features,
                                         .now = vaultd_now(w->vd),
                                         .peer = &cl->peer,
                                         .vendor = w->env.vendor,

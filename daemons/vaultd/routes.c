@@ -1,4 +1,5 @@
 #include "routes.h"
+#include "api/protocol.h"
 
 #include <string.h>
 
@@ -120,12 +121,22 @@ static bool is_json(struct pl_span content_type)
     return content_type.n >= json.n && memcmp(content_type.p, json.p, json.n) == 0;
 }
 
+/* Releases 0.4.0 and 0.5.0 name an older protocol. Earlier ones name none, but they begin each
+ * connection with a session, and differ from other HTTP clients by sending no user-agent. */
+static bool is_older_client(const struct route *route, const struct pl_request *r)
+{
+    if (r->protocol.n)
+        return !pl_protocol_is_current(r->protocol);
+    return route->serve == serve_session && !r->has_user_agent;
+}
+
 pl_err route_admit(const struct route *route, const struct routed *q)
 {
     if (q->locked) {
         PL_REQUIRE(route->when == WHEN_LOCKED || route->when == WHEN_ALWAYS, VAULT_LOCKED);
         return PL_OK;
     }
+    PL_REQUIRE(!is_older_client(route, q->r), CLIENT_RELEASE);
     PL_REQUIRE(!awaits_witnesses(route, q->w->vd), WITNESSES_AWAITED);
     if (route->session == ROUTE_NO_SESSION)
         return PL_OK;

@@ -164,7 +164,7 @@ static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, enum pl_o
                        .status = pl_code_http(told.code),
                        .on = asked ? asked->on : pl_wait_hold(&k),
                        .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
-    if (write_problem(&p.body, told, NULL, 0) != PL_OK)
+    if (write_problem(&p.body, told, NULL) != PL_OK)
         p.body.n = 0;
     if (asked)
         p.confirmation = asked->confirmation;
@@ -340,7 +340,7 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
 }
 
 /* To say why not costs more than to decide it. Whose address has no budget is told the verdict. */
-static void refuse(struct pl_conn *c, uint32_t stream, struct worker *w, struct parked *p, pl_err e)
+static void refuse(struct pl_conn *c, struct worker *w, struct parked *p, pl_err e)
 {
     const bool bare =
         pl_turn_known(w->turn) && pl_err_code(e) == PL_E_DENIED && !pl_conn_budget(c, 0);
@@ -352,8 +352,7 @@ static void refuse(struct pl_conn *c, uint32_t stream, struct worker *w, struct 
     p->hidden = told.hidden;
     p->status = pl_code_http(told.code);
     told.numbered = pl_turn_number(told.number, w->turn, &w->env, e) == PL_OK;
-    const uint32_t features = pl_request_features(w->w, pl_conn_id_of(c), stream);
-    if (write_problem(&p->body, told, NULL, features) != PL_OK)
+    if (write_problem(&p->body, told, NULL) != PL_OK)
         p->body.n = 0;
 }
 
@@ -437,7 +436,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     }
     bool later = hand_on(c, stream, call, &p, &e);
     if (e != PL_OK && !later)
-        refuse(c, stream, w, &p, e);
+        refuse(c, w, &p, e);
     pay_for_pass(c, w, call, (struct pass){.shown = shown, .refused = p.problem, .later = later});
     if (w->place)
         history_release(w->vd);
@@ -478,7 +477,6 @@ pl_err serve_key(const struct routed *q, struct parked *p)
     struct follow_up next = {.due = false};
     (void)p;
     PL_TRY(pl_call_route(&call, r->method, r->path));
-    call.features = pl_request_features(q->w->w, pl_conn_id_of(q->c), q->stream);
     if (pl_op_is_use(call.op))
         q->w->vd->witnesses.uses++;
     run_turn(q->c, q->stream, &call, &next);

@@ -101,7 +101,6 @@ struct job {
     uint8_t handle[PL_HANDLE_BYTES];
     bool all_keys; /* instead of that key, all that this caller may audit */
     uint8_t auditor[32];
-    uint32_t features; /* that the caller can read */
     uint64_t from;
     bool wants_values; /* instead of a key's log, the guarded values before the entry `to` */
     uint64_t to;
@@ -451,13 +450,10 @@ void send_typed(struct worker *w, pl_conn_id conn, uint32_t stream, int status, 
                 struct pl_span body);
 void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, bool problem,
                struct pl_span body);
-/* Clients of release 0.2.0 give up on a code that they do not know. So a refusal that passes with a
- * new generation travels under a code on which they wait or try another vault, with its own name as
- * the detail and the cause. pl_problem_read() restores it. */
+/* The protocol has no code for a suspension, nor for a refusal that passes with a new generation.
+ * Each travels as the cause of another code, and pl_problem_read() restores the latter. */
 struct pl_told told_compatibly(struct pl_told told);
-/* `features` are those that the request named. */
-PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index,
-                                uint32_t features);
+PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index);
 void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_told told,
                   const uint64_t *index);
 void answer_error(struct worker *w, pl_conn_id conn, uint32_t stream, pl_err e);

@@ -183,14 +183,6 @@ bool pl_inventory_has_wrong_pin(const struct pl_health *inventory);
 bool pl_inventory_is_unfinished_split(const struct pl_key_health *item);
 /* Whether most of the vaults that kept the team's records have left. */
 bool pl_inventory_has_lost_records(const struct pl_health *h);
-/* Whether an older vault has the item, and accepts a quorum of its owners that a current one would
- * refuse. The text says so after the item's name. */
-bool pl_inventory_is_recounted(const struct pl_key_health *item);
-#define PL_RECOUNTED_TEXT \
- "newer vaults count its owners of one OIDC issuer as one; before you update or replace its " \
- "vaults, use `pleiad policy set` to replace any other owner who has lost their key"
-/* PL_OK, or why that could not be checked. */
-pl_err pl_inventory_owners_unread(const struct pl_key_health *item);
 /* Whether the item, or the KV key that it needs, was deleted on request. */
 bool pl_inventory_is_deleted(const struct pl_key_health *item);
 /* How many data owners' keys of this item their owners have deleted. */

@@ -174,7 +174,7 @@ static pl_err on_verdict(struct net_wire *wire, bool *out_resumable)
         .request_ms = cfg->request_ms,
         .response_ms = cfg->response_ms,
         .parked_ms = cfg->parked_ms,
-        .features = cfg->features,
+        .names_protocol = cfg->names_protocol,
         .large_path = cfg->large_path,
     };
     c->accepted = true;
@@ -545,12 +545,6 @@ pl_err pl_respond(struct pl_worker *w, pl_conn_id conn, uint32_t stream,
         NET_COUNT(w->server, limited);
     pl_conn_mark(c);
     return e;
-}
-
-uint32_t pl_request_features(struct pl_worker *w, pl_conn_id conn, uint32_t stream)
-{
-    const struct pl_conn *c = pl_conn_find(w, conn);
-    return c && c->wire.h2 ? pl_h2_features(c->wire.h2, stream) : 0;
 }
 
 void pl_request_again(struct pl_worker *w, pl_conn_id conn, uint32_t stream)

@@ -61,7 +61,7 @@ struct pl_h2_config {
     const struct pl_h2_events *events;
     void *arg;
     unsigned request_ms, response_ms, parked_ms; /* servers */
-    uint32_t features;                           /* servers */
+    bool names_protocol;                         /* servers */
     struct pl_span large_path;                   /* servers */
     const char *authority;                       /* clients; borrowed. NULL: "pleiad" */
 };
@@ -83,8 +83,7 @@ uint64_t pl_h2_next_ms(const struct pl_h2 *h);
 /* What a server's connection takes from the others: bytes, times how long it has held some. */
 uint64_t pl_h2_weight(const struct pl_h2 *h, uint64_t now_ms);
 
-/* As pl_request_features, pl_request_again, pl_respond and pl_link_request. */
-uint32_t pl_h2_features(const struct pl_h2 *h, uint32_t stream);
+/* As pl_request_again, pl_respond and pl_link_request. */
 void pl_h2_request_again(struct pl_h2 *h, uint32_t stream);
 PL_CHECKED pl_err pl_h2_respond(struct pl_h2 *h, uint32_t stream, const struct pl_response *r);
 PL_CHECKED pl_err pl_h2_request(struct pl_h2 *h, uint32_t *out_stream, const struct pl_request *r,

@@ -1,4 +1,5 @@
 /* Messages out: requests, responses, and the answers that the engine gives by itself. */
+#include "api/protocol.h"
 #include "platform/net/stream.h"
 #include "api/api.h"
 
@@ -67,7 +68,7 @@ static struct pl_span decimal(char text[static DIGITS], uint64_t n)
 
 static pl_err submit_response(struct pl_h2 *h, struct h2_stream *s, const struct pl_response *r)
 {
-    char status[DIGITS], length[DIGITS], retry[DIGITS], spread[DIGITS], features[PL_FEATURES_TEXT];
+    char status[DIGITS], length[DIGITS], retry[DIGITS], spread[DIGITS];
     struct nv_list l = {.n = 0};
     nghttp2_data_provider body = {.source.ptr = s, .read_callback = pl_h2_read_cb};
     put(&l, ":status", decimal(status, (uint64_t)r->status), false);
@@ -81,7 +82,8 @@ static pl_err submit_response(struct pl_h2 *h, struct h2_stream *s, const struct
         put(&l, "retry-after", decimal(retry, r->retry_after_s), false);
     if (r->spread)
         put(&l, "pleiad-spread", decimal(spread, r->spread), false);
-    put_optional(&l, "pleiad-features", pl_features_write(features, h->cfg.features), false);
+    if (h->cfg.names_protocol)
+        put(&l, "pleiad-features", PL_LIT(PL_PROTOCOL), false);
     PL_TRY(set_body(h, s, r->body));
     int e = nghttp2_submit_response(h->ng, s->id, l.nv, l.n, r->body.n ? &body : NULL);
     PL_REQUIRE(e == 0, NET_RESPONSE);
@@ -128,12 +130,6 @@ pl_err pl_h2_respond(struct pl_h2 *h, uint32_t stream, const struct pl_response 
     return e;
 }
 
-uint32_t pl_h2_features(const struct pl_h2 *h, uint32_t stream)
-{
-    const struct h2_stream *s = nghttp2_session_get_stream_user_data(h->ng, (int32_t)stream);
-    return s ? pl_features_read(s->field[H2_FEATURES]) : 0;
-}
-
 void pl_h2_request_again(struct pl_h2 *h, uint32_t stream)
 {
     const struct h2_stream *s = nghttp2_session_get_stream_user_data(h->ng, (int32_t)stream);
@@ -145,7 +141,7 @@ void pl_h2_request_again(struct pl_h2 *h, uint32_t stream)
 
 static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct pl_request *r)
 {
-    char length[24], features[PL_FEATURES_TEXT];
+    char length[24];
     struct nv_list l = {.n = 0};
     nghttp2_data_provider body = {.source.ptr = s, .read_callback = pl_h2_read_cb};
     snprintf(length, sizeof(length), "%zu", r->body.n);
@@ -160,7 +156,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
     put_optional(&l, "if-none-match", r->if_none_match, false);
     put_optional(&l, "pleiad-on-behalf-of", r->on_behalf_of, true);
     put_optional(&l, "pleiad-item", r->item, true);
-    put_optional(&l, "pleiad-features", pl_features_write(features, r->features), false);
+    put(&l, "pleiad-features", PL_LIT(PL_PROTOCOL), false);
     if (r->body.n)
         put(&l, "content-length", pl_span_str(length), false);
     PL_TRY(set_body(h, s, r->body));

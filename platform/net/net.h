@@ -38,7 +38,9 @@ struct pl_request {
     struct pl_span content_type, authorization, idempotency_key; /* .p NULL: absent */
     struct pl_span if_match, if_none_match;                      /* the same */
     struct pl_span on_behalf_of, item;                           /* the same */
-    uint32_t features; /* pleiad-features, as in api/feature.h. HTTP/2 only */
+    /* As a server has received them. A link always sends PL_PROTOCOL, and never a user-agent. */
+    struct pl_span protocol; /* pleiad-features; see api/protocol.h */
+    bool has_user_agent;
     struct pl_span body;
 };
 
@@ -49,7 +51,7 @@ struct pl_response {
     struct pl_span cache;        /* cache-control; empty: none. A client does not read it */
     uint32_t retry_after_s;      /* 0: none */
     uint32_t spread;             /* pleiad-spread, at most 9 digits; 0: none. HTTP/2 only */
-    uint32_t features;           /* that a client received; a server sends those of its config */
+    struct pl_span protocol;     /* pleiad-features, as a client has received it */
     struct pl_span body;
 };
 
@@ -91,7 +93,7 @@ struct pl_server_config {
     struct pl_tls_ctx *tls;
     const struct pl_handler *handler;
     void *arg;         /* on_start's; pl_worker_arg without on_start */
-    uint32_t features; /* named in every response; see api/feature.h */
+    bool names_protocol; /* in every response; see api/protocol.h */
     /* The path whose requests may have bodies of PL_NET_RESPONSE_MAX; empty: none. Borrowed. */
     struct pl_span large_path;
     /* 0: the default of the limits above. */
@@ -174,9 +176,6 @@ void pl_conn_close(struct pl_conn *c);
  * memory is short (500 or 503 was sent instead). */
 PL_CHECKED pl_err pl_respond(struct pl_worker *w, pl_conn_id conn, uint32_t stream,
                              const struct pl_response *r);
-
-/* The features that a request named; 0 once it is gone. From its worker's thread. */
-uint32_t pl_request_features(struct pl_worker *w, pl_conn_id conn, uint32_t stream);
 
 /* Hands a request that has no answer yet to on_request once more; nothing happens when it is gone.
  * From its worker's thread, not from within on_request. */

@@ -128,7 +128,7 @@ static const struct {
     [H2_RETRY_AFTER] = {"retry-after", false, true},
     [H2_ETAG] = {"etag", false, true},
     [H2_SPREAD] = {"pleiad-spread", false, true},
-    [H2_FEATURES] = {"pleiad-features", true, true},
+    [H2_PROTOCOL] = {"pleiad-features", true, true},
 };
 
 /* Decimal, at most 9 digits; -1 otherwise. */
@@ -187,6 +187,7 @@ pl_err pl_h2_header(struct pl_h2 *h, struct h2_stream *s, struct pl_span name, s
         if ((h->cfg.server ? fields[f].server : fields[f].client) &&
             pl_span_is(name, fields[f].name))
             return keep_field(h, s, f, value);
+    s->has_user_agent |= pl_span_is(name, "user-agent");
     return PL_OK;
 }
 
@@ -211,7 +212,8 @@ struct pl_request pl_h2_request_of(const struct h2_stream *s)
         .if_none_match = s->field[H2_IF_NONE_MATCH],
         .on_behalf_of = s->field[H2_ON_BEHALF_OF],
         .item = s->field[H2_ITEM],
-        .features = pl_features_read(s->field[H2_FEATURES]),
+        .protocol = s->field[H2_PROTOCOL],
+        .has_user_agent = s->has_user_agent,
         .body = pl_span(s->in.p, s->in.n),
     };
 }
@@ -227,7 +229,7 @@ bool pl_h2_response_of(const struct h2_stream *s, struct pl_response *out)
         .etag = s->field[H2_ETAG],
         .retry_after_s = retry > 0 ? (uint32_t)retry : 0,
         .spread = spread > 0 ? (uint32_t)spread : 0,
-        .features = pl_features_read(s->field[H2_FEATURES]),
+        .protocol = s->field[H2_PROTOCOL],
         .body = pl_span(s->in.p, s->in.n),
     };
     return status >= 200 && status <= 599;

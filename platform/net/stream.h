@@ -25,7 +25,7 @@ enum h2_field {
     H2_RETRY_AFTER,
     H2_ETAG,
     H2_SPREAD,
-    H2_FEATURES,
+    H2_PROTOCOL,
     H2_FIELDS
 };
 
@@ -45,6 +45,7 @@ struct h2_stream {
     bool told;                /* client: on_response was called */
     size_t list_bytes;        /* RFC 9113 6.5.2 */
     struct pl_span field[H2_FIELDS];
+    bool has_user_agent;
     struct h2_block in, out; /* bodies */
     struct h2_block token;   /* an Authorization value that is too long for the arena */
     size_t sent;             /* of out */

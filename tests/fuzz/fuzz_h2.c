@@ -65,7 +65,6 @@ static void on_request(void *arg, uint32_t stream, const struct pl_request *r)
     FUZZ_CHECK(r->method.n + r->path.n <= PL_NET_HEAD_MAX);
     FUZZ_CHECK(r->authorization.n <= PL_NET_HEADER_LIST_MAX);
     FUZZ_CHECK(!place_of(s, stream) && !(s->flags & F_REFUSE));
-    (void)pl_h2_features(s->h2, stream);
     if (!(s->flags & F_PARK)) {
         answer(s, stream);
         return;

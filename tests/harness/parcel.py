@@ -19,13 +19,12 @@ class Courier:
         must('openssl', 'req', '-x509', '-key', self.key, '-subj', '/CN=' + admin, '-days', '1',
              '-out', self.certificate)
 
-    def call(self, vault, route, body=None, method=None, version=None, features=None):
+    def call(self, vault, route, body=None, method=None, version=None):
         command = ['curl', '-sS', '-m', '60', '--noproxy', '*', '--insecure', '--http2', '-w', '\n%{http_code}',
                    '--key', self.key, '--cert', self.certificate, f'https://{self.endpoints[vault]}/v1/{route}']
         command += ['--interface', self.source] if self.source else []
         command += ['-X', method] if method else []
         command += ['-H', f'If-Match: {version}'] if version else []
-        command += ['-H', f'Pleiad-Features: {features}'] if features else []
         done = subprocess.run(command + ['--json', '@-'] * (body is not None), capture_output=True, text=True,
                               input=json.dumps(body, sort_keys=True, separators=(',', ':')))
         text, _, status = done.stdout.rpartition('\n')

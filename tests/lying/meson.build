@@ -10,5 +10,4 @@ vaultd_wordless = executable('pleiad-vaultd-wordless', 'wordless.c', include_dir
   link_args: '-Wl,--wrap=pl_api_write')
 vaultd_older = executable('pleiad-vaultd-older', 'older.c', include_directories: root_inc,
   link_whole: lib_vaultd, link_with: vaultd_libs, dependencies: vaultd_deps + [tee_sim_dep],
-  link_args: ['-Wl,--wrap=pl_features_read,--wrap=pl_features_write',
-              '-Wl,--wrap=pl_api_read,--wrap=pl_api_write,--wrap=pl_record_is_authoritys'])
+  link_args: '-Wl,--wrap=pl_server_start')

@@ -82,7 +82,7 @@ def literal(name, value):
 
 def head(method, path, n=0, more=()):
     block = METHODS.get(method) or literal(":method", method)
-    block += b"\x87" + literal(":path", path) + literal(":authority", "vault")
+    block += b"\x87" + literal(":path", path) + literal(":authority", "vault") + literal("user-agent", "siege")
     if n:
         block += literal("content-type", "application/json") + literal("content-length", str(n))
     return block + b"".join(literal(*h) for h in more)

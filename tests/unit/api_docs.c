@@ -355,10 +355,9 @@ static void openapi(struct pl_wr *out, bool registry)
                "refused. Lengths of text count UTF-8 bytes. A successful use of a replicated key "
                "has "
                "the header pleiad-spread if its calls may go to any replica. The value is a number "
-               "that is equal at replicas with the same usable versions. The header "
-               "pleiad-features lists, with commas, the features that a client can read or that a "
-               "vault has; unknown names are ignored. A vault sends a member that is marked with a "
-               "feature only in response to a request that names it.");
+               "that is equal at replicas with the same usable versions. Pleiad's programs name "
+               "their protocol in the header pleiad-features. Any other client leaves that header "
+               "out, and sends a user-agent.");
     pl_jw_close(&j, '}');
     paths(&j, registry);
     object(&j, "components");

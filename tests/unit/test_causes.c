@@ -1,7 +1,7 @@
-/* Causes as data: what a vault tells to whom, and that released clients still find their words. */
+/* Causes as data: what a vault tells to whom. */
 #include "api/api.h"
+#include "api/protocol.h"
 #include "client/hsm/attempts.h"
-#include "client/hsm/compat/older.h"
 #include "client/internal.h"
 #include "private/approval.h"
 #include "private/key.h"
@@ -42,37 +42,13 @@ static pl_err post(const struct pl_priv *key, const char *path, const char *tail
     return world_call(&w, &peer, "POST", world_join(path, tail), NULL, NULL);
 }
 
-/* What a client finds in the words alone, as it must with a vault of release 0.3.0. */
-static struct pl_diagnosis by_words(enum pl_code code, const char *detail)
+TEST(only_the_whole_protocol_or_a_later_one_is_current)
 {
-    struct pl_api_problem p;
-    struct pl_problem_text text;
-    struct pl_diagnosis d = {0};
-    pl_api_problem(&p, &text, code);
-    p.has_detail = *detail != '\0';
-    p.detail = detail;
-    pl_older_diagnose(&d, &p);
-    return d;
-}
-
-static bool both_say(enum pl_api_cause cause)
-{
-    return w.told.cause == cause && by_words(w.told.code, w.told.detail).cause == cause;
-}
-
-TEST(unknown_features_are_ignored)
-{
-    char text[PL_FEATURES_TEXT];
-    const uint32_t causes = 1U << PL_FEATURE_CAUSES, health = 1U << PL_FEATURE_HEALTH;
-    CHECK(pl_features_read((struct pl_span){0}) == 0);
-    CHECK(pl_features_read(PL_LIT("causes")) == causes);
-    CHECK(pl_features_read(PL_LIT(",later,\thealth ,causes-2,,cause")) == health);
-    CHECK(pl_features_read(PL_LIT("health,causes,health")) == (health | causes));
-    CHECK(pl_features_read(PL_LIT("causes, health")) == (health | causes));
-    CHECK(pl_features_read(PL_LIT("because,xcauses health")) == health);
-    CHECK(pl_features_read(pl_features_write(text, PL_FEATURES_ALL)) == PL_FEATURES_ALL);
-    CHECK(pl_span_is(pl_features_write(text, causes | health), "causes, health"));
-    CHECK(pl_features_write(text, 0).n == 0);
+    const struct pl_span own = PL_LIT(PL_PROTOCOL);
+    CHECK(pl_protocol_is_current(own) && pl_protocol_is_current(PL_LIT(PL_PROTOCOL ", 2")));
+    for (size_t n = 0; n < own.n; n++)
+        CHECK(!pl_protocol_is_current(pl_span(own.p, n)));
+    CHECK(!pl_protocol_is_current(PL_LIT("x" PL_PROTOCOL)));
 }
 
 TEST(approvable_does_not_depend_on_the_order_of_conditions)
@@ -95,7 +71,7 @@ TEST(approvable_does_not_depend_on_the_order_of_conditions)
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         CHECK_ERR(post(&w.owner, open_with(cases[i].rules), "/export"), DENIED);
         CHECK(w.told.approvable == cases[i].approvable && w.told.cause == 0);
-        CHECK(!cases[i].approvable || by_words(PL_E_DENIED, w.told.detail).approvable);
+        CHECK(!cases[i].approvable || strstr(w.told.detail, PL_DETAIL_NEEDS_APPROVAL));
         world_close(&w);
     }
 }
@@ -103,7 +79,7 @@ TEST(approvable_does_not_depend_on_the_order_of_conditions)
 TEST(approvals_do_not_help_a_principal_whom_no_rule_names)
 {
     CHECK_ERR(post(&w.other, open_with(RULE(APPROVALS)), "/export"), DENIED);
-    CHECK(!w.told.approvable && both_say(0));
+    CHECK(!w.told.approvable && w.told.cause == 0);
     world_close(&w);
 }
 
@@ -117,7 +93,7 @@ TEST(an_unauthorised_caller_hears_the_same_of_every_key)
     const char *const paths[] = {active, prepared, "/v1/keys/BBBBBBBBBBBBBBBBBBBBBA"};
     for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
         CHECK(post(&w.app, paths[i], "/export") != PL_OK);
-        CHECK(w.told.code == PL_E_DENIED && both_say(PL_API_CAUSE_ABSENT));
+        CHECK(w.told.code == PL_E_DENIED && w.told.cause == PL_API_CAUSE_ABSENT);
         CHECK(!w.told.approvable && !w.told.culprit);
     }
     world_close(&w);
@@ -131,13 +107,13 @@ TEST(a_principal_hears_that_a_copy_is_prepared_or_handed_over)
     CHECK_OK(world_call(&w, &owner, "POST", "/v1/keys", world_create_body(&w, 6, 40, NULL), NULL));
     (void)snprintf(prepared, sizeof(prepared), "%s", world_path(&w, ""));
     CHECK_ERR(post(&w.owner, prepared, "/export"), STATE);
-    CHECK(both_say(PL_API_CAUSE_PREPARED));
+    CHECK(w.told.cause == PL_API_CAUSE_PREPARED);
     CHECK_OK(post(&w.owner, active, "/freeze"));
     CHECK_ERR(post(&w.owner, active, "/export"), STATE);
-    CHECK(both_say(0));
+    CHECK(w.told.cause == 0);
     w.vault->order.chunk[0]->at[0]->state = PL_STATE_HANDED_OVER;
     CHECK_ERR(post(&w.owner, active, "/export"), STATE);
-    CHECK(both_say(PL_API_CAUSE_HANDED_OVER));
+    CHECK(w.told.cause == PL_API_CAUSE_HANDED_OVER);
     world_close(&w);
 }
 
@@ -155,7 +131,7 @@ static pl_err read_with_clock(enum pl_code code)
     p.cause = PL_API_CAUSE_CLOCK;
     CHECK_OK(pl_api_write_problem(&out, &p));
     struct pl_api_in in = {.body = pl_wr_span(&out), .scratch = &arena};
-    return pl_problem_read(&seen, &d, &in, UINT32_MAX);
+    return pl_problem_read(&seen, &d, &in);
 }
 
 TEST(a_wrong_clock_makes_only_the_refusal_of_a_date_temporary)
@@ -166,28 +142,18 @@ TEST(a_wrong_clock_makes_only_the_refusal_of_a_date_temporary)
     CHECK(!pl_err_may_pass(read_with_clock(PL_E_DENIED)));
 }
 
-/* The details are as release 0.3.0 sends them, so a change of the table fails here. */
-TEST(the_words_of_released_vaults_are_understood)
+TEST(a_problem_is_known_by_its_code)
 {
-    static const uint8_t blamed[32] = {0x0a, 0x1b, 0x2c, 0x3d, 9}, other[32] = {0x0a, 0x1b, 0x2c};
-    CHECK(by_words(PL_E_DENIED, "").cause == PL_API_CAUSE_ABSENT);
-    CHECK(by_words(PL_E_STATE, "").cause == 0);
-    CHECK(by_words(PL_E_DENIED, "it is prepared").cause == PL_API_CAUSE_PREPARED);
-    CHECK(by_words(PL_E_DENIED, "the key's policy does not name you").cause == PL_API_CAUSE_HIDDEN);
-    CHECK(by_words(PL_E_STATE, "it is frozen because it was handed over to another vault").cause ==
-          PL_API_CAUSE_HANDED_OVER);
-    CHECK(by_words(PL_E_QUOTE_QUEUE_FULL, "GENERATION_AWAITED").cause ==
-          PL_API_CAUSE_GENERATION_AWAITED);
-    CHECK(by_words(PL_E_TRANSFER_TARGET, "GENERATION_STALE").cause ==
-          PL_API_CAUSE_GENERATION_STALE);
-    CHECK(by_words(PL_E_DENIED, "get their approval with pleiad approval request").approvable);
-    CHECK(by_words(PL_E_NO_ROUTE, "").predates_route && !by_words(PL_E_DENIED, "").predates_route);
     CHECK(pl_api_is_problem(PL_LIT("{\"code\":\"vault-locked\"}"), PL_E_VAULT_LOCKED));
     CHECK(!pl_api_is_problem(PL_LIT("{\"detail\":\"vault-locked\"}"), PL_E_VAULT_LOCKED));
-    CHECK(strcmp(PL_PHRASE_APPROVAL, PL_DETAIL_NEEDS_APPROVAL) == 0);
-    const struct pl_diagnosis d = by_words(PL_E_DKG_SHARE, "the cause is vault 0a1b2c3d");
+}
+
+TEST(a_diagnosis_blames_only_the_culprit)
+{
+    static const uint8_t blamed[32] = {1, [31] = 9}, other[32] = {1}, zero[32];
+    const struct pl_diagnosis d = {.has_culprit = true, .culprit = {1, [31] = 9}}, none = {};
     CHECK(pl_diagnosis_blames(&d, blamed) && !pl_diagnosis_blames(&d, other));
-    CHECK(!by_words(PL_E_DKG_SHARE, "the cause is vault 0a1b").culprit_bytes);
+    CHECK(!pl_diagnosis_blames(&none, zero));
 }
 
 TEST(a_diagnosis_belongs_to_one_failure)

@@ -66,42 +66,6 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
 
 /* ---- Owners of one issuer -------------------------------------------------------------------- */
 
-/* Returns how many keys could lose their quorum. */
-static size_t name_recounted(const struct survey *s)
-{
-    const struct pl_key_health *item;
-    size_t n = 0, denied = 0;
-    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
-        const pl_err unread = pl_inventory_owners_unread(item);
-        if (pl_inventory_is_recounted(item)) {
-            tool_note(s->c->t, "%s: " PL_RECOUNTED_TEXT, item->name);
-            n++;
-        } else if (pl_err_code(unread) == PL_E_DENIED) {
-            denied++;
-        } else if (unread != PL_OK) {
-            tool_note(s->c->t,
-                      "%s: its policy could not be read, so it is unknown whether its owners keep "
-                      "their quorum at newer vaults [%s]",
-                      item->name, pl_error_name(unread));
-        }
-    }
-    if (denied)
-        tool_note(s->c->t,
-                  "newer vaults count the owners of one OIDC issuer as one, and you may not read "
-                  "the policies of %zu of the keys; ask their owners to check them",
-                  denied);
-    return n;
-}
-
-/* No program can tell whether an owner still has their key. */
-static int refuse_recounting(const struct constellation *c)
-{
-    tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                 "the update is refused, because those keys could lose their quorum; give --force "
-                 "once you know that their other owners can sign");
-    return TOOL_REFUSED;
-}
-
 /* ---- Removal --------------------------------------------------------------------------------- */
 
 /* Whether none of the vaults that leave lists its copies. */
@@ -333,7 +297,6 @@ static int check(struct survey *s, bool retiring)
         return without_inventory(c, e);
     name_lost(s);
     name_superseded(s);
-    (void)name_recounted(s);
     name_deleted(s, retiring);
     if (!retiring && endangers_names(s))
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
@@ -425,19 +388,6 @@ static unsigned count_updated(const void *arg, const char *profiles, bool sealed
     return accepted ? u->vaults : 0;
 }
 
-/* A policy that the caller may not read is no gap, because no later attempt could check it. */
-static pl_err require_answers(const struct pl_health *health)
-{
-    const struct pl_inventory_summary *summary = pl_inventory_summary(health);
-    const struct pl_key_health *item;
-    if (summary->serving < summary->members)
-        return PL_FAIL_FOR_NOW(UNLOCK_UNSAFE);
-    for (size_t i = 0; (item = pl_health_key(health, i)); i++)
-        if (pl_err_code(pl_inventory_owners_unread(item)) != PL_E_DENIED)
-            PL_TRY(pl_inventory_owners_unread(item));
-    return PL_OK;
-}
-
 /* Any member can damage a record, so that gets only a warning. */
 static int check_complete(const struct survey *s)
 {
@@ -447,8 +397,9 @@ static int check_complete(const struct survey *s)
         return without_records(s, UPDATE_EFFECT);
     if (*summary->unreadable)
         tool_note(s->c->t, "it is unknown " UPDATE_EFFECT ": %s", summary->unreadable);
-    const pl_err gap = require_answers(s->health);
-    return gap == PL_OK ? -1 : survey_stop_unchecked(s->c, gap, forced, UPDATE_EFFECT);
+    if (summary->serving < summary->members)
+        return survey_stop_unchecked(s->c, PL_FAIL_FOR_NOW(UNLOCK_UNSAFE), forced, UPDATE_EFFECT);
+    return -1;
 }
 
 int losses_check_update(struct constellation *c, uint64_t due, const struct builds *builds)
@@ -465,13 +416,11 @@ int losses_check_update(struct constellation *c, uint64_t due, const struct buil
     const struct updating u = {builds, (unsigned)s.n};
     const struct pl_vaults_change change = {
         .joining = u.vaults, .accepted = count_updated, .arg = &u};
-    const size_t recounted = name_recounted(&s);
     const size_t stranded = owners_name_stranded(&s, change);
     if (stranded && !c->order.force)
         return owners_refuse_stranding(c);
     others_tell_stranded(c, stranded);
-    const int code = check_complete(&s);
-    return code < 0 && recounted && !c->order.force ? refuse_recounting(c) : code;
+    return check_complete(&s);
 }
 
 /* ---- A request that was signed later --------------------------------------------------------- */

@@ -108,27 +108,6 @@ static void note_dealer(const struct tool *t, const struct pl_hsm_key *key)
               id);
 }
 
-/* Release 0.2.0 expects keys/KEY.key to contain the name KEY, without an application's. */
-static void note_older_builds(const struct tool *t, const struct pl_hsm_key_spec *spec)
-{
-    char path[PL_HSM_PATH_SIZE];
-    struct pl_span name;
-    struct pl_json j;
-    size_t builds = 0;
-    if (!spec->grant.n || spec->descriptor ||
-        pl_hsm_folder_file(path, tool_home_name(t), spec->name, "key") != PL_OK ||
-        !tool_has_record_cache(path))
-        return;
-    pl_json_init(&j, pl_json_member(pl_span(spec->grant.p, spec->grant.n), "profiles"));
-    for (pl_json_object(&j); pl_json_key(&j, &name); pl_json_skip(&j))
-        builds++;
-    if (builds > 1)
-        tool_note(t,
-                  "if another build of this template uses Pleiad 0.2.0, it opens this key only by "
-                  "its path, %s",
-                  path);
-}
-
 int tool_key_create(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -151,7 +130,6 @@ int tool_key_create(struct tool *t)
         return tool_use_fail(t, about_policy ? tool_text(t, "policy") : spec.name, e);
     code = tool_use_print_created(t, key, &spec);
     note_dealer(t, key);
-    note_older_builds(t, &spec);
     pl_hsm_key_close(key);
     return code;
 }

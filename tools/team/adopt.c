@@ -26,8 +26,8 @@ static bool has_file(const struct tool_home *h, const char *name)
 
 /* ---- Before anything changes ----------------------------------------------------------------- */
 
-static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app *app,
-                       const struct pl_anchor *anchor, const struct pl_place *place)
+static int check_vault(struct tool *t, struct pl_app *app, const struct pl_anchor *anchor,
+                       const struct pl_place *place)
 {
     struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
     const struct pl_call_order order = {
@@ -38,10 +38,6 @@ static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app 
     if (e == PL_OK)
         return tool_fail_with(t, place->endpoint, PL_FAIL(TEAM_FOLDER),
                               "a team has adopted this vault already; ask it for an invitation");
-    if (pl_failure_diagnosis(e).predates_route)
-        return tool_fail_with(t, place->endpoint, PL_FAIL(CONFIG_BUILD),
-                              "this vault's build knows no teams; first upgrade the vaults%s",
-                              tool_is_development(h) ? " with `pleiad dev up`" : "");
     return tool_fail_with(t, place->endpoint, e, "every vault must serve during an adoption");
 }
 
@@ -58,7 +54,7 @@ static int check_vaults(struct tool *t, const struct tool_home *h)
         e = pl_hsm_folder_anchor(&anchor, app, h->dir);
     int code = e == PL_OK ? -1 : tool_app_fail(t, app, h->dir, e);
     for (size_t i = 0; code < 0 && i < n; i++)
-        code = check_vault(t, h, app, anchor, &place[i]);
+        code = check_vault(t, app, anchor, &place[i]);
     return code;
 }
 

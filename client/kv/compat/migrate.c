@@ -32,7 +32,6 @@ static pl_err check_room(const struct migration *m)
     PL_TRY(pl_kv_index_select(&old, m->writer.kv, PL_KV_PLAIN_PATHS, m->prefix));
     PL_TRY(pl_register_open(&reg, m->writer.kv->hsm, 0));
     PL_TRY(pl_guarded_room(&room, &reg));
-    PL_REQUIRE(!room.outdated, RECORD_UNSUPPORTED);
     PL_REQUIRE(room.records >= old->items && room.bytes / LEAST_RECORD_BYTES >= old->items,
                SECRETS_FULL);
     return PL_OK;

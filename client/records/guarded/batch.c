@@ -247,8 +247,7 @@ size_t pl_guarded_copy_batches(const struct pl_register *reg, const struct pl_ba
         .item = calloc(l->names + 1, sizeof(size_t)),
         .start = calloc(l->names + 1, sizeof(size_t)),
         .work = {.visit = copy_batch, .arg = &plan, .steps = l->steps, .doing = order->doing}};
-    const uint64_t able = reg->having ? reg->having(reg, PL_FEATURE_RECORD_BATCHES) : 0;
-    if ((l->vaults & ~able) || !plan.item || !plan.start)
+    if (!plan.item || !plan.start)
         return 0;
     divide(&plan, reg, order);
     struct pl_register few = *reg;

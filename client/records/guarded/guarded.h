@@ -10,8 +10,7 @@
  *     absent    both are empty, and `removed` is set
  *
  * To list them, set pl_listing.guarded. pl_register_fill() copies them to new vaults. Reads and
- * edits follow a new roster by themselves. RECORD_UNSUPPORTED: too many vaults have an older
- * release. */
+ * edits follow a new roster by themselves. */
 #ifndef PL_CLIENT_RECORDS_GUARDED_GUARDED_H
 #define PL_CLIENT_RECORDS_GUARDED_GUARDED_H
 
@@ -74,7 +73,7 @@ PL_CHECKED pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_regis
 struct pl_guarded_room {
     /* What the fullest vault has left of PL_LIMIT_SECRETS and PL_LIMIT_SECRETS_BYTES. */
     uint64_t records, bytes;
-    uint64_t supporting, outdated; /* the vaults that answer with and without guarded records */
+    uint64_t answered; /* the vaults that have answered */
 };
 /* Asks every vault. The failure of a vault is no error. */
 PL_CHECKED pl_err pl_guarded_room(struct pl_guarded_room *out, const struct pl_register *reg);

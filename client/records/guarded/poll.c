@@ -1,6 +1,5 @@
 /* One round about a guarded record: asking the vaults, and judging their answers as they arrive. */
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/records/guarded/internal.h"
 
 #include <stdlib.h>
@@ -385,17 +384,10 @@ static pl_err check_restrictions(const struct pl_poll *v)
 
 static pl_err too_few(struct pl_poll *v)
 {
-    uint64_t outdated = 0;
     PL_TRY(check_restrictions(v));
-    for (size_t i = 0; i < v->n; i++) {
-        outdated |= (uint64_t)pl_older_lacks(v->error[i], PL_NEW_MEMBER) << i;
+    for (size_t i = 0; i < v->n; i++)
         if (v->unproven >> i & 1)
             v->error[i] = PL_FAIL(RECORD_ALTERED);
-    }
-    /* During an update, a majority may need vaults of both releases. */
-    const bool mixed =
-        !pl_is_majority(v->answered, v->n) && pl_is_majority(v->answered | outdated, v->n);
-    PL_REQUIRE(2 * pl_count_bits(outdated) < v->n && !mixed, RECORD_UNSUPPORTED);
     return pl_register_no_majority(v->p->reg, v->error, v->answered);
 }
 

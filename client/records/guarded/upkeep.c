@@ -1,6 +1,5 @@
 /* Work on all guarded records: filling vaults, freeing room, and measuring it. */
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/records/guarded/internal.h"
 #include "client/records/register/parallel.h"
 #include "client/vault_list/team.h"
@@ -231,10 +230,9 @@ pl_err pl_guarded_room(struct pl_guarded_room *out, const struct pl_register *re
         struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
         struct pl_api_record_page m;
         const pl_err e = pl_page_read(&m, &memory, x.answer[i]);
-        out->outdated |= (uint64_t)pl_older_lacks(e, PL_NEW_MEMBER) << i;
         if (e != PL_OK)
             continue;
-        out->supporting |= UINT64_C(1) << i;
+        out->answered |= UINT64_C(1) << i;
         out->records = m.room_records < out->records ? m.room_records : out->records;
         out->bytes = m.room_bytes < out->bytes ? m.room_bytes : out->bytes;
     }

@@ -103,7 +103,7 @@ void pl_acting_end(struct pl_acting *as)
 
 struct pl_acting *pl_acting_now(void)
 {
-    return innermost && *innermost->application && !innermost->outdated ? innermost : NULL;
+    return innermost && *innermost->application ? innermost : NULL;
 }
 
 /* ---- Descriptors ----------------------------------------------------------------------------- */

@@ -26,7 +26,6 @@ struct pl_acting {
     struct pl_wr vouchers_text;
     /* The stored name and the descriptor of a key that is being created; otherwise empty. */
     char name[PL_HSM_NAME_MAX + 1], descriptor[PL_HSM_PATH_SIZE];
-    bool outdated; /* a write has failed because the vaults' release knows no applications */
     struct pl_acting *outer;
 };
 /* Has no effect unless the caller is attested, is no creator, and the roster approves the policy.

@@ -1,6 +1,5 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/records/sync/bundle.h"
 #include "client/records/register/given_up.h"
 #include "client/records/guarded/internal.h"
@@ -325,8 +324,7 @@ static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, si
         l->guarding |= bit;
         return true;
     }
-    if (!l->guarded || !pl_older_lacks(e, PL_NEW_MEMBER))
-        pl_listing_lose(l, reg, vault, e);
+    pl_listing_lose(l, reg, vault, e);
     return false;
 }
 

@@ -1,7 +1,6 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
-#include "client/hsm/compat/older.h"
 #include "client/hsm/silence.h"
 #include "client/records/kinds/application.h"
 #include "client/records/register/refuted.h"
@@ -27,26 +26,15 @@ static enum pl_patience hear(void *arg, size_t vault, struct pl_hsm_result *answ
     return x->heard(x, vault);
 }
 
-/* Waits for every vault, as accepting a loss requires. A vault of an earlier release awaits no
- * restore, and knows only the plain route. */
-static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct pl_hsm *hsm)
+/* Waits for every vault, as accepting a loss requires. */
+static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round r, struct pl_hsm *hsm)
 {
     char path[64];
-    struct pl_round first = plain;
-    (void)snprintf(path, sizeof(path), "%s" PL_DESPITE_LOSS, plain.path);
-    first.path = path;
-    pl_err e = pl_round_run(&first, hsm);
-    plain.meanwhile = (struct pl_meanwhile){0};
-    plain.vaults = 0;
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (first.answer[i] && pl_older_lacks(first.answer[i]->error, PL_NEW_ROUTE))
-            plain.vaults |= UINT64_C(1) << i;
-    if (e == PL_OK && plain.vaults)
-        e = pl_round_run(&plain, hsm);
+    (void)snprintf(path, sizeof(path), "%s" PL_DESPITE_LOSS, r.path);
+    r.path = path;
+    const pl_err e = pl_round_run(&r, hsm);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
-        x->answer[i] = plain.answer[i] ? plain.answer[i] : first.answer[i];
-        if (plain.answer[i])
-            pl_hsm_result_free(first.answer[i]);
+        x->answer[i] = r.answer[i];
         if (x->answer[i] && x->heard)
             (void)x->heard(x, i);
     }
@@ -59,16 +47,6 @@ struct pl_place pl_register_place(const struct pl_register *reg, size_t vault)
     const struct pl_place listed =
         pl_roster_place(&pl_anchor_roster(reg->anchor)->m.vaults.v[vault]);
     return pl_newest_place(listed, hsm->given_place, hsm->given_places);
-}
-
-static uint64_t having(const struct pl_register *reg, enum pl_feature feature)
-{
-    uint64_t vaults = 0;
-    for (size_t i = 0; i < reg->n; i++) {
-        const struct pl_place place = pl_register_place(reg, i);
-        vaults |= (uint64_t)pl_vault_has_feature(reg->arg, &place, feature) << i;
-    }
-    return vaults;
 }
 
 static const char *path_of(const struct pl_asked *x)
@@ -172,7 +150,6 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .pause = pause_randomly,
                                 .verify = verify,
                                 .recover = pl_register_try_again,
-                                .having = having,
                                 .hints = round_hints,
                                 .recent = hsm->records,
                                 .threads = hsm->borrowed ? 0 : THREADS,
@@ -188,7 +165,6 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
     for (; reg->n < roster->m.vaults.n; reg->n++)
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
-    reg->conditional = having(reg, PL_FEATURE_KNOWN_VALUE);
     PL_TRY(pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app)));
     reg->as = pl_acting_now();
     return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;

@@ -1,6 +1,5 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
-#include "client/hsm/compat/older.h"
 #include "client/records/kinds/application.h"
 #include "client/records/register/pins.h"
 #include "client/vault_list/team.h"
@@ -195,20 +194,6 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     return PL_OK;
 }
 
-static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
-{
-    size_t older = 0;
-    for (size_t i = 0; i < reg->n; i++)
-        older += pl_older_lacks(v->error[i], PL_NEW_CALLER) ||
-                 pl_older_lacks(v->error[i], PL_NEW_MEMBER);
-    if (reg->as && 2 * older >= reg->n) {
-        reg->as->outdated = true;
-        return pl_hsm_explain(PL_FAIL(DENIED),
-                              "these vaults keep no records for applications; update them");
-    }
-    return pl_register_no_majority(reg, v->error, v->answered);
-}
-
 /* ---- The newest value ------------------------------------------------------------------------ */
 
 /* Returns the vaults, among these, with the highest ballot. */
@@ -325,13 +310,15 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
     PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
     const bool refused = v->answered != v->granted;
     if (!pl_is_majority(counted, reg->n))
-        return refused ? PL_OK : no_majority(v, reg);
+        return refused ? PL_OK : pl_register_no_majority(reg, v->error, v->answered);
     if (!cell->value.ballot.serial)
         return refused ? PL_OK : PL_FAIL(RECORD_UNFILLED);
     const pl_err e = pl_sets_join(out_sets, reg, cell->value.sets, v->granted | v->altered);
     if (e == PL_OK && pl_sets_covered(reg, pl_wr_span(out_sets), counted))
         cell->round = round;
-    return cell->round || refused ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
+    return cell->round || refused ? PL_OK
+           : e != PL_OK           ? e
+                                  : pl_register_no_majority(reg, v->error, v->answered);
 }
 
 /* A vault that refuses to promise still shows its value. One that refuses the request itself might
@@ -400,7 +387,8 @@ static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
     PL_TRY(send_value(&v->x, reg, cell, &sent, value == &cell->value));
     take_answers(v, reg, cell);
     if (!pl_sets_covered(reg, sets, v->granted))
-        return v->answered != v->granted ? PL_OK : no_majority(v, reg);
+        return v->answered != v->granted ? PL_OK
+                                         : pl_register_no_majority(reg, v->error, v->answered);
     pl_value_free(&cell->value);
     cell->value = sent;
     sent = (struct pl_value){0};

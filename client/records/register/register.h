@@ -63,11 +63,8 @@ struct pl_register {
     /* pl_register_try_again(). May be NULL. */
     bool (*recover)(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
                     pl_err *why);
-    /* The vaults that have named this feature in an answer. May be NULL. */
-    uint64_t (*having)(const struct pl_register *reg, enum pl_feature feature);
     _Atomic uint64_t *hints;  /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
     struct pl_recent *recent; /* values, outlines and derived keys; may be NULL */
-    uint64_t conditional;     /* the vaults that can leave a known value out of their answer */
     unsigned threads;         /* that may call `exchange` at once, besides the caller's */
     void *arg;
     const struct pl_anchor *anchor; /* NULL without net.c */
@@ -259,7 +256,7 @@ struct pl_listing {
     uint64_t cursor[PL_VAULTS_MAX];
     bool fenced; /* only vaults with the same roster count; needed for pl_register_fill() */
     /* Lists the guarded records instead of the plain ones. A name that is `doubted`, or whose
-     * holders are too few, must be read. A vault of an older release counts as having none. */
+     * holders are too few, must be read. */
     bool guarded;
     /* Hears of each value that all answering vaults have. May be NULL. */
     void (*agreed)(void *arg, struct pl_cell *cell);

@@ -213,7 +213,7 @@ pl_err pl_asked_about(struct pl_asked *x, const struct pl_register *reg, const c
     m.known_serial = known.serial;
     m.known_round = known.round;
     for (size_t i = 0; i < reg->n; i++) {
-        m.has_known_serial = m.has_known_round = known.serial && (reg->conditional >> i & 1);
+        m.has_known_serial = m.has_known_round = known.serial != 0;
         PL_TRY(pl_register_address(m.address, reg, i, name));
         PL_TRY(pl_asked_put(x, i, &m));
     }

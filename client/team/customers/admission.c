@@ -44,7 +44,6 @@ static pl_err check_vaults(const struct pl_team *team)
         return REFUSE("the team has no annex for its customers; run `pleiad team upgrade` first");
     PL_TRY(pl_customer_builds(&builds, roster));
     PL_TRY(pl_customer_check_vault_builds(team->app->crypto, pl_wr_span(&builds)));
-    PL_TRY(pl_team_supports_feature(team, &roster->m, PL_FEATURE_CUSTOMERS, true));
     for (size_t i = 0; i < roster->m.vaults.n; i++)
         PL_TRY(check_sealed(team, &roster->m.vaults.v[i]));
     return PL_OK;

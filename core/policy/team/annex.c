@@ -65,14 +65,6 @@ bool pl_annex_has_supplements(const struct pl_roster *r)
     return r->supplement[PL_PART_POLICIES].is_named || r->supplement[PL_PART_LOGINS].is_named;
 }
 
-bool pl_chain_has_supplements(const struct pl_chain *chain)
-{
-    for (size_t i = 0; i < chain->n; i++)
-        if (pl_annex_has_supplements(chain->roster[i]))
-            return true;
-    return false;
-}
-
 bool pl_roster_lacks_policies(const struct pl_roster *r)
 {
     return r && r->m.policies.n == PL_ROSTER_LIST &&

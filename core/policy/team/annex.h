@@ -52,7 +52,6 @@ struct pl_span pl_annex_part_text(const struct pl_roster *r, enum pl_annex_part 
 bool pl_annex_lacks(const struct pl_roster *r, enum pl_annex_part part);
 bool pl_annex_is_complete(const struct pl_roster *r);
 bool pl_annex_has_supplements(const struct pl_roster *r);
-bool pl_chain_has_supplements(const struct pl_chain *chain); /* in any of its rosters */
 /* Whether r->approved may be incomplete. Only a full list continues in a supplement, so that other
  * teams need no annex to know their policies. */
 bool pl_roster_lacks_policies(const struct pl_roster *r);

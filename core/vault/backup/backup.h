@@ -51,7 +51,6 @@ struct pl_backup_call {
     struct pl_span key_list;
     int64_t now_s;
     struct pl_backup_holds *holds; /* for a request with keys_from */
-    bool takes_deleted;
 
     uint64_t wait, roster_serial; /* for struct pl_wait, after pl_backup_end() */
 

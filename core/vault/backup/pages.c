@@ -93,7 +93,7 @@ static pl_err take_keys(size_t *out_taken, struct pl_backup_call *call, const st
             pl_wr_bytes(&call->left_out, PL_ARR(r->handle));
             h->left_out++;
         }
-        if (!is_recoverable || !(is_live || (call->takes_deleted && pl_record_is_teams_deleted(r))))
+        if (!is_recoverable || !(is_live || pl_record_is_teams_deleted(r)))
             continue;
         uses.n = 0;
         PL_TRY(pl_uses_write(&uses, v, r->handle));

@@ -46,7 +46,7 @@ pl_err pl_ceremony_blame(struct pl_turn *t, size_t i, pl_err e)
     t->has_culprit = true;
     memcpy(t->culprit, t->ceremony->terms.m.participants.v[i].vault_id, sizeof(t->culprit));
     pl_hex(id, pl_span(t->culprit, 4));
-    pl_wr_str(&w, PL_PHRASE_CULPRIT);
+    pl_wr_str(&w, "the cause is vault ");
     pl_wr_str(&w, id);
     t->why.text[w.n] = 0;
     return e;

@@ -175,9 +175,7 @@ static void show_record(struct pl_register_answer *out, const struct pl_vault *v
     if (!call->m.has_id)
         return;
     show_room(&out->m, pl_guarded_used(v), call->allowance);
-    out->m.has_upgraded = out->m.upgraded =
-        pl_features_have(call->features, PL_FEATURE_SECRET_LOG) &&
-        pl_roster_takes_holds(pl_chain_head(&v->rosters));
+    out->m.has_upgraded = out->m.upgraded = pl_roster_takes_holds(pl_chain_head(&v->rosters));
 }
 
 static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,

@@ -100,7 +100,6 @@ struct pl_register_call {
     struct pl_api_record_request m;
     struct pl_register_caller by;
     bool despite_loss;
-    uint32_t features; /* that the caller has named */
     struct pl_interval now;
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;

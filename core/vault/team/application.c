@@ -96,21 +96,6 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
            "the vaults generate; let the application create this one";
 }
 
-/* A library that knows no supplements would not find its template, nor therefore the record of a
- * key that exists. It would create a second key, which nobody repairs. */
-static bool is_hidden_from_caller(const struct pl_turn *t, const char *name,
-                                  const uint8_t digest[static 32])
-{
-    if (pl_features_have(pl_turn_features(t), PL_FEATURE_SUPPLEMENTS) || pl_team_manages(t) ||
-        t->roster->approved.n <= PL_ROSTER_LIST)
-        return false;
-    for (const struct pl_api_team_policy *p = t->roster->approved.v;
-         p < t->roster->approved.v + PL_ROSTER_LIST; p++)
-        if (strcmp(p->name, name) == 0 && memcmp(p->sha256, digest, sizeof(p->sha256)) == 0)
-            return false;
-    return true;
-}
-
 pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
                                  uint8_t out_digest[static 32], struct pl_turn *t,
                                  const struct pl_env *env, const struct pl_api_create *m)
@@ -128,8 +113,6 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
         name = fits ? claim->what.application : NULL;
     }
     *out_cause = why_refused(t, name != NULL);
-    if (!*out_cause && name && !reshares && is_hidden_from_caller(t, name, out_digest))
-        *out_cause = "this library knows only the team's first 63 policies; update it";
     *out_name = *out_cause ? NULL : name;
     return PL_OK;
 }

@@ -95,8 +95,6 @@ bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32])
     return t->call.history;
 }
 
-uint32_t pl_turn_features(const struct pl_turn *t) { return t->call.features; }
-
 /* A principal may be a whole group, so the members who signed follow as "team/NAME". */
 static void name_approving_members(struct pl_turn *t, const struct pl_caller *who)
 {

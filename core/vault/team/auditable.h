@@ -26,8 +26,6 @@ bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
                         const struct pl_entry *entry);
 /* Whether the turn is for this route. If so, it sets the SPKI hash of its caller. */
 bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32]);
-/* The features that the turn's caller has named. */
-uint32_t pl_turn_features(const struct pl_turn *t);
 
 /* Adds the members who have signed the turn's statements to its entry: approvers as "team/NAME",
  * and among the principals, a requester who is not the caller as "requester/NAME". */

@@ -123,8 +123,7 @@ static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
     return pl_holding_digest(env->crypto, out->digest, env->self->vault_id, r->handle);
 }
 
-static void describe_epochs(struct pl_api_holding *out, const struct pl_turn *t,
-                            const struct record *r)
+static void describe_epochs(struct pl_api_holding *out, const struct record *r)
 {
     struct member m;
     if (!out->key.n || !out->key.v->has_member || pl_member_read(&m, r) != PL_OK)
@@ -133,8 +132,7 @@ static void describe_epochs(struct pl_api_holding *out, const struct pl_turn *t,
     out->epoch = pl_membership_range(&m.of, m.of.epochs).first;
     out->epochs = m.of.epochs;
     out->retired = pl_member_retired_since(&m, 1);
-    out->has_retired =
-        out->retired != INT64_MAX && pl_features_have(t->call.features, PL_FEATURE_DROPPED_EPOCHS);
+    out->has_retired = out->retired != INT64_MAX;
 }
 
 pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
@@ -150,17 +148,16 @@ pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struc
                                      .has_next = t->next_page != 0,
                                      .next = t->next_page,
                                      .replaced = t->holdings.milestones.replaced};
-    m.has_replaced = m.replaced && pl_features_have(t->call.features, PL_FEATURE_REPLACED_FAULT);
+    m.has_replaced = m.replaced != 0;
     for (size_t i = 0, listed = 0; i < t->looked; i++) {
         const bool has_item = listed < t->listed && t->list[listed] == t->look[i];
         if (t->holdings.shown[i]) {
             struct pl_api_holding *copy = &copies[m.copies.n++];
             PL_TRY(describe(copy, t, env, t->look[i]));
-            copy->has_held = copy->held =
-                t->holdings.held[i] && pl_features_have(t->call.features, PL_FEATURE_HOLDS);
+            copy->has_held = copy->held = t->holdings.held[i];
             copy->key.v = &items[listed];
             copy->key.n = has_item;
-            describe_epochs(copy, t, t->look[i]);
+            describe_epochs(copy, t->look[i]);
         } else if (has_item) {
             ended[m.ended.n++] = items[listed];
         }

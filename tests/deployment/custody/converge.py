@@ -2,14 +2,12 @@
 """Whatever is frozen, missed or interrupted, a repair on the reference deployment finishes it."""
 import json
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 
 INTERRUPTED = os.path.abspath(os.environ['INTERRUPTED'])  # see interrupted.c
-OLDER_VAULTD = os.path.abspath(os.environ['OLDER_VAULTD'])  # see ../../lying/older.c
-from harness.reference import (HOME, Failed, Reference, WithVaults, b64, end, ok, play, policy, read,  # noqa: E402
+from harness.reference import (HOME, Failed, Reference, b64, end, ok, play, policy, read,  # noqa: E402
                                said, write)
 from harness.parcel import Courier  # noqa: E402
 from harness.constellation import copies, holders, replace, stop, vaults  # noqa: E402
@@ -433,50 +431,8 @@ def placement(team):
     is_well(team, 'nothing is left to do')
 
 
-def make_older(which):
-    """All other vaults behave as this release again."""
-    for vault, shown in vaults().items():
-        marker = pathlib.Path(f'{HOME}/vault-{shown["number"]}/older')
-        if vault in which:
-            marker.touch()
-        else:
-            marker.unlink(missing_ok=True)
-
-
-def older_vaults(team):
-    """Vaults without the features of this release get no request that needs one."""
-    shared, whole = create(team, 'ed25519'), create(team, 'p256')
-    team.does('ann', 'key', 'freeze', '--key', shared)
-    former, target = holders(whole)[0], outsider(whole)
-    team.does('ann', 'key', 'hand-over', '--key', whole, '--from', former, '--to', target)
-    # Only the target knows of the move. replace() would start the ordinary vaults.
-    team.does('ann', 'dev', 'up', '--replace', str(vaults()[target]['number']))
-    make_older(set(vaults()) - {former})
-    done = team.at('maintainer', 'repair', '--key', whole)
-    ok("an older source is not shown another vault's statement, and judges the declaration itself",
-       'REPLICA_DECLARATION' in said(done), said(done))
-    done = team.at('maintainer', 'repair', '--key', shared)
-    ok('older vaults are not asked to reshare a frozen key', 'update the vaults' in said(done), said(done))
-
-    make_older(vaults())
-    for name, active in ('half', 2), ('one', 1):
-        cut_creation(team, name, active)
-    done = team.at('ann', 'repair', '--all')
-    left = sorted(name for name in os.listdir(f'{HOME}/keys') if name.startswith(('half.', 'one.')))
-    ok('a creation whose prepared members refuse a repair is neither named nor given up',
-       [name for name in left if not name.endswith('.wanted')] == ['half.key.pending', 'one.key.pending'], left,
-       said(done))
-
-    make_older([])
-    repairs(team, 'maintainer', 'once the vaults are updated, the maintainer repairs all of that')
-    has_states(team, 'the replicas are there', whole, active=3)
-    has_states(team, 'so are the frozen members', shared, frozen=4)
-    for name in 'half', 'one':
-        has_states(team, 'and the new ones', name, active=4)
-
-
 def main(scenario):
-    globals()[scenario](WithVaults(OLDER_VAULTD) if scenario == 'older_vaults' else Reference())
+    globals()[scenario](Reference())
 
 
 play(lambda: main(sys.argv[1]), end)

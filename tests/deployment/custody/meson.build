@@ -18,12 +18,12 @@ pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: t
   objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
   link_args: '-Wl,--wrap=pl_round_run')
 foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations',
-                'dropping', 'frozen_midway', 'frozen_replica', 'missed_policy', 'silent_members', 'older_vaults',
+                'dropping', 'frozen_midway', 'frozen_replica', 'missed_policy', 'silent_members',
                 'slow_disks']
   test('converge_' + name, name in ['ceremonies', 'passing_over', 'placement'] ? unsimulated : simulated,
     args: [files('converge.py'), name],
-    env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},
-    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain'], protocol: 'tap',
+    env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path()},
+    depends: reference_programs + [pleiad_interrupted], suite: ['e2e', 'plain'], protocol: 'tap',
     timeout: 600)
 endforeach
 test('converge_patience', simulated, args: files('patience.py'),

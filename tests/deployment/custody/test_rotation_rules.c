@@ -29,7 +29,6 @@ TEST(no_version_is_derived_from_material_that_others_may_know)
     ROW(members(), turn.view.m.imported = true, why_fresh(&turn, false) != NULL);
     ROW(turn.view.m.epochs++, !why_fresh(&turn, false));
     ROW(members(), turn.view.m.imported = true, turn.view.m.format = 3, !why_fresh(&turn, false));
-    ROW(members(), turn.view.outdated = true, why_fresh(&turn, false) != NULL);
     ROW(members(), rotated.plan.version++, why_fresh(&turn, false) != NULL);
 }
 

@@ -26,14 +26,11 @@ def public_status(host, who, *options):
 
 
 def who_is_told(team):
-    host, named = team.hosts[0], ('-H', 'Pleiad-Features: unknown, health')
-    health, = public_status(host, team.folder('agent1'), *named)['health']
-    ok('a member that names the feature gets rounded free space',
-       health['free_mib'].bit_count() == 1 and 'cause' not in health, health)
-    ok('one that does not gets the members of release 0.3.0',
-       'health' not in public_status(host, team.folder('agent1')))
+    host = team.hosts[0]
+    health, = public_status(host, team.folder('agent1'))['health']
+    ok('a member gets rounded free space', health['free_mib'].bit_count() == 1 and 'cause' not in health, health)
     team.join('outsider')
-    ok('and so does anybody else', 'health' not in public_status(host, 'outsider', *named))
+    ok('anybody else gets no health', 'health' not in public_status(host, 'outsider'))
 
 
 def wrong_clocks(team):

@@ -31,12 +31,8 @@ foreach part : ['room', 'deleted']
   test('inventory_limits_' + part, simulated, args: [files('limits.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
-foreach owner : ['team', 'sole']
-  test('inventory_issuers_' + owner, simulated, args: [files('issuers.py'), owner],
-    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
-    depends: reference_programs + [vaultd_older, overwrite_record],
-    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
-endforeach
+test('older_peers', simulated, args: files('older_peers.py'), env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()},
+  depends: reference_programs + [vaultd_older], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 test('inventory_rules', executable('test_inventory_rules',
   'test_accounts.c', 'test_endings.c', 'test_secrets.c', 'test_verdicts.c', 'report.c',
   'test_repairing.c', 'test_warnings.c',

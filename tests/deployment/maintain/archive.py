@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import simulator_control as control
 from harness.constellation import stop, vaults
 from harness.maintainer import Service, eventually
-from harness.reference import (APP, HOME, Host, Reference, WithVaults, end, ok, play, policy, refused, said, skip,
+from harness.reference import (APP, HOME, Host, Reference, end, ok, play, policy, refused, said, skip,
                                until, works, write)
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import CODE, id_in
@@ -219,39 +219,6 @@ def backlog(team):
     ok('without vaults it does not claim to be up to date', 'archive_behind 1' in Path('metrics').read_text())
 
 
-def older_vault(team):
-    """One vault has no features at first, and is then updated."""
-    holder = sign(team)
-    marker = write(f"{HOME}/vault-{number_of(holder)}/older", '')
-    team.does('ann', 'sign', '--key=ca', input='text')
-    works('the maintainer archives a vault that chains no receipts', archive(team))
-    ok('in the format that earlier readers know',
-       {head(file)['typ'] for file in files(holder)} == {'pleiad-audit-archive-1'})
-    file = Path(files(holder)[0])
-    whole = file.read_text()
-    for what, fields in (('another salt', {'salt': 'A' * 43}), ('another caller', {'principals': 'clients/eve'}),
-                         ('an entry without a receipt', {'receipt': None})):
-        file.write_text(changed_line(whole, 2, **fields))
-        refused(f'{what} is named', team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive'), 'line 3')
-    note = json.loads(whole.splitlines()[2])['receipt']
-    signature = note.split('\n\n')[2].split()[2]
-    forged = signature[:20] + ('B' if signature[20] == 'A' else 'A') + signature[21:]
-    file.write_text(changed_line(whole, 2, receipt=note.replace(signature, forged)))
-    refused('so is a forged signature after a good one of the same checkpoint',
-            team.at('ann', 'audit', 'read', '--key=ca', '--archive=archive'), 'line 3')
-    file.write_text(whole)
-    os.remove(marker)
-    team.does('ann', 'sign', '--key=ca', input='text')
-    works('it continues after the update', archive(team))
-    ok('with chained receipts', head(files(holder)[-1])['typ'] == 'pleiad-audit-archive-2')
-    live = uses(team, '--all')
-    team.does('ann', 'dev', 'down')
-    done = team.at('ann', 'audit', 'read', '--all', '--json', '--archive=archive')
-    acts = [line for line in map(json.loads, done.stdout.splitlines()) if line.get('kind') == 'USE']
-    ok('the archive alone has every use', 'AUDIT_TILE' not in done.stdout and len(live) == 3 and
-       sorted(vault['index'] for act in acts for vault in act['vaults']) == sorted(use[3] for use in live), said(done))
-
-
 def retention(team):
     if not IS_SIMULATED:
         return skip('the retention', 'days pass only in the simulator')
@@ -450,8 +417,8 @@ def joining(team):
 
 
 def main(name):
-    parts = reading, backlog, older_vault, retention, gaps, replacing, joining
-    team = WithVaults(os.environ['OLDER_VAULTD']) if name == 'older_vault' else Reference()
+    parts = reading, backlog, retention, gaps, replacing, joining
+    team = Reference()
     {part.__name__: part for part in parts}[name](team)
 
 

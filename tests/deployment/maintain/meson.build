@@ -7,10 +7,10 @@ foreach name, suites : {'rights': [], 'service': [], 'forged_records': [],
 endforeach
 test('maintain_cost', simulated, args: files('cost.py'), suite: ['e2e'], protocol: 'tap', timeout: 900,
   env: reference_env, depends: reference_programs)
-foreach part : ['reading', 'backlog', 'older_vault', 'retention', 'gaps', 'replacing', 'joining']
+foreach part : ['reading', 'backlog', 'retention', 'gaps', 'replacing', 'joining']
   test('maintain_archive_' + part, simulated, args: [files('archive.py'), part], suite: ['e2e'],
-    protocol: 'tap', timeout: 900, env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()},
-    depends: reference_programs + [vaultd_older])
+    protocol: 'tap', timeout: 900, env: reference_env,
+    depends: reference_programs)
 endforeach
 # The tests of ../backup/rows.h. Their doubles ignore most arguments.
 rows_program = {'c_args': test_args + ['-Wno-unused', '-Wno-unused-parameter'], 'include_directories': test_inc,

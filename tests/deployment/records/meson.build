@@ -63,10 +63,10 @@ endforeach
 test('records_recent', executable('test_records_recent', 'test_recent.c', kwargs: records_args), suite: 'unit',
   protocol: 'tap')
 many_cores = shared_module('many_cores', 'many_cores.c', override_options: ['b_sanitize=none'])
-foreach part : ['listing', 'idle_keys', 'followed_keys', 'broken_feed', 'older_feed', 'commands', 'repairs', 'threads']
+foreach part : ['listing', 'idle_keys', 'followed_keys', 'broken_feed', 'commands', 'repairs', 'threads']
   test('records_unchanged_' + part, simulated, args: [files('unchanged.py'), part, many_cores.full_path()],
-    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path()}, suite: ['e2e', 'plain'],
-    depends: reference_programs + [many_cores, vaultd_older], protocol: 'tap', timeout: 600)
+    env: reference_env, suite: ['e2e', 'plain'],
+    depends: reference_programs + [many_cores], protocol: 'tap', timeout: 600)
 endforeach
 listings = executable('listings', 'listings.c', kwargs: records_args)
 foreach part : ['repairs', 'restore']

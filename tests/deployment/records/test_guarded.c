@@ -282,7 +282,7 @@ TEST(a_full_store_refuses_growth_and_a_sweep_frees_it)
     CHECK(sweep_as('q') == PL_OK && records_at(0) == 7);
     CHECK(sweep_as('p') == PL_OK && records_at(0) == 6 && records_at(3) == 6 && reads(""));
     struct pl_guarded_room room;
-    CHECK(pl_guarded_room(&room, &user) == PL_OK && room.records == 2 && room.supporting == ALL);
+    CHECK(pl_guarded_room(&room, &user) == PL_OK && room.records == 2 && room.answered == ALL);
     CHECK(put("three") == PL_OK && reads("three"));
     end();
 }
@@ -568,16 +568,15 @@ static void lose_new_vault(void) { world.vault[4].down = true; }
 TEST(single_requests_copy_what_a_batch_cannot)
 {
     struct pl_filled filled;
-    for (unsigned way = 0; way < 5; way++) {
+    for (unsigned way = 0; way < 4; way++) {
         begin();
         CHECK(put("one") == PL_OK && put_as(&agent, writer_of('p'), "y", "one") == PL_OK);
         replace_vault();
-        world.vault[0].older = way == 4;
-        interlude = way < 2 ? write_once : way < 4 ? lose_new_vault : NULL;
+        interlude = way < 2 ? write_once : lose_new_vault;
         before_accepts = way % 2;
         admin.exchange = overtake_batch;
         CHECK(fill(&filled, &admin, PL_FOUND_NEVER) == PL_OK && filled.copied == 2);
-        CHECK(!interlude && (world.batches == 0) == (way == 4) && reads(way < 2 ? "later" : "one"));
+        CHECK(!interlude && world.batches > 0 && reads(way < 2 ? "later" : "one"));
         CHECK(is_filled(way == 2 ? 0 : 2));
         end();
     }
@@ -603,7 +602,6 @@ TEST(a_reader_gets_a_large_value_again_only_after_it_has_changed)
     memset(text, 'a', sizeof(text) - 1);
     begin();
     user.recent = pl_recent_new(1 << 20);
-    user.conditional = ALL;
     world.tamper = count_values;
     CHECK_OK(put(text));
     CHECK(reads_with(text, true) && reads_with(text, false));
@@ -615,9 +613,6 @@ TEST(a_reader_gets_a_large_value_again_only_after_it_has_changed)
     only_up(ALL);
     CHECK_OK(pl_guarded_copy(&admin, &cell));
     CHECK(reads_with(text, true) && reads_with(text, false));
-    user.conditional = 0; /* vaults of an earlier release */
-    CHECK(reads_with(text, true));
-    user.conditional = ALL;
     CHECK_OK(put(""));
     CHECK(reads("") && cell.value.removed);
     pl_recent_free(user.recent);

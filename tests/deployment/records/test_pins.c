@@ -250,7 +250,6 @@ static void make_pending(size_t vault, struct pl_api_record_page *page)
 TEST(an_unchanged_record_is_confirmed_without_its_values)
 {
     begin();
-    ben.conditional = ALL;
     CHECK_OK(put(&ben, ALL));
     const struct pl_outline written = cell.outline;
     CHECK_OK(put(&cy, ALL)); /* the pins keep Ben's value */
@@ -259,8 +258,6 @@ TEST(an_unchanged_record_is_confirmed_without_its_values)
     world.tamper = count_values;
     values_sent = 0;
     CHECK(is_unchanged(&cell.outline) && values_sent == 0);
-    ben.conditional = 0; /* vaults of an earlier release */
-    CHECK(is_unchanged(&cell.outline) && values_sent == N);
     world.tamper = end_pins;
     CHECK(!is_unchanged(&cell.outline));
     end();
@@ -269,7 +266,6 @@ TEST(an_unchanged_record_is_confirmed_without_its_values)
 TEST(an_outline_covers_only_what_the_vaults_have_shown)
 {
     begin();
-    ben.conditional = ALL;
     CHECK_OK(put(&ben, ALL));
     CHECK(is_unchanged(&cell.outline));
     set_down(1);

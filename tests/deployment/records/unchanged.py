@@ -13,7 +13,7 @@ from harness.constellation import replace, stop, vaults
 from harness.killing import can_kill, kill
 from harness.parcel import Courier, copies
 from harness.points import Points, run_counted
-from harness.reference import Reference, WithVaults, b64, end, ok, play, read, said, write
+from harness.reference import Reference, b64, end, ok, play, read, said, write
 from harness.simulator_control import IS_SIMULATED
 
 IDLE_S, ROSTER_S = 6, 6
@@ -334,16 +334,6 @@ def broken_feed(team):
             before=lambda: with_vaults_down('tar', '--recursive-unlink', '-xpPf', 'disks.tar'))
 
 
-def older_feed(team):
-    follower, folder = Follower(team), vault_folders(team)[0]
-    write(folder + '/older', '')
-    follower.settle()
-    ok('it notices a rotation', follower.notices_rotation('beside a vault without features',
-                                                          before=lambda: put_secret(follower.other, 'unrelated')))
-    write(folder + '/older.routeless', '')
-    ok('it notices a rotation', follower.notices_rotation('beside a vault that refuses the poll', checks_all=True))
-
-
 # ---- Commands ----
 
 def commands(team):
@@ -483,8 +473,8 @@ def threads(team):
 
 
 def main(name):
-    parts = listing, idle_keys, followed_keys, broken_feed, older_feed, commands, repairs, threads
-    team = WithVaults(os.environ['OLDER_VAULTD']) if name == 'older_feed' else Reference()
+    parts = listing, idle_keys, followed_keys, broken_feed, commands, repairs, threads
+    team = Reference()
     {part.__name__: part for part in parts}[name](team)
 
 

@@ -193,7 +193,6 @@ static pl_err serve_batch(struct pl_wr *out, struct served *s, struct pl_span bo
     struct pl_record_batch batch PL_CLEANUP(pl_record_batch_free) = {
         .crypto = world.crypto, .call = s->call, .answer = &answered, .perform = perform, .arg = s};
     world.batches++;
-    PL_REQUIRE(!world.vault[s->vault].older, NO_ROUTE);
     PL_TRY(pl_record_batch_perform(&batch, body));
     return pl_record_batch_answer(out, &batch,
                                   &(struct pl_promise_signer){.vault_id = id, .key = &key});
@@ -258,15 +257,6 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     return PL_OK;
 }
 
-static uint64_t having(const struct pl_register *reg, enum pl_feature feature)
-{
-    uint64_t vaults = 0;
-    (void)feature;
-    for (size_t i = 0; i < reg->n; i++)
-        vaults |= (uint64_t)!world.vault[vault_of(reg, i)].older << i;
-    return vaults;
-}
-
 static void no_pause(const struct pl_register *reg, unsigned attempt) { (void)reg, (void)attempt; }
 
 struct pl_register desk(enum role role, char name)
@@ -282,7 +272,6 @@ struct pl_register desk(enum role role, char name)
                                      .admin = role == ADMIN,
                                      .maker = {(uint8_t)name}},
                               .exchange = exchange,
-                              .having = having,
                               .pause = no_pause};
     for (int i = 0; i < VAULTS; i++)
         if (world.roster[world.serial] >> i & 1)

@@ -19,7 +19,6 @@ struct vault {
     uint64_t taking_from, snapshot_from;
     uint64_t serial; /* of its roster */
     bool down;
-    bool older; /* it takes no batches */
 };
 
 struct world {

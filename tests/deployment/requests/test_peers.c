@@ -1,5 +1,4 @@
 /* A roster under which the vaults would refuse each other is not published. */
-#include "client/hsm/compat/older.h"
 #include "client/inventory/generations.h"
 #include "client/team/team.h"
 #include "deployment/backup/rows.h"

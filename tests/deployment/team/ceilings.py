@@ -8,13 +8,11 @@ import shutil
 import sys
 import uuid
 
-OLDER_VAULTD = os.path.abspath(os.environ['OLDER_VAULTD'])  # see ../../lying/older.c
 MANY_POLICIES = os.path.abspath(os.environ['MANY_POLICIES'])
 from harness.agents import must  # noqa: E402
-from harness.constellation import vaults  # noqa: E402
 from harness.held_team import Team  # noqa: E402
 from harness.parcel import Courier  # noqa: E402
-from harness.reference import (APP, CUSTODIANS, HOME, Failed, OlderTeam, WithVaults, end, ok, play,  # noqa: E402
+from harness.reference import (APP, CUSTODIANS, HOME, Failed, OlderTeam, end, ok, play,  # noqa: E402
                                policy, read, refused, said, until, works, write)
 
 SUPPLEMENTS = 'policies_sha256', 'logins_sha256'
@@ -217,20 +215,8 @@ def restore():
     use_role(team, 'the last role logs in', 599)
 
 
-def older_vault():
-    team = WithVaults(OLDER_VAULTD)
-    add_policies(team, 63)
-    marker = write(f'{HOME}/vault-{min(vault["number"] for vault in vaults().values())}/older', '')
-    ok('the status shows the lower limit', 'the limit is 63; it rises once all vaults' in warnings(team),
-       warnings(team))
-    causes = 'more than 63 policies or 48 KiB of logins', 'update it first'
-    refused('one older vault keeps a team at 63 policies',
-            team.at('ann', 'team', 'add', '--policy', policy('disk'), 'more', *team.quorum()), *causes)
-    refused('and at 48 KiB of logins', add_logins(team, logins(300)), *causes)
-    os.remove(marker)
-    done = add_logins(team, logins(300))
-    ok('after its update, the signers learn what release 0.3.0 loses',
-       done.returncode == 0 and 'Release 0.3.0 can then' in said(done), said(done)[-600:])
+def waiting_logins():
+    team = Team()
     team.at('ann', 'team', 'add', '--logins', logins(2000), 'main')
     waiting, = json.loads(team.does('ben', 'approve', '--json'))
     team.does('ben', 'approve', waiting['id'], '--yes')
@@ -238,26 +224,24 @@ def older_vault():
        'r1999' in team.does('cy', 'team', 'show', '--logins'))
 
 
-def older_library():
+def supplemented_policy():
     team = Team()
     team.does('ann', 'team', 'add', '--group', 'agents', 'uma=' + team.join('uma'), *team.quorum())
     team.does('agent1', 'key', 'create', '--type=p256', '--name=model', '--policy', policy('transit'))
     document = json.loads(team.does('ann', 'policy', 'show', '--key=model', '--json'))[0]['policy']
     courier = Courier(team, 'uma', team.endpoints)
 
-    def creates(features=None):
+    def creates():
         try:
-            return courier.call(team.id_of(team.hosts[0]), 'keys', {'policy': document, 'type': 'p256'},
-                                features=features)['state']
+            return courier.call(team.id_of(team.hosts[0]), 'keys', {'policy': document, 'type': 'p256'})['state']
         except Failed as failure:
             return failure.text
 
     add_policies(team, 66)
-    ok("it creates a key under one of the roster's own policies", creates() == 'prepared', creates())
+    ok("an agent creates a key under one of the roster's own policies", creates() == 'prepared', creates())
     team.does('ann', 'team', 'remove', '--policy', 'transit', *team.quorum())
     team.does('ann', 'team', 'add', '--policy', policy('transit'), 'transit', *team.quorum())
-    ok('but none under a policy in the supplement', 'only the team' in creates(), creates())
-    ok('unlike a library that knows supplements', creates('supplements') == 'prepared', creates('supplements'))
+    ok('and under a policy in the supplement', creates() == 'prepared', creates())
 
     before = glob.glob(HOME + '/annex.*.json')
     write(HOME + '/rosters.0123456789abcdef.json', '')
@@ -272,5 +256,5 @@ def without_holds():
     ok('and is warned of the limit', 'logins documents, and the limit is 512000' in warnings(team), warnings(team))
 
 
-play({part.__name__: part for part in (full, restore, older_vault, older_library, without_holds)}[sys.argv[1]],
+play({part.__name__: part for part in (full, restore, waiting_logins, supplemented_policy, without_holds)}[sys.argv[1]],
      end)

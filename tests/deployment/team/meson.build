@@ -79,10 +79,10 @@ test('team_examples', simulated, args: files('examples.py'), env: reference_env,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 many_policies = executable('many_policies', 'many_policies.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs)
-foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_holds']
+foreach name : ['full', 'restore', 'waiting_logins', 'supplemented_policy', 'without_holds']
   test('ceilings_' + name, simulated, args: [files('ceilings.py'), name],
-    env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'MANY_POLICIES': many_policies.full_path()},
-    depends: reference_programs + [vaultd_older, many_policies],
+    env: reference_env + {'MANY_POLICIES': many_policies.full_path()},
+    depends: reference_programs + [many_policies],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 900)
 endforeach
 test('team_former_keys', simulated, args: files('former_keys.py'), env: reference_env, depends: reference_programs,

@@ -415,7 +415,6 @@ DOUBLE(pl_err, pl_round_run_as, struct pl_round *r, UNUSED struct pl_app *app,
         const bool is_silent = world.vaults.silent >> vault & 1;
         r->answer[i] = is_silent ? pl_result_failed(refusal, "")
                                  : pl_result_new(pl_span_str(answer_of(vault, r, i)), 0);
-        r->answer[i]->features = 1u << PL_FEATURE_SUPPLEMENTS;
         while (is_paged(r) && r->answered(r, i)) {
             pl_hsm_result_free(r->answer[i]);
             r->answer[i] = pl_result_new(pl_span_str(answer_of(vault, r, i)), 0);

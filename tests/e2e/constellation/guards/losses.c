@@ -27,8 +27,6 @@ enum fact {
     STRANDED_OWNER = 1 << 13,
     MISSING_PIN = 1 << 14,
     WRONG_PIN = 1 << 15,
-    RECOUNTED_OWNERS = 1 << 16,
-    POLICY_UNREAD = 1 << 17,
 };
 
 static const struct row {
@@ -150,16 +148,6 @@ DOUBLE(const struct pl_inventory_summary *, pl_inventory_summary, UNUSED const s
     return &summary;
 }
 
-DOUBLE(pl_err, pl_inventory_owners_unread, const struct pl_key_health *item)
-{
-    return item != keys && has(POLICY_UNREAD) ? PL_FAIL(NET_CONNECT) : PL_OK;
-}
-
-DOUBLE(bool, pl_inventory_is_recounted, const struct pl_key_health *item)
-{
-    return item != keys && has(RECOUNTED_OWNERS);
-}
-
 DOUBLE(bool, pl_inventory_is_unfinished_split, UNUSED const struct pl_key_health *item)
 {
     return has(UNFINISHED_SPLIT);
@@ -252,8 +240,6 @@ TEST(the_signers_read_of_a_forced_loss)
 static const struct row updates[] = {
     {"nobody is affected", "ssss", 0xc, RECORD_DAMAGED, false},
     {"a data owner", "ssss", 0xc, STRANDED_OWNER, true},
-    {"owners of one issuer", "ssss", 0xc, RECOUNTED_OWNERS, true},
-    {"a policy is unread", "ssss", 0xc, POLICY_UNREAD, true},
     {"the records are unread", "ssss", 0xc, RECORDS_UNREAD, true},
     {"there is no inventory", "ssss", 0xc, NO_INVENTORY, true},
     {"a vault is down", "dsss", 0xc, 0, true},

@@ -3,8 +3,8 @@
 guards_link_args = ['-Wl,--allow-multiple-definition']
 foreach name : ['main', 'member_health', 'parts_ask', 'parts_await', 'parts_explain', 'pl_approval_check_pins',
     'pl_health_key', 'pl_hsm_open', 'pl_inventory_each_unrestorable', 'pl_inventory_has_wrong_pin',
-    'pl_inventory_is_recounted', 'pl_inventory_is_unfinished_split', 'pl_inventory_is_users', 'pl_inventory_judge',
-    'pl_inventory_owners_unread', 'pl_inventory_stranded', 'pl_inventory_summary', 'pl_inventory_take', 'pl_health_free',
+    'pl_inventory_is_unfinished_split', 'pl_inventory_is_users', 'pl_inventory_judge',
+    'pl_inventory_stranded', 'pl_inventory_summary', 'pl_inventory_take', 'pl_health_free',
     'pl_inventory_count_owned', 'pl_inventory_remember_owners', 'pl_team_has_customers', 'pl_team_missing',
     'pl_inventory_is_customers', 'pl_inventory_shares_left', 'pl_team_takes_holds', 'ssh_read_tpm']
   guards_link_args += '-Wl,--wrap=' + name

@@ -36,7 +36,6 @@ TEST(a_migration_needs_room_for_every_path)
     CHECK_OK(ROOM(.records = 10, .bytes = 20480));
     CHECK_ERR(ROOM(.records = 9, .bytes = 20480), SECRETS_FULL);
     CHECK_ERR(ROOM(.records = 10, .bytes = 20479), SECRETS_FULL);
-    CHECK_ERR(ROOM(.records = 10, .bytes = 20480, .outdated = true), RECORD_UNSUPPORTED);
 }
 
 static const struct pl_kv_slot old_slot = {.version = 1, .sealed.id = {1}};
