@@ -6,6 +6,7 @@
 
 The release is the commit that ci/subjects.tsv names. ci/docs.py says which blocks of a page are run, and how.
 """
+import functools
 import io
 import os
 import re
@@ -78,16 +79,14 @@ class Release:
         self.tree = Path(self.temporary.name)
         self.programs = self.tree / 'bin'
         self.programs.mkdir()
-        self.compiled = {}
         for path, text in files.items():
             if path.startswith(('examples/', 'sdk/')):
                 (self.tree / path).parent.mkdir(parents=True, exist_ok=True)
                 (self.tree / path).write_text(text)
 
+    @functools.cache
     def compile(self, path):
         """Returns the compiler's errors. An example with a version is built twice, as in shop-v1 and shop-v2."""
-        if path in self.compiled:
-            return self.compiled[path]
         name, library = Path(path).stem, BUILD / 'gcc/client'
         macro = name.upper() + '_VERSION'
         builds = {f'{name}-v{n}': [f'-D{macro}="{n}"'] for n in (1, 2)} if macro in self.files[path] else {name: []}
@@ -97,7 +96,6 @@ class Release:
                                    f'-L{library}', f'-Wl,-rpath,{library}', '-lpleiad-sim', '-fmax-errors=3'],
                                   cwd=self.tree, capture_output=True, text=True)
             errors = errors or (done.stderr.splitlines()[:10] if done.returncode else [])
-        self.compiled[path] = errors
         return errors
 
     def static_faults(self, path):
@@ -105,6 +103,7 @@ class Release:
             return [f'`{name}` is gone' for name in self.names.gone_from(self.files[path])]
         return self.compile(path) if is_c_example(path) else []
 
+    @functools.cache
     def run_stories(self, path, page, only=None):
         for example in filter(is_c_example, self.files):
             self.compile(example)
