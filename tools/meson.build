@@ -6,7 +6,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'audit.c', 'audit_compa
   'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'seats.c', 'share.c', 'sim.c', 'vault.c',
   'vault_backup.c', 'vault_config.c', 'share/text.c')
 foreach folder : ['approval', 'approve', 'attest', 'audit', 'boot', 'cli', 'collateral', 'constellation', 'custodian', 'dev',
-  'drill', 'grant', 'image', 'import', 'key', 'luks', 'maintain', 'openpgp', 'policy', 'profile', 'repair', 'restore',
+  'drill', 'earlier', 'grant', 'image', 'import', 'key', 'luks', 'maintain', 'openpgp', 'policy', 'profile', 'repair', 'restore',
   'sim', 'status', 'team', 'tee', 'use']
   subdir(folder)
 endforeach

@@ -57,7 +57,8 @@ def memset_wipes(source):
 
 # In these folders a function returns its warning as a struct pl_warning. A statement that explains an error
 # without returning it would leave that warning in the thread, where the next step can overwrite it.
-RETURN_WARNINGS = ('client/admin/', 'client/custody/', 'client/holds/', 'client/kv/', 'client/shares/')
+RETURN_WARNINGS = ('client/admin/', 'client/custody/', 'client/earlier/', 'client/holds/', 'client/kv/',
+                   'client/shares/')
 IGNORED_FAILURE = re.compile(r'(?:[;{})]|\belse|\bdo)[\s!]*(pl_hsm_explain|pl_failure_set|pl_failure_qualify)\s*\(')
 
 

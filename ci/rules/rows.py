@@ -12,13 +12,13 @@ CLIENT_ROWS = [
     'use_document.c use_document.h',
     'hsm/ vault_list/ customers/ anchor.c app.c approval.c approval.h ask.c ask.h change.c change.h fan.c grant.c '
     'keys.c list.c registry.c renew.c report.c token.c update.h vault.c work.c',
-    'holds/ records/ approve.c update.c',
+    'holds/ records/ approve.c update.c earlier/gate.c earlier/gate.h',
     'shares/ threshold/ recover.c resume.c split.c',
     'plan/',
-    'inventory/',
-    'custody/',
+    'inventory/ earlier/advice.c earlier/advice.h',
+    'custody/ earlier/unrecorded.c',
     'creation/ keys/ admin/ approvals/ import/',
-    'team/ kv/ backup/ custodians/ inbox/ logins/',
+    'team/ kv/ backup/ custodians/ inbox/ logins/ earlier/',
     'repair/ requests/ history/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
@@ -39,7 +39,7 @@ TOOL_FAMILIES = [
     'policy/ profile/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c '
     'policy_explain.c policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h '
     'policy_what_if.c profile.c profile.h profile_review.c',
-    'constellation/ team/ approve/ custodian/ restore/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
+    'constellation/ team/ earlier/ approve/ custodian/ restore/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
     'vault_backup.c vault_config.c',
     'luks/ boot/ image/ tee/ luks.c luks.h',
     'attest/ collateral/ attest.c attest.h evidence_files.h',

@@ -4,6 +4,7 @@
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
 #include "client/custody/item.h"
+#include "client/earlier/gate.h"
 #include "client/hsm/verdict.h"
 #include "client/shares/given.h"
 #include "policy/change.h"
@@ -437,6 +438,8 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
     struct pl_hsm *hsm = borrowed ? borrowed : admin->hsm;
+    if (change != PL_HSM_FREEZE)
+        PL_TRY(pl_hsm_require_upgraded(hsm));
     PL_TRY(pl_admin_check_approvals(admin, hsm, c.options.approval, c.options.approvals));
     c.approved = *key;
     c.approved.approval = c.options.approval;

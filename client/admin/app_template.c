@@ -88,7 +88,7 @@ static pl_err find(struct approved *t, struct pl_admin *a)
         t->seat = is_changing(&a->update.at[i]) ? &a->update.at[i] : t->seat;
     if (!t->seat ||
         (!pl_policy_group(t->seat->was, PL_GROUP_APPS) && a->update.op != PL_OP_RETIRE) ||
-        !pl_roster_has_annex(roster) || !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
+        !roster || !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
         return PL_OK;
     PL_TRY(pl_admin_origin(&origin, &t->borrowed, a));
     t->hsm = a->hsm ? a->hsm : t->borrowed;
@@ -302,8 +302,7 @@ pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name)
     const struct pl_anchor *anchor = admin->key.anchor;
     struct pl_place place[PL_VAULTS_MAX];
     pl_hsm_enter();
-    if (!pl_roster_has_annex(pl_anchor_roster(anchor)) ||
-        !pl_anchor_is_administrator(anchor, admin->app))
+    if (!pl_anchor_is_administrator(anchor, admin->app))
         return PL_OK;
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&hsm, admin->app, anchor, place, pl_anchor_places(anchor, place)));

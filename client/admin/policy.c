@@ -6,6 +6,7 @@
 #include "client/admin/admin.h"
 #include "client/base/whole_item.h"
 #include "client/custody/item.h"
+#include "client/earlier/gate.h"
 #include "client/hsm/verdict.h"
 #include "client/records/sync/sync.h"
 #include "client/records/kinds/wanted.h"
@@ -428,6 +429,8 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     struct pl_warning warning = {0};
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
+    PL_TRY(pl_admin_enter(admin));
+    PL_TRY(pl_admin_leave(admin, pl_anchor_require_upgraded(admin->app, admin->key.anchor)));
     /* A retirement is recorded first, because its repetition no longer finds the profile. */
     const bool retires = admin->update.op == PL_OP_RETIRE;
     bool noted = retires && pl_admin_note_template(admin) == PL_OK;

@@ -1,6 +1,7 @@
 /* Requesting an approval for an operation on a handle's key. */
 #include "client/admin/admin.h"
 #include "client/approval.h"
+#include "client/earlier/gate.h"
 
 #include <string.h>
 
@@ -14,6 +15,14 @@ static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)
         return pl_owner_sha256_at(out, a->app, a->info.vault[0].place.vault_id);
     return pl_admin_refuse(a->app, PL_FAIL(CALL_ARGUMENT),
                            "an approval names a client key, and this caller has none");
+}
+
+/* Whether the operation is a change that does more than freeze a key or keep its copies. */
+static bool is_gated(const char *word)
+{
+    const enum pl_op op = pl_op_of(pl_span_str(word));
+    return op && pl_op_row(op)->changes && op != PL_OP_FREEZE &&
+           pl_op_row(op)->binds != PL_BINDS_TARGET;
 }
 
 static pl_err request(char **out_json, struct pl_admin *a, const struct pl_request_spec *spec)
@@ -30,6 +39,8 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
         order.document = a->plan.document.p;
         order.document_bytes = a->plan.document.n;
     }
+    if (is_gated(order.op))
+        PL_TRY(pl_anchor_require_upgraded(a->app, key.anchor));
     if (!order.requester) {
         PL_TRY(own_requester(requester, a));
         order.requester = requester;

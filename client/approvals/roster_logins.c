@@ -115,8 +115,7 @@ static void tell_logins(const struct logins *p, const char *name, struct pl_span
                              pl_json_member_wide(is, "pleiad_logins")))
         pl_display_line(p->w,
                         "The logins %s change their version, and with it the meaning of ALL "
-                        "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
-                        "only version 1.",
+                        "their patterns; see pleiad-logins(5).",
                         name);
     p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
 }

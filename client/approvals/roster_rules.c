@@ -5,18 +5,12 @@ void pl_display_rules(struct pl_wr *w, const struct pl_roster *was, const struct
 {
     if (pl_roster_takes_holds(is) && !pl_roster_takes_holds(was))
         pl_display_line(w, "Let any one administrator suspend members or all keys, and have the "
-                           "vaults pass restrictions on. This cannot be undone, and release "
-                           "0.3.0 can then no longer request or sign a roster.");
-    if (pl_annex_has_supplements(is) && !pl_annex_has_supplements(was))
-        pl_display_line(w, "Have more than 63 policies or 48 KiB of logins. Release 0.3.0 can then "
-                           "neither sign a roster nor use the further policies, and its agents "
-                           "serve no logins that are this large.");
+                           "vaults pass restrictions on. This cannot be undone.");
     if (is->strict && !was->strict)
         pl_display_line(w, "Let only the quorum destroy a key before its seven days are over, or "
                            "bring back a retired version. Let no single vault vouch for an "
                            "application. This cannot be undone.");
     if (is->numbered_holds && !was->numbered_holds)
         pl_display_line(w, "Have the vaults apply each restriction to later copies, and refuse "
-                           "approvals from before it. This cannot be undone, and release 0.5.0 "
-                           "can then no longer request or sign a roster.");
+                           "approvals from before it. This cannot be undone.");
 }

@@ -276,7 +276,7 @@ static pl_err explain_absence(const struct search *s, bool has_skipped)
                               "%s has only %zu such value%s; give a lower --earlier, or none",
                               q->folder, s->candidates, s->candidates == 1 ? "" : "s");
     if (pl_kv_mount_read(&mount, s->entry->kv, q->path) == PL_OK && mount.state == PL_KV_OLD &&
-        !mount.upgraded)
+        pl_err_code(pl_kv_refuse_old_mount(s->entry->kv, q->path)) == PL_E_CALL_ARGUMENT)
         return pl_hsm_explain(
             PL_FAIL(NAME_UNKNOWN),
             "the mount has the old format, whose values only a full restore brings back; run "

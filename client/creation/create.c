@@ -6,6 +6,7 @@
 #include "client/creation/first_replicas.h"
 #include "client/creation/new_key.h"
 #include "client/creation/create.h"
+#include "client/earlier/gate.h"
 #include "client/keys/keys.h"
 #include "client/records/register/pins.h"
 #include "client/shares/tracking.h"
@@ -531,8 +532,10 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
                        const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    pl_err e;
     pl_attempts_begin(&attempts, 0);
+    pl_err e = pl_hsm_require_upgraded(hsm);
+    if (e != PL_OK) /* the record may have a key that the caller can use instead */
+        return unread ? PL_FAIL(TURN_AGAIN) : e;
     do
         e = generate_once(out, hsm, spec, unread);
     while (!(unread && pl_err_code(e) == PL_E_TURN_AGAIN) && pl_try_again(&attempts, hsm, &e));
@@ -733,6 +736,7 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(pl_encode(&k.use, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &k.spec));
+    PL_TRY(pl_hsm_require_upgraded(parent->hsm));
     k.use.item->has_keep = true;
     k.use.item->keep = k.spec.type;
     PL_TRY(pl_hsm_at_one_replica(parent, &k.use.options, prepare_kept, &k));

@@ -64,7 +64,7 @@ static uint64_t choose_targets(const struct pl_first_replicas *f, size_t wanted)
 static bool seals_prepared(const struct pl_first_replicas *f)
 {
     const size_t source = pl_run_find(&f->run, f->key->replica->place.vault_id);
-    return pl_roster_has_annex(pl_anchor_roster(f->run.anchor)) && source < f->run.places &&
+    return pl_anchor_roster(f->run.anchor) && source < f->run.places &&
            f->run.vault[source].witnessed;
 }
 

@@ -4,4 +4,4 @@ client_sources += files('act.c', 'catch_up.c', 'changes.c', 'data_owner.c', 'dou
   'missed.c', 'owners_repair.c', 'policy.c', 'recall.c', 'record.c', 'replicate.c',
   'report.c', 'reshare.c', 'reshare_grant.c', 'reshare_policy.c', 'reshare_voucher.c', 'rotate.c', 'run.c', 'search.c',
   'state.c', 'survey.c', 'team.c', 'threshold_members.c', 'threshold_order.c', 'threshold_reshare.c',
-  'threshold_rotate.c', 'threshold_selection.c', 'transfer.c', 'parcels.c', 'compat/unrecorded.c')
+  'threshold_rotate.c', 'threshold_selection.c', 'transfer.c', 'parcels.c')

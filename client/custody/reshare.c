@@ -684,7 +684,7 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
     PL_TRY(pl_hsm_borrow(&m->hsm, r->app, r->o.anchor, r->o.place,
                          r->o.places < PL_VAULTS_MAX ? r->o.places : PL_VAULTS_MAX));
     pl_run_begin(&m->run, m->hsm);
-    PL_TRY(pl_reshare_act(r, m->hsm));
+    PL_TRY(pl_reshare_act(r));
     const struct pl_custody_order order = {.key = r->o.descriptor,
                                            .slot = r->o.slot,
                                            .name = r->o.name,

@@ -43,7 +43,7 @@ void pl_agreed_policy_free(struct pl_agreed_policy *p);
 /* ---- reshare_voucher.c ----------------------------------------------------------------------- */
 
 /* Before the key is opened: begins r->as if the caller is a team's application. */
-PL_CHECKED pl_err pl_reshare_act(struct pl_reshare *r, struct pl_hsm *hsm);
+PL_CHECKED pl_err pl_reshare_act(struct pl_reshare *r);
 
 /* ---- reshare_grant.c ------------------------------------------------------------------------- */
 

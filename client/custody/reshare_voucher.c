@@ -2,7 +2,6 @@
  * for it (vault/team/policy_voucher.h). */
 #include "client/ask.h"
 #include "client/custody/reshare.h"
-#include "client/holds/holds.h"
 #include "policy/change.h"
 
 #include <stdio.h>
@@ -84,23 +83,19 @@ static const struct offer *choose(const struct offers *all)
     return best;
 }
 
-/* A team that takes no holds may have vaults of release 0.3.0, which read only one voucher. */
-static pl_err keep_vouchers(struct pl_acting *as, struct pl_hsm *hsm, const struct offers *all,
+static pl_err keep_vouchers(struct pl_acting *as, const struct offers *all,
                             const struct offer *chosen)
 {
-    bool takes_holds;
-    PL_TRY(pl_hsm_takes_holds(&takes_holds, hsm));
-    const size_t most = takes_holds ? PL_VOUCHERS_MAX : 1;
     struct pl_span found[PL_VOUCHERS_MAX] = {pl_wr_span(&chosen->voucher)};
     size_t n = 1;
-    for (const struct offer *o = all->at; o < all->at + PL_VAULTS_MAX && n < most; o++)
+    for (const struct offer *o = all->at; o < all->at + PL_VAULTS_MAX && n < PL_VOUCHERS_MAX; o++)
         if (o != chosen && agree(o, chosen))
             found[n++] = pl_wr_span(&o->voucher);
     return pl_acting_vouch(as, chosen->application, (struct pl_spans){found, n});
 }
 
 /* Whatever keeps the vaults from answering here also stops the reshare, which then names it. */
-pl_err pl_reshare_act(struct pl_reshare *r, struct pl_hsm *hsm)
+pl_err pl_reshare_act(struct pl_reshare *r)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     const struct pl_descriptor_slot *slot = r->o.slot;
@@ -125,5 +120,5 @@ pl_err pl_reshare_act(struct pl_reshare *r, struct pl_hsm *hsm)
     const struct offer *o = choose(all);
     PL_TRY(
         pl_acting_begin(&r->as, r->app, r->o.anchor, (struct pl_bytes){o->policy.p, o->policy.n}));
-    return o->voucher.n ? keep_vouchers(&r->as, hsm, all, o) : PL_OK;
+    return o->voucher.n ? keep_vouchers(&r->as, all, o) : PL_OK;
 }

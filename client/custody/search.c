@@ -258,7 +258,7 @@ pl_err pl_custody_policy_changed(struct pl_warning *out, struct pl_hsm *hsm, str
                                            .deadline_ms = key->deadline_ms};
     struct pl_failure failure;
     pl_failure_keep(&failure, applied);
-    if (!pl_roster_has_annex(pl_anchor_roster(key->anchor)) || (applied != PL_OK && !o->result))
+    if (!pl_anchor_roster(key->anchor) || (applied != PL_OK && !o->result))
         return applied;
     if (!hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, app, key->anchor, key->place,

@@ -111,8 +111,6 @@ bool pl_retirement_has_lapsed(const struct pl_hold *hold, const struct pl_roster
 
 /* ---- issue.c --------------------------------------------------------------------------------- */
 
-/* Whether the roster has a manifest. It asks the vaults only for an annex that the folder lacks. */
-PL_CHECKED pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm);
 /* Signs a hold with this subject, and has enough vaults acknowledge it. A success sets *out, which
  * warns of a vault that has not. HOLD_FEW, HOLD_LIMIT. */
 PL_CHECKED pl_err pl_hold_issue(struct pl_warning *out, struct pl_hsm *hsm, struct pl_api_hold m);

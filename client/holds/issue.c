@@ -1,6 +1,7 @@
 /* Signing a hold and having the vaults acknowledge it, and suspensions and retirements, which are
  * nothing else. */
 #include "client/holds/holds.h"
+#include "client/earlier/gate.h"
 #include "client/hsm/attempts.h"
 #include "client/identity/signing_key.h"
 #include "client/vault_list/roster_round.h"
@@ -11,7 +12,7 @@
 
 #include <string.h>
 
-pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
+static pl_err takes_holds(bool *out, struct pl_hsm *hsm)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
     const pl_err e = pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm});
@@ -24,14 +25,7 @@ pl_err pl_hsm_may_hold(bool *out, struct pl_hsm *hsm)
     pl_hsm_lock(hsm);
     *out = pl_anchor_is_administrator(hsm->anchor, hsm->app);
     (void)pl_hsm_unlock(hsm, PL_OK);
-    return *out ? pl_hsm_takes_holds(out, hsm) : PL_OK;
-}
-
-static pl_err require_manifest(struct pl_hsm *hsm, const char *otherwise)
-{
-    bool takes;
-    PL_TRY(pl_hsm_takes_holds(&takes, hsm));
-    return takes ? PL_OK : pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "%s", otherwise);
+    return *out ? takes_holds(out, hsm) : PL_OK;
 }
 
 pl_err pl_hold_write(struct pl_wr *out, const struct pl_roster *roster, struct pl_api_hold m)
@@ -179,8 +173,7 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
     if (member)
         PL_TRY(find_suspendable(&who, roster, member));
-    return require_manifest(hsm, "a team takes suspensions only after `pleiad team upgrade`; until "
-                                 "then, freeze its keys with `pleiad key freeze --key '*'`");
+    return pl_hsm_require_upgraded(hsm);
 }
 
 pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
@@ -226,8 +219,7 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
                POLICY_NAME);
     if (!pl_anchor_is_administrator(hsm->anchor, hsm->app))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
-    PL_TRY(require_manifest(hsm, "a team takes retirements only after `pleiad team upgrade`; until "
-                                 "then, name the keys with --key"));
+    PL_TRY(pl_hsm_require_upgraded(hsm));
     const struct pl_api_hold m = pl_hold_retiring(application, name, sha256);
     return pl_warning_publish(&warning, pl_hold_issue(&warning, hsm, m));
 }

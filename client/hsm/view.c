@@ -229,7 +229,7 @@ void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent)
 bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    return roster && roster->m.threshold > 1 && pl_roster_has_annex(roster);
+    return roster && roster->m.threshold > 1;
 }
 
 /* A caller's policy is never given more replicas than it states, since each counts its own quotas.

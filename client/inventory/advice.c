@@ -1,5 +1,6 @@
 /* What needs attention, and what to run. */
 #include "client/inventory/customers.h"
+#include "client/earlier/advice.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/groups.h"
@@ -128,27 +129,6 @@ static void advise_on_records(struct pl_health *h)
         advise(h, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
 }
 
-/* It names only the worst consequence. Without a vault that serves, the annex may be unknown. */
-static void advise_on_protections(struct pl_health *h, const struct pl_roster *roster)
-{
-    const struct pl_roster *with_holds = h->holds.roster;
-    struct pl_problem p = {.status = PL_HEALTH_OK};
-    const char *consequence = NULL;
-    if (!pl_roster_has_annex(roster))
-        consequence = "one administrator, or a former quorum, can get around this team's quorum";
-    else if (!with_holds && h->summary.serving)
-        consequence = "nobody can be suspended, and one agent can destroy a key at once";
-    else if (with_holds && !pl_roster_is_strict(with_holds))
-        consequence = "one agent can destroy a key at once";
-    else if (with_holds && !pl_roster_numbers_holds(with_holds))
-        consequence = "a reshare, a restore or an earlier approval can undo a restriction";
-    if (!consequence)
-        return;
-    say(&p, "pleiad team upgrade", "the team lacks protections, so %s%s", consequence,
-        with_holds ? "" : "; first update all vaults to this release");
-    pl_health_problem(h, NULL, p);
-}
-
 const char *pl_spare_admin_warning(const struct pl_api_roster *roster)
 {
     size_t admins = 0;
@@ -171,7 +151,7 @@ static void advise_on_roster(struct pl_health *h)
                "here; run this command again",
                "");
     else
-        advise_on_protections(h, roster);
+        pl_health_advise_upgrade(h, roster);
     const char *no_spare = pl_spare_admin_warning(&roster->m);
     if (no_spare)
         pl_health_note(h, NULL, "%s", no_spare);

@@ -50,7 +50,7 @@ static void warn_of_old_material(struct pl_health *h)
         "replace it with a new key if that matters",
         is_change ? "the administrators or custodians changed" : "the team was upgraded",
         when.text);
-    /* A new team gets its annex with its first vaults, and then has nothing older. */
+    /* A team that got its annex with its first vaults has nothing older. */
     bool has_past = is_change, has_undated = false;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];

@@ -64,23 +64,17 @@ static size_t count_annex_files(const struct pl_health *h, struct pl_span annex)
     return parts * h->hsm->anchor->list->chain.n;
 }
 
-/* The limits on policies and logins are lower for a team that cannot have supplements. */
 static void check_annex(struct pl_health *h, const struct pl_roster *r)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     read_annex(&text, h->hsm, r);
     const struct pl_span annex = pl_wr_span(&text);
-    struct usage policies = {
+    const struct usage policies = {
         r->approved.n - pl_roster_has_annex(r), PL_LIMIT_APPROVED_POLICIES, "approved policies",
         "remove unused ones with `pleiad team remove --policy`, or deploy a further constellation"};
-    struct usage logins = {pl_annex_logins_bytes(annex), PL_LIMIT_LOGINS_BYTES,
-                           "bytes of logins documents",
-                           "remove unused roles, or use patterns and jwks_url"};
-    if (!pl_roster_has_annex(r)) {
-        policies.limit = PL_ROSTER_LIST - 1;
-        logins.limit = PL_LIMIT_ANNEX_LOGINS_BYTES;
-        policies.remedy = logins.remedy = "`pleiad team upgrade` raises it";
-    }
+    const struct usage logins = {pl_annex_logins_bytes(annex), PL_LIMIT_LOGINS_BYTES,
+                                 "bytes of logins documents",
+                                 "remove unused roles, or use patterns and jwks_url"};
     check(h, NULL, policies);
     check(h, NULL, logins);
     check(h, NULL,

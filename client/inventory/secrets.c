@@ -1,6 +1,7 @@
 /* A KV secret as one item. Its parts are its record, and the split keys or the KV keys of all its
  * values. */
 #include "client/inventory/builds.h"
+#include "client/earlier/advice.h"
 #include "client/inventory/sources.h"
 #include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
@@ -346,33 +347,12 @@ pl_err pl_secrets_check_room(struct pl_sources *s)
     return PL_OK;
 }
 
-struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t *cursor)
-{
-    struct pl_span found = {0};
-    for (; *cursor < inventory->entries; ++*cursor) {
-        const struct pl_health_entry *e = inventory->entry[*cursor];
-        const struct pl_span mount = pl_span(e->key.name, strcspn(e->key.name, "/"));
-        if (!e->is_split || !mount.n || !e->key.name[mount.n])
-            continue;
-        if (found.n && !pl_span_eq(mount, found))
-            break;
-        found = mount;
-    }
-    return (struct pl_bytes){found.p, found.n};
-}
-
 void pl_health_mounts(struct pl_health *h)
 {
-    size_t cursor = 0;
     for (const struct pl_health_entry *e = h->given_up; e; e = e->next)
         pl_health_note(
             h, e->key.name,
             "unreadable, because the team has deleted or retired the KV key of its former agent; "
             "the path stays taken, and pleiad-kv(1) says how to free it");
-    for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
-        pl_health_note(
-            h, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
-            "secrets in the old format, which one administrator can replace or destroy, and whose "
-            "overwritten or destroyed values are not kept for `pleiad kv restore`; upgrade "
-            "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
+    pl_health_advise_migration(h);
 }

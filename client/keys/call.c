@@ -1,6 +1,7 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/admin/overtaken.h"
 #include "client/creation/first_replicas.h"
+#include "client/earlier/gate.h"
 #include "client/keys/keys.h"
 #include "client/inventory/lost.h"
 #include "client/threshold/joint.h"
@@ -302,6 +303,8 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
+    if (e.op == PL_HSM_ROTATE)
+        PL_TRY(pl_hsm_require_upgraded(key->hsm));
     if (e.op == PL_HSM_ROTATE && e.options.min_version && e.options.approvals)
         PL_TRY(check_approvals(key, &e.options));
     if (e.op == PL_HSM_ROTATE &&

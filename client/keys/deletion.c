@@ -1,6 +1,5 @@
 /* The functions of private/deletions.h that change a key or its record. */
 #include "client/admin/admin.h"
-#include "client/holds/holds.h"
 #include "client/keys/keys.h"
 #include "client/records/kinds/deleted.h"
 #include "client/records/kinds/naming.h"
@@ -8,25 +7,23 @@
 #include "client/vault_list/team.h"
 #include "private/deletions.h"
 
-/* Whether the caller writes the records of a team that takes holds. */
-static pl_err keeps_memos(bool *out, struct pl_hsm *hsm)
+/* Whether the caller writes a team's records. */
+static bool keeps_memos(struct pl_hsm *hsm)
 {
-    *out = false;
     if (!pl_sync_has_cache(hsm))
-        return PL_OK;
+        return false;
     pl_hsm_lock(hsm);
     const bool creates = pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app));
     (void)pl_hsm_unlock(hsm, PL_OK);
-    return creates ? pl_hsm_takes_holds(out, hsm) : PL_OK;
+    return creates;
 }
 
 pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key)
 {
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
-    bool keeps;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
-    PL_TRY(keeps_memos(&keeps, key->hsm));
+    const bool keeps = keeps_memos(key->hsm);
     const struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
     PL_TRY(pl_admin_open_as(&admin, key->hsm, &order, key->path));
     const pl_err e = pl_admin_change(
@@ -41,9 +38,7 @@ pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_a
 {
     const struct pl_span descriptor =
         pl_span(restored->key.descriptor, restored->key.descriptor_bytes);
-    bool keeps;
     *out_named = false;
     pl_hsm_enter();
-    PL_TRY(keeps_memos(&keeps, hsm));
-    return keeps ? pl_name_give_back(out_named, hsm, descriptor) : PL_OK;
+    return keeps_memos(hsm) ? pl_name_give_back(out_named, hsm, descriptor) : PL_OK;
 }

@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
 #include "client/admin/admin.h"
+#include "client/earlier/gate.h"
 #include "client/keys/keys.h"
 #include "client/threshold/joint.h"
 #include "client/use_document.h"
@@ -123,6 +124,8 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
     key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_encode(&e, key, calls, n, n > 1));
+    if (e.op == PL_HSM_ROTATE)
+        PL_TRY(pl_hsm_require_upgraded(key->hsm));
     struct asking a = {.key = key,
                        .encoded = &e,
                        .order = {.requester = requester, .life_s = life_s},

@@ -1,5 +1,6 @@
-/* Changing a path in whichever format it has. In a new mount, the vaults wrap the value's data key
- * while they prepare the record, and one swap then adds the value. */
+/* Changing a path. The vaults wrap the value's data key while they prepare the record, and one swap
+ * then adds the value. */
+#include "client/earlier/gate.h"
 #include "client/kv/wrapped.h"
 #include "private/kv_settings.h"
 
@@ -8,8 +9,18 @@
 
 enum { MOUNT_AGE_MS = 60000 };
 
+/* The arguments of pl_kv_change(). */
+struct request {
+    struct pl_kv *kv;
+    const char *path;
+    struct pl_span value;
+    pl_kv_edit *edit;
+    void *arg;
+};
+
 struct change {
-    struct pl_kv_request *request;
+    const struct request *request;
+    struct pl_warning warning;
     const char *beside_path;
     char own_settings[PL_KV_PATH_MAX + 1]; /* `beside_path` may come to point here */
     struct pl_kv_entry *entry;
@@ -56,7 +67,7 @@ static void read_beside(void *arg)
     do {
         pl_kv_shared_read_put(c->beside);
         c->beside = pl_kv_read_shared(c->request->kv, c->beside_path);
-        c->request->beside = c->entry->beside = c->beside ? c->beside->entry : NULL;
+        c->entry->beside = c->beside ? c->beside->entry : NULL;
     } while (c->entry->beside && choose_own_settings(c, c->entry->beside->policy));
 }
 
@@ -210,37 +221,39 @@ static pl_err change_guarded(struct change *c)
     return PL_OK;
 }
 
-/* ---- Choosing the format --------------------------------------------------------------------- */
+/* ---- Mounts that are not new ----------------------------------------------------------------- */
 
-/* A migration may have ended without seeing this path, which would then be ignored. */
-static pl_err catch_up(struct change *c)
+static pl_err create_mount(struct change *c)
+{
+    const struct request *r = c->request;
+    PL_TRY(pl_kv_refuse_old_mount(r->kv, r->path));
+    PL_TRY(pl_kv_require_readable(r->kv));
+    PL_TRY(open_writer(c));
+    return pl_kv_mount_create(&c->mount, &c->writer, r->path);
+}
+
+static pl_err convert_path(const struct change *c)
 {
     struct pl_kv *kv = c->request->kv;
-    bool changed;
-    PL_TRY(pl_kv_mount_read(&c->mount, kv, c->request->path));
-    if (!c->mount.state && !c->mount.upgraded)
-        return PL_OK;
-    struct pl_kv_writer w = {0};
+    struct pl_kv_writer w = {};
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    bool changed;
     PL_TRY(pl_kv_writer_open(&w, kv, &kv->own));
     PL_TRY(pl_kv_mount_key(&key, &w, &c->mount));
     return pl_kv_convert(&changed, &w, key, c->request->path);
 }
 
+/* Changes a path that a migration has not converted yet. */
 static pl_err change_plain(struct change *c)
 {
+    const struct request *r = c->request;
     PL_TRY(require_beside(c));
-    if (c->mount.upgraded && c->request->value.n) {
-        PL_TRY(catch_up(c));
+    if (r->value.n) {
+        PL_TRY(convert_path(c));
         return change_guarded(c);
     }
-    const pl_err e = pl_kv_change_split(c->request);
-    if (e == PL_OK && c->request->created)
-        PL_TRY(catch_up(c));
-    if (pl_err_code(e) != PL_E_RECORD_GUARDED)
-        return e;
-    PL_TRY(pl_kv_mount_read(&c->mount, c->request->kv, c->request->path));
-    return change_guarded(c);
+    const pl_err e = pl_kv_prune(&c->warning, c->entry, r->edit, r->arg);
+    return pl_err_code(e) == PL_E_RECORD_GUARDED ? change_guarded(c) : e;
 }
 
 static pl_err read_format(struct change *c)
@@ -250,30 +263,18 @@ static pl_err read_format(struct change *c)
     return PL_OK;
 }
 
-/* In an upgraded team, a mount without a state is left alone only to edit or remove an old secret.
- */
-static pl_err begin_mount(struct change *c)
-{
-    const struct pl_kv_request *r = c->request;
-    if (c->mount.state || !c->mount.upgraded)
-        return pl_kv_mount_begin(&c->mount, r->kv, r->path);
-    PL_TRY(r->value.n ? PL_OK : read_format(c));
-    if (!r->value.n && c->is_plain)
-        return PL_OK;
-    PL_TRY(pl_kv_require_readable(r->kv));
-    PL_TRY(open_writer(c));
-    return pl_kv_mount_create(&c->mount, &c->writer, r->path);
-}
+/* ---- The whole change ------------------------------------------------------------------------ */
 
 static pl_err run(struct change *c, int64_t mount_age_ms)
 {
-    const struct pl_kv_request *r = c->request;
+    const struct request *r = c->request;
     if (!pl_kv_mount_recall(&c->mount, r->kv, r->path, mount_age_ms) || c->mount.state != PL_KV_NEW)
         PL_TRY(pl_kv_mount_read(&c->mount, r->kv, r->path));
-    PL_TRY(begin_mount(c));
+    if (!c->mount.state)
+        PL_TRY(create_mount(c));
     if (c->mount.state == PL_KV_MIGRATING) /* a plain record keeps its own rule on writers */
         PL_TRY(read_format(c));
-    if (!c->mount.state || c->is_plain)
+    if (c->is_plain)
         return change_plain(c);
     const pl_err e = change_guarded(c);
     return c->is_plain && pl_err_code(e) == PL_E_STATE ? change_plain(c) : e;
@@ -282,7 +283,7 @@ static pl_err run(struct change *c, int64_t mount_age_ms)
 pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes value,
                            pl_kv_edit *edit, void *arg, const char *beside)
 {
-    struct pl_kv_request request = {
+    const struct request request = {
         .kv = kv, .path = path, .value = pl_span_of(value), .edit = edit, .arg = arg};
     struct change c PL_CLEANUP(change_free) = {
         .request = &request, .beside_path = beside, .wrapped = PL_OK};
@@ -291,12 +292,17 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
         return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
     PL_TRY(value.n ? pl_kv_require_readable(kv) : PL_OK);
     PL_TRY(pl_kv_entry_open(&c.entry, kv, path, NULL));
-    const pl_err e = run(&c, MOUNT_AGE_MS);
-    if (c.wrapped == PL_OK)
-        return pl_warning_publish(&request.warning, e);
-    /* Nothing was written. The mount may have another key by now, or the key other members. */
-    pl_kv_key_forget(kv, c.key);
-    return pl_warning_publish(&request.warning, run(&c, -1));
+    if (!kv->has_passed_gate)
+        PL_TRY(pl_hsm_require_upgraded(kv->hsm));
+    pl_err e = run(&c, MOUNT_AGE_MS);
+    if (c.wrapped != PL_OK) {
+        /* Nothing was written. The mount may have another key by now, or the key other members. */
+        pl_kv_key_forget(kv, c.key);
+        e = run(&c, -1);
+    }
+    if (e == PL_OK)
+        kv->has_passed_gate = true;
+    return pl_warning_publish(&c.warning, e);
 }
 
 pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,

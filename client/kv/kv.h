@@ -6,7 +6,7 @@
 #ifndef PL_CLIENT_KV_KV_H
 #define PL_CLIENT_KV_KV_H
 
-#include "client/kv/compat/seal.h"
+#include "client/earlier/kv.h"
 
 #include <stdlib.h>
 
@@ -28,7 +28,8 @@ struct pl_kv {
     pthread_mutex_t writing[PL_KV_LOCKS];
     pthread_mutex_t listing; /* guards `index` */
     struct pl_kv_index *index;
-    _Atomic unsigned references; /* the caller's, and one for each entry */
+    _Atomic unsigned references;  /* the caller's, and one for each entry */
+    _Atomic bool has_passed_gate; /* a change has succeeded, so the team needs no upgrade */
 
     pthread_mutex_t creating; /* held while a key is sought or created */
     pthread_mutex_t tidying;  /* guards `sweep` */
@@ -58,22 +59,6 @@ PL_CHECKED pl_err pl_kv_entry_open(struct pl_kv_entry **out, struct pl_kv *kv, c
 PL_CHECKED pl_err pl_kv_unless_dropped(pl_err error, const struct pl_kv_entry *entry,
                                        const struct pl_sealed *sealed);
 
-/* ---- compat/change.c ------------------------------------------------------------------------- */
-
-/* The arguments of pl_kv_change(). */
-struct pl_kv_request {
-    struct pl_kv *kv;
-    const char *path;
-    struct pl_span value;
-    pl_kv_edit *edit;
-    void *arg;
-    const struct pl_kv_entry *beside;
-    bool created;              /* a result: the path was unused */
-    struct pl_warning warning; /* likewise: dropped values remain */
-};
-/* Changes a plain record. RECORD_GUARDED if it has been converted without this change. */
-PL_CHECKED pl_err pl_kv_change_split(struct pl_kv_request *request);
-
 /* ---- list.c ---------------------------------------------------------------------------------- */
 
 enum pl_kv_selection {
@@ -89,21 +74,5 @@ enum pl_kv_selection {
 PL_CHECKED pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *kv,
                                      enum pl_kv_selection which, const char *filter);
 void pl_kv_index_free(struct pl_kv_index *index);
-
-/* ---- compat/collect.c: for a repair ---------------------------------------------------------- */
-
-enum pl_kv_part {
-    PL_KV_IN_USE = 0,
-    PL_KV_BEING_WRITTEN,
-    PL_KV_UNLISTED, /* the entry lacks it, but no client has begun to delete it; it is kept */
-    PL_KV_GARBAGE,  /* it has been destroyed, unless this is a dry run */
-};
-struct pl_run;
-/* `abandoned` has the announcements that pl_kv_collect_entry() has removed. */
-PL_CHECKED pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_run *run, const char *name,
-                                     const struct pl_kv_slots *abandoned, bool dry_run);
-/* Removes the abandoned announcements of an entry that a listing has shown, and appends them. */
-PL_CHECKED pl_err pl_kv_collect_entry(struct pl_kv_slots *abandoned, struct pl_hsm *hsm,
-                                      const struct pl_cell *listed, bool dry_run);
 
 #endif

@@ -199,8 +199,6 @@ static pl_err update(struct pl_kv *kv, struct view *view)
     PL_TRY(pl_kv_entry_new(&u.scratch, kv->hsm, "/", NULL));
     u.scratch->reg.waits_for_restore = true;
     PL_TRY(pl_kv_entry_read(u.scratch));
-    if (u.scratch->unsupported && view != &kv->index->plain)
-        return PL_OK;
     const struct pl_register *reg = &u.scratch->reg;
     memcpy(roster, reg->by.roster, sizeof(roster));
     const bool resumes = memcmp(view->roster, roster, sizeof(roster)) == 0;

@@ -1,2 +1,2 @@
-client_sources += files('apart.c', 'beside.c', 'box.c', 'change.c', 'key.c', 'list.c', 'mount.c', 'policy.c', 'read.c',
-  'tidy.c', 'writer.c', 'compat/change.c', 'compat/collect.c', 'compat/convert.c', 'compat/migrate.c', 'compat/seal.c')
+client_sources += files('apart.c', 'beside.c', 'box.c', 'change.c', 'convert.c', 'key.c', 'list.c', 'migrate.c',
+  'mount.c', 'policy.c', 'read.c', 'tidy.c', 'writer.c')

@@ -1,9 +1,6 @@
 /* The state of a mount. It is in the record of the path MOUNT/, where an agent also keeps the
- * mount's settings. Reading those therefore refreshes it, and a released agent that reads them gets
- * an error before it can write in the old format. */
+ * mount's settings. Reading those therefore refreshes it. */
 #include "client/kv/wrapped.h"
-#include "client/vault_list/agents.h"
-#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,15 +76,6 @@ bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
     return recent;
 }
 
-static void keep_old(struct pl_kv *kv, const char *path)
-{
-    pthread_mutex_lock(&kv->caches);
-    struct pl_kv_cached_mount *m = find(kv, path);
-    if (m)
-        m->mount.stays_old = true;
-    pthread_mutex_unlock(&kv->caches);
-}
-
 void pl_kv_mounts_free(struct pl_kv *kv)
 {
     for (struct pl_kv_cached_mount *m; (m = kv->mounts); free(m))
@@ -99,18 +87,15 @@ void pl_kv_mounts_free(struct pl_kv *kv)
 pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path)
 {
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    *out = (struct pl_kv_mount){.stays_old = true};
-    PL_TRY(pl_kv_mount_entry(&e, kv, is_in_mount(path) ? path : "/"));
-    PL_TRY(pl_kv_entry_read(e));
-    out->upgraded = e->cell.upgraded;
+    *out = (struct pl_kv_mount){.state = PL_KV_MIGRATING};
     if (!is_in_mount(path))
         return PL_OK;
+    PL_TRY(pl_kv_mount_entry(&e, kv, path));
+    PL_TRY(pl_kv_entry_read(e));
     pl_kv_mount_note(kv, e);
     PL_REQUIRE(pl_kv_mount_recall(out, kv, path, INT64_MAX) || !e->mount.state, NO_MEMORY);
     /* An earlier read by another thread may have been noted last. */
     out->state = e->mount.state;
-    out->stays_old |= e->unsupported;
-    out->upgraded = e->cell.upgraded;
     return PL_OK;
 }
 
@@ -166,67 +151,11 @@ pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path, enum pl
     return PL_OK;
 }
 
-/* ---- The first write ------------------------------------------------------------------------- */
-
-static bool prefers_new_mounts(const struct pl_hsm *hsm)
-{
-    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
-    return pl_hsm_prefers_threshold(hsm) || pl_roster_has_group(roster, PL_LIT(PL_GROUP_AGENTS)) ||
-           (self && pl_roster_is_agent(roster, self));
-}
-
-static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)
-{
-    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    struct pl_hsm_result *old PL_CLEANUP(pl_result_cleanup) = NULL;
-    PL_TRY(pl_kv_mount_entry(&e, kv, path));
-    PL_TRY(pl_kv_index_select(&old, kv, PL_KV_PLAIN_PATHS, e->path));
-    *out = !old->items;
-    return PL_OK;
-}
-
-/* Recording the state converts plain settings, which may have been the only plain record. */
-static pl_err record_state(const struct pl_kv_writer *w, const char *path)
+pl_err pl_kv_mount_create(struct pl_kv_mount *out, const struct pl_kv_writer *w, const char *path)
 {
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    bool unused;
-    PL_TRY(is_unused(&unused, w->kv, path));
-    PL_TRY(pl_kv_key_find(&key, w, NULL));
-    if (!unused) {
-        PL_TRY(pl_kv_mount_write(w, path, PL_KV_MIGRATING, key));
-        PL_TRY(is_unused(&unused, w->kv, path));
-    }
-    return unused ? pl_kv_mount_write(w, path, PL_KV_NEW, key) : PL_OK;
-}
-
-pl_err pl_kv_mount_create(struct pl_kv_mount *mount, const struct pl_kv_writer *w, const char *path)
-{
     PL_TRY(pl_kv_writer_check(w));
-    const pl_err e = is_in_mount(path) ? record_state(w, path) : PL_OK;
-    PL_TRY(pl_err_code(e) == PL_E_RECORD_DENIED || pl_err_code(e) == PL_E_STATE ? PL_OK : e);
-    pl_hsm_enter();
-    PL_TRY(pl_kv_mount_read(mount, w->kv, path));
-    mount->state = mount->state ? mount->state : PL_KV_MIGRATING;
-    return PL_OK;
-}
-
-pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char *path)
-{
-    struct pl_kv_writer w = {0};
-    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    bool unused = false;
-    if (mount->state || mount->stays_old || kv->own.unreadable || !prefers_new_mounts(kv->hsm) ||
-        pl_kv_writer_open(&w, kv, &kv->own) != PL_OK || pl_kv_writer_check(&w) != PL_OK) {
-        pl_hsm_enter();
-        return PL_OK;
-    }
-    PL_TRY(is_unused(&unused, kv, path));
-    if (!unused) {
-        keep_old(kv, path);
-        return PL_OK;
-    }
-    PL_TRY(pl_kv_key_find(&key, &w, NULL));
-    PL_TRY(pl_kv_mount_write(&w, path, PL_KV_NEW, key));
-    return pl_kv_mount_read(mount, kv, path);
+    PL_TRY(pl_kv_key_find(&key, w, NULL));
+    PL_TRY(pl_kv_mount_write(w, path, PL_KV_NEW, key));
+    return pl_kv_mount_read(out, w->kv, path);
 }

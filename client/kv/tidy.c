@@ -66,5 +66,5 @@ pl_err pl_kv_tidy(struct pl_kv *kv)
     pthread_mutex_lock(&kv->tidying);
     const pl_err e = tidy(&w);
     pthread_mutex_unlock(&kv->tidying);
-    return pl_err_code(e) == PL_E_RECORD_UNSUPPORTED ? PL_OK : e;
+    return e;
 }

@@ -141,8 +141,6 @@ void pl_kv_shared_read_put(struct pl_kv_shared_read *r); /* NULL is allowed */
 struct pl_kv_mount {
     enum pl_kv_state state;
     char policy[PL_POLICY_NAME + 1], key[PL_HSM_NAME_MAX + 1];
-    bool stays_old; /* this handle has found old secrets in it */
-    bool upgraded;  /* the team takes holds, so no value may get the old format */
 };
 /* pl_kv_entry_open() for the mount of this path. */
 PL_CHECKED pl_err pl_kv_mount_entry(struct pl_kv_entry **out, struct pl_kv *kv, const char *path);
@@ -151,10 +149,11 @@ void pl_kv_mount_note(struct pl_kv *kv, const struct pl_kv_entry *entry);
 /* The mount of a path, if it was read at most age_ms ago. Otherwise *out is that of an old one. */
 bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *path,
                         int64_t age_ms);
+/* A path without a slash is in no mount, and counts as migrating. */
 PL_CHECKED pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path);
 /* Makes a plain entry of a new mount look unused, or fails with CALL_ARGUMENT where that would hide
- * a secret: a released agent may have written it, or another policy's writer may have declared the
- * mount new. */
+ * a secret: an earlier release may have written it, or another policy's writer may have declared
+ * the mount new. */
 PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e);
 /* The key under which this writer puts the mount's new values. The caller closes *out. */
 PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
@@ -162,12 +161,9 @@ PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_wr
 /* Records the key and the writer's policy. The state never goes back. */
 PL_CHECKED pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path,
                                     enum pl_kv_state state, const struct pl_hsm_key *key);
-/* For a mount without a state in an upgraded team. It becomes new, or migrating if it has plain
- * records. Where those keep this writer from recording that, it only counts as migrating. */
-PL_CHECKED pl_err pl_kv_mount_create(struct pl_kv_mount *mount, const struct pl_kv_writer *w,
+/* Makes a mount new that has no state and no secrets. */
+PL_CHECKED pl_err pl_kv_mount_create(struct pl_kv_mount *out, const struct pl_kv_writer *w,
                                      const char *path);
-/* For other teams: makes an old mount new if it is empty, and that is the team's default. */
-PL_CHECKED pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char *path);
 void pl_kv_mounts_free(struct pl_kv *kv);
 
 /* ---- convert.c, tidy.c ----------------------------------------------------------------------- */
@@ -177,7 +173,7 @@ enum { PL_KV_KEPT_ID_BYTES = PL_KV_ID_BYTES / 2 };
 /* Makes a path's record guarded, with all its values under the key's newest known version. */
 PL_CHECKED pl_err pl_kv_convert(bool *out_changed, const struct pl_kv_writer *w,
                                 struct pl_hsm_key *key, const char *path);
-/* Destroys the former shares of a guarded entry that has been read, and removes them and abandoned
+/* Deletes the former shares of a guarded entry that has been read, and removes them and abandoned
  * announcements from it. */
 PL_CHECKED pl_err pl_kv_tidy_entry(const struct pl_kv_writer *w, struct pl_kv_entry *entry);
 

@@ -100,9 +100,8 @@ pl_err pl_kv_writer_check(const struct pl_kv_writer *w)
                RECORD_WRITER);
     if (unfit_term(p))
         return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
-                              "the policy %s has %s; only old mounts support that, and a new or "
-                              "upgraded team has none",
-                              w->as.name, unfit_term(p));
+                              "the policy %s has %s; give a KV policy without that", w->as.name,
+                              unfit_term(p));
     return PL_OK;
 }
 

@@ -4,6 +4,7 @@
 #include "client/logins/logins.h"
 #include "client/team/documents.h"
 #include "platform/marks.h"
+#include "private/upgrade.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,11 +57,8 @@ pl_err pl_team_set_logins(struct pl_team *team, const char *name, struct pl_byte
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     pl_hsm_enter();
-    PL_TRY(pl_team_require_annex(team));
+    PL_TRY(pl_team_require_upgraded(team));
     const struct pl_span old = pl_team_draft_logins(team);
-    if (!pl_team_draft_annex(team).n)
-        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                              "logins need the roster's annex; first run `pleiad team upgrade`");
     if (!pl_is_policy_name(pl_span_str(name)))
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a name has 1 to 31 of a-z A-Z 0-9 - _ .");
     if (!document.n && !pl_json_member_wide(old, name).n)

@@ -2,7 +2,6 @@
 #ifndef PL_CLIENT_REPAIR_JOB_H
 #define PL_CLIENT_REPAIR_JOB_H
 
-#include "client/kv/kv.h"
 #include "client/repair/surveyed.h"
 #include "private/repair.h"
 
@@ -13,7 +12,7 @@ struct repair {
     size_t left;                 /* keys with something left */
     struct pl_health *inventory; /* its items are sorted by_source; NULL for one key */
     struct pl_surveyed surveyed;
-    struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
+
     _Atomic int64_t troubled_ms;         /* when a vault first failed an action; 0: none has */
     bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
 };

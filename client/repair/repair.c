@@ -7,9 +7,9 @@
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
-#include "client/kv/kv.h"
 #include "client/repair/tracked.h"
 #include "client/split.h"
+#include "client/store/kv_names.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
 #include "private/custody.h"
@@ -29,7 +29,6 @@ static void repair_free(struct repair *r)
     pl_run_end(&r->run);
     pl_health_free(r->inventory);
     pl_surveyed_free(&r->surveyed);
-    free(r->abandoned.at);
 }
 
 static int by_source(const void *a, const void *b)
@@ -308,79 +307,6 @@ static pl_err repair_unless_unchanged(struct job *j, const char *key)
     return PL_OK;
 }
 
-static pl_err reshare_value(struct job *j)
-{
-    struct pl_run *run = &j->repair->run;
-    struct pl_reshare_outcome outcome = {};
-    char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(path, j->custody.path, ""));
-    pl_custody_close(&j->custody);
-    const struct pl_reshare_order order = {
-        .descriptor = path, .anchor = run->anchor, .place = run->place, .places = run->places};
-    struct pl_app *app = pl_hsm_lock(run->hsm);
-    return pl_hsm_unlock(run->hsm, pl_reshare(app, &order, &outcome, NULL));
-}
-
-/* The vaults cannot rebuild a share that was never active, so only a reader can replace it. Others
- * leave a value that has a spare share, as they do one that was written while a vault was down. */
-static void fill_gap(struct job *j)
-{
-    struct pl_custody *c = &j->custody;
-    unsigned live = 0;
-    bool reads = false;
-    PL_EACH_COPY(copy, &c->plan) {
-        live += pl_copy_stays(copy) && pl_copy_is_live(copy);
-        reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
-    }
-    if (!reads && live > c->plan.needed) {
-        pl_job_did(
-            j, "keep",
-            "keep a value that lacks a share but has a spare one; its writer's repair or `pleiad "
-            "kv migrate` completes it");
-        return;
-    }
-    pl_hsm_enter();
-    struct pl_left left = {.failed = PL_DO_RESHARE, .error = reads ? PL_OK : PL_FAIL(DENIED)};
-    if (reads && !j->repair->order.dry_run)
-        left.error = reshare_value(j);
-    snprintf(left.text, sizeof(left.text), "%s", pl_hsm_detail());
-    if (left.error == PL_OK)
-        pl_job_did(j, pl_action_word(PL_DO_RESHARE), "reshare a value that lacks a share");
-    else
-        pl_job_report_error(j, "cannot replace a missing share: ", &left);
-}
-
-static pl_err repair_used_value(struct job *j, const char *name)
-{
-    PL_TRY(repair_key(j, name));
-    const struct pl_plan *p = &j->custody.plan;
-    if (pl_plan_has_gap(p) && !pl_plan_is_stopped(p) && !j->event.left &&
-        !j->repair->order.changes_only)
-        fill_gap(j);
-    return PL_OK;
-}
-
-/* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
-static pl_err repair_value(struct job *j, const char *name)
-{
-    enum pl_kv_part part;
-    if (awaits_restore(j->repair))
-        return PL_OK;
-    if (j->repair->order.accept_loss)
-        return repair_key(j, name);
-    PL_TRY(pl_kv_collect_part(&part, &j->repair->run, name, &j->repair->abandoned,
-                              j->repair->order.dry_run));
-    if (part == PL_KV_UNLISTED)
-        pl_job_did(
-            j, "keep",
-            "keep a value that its secret no longer lists; a client of its policy can remove it "
-            "with `pleiad key delete --key %s`",
-            name);
-    if (part == PL_KV_GARBAGE)
-        pl_job_did(j, "destroy", "destroy a value that no secret has");
-    return part == PL_KV_IN_USE ? repair_used_value(j, name) : PL_OK;
-}
-
 static pl_err run_job(struct pl_each_key *each, const char *key)
 {
     char shown[PL_HSM_NAME_MAX + 1];
@@ -392,7 +318,7 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
         return PL_OK;
     if (j.item && is_value)
         j.event.key = j.item->key.name;
-    const pl_err e = is_value ? repair_value(&j, key) : repair_unless_unchanged(&j, key);
+    const pl_err e = is_value ? repair_key(&j, key) : repair_unless_unchanged(&j, key);
     pl_custody_close(&j.custody);
     pl_run_end(&j.renewed);
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN && j.repair->order.key)
@@ -402,33 +328,18 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
     return PL_OK;
 }
 
-/* A write in the meantime, or the next repair, does what fails here. */
-static void collect_entry(void *arg, const struct pl_cell *cell)
-{
-    struct job *j = arg;
-    struct pl_kv_slots *abandoned = &j->repair->abandoned;
-    const size_t before = abandoned->n;
-    if (pl_kv_collect_entry(abandoned, j->repair->run.hsm, cell, j->repair->order.dry_run) ==
-            PL_OK &&
-        abandoned->n > before)
-        pl_job_did(j, "record", "discard an interrupted write of a secret");
-}
-
 /* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
 static bool repair_records(struct repair *r)
 {
     struct job j = {.repair = r, .event.key = "(records)"};
     struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
-    struct pl_sync_order order = {
-        .fills = true,
-        .counts_pins = true,
-        .before_repair = !awaits_restore(r),
-        .steps = &steps,
-        .accept_loss = r->order.accept_loss,
-        .dry_run = r->order.dry_run,
-        .values = !r->order.records_only,
-        .entry = r->order.records_only || awaits_restore(r) ? NULL : collect_entry,
-        .arg = &j};
+    struct pl_sync_order order = {.fills = true,
+                                  .counts_pins = true,
+                                  .before_repair = !awaits_restore(r),
+                                  .steps = &steps,
+                                  .accept_loss = r->order.accept_loss,
+                                  .dry_run = r->order.dry_run,
+                                  .values = !r->order.records_only};
     struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
     r->run.synced = failure.error == PL_OK;
     if (r->run.synced && !r->order.dry_run && !awaits_restore(r))

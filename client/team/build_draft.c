@@ -4,6 +4,7 @@
 #include "client/team/documents.h"
 #include "platform/name.h"
 #include "policy/staged.h"
+#include "private/upgrade.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -79,7 +80,7 @@ pl_err pl_team_begin_lists(struct pl_team *team)
     const struct pl_spans documents = pl_team_draft_documents(team);
     const struct pl_span was = pl_team_draft_annex(team);
     bool refers = false;
-    if (!pl_json_member(was, "holds").n || drafted_lists(team).n)
+    if (drafted_lists(team).n)
         return PL_OK;
     for (size_t i = 0; !refers && i < documents.n; i++)
         refers = has_reference(team->app->crypto, documents.v[i]);
@@ -102,16 +103,6 @@ static pl_err find_drafted(struct pl_build_id *out, const struct pl_team *team)
     return PL_OK;
 }
 
-static pl_err require_holds(const struct pl_team *team)
-{
-    const struct pl_roster *now = pl_anchor_roster(team->anchor);
-    PL_TRY(pl_team_require_annex(team));
-    if (pl_roster_takes_holds(now))
-        return PL_OK;
-    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                          "a team keeps lists of builds only after `pleiad team upgrade`");
-}
-
 bool pl_team_listed_build(const struct pl_team *team, size_t i, const char **out_application,
                           const char **out_name)
 {
@@ -129,7 +120,7 @@ pl_err pl_team_admit(struct pl_team *team, const char *application, const char *
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_build_id id;
     pl_hsm_enter();
-    PL_TRY(require_holds(team));
+    PL_TRY(pl_team_require_upgraded(team));
     PL_TRY(pl_build_check(
         &text, &id, team->app->crypto,
         &(struct pl_stage_spec){.app = application, .name = name, .profile = profile}));
@@ -159,7 +150,7 @@ pl_err pl_team_readmit(struct pl_team *team, const char *application, const uint
     struct pl_resumption *resumed = &team->resumed;
     struct pl_build_id id = {.application = ""};
     pl_hsm_enter();
-    PL_TRY(require_holds(team));
+    PL_TRY(pl_team_require_upgraded(team));
     PL_TRY(check_name("an application", application));
     memcpy(id.application, application, strlen(application));
     memcpy(id.sha256, sha256, sizeof(id.sha256));

@@ -1,6 +1,7 @@
 /* The builds that are staged, listed and retired, and the changes of the proposals. */
 #include "client/admin/profiles.h"
 #include "client/approvals/approval.h"
+#include "client/earlier/gate.h"
 #include "client/hsm/attempts.h"
 #include "client/identity/signing_key.h"
 #include "client/team/builds.h"
@@ -42,10 +43,7 @@ static pl_err open_holds(struct pl_hold_set *out, struct pl_hsm *hsm)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "only a team keeps lists of builds; name the keys with --key");
     PL_TRY(pl_hsm_holds(out, hsm));
-    if (out->roster)
-        return PL_OK;
-    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                          "a team keeps lists of builds only after `pleiad team upgrade`");
+    return out->roster ? PL_OK : pl_roster_require_upgraded(pl_anchor_roster(hsm->anchor));
 }
 
 /* A proposal ends with its promotion, and one from before a retirement does not come back. */

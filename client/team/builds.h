@@ -24,7 +24,7 @@ bool pl_team_readmits(const struct pl_team *team, const struct pl_build_id *buil
 /* Takes the builds that these holds retire out of the draft's lists, unless it readmits them. */
 PL_CHECKED pl_err pl_team_drop_retired(struct pl_team *team, const struct pl_hold_set *holds);
 
-/* ---- compat/literal_builds.c ----------------------------------------------------------------- */
+/* ---- literal_builds.c ------------------------------------------------------------------------ */
 
 /* The texts of a draft's templates, which are read when they are first needed. Zero it, and set
  * `team` and `next`. */

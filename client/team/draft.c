@@ -1,5 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/approvals/approval.h"
+#include "client/earlier/upgrade.h"
 #include "client/records/kinds/followers.h"
 #include "client/team/builds.h"
 #include "client/team/draft.h"
@@ -67,7 +68,7 @@ static pl_err parse_kept(struct pl_roster_draft *d, enum pl_api_msg kind, void *
 #define REMOVE_AT(array, n, i)                                                                     \
     memmove(&(array)[i], &(array)[(i) + 1], (--(n) - (i)) * sizeof(*(array)))
 
-pl_err pl_draft_begin(struct pl_team *team)
+pl_err pl_draft_open(struct pl_team *team)
 {
     if (team->draft)
         return PL_OK;
@@ -88,6 +89,16 @@ pl_err pl_draft_begin(struct pl_team *team)
     COPY_LIST(d->custodian, d->m.custodians);
     for (size_t g = 0; g < d->m.groups.n; g++)
         COPY_LIST(d->in_group[g], d->group[g].members);
+    return PL_OK;
+}
+
+pl_err pl_draft_begin(struct pl_team *team)
+{
+    if (team->draft && team->draft->has_passed_gate)
+        return PL_OK;
+    PL_TRY(pl_draft_require_upgraded(team));
+    PL_TRY(pl_draft_open(team));
+    team->draft->has_passed_gate = true;
     return PL_OK;
 }
 
@@ -396,13 +407,6 @@ struct pl_spans pl_team_draft_documents(const struct pl_team *team)
     return (struct pl_spans){team->draft->document, team->draft->documents};
 }
 
-static pl_err upgrade(struct pl_team *team)
-{
-    if (team->info.upgraded || team->draft->annex.n)
-        return PL_OK;
-    return pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
-}
-
 static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
@@ -559,30 +563,21 @@ static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_chang
     return PL_OK;
 }
 
-static pl_err check_annex(const struct pl_team *team)
+/* Whether the change does more than replace, configure or restore vaults. Every team can do that
+ * much, since it may have to before its vaults can log an upgrade. */
+static bool exceeds_vaults(const struct pl_team_change *c)
 {
-    if (team->info.upgraded || team->draft->annex.n)
-        return PL_OK;
-    return refuse("a maintainer needs the roster's annex; add the vaults first, or run `pleiad "
-                  "team upgrade`",
-                  "");
-}
-
-/* A new team gets its annex only when the draft with its first vaults is complete. */
-static pl_err check_maintainer(struct pl_team *team)
-{
-    team->draft->needs_annex = *team->folder && !pl_anchor_roster(team->anchor)->m.vaults.n;
-    return team->draft->needs_annex ? PL_OK : check_annex(team);
+    return c->member || c->group || c->policy_name || c->quorum || c->replicas || c->threshold ||
+           c->custodians || c->custodian_quorum || c->renew_custodian;
 }
 
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 {
     struct pl_team_change c = PL_OR_DEFAULTS(given);
     pl_hsm_enter();
-    PL_TRY(pl_draft_begin(team));
+    PL_TRY(exceeds_vaults(&c) ? pl_draft_begin(team) : pl_draft_open(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(change_numbers(&d->m, &c));
-    PL_TRY(names_maintainer(&c) ? check_maintainer(team) : PL_OK);
     PL_TRY(change_people(d, &c));
     PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? check_name(c.policy_name) : PL_OK);
@@ -592,7 +587,6 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_TRY(change_restore(team, &c));
-    PL_TRY(c.upgrade ? upgrade(team) : PL_OK);
     d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
@@ -668,14 +662,7 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     const struct pl_roster_draft *d = team->draft;
     bool resumes = false;
-    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. A vault
-     * whose rival roster has the annex would refuse one without. */
-    const bool is_new = now->m.vaults.n == 0 && !now->m.has_adopted;
-    if (is_new)
-        PL_TRY(pl_draft_protect_new_team(team));
-    if (is_new || rivals->has_annex)
-        PL_TRY(upgrade(team));
-    PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
+    PL_TRY(pl_draft_upgrade_if_due(team, rivals));
     PL_TRY(pl_team_begin_lists(team));
     PL_TRY(load_draft(next, team, d->m));
     const bool changes =
@@ -699,8 +686,9 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     struct pl_rivals rivals;
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(pl_draft_begin(team));
+    PL_TRY(pl_draft_open(team));
     struct pl_roster_draft *d = team->draft;
+    d->has_passed_gate = true; /* what completes a draft is no change of its own */
     PL_TRY(pl_team_rivals(&rivals, team));
     PL_TRY(complete(&next, &lists, team, &rivals));
     if (!next)

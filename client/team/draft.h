@@ -26,13 +26,15 @@ struct pl_roster_draft {
     size_t documents, configs;
     struct pl_span annex;                      /* empty: it stays as it is */
     struct pl_span supplement[PL_ANNEX_PARTS]; /* empty: there is none */
-    bool new_basis, needs_annex;
+    bool new_basis, has_passed_gate;
     struct pl_wr kept; /* pointers to free */
 };
 
 /* ---- draft.c --------------------------------------------------------------------------------- */
 
 /* Makes team->draft from the present roster, unless there is one. */
+PL_CHECKED pl_err pl_draft_open(struct pl_team *team);
+/* The same for a change that only an upgraded team makes (client/earlier/gate.h). TEAM_CHANGE. */
 PL_CHECKED pl_err pl_draft_begin(struct pl_team *team);
 /* A copy with a NUL that is not counted, which lasts as long as the draft. An error shows in
  * d->kept. */
@@ -42,8 +44,6 @@ PL_CHECKED pl_err pl_draft_add_document(struct pl_roster_draft *d, struct pl_spa
 
 /* ---- draft_annex.c --------------------------------------------------------------------------- */
 
-/* Gives a team with its first vaults all that an upgrade would. */
-PL_CHECKED pl_err pl_draft_protect_new_team(struct pl_team *team);
 /* Has the annex name a supplement with the policies for which the roster has no room, or none. */
 PL_CHECKED pl_err pl_draft_supplement_policies(struct pl_team *team);
 

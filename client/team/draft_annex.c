@@ -3,7 +3,6 @@
 #include "client/change.h"
 #include "client/team/draft.h"
 #include "platform/input/input.h"
-#include "private/holds.h"
 #include "private/team_state.h"
 
 #include <stdio.h>
@@ -16,7 +15,7 @@ static pl_err refuse(const char *cause)
 
 /* ---- The annex ------------------------------------------------------------------------------- */
 
-/* Returns the number of policies if there is no annex. */
+/* Returns its place among the policies. */
 static size_t find_annex(const struct pl_roster_draft *d)
 {
     size_t i = 0;
@@ -36,19 +35,16 @@ pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
     PL_TRY(pl_draft_begin(team));
     struct pl_roster_draft *d = team->draft;
     const size_t i = find_annex(d);
-    if (i == PL_ROSTER_LIST)
-        return refuse("the annex counts as one of a team's 64 policies; first withdraw one");
+    PL_ASSERT(i < d->m.policies.n);
     PL_TRY(pl_annex_digest(team->app->crypto, d->policy[i].sha256, canonical));
-    d->policy[i].name = PL_ANNEX_POLICY;
-    d->m.policies.n += i == d->m.policies.n;
     d->annex = pl_draft_keep(d, canonical);
-    d->new_basis |= !team->info.upgraded;
     return pl_wr_end(&d->kept);
 }
 
 pl_err pl_team_draft_annex_member(struct pl_team *team, const char *name, struct pl_span value)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)4 * PL_ANNEX_BYTES);
+    PL_TRY(pl_draft_begin(team));
     PL_TRY(pl_json_with(&annex, pl_team_draft_annex(team), name, value));
     return pl_team_draft_set_annex(team, pl_wr_span(&annex));
 }
@@ -70,43 +66,14 @@ static pl_err set_supplement(struct pl_team *team, enum pl_annex_part part, stru
     return pl_team_draft_annex_member(team, pl_supplement_member(part), pl_wr_span(&value));
 }
 
-/* ---- Holds and the strict rules -------------------------------------------------------------- */
-
-static pl_err add_protections(struct pl_team *team)
-{
-    if (!pl_team_draft_annex(team).n)
-        PL_TRY(pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_EMPTY)));
-    if (!pl_json_member(pl_team_draft_annex(team), "holds").n)
-        PL_TRY(pl_team_draft_annex_member(team, "holds", PL_LIT("{}")));
-    PL_TRY(pl_team_draft_annex_member(team, "strict", PL_LIT("true")));
-    return pl_team_draft_annex_member(team, PL_ANNEX_NUMBERED, PL_LIT("true"));
-}
-
-pl_err pl_team_upgrade_fully(struct pl_team *team)
-{
-    pl_hsm_enter();
-    PL_TRY(pl_team_require_annex(team));
-    return add_protections(team);
-}
-
-pl_err pl_draft_protect_new_team(struct pl_team *team)
-{
-    return team->draft->m.vaults.n ? add_protections(team) : PL_OK;
-}
-
 /* ---- The default for P-256 keys -------------------------------------------------------------- */
 
 pl_err pl_team_choose_p256(struct pl_team *team, bool threshold)
 {
     pl_hsm_enter();
-    PL_TRY(pl_team_require_annex(team));
     PL_TRY(pl_draft_begin(team));
     if (!threshold)
-        return pl_team_draft_annex(team).n
-                   ? pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT(""))
-                   : PL_OK;
-    if (!pl_team_draft_annex(team).n)
-        return refuse("the team has no annex for this setting; run `pleiad team upgrade` first");
+        return pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT(""));
     if (!team->draft->m.has_threshold)
         return refuse("the team keeps all new keys whole; add --threshold 2");
     return pl_team_draft_annex_member(team, PL_ANNEX_P256, PL_LIT("true"));
@@ -134,9 +101,6 @@ pl_err pl_team_draft_policy(struct pl_team *team, size_t at, const struct pl_api
     if (d->m.policies.n == PL_ROSTER_POLICIES)
         return refuse("a team approves at most 512 policies; withdraw one with `pleiad team remove "
                       "--policy`");
-    if (find_annex(d) == PL_ROSTER_LIST)
-        return refuse("a team without an annex approves at most 64 policies; withdraw one with "
-                      "`pleiad team remove --policy`, and run `pleiad team upgrade`");
     PL_TRY(pl_draft_add_document(d, text));
     memmove(&d->policy[at + 1], &d->policy[at], (d->m.policies.n++ - at) * sizeof(*entry));
     d->policy[at] = *entry;

@@ -43,12 +43,14 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     const struct pl_api_team_member admin = {
         .has_key = true, .key = pl_span_of(s->key), .name = s->member, .role = PL_API_ROLE_ADMIN};
+    struct pl_api_team_policy annex = {.name = PL_ANNEX_POLICY};
     struct pl_api_roster m = {.has_adopted = s->adopted.n > 0,
                               .adopted = pl_span_of(s->adopted),
                               .members = {&admin, 1},
                               .name = s->name,
                               .new_basis = true,
                               .has_nonce = true,
+                              .policies = {&annex, 1},
                               .quorum = 1,
                               .replicas = s->replicas ? s->replicas : REPLICAS,
                               .serial = 1,
@@ -61,6 +63,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
                               "the member's name is not a valid name: policies refer to it like a "
                               "login name, so use 1 to 31 of a-z A-Z 0-9 - _ .");
     PL_TRY(pl_check_new_name(s->member));
+    PL_TRY(pl_annex_digest(c, annex.sha256, PL_LIT(PL_ANNEX_FIRST)));
     PL_TRY(pl_clock_wall(&m.date));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
     if (pl_api_write_roster(&text, &m) != PL_OK)
@@ -77,7 +80,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
 static pl_err change_people(struct pl_team *team, const struct pl_team_change *given)
 {
     struct pl_team_change c = PL_OR_DEFAULTS(given);
-    if (c.policy_name || c.vaults || c.config.n || c.renew_custodian || c.restores || c.upgrade)
+    if (c.policy_name || c.vaults || c.config.n || c.renew_custodian || c.restores)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a first roster has only people and defaults");
     return pl_team_change(team, &c);
@@ -165,7 +168,7 @@ pl_err pl_team_inform(struct pl_team *team)
                                        .quorum = (unsigned)r->m.quorum,
                                        .confirmed = !team->anchor->unconfirmed,
                                        .roster = {r->statement.p, r->statement.n},
-                                       .upgraded = pl_roster_has_annex(r)};
+                                       .has_annex = pl_roster_has_annex(r)};
     memcpy(team->info.id, r->team, sizeof(r->team));
     memcpy(team->info.roster_sha256, r->sha256, sizeof(r->sha256));
     return pl_team_operator(team->app->crypto, team->info.operator_id, r->team);

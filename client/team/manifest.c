@@ -8,6 +8,7 @@
 #include "client/team/documents.h"
 #include "client/vault_list/roster_round.h"
 #include "private/holds.h"
+#include "private/upgrade.h"
 
 #include <string.h>
 
@@ -299,30 +300,12 @@ pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents, struct
 
 /* ---- What the commands ask for --------------------------------------------------------------- */
 
-bool pl_team_takes_holds(const struct pl_team *team)
-{
-    return pl_roster_takes_holds(pl_anchor_roster(team->anchor));
-}
-
-bool pl_team_is_strict(const struct pl_team *team)
-{
-    return pl_roster_is_strict(pl_anchor_roster(team->anchor));
-}
-
-bool pl_team_numbers_holds(const struct pl_team *team)
-{
-    return pl_roster_numbers_holds(pl_anchor_roster(team->anchor));
-}
-
 pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const char *member)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     const struct pl_roster_member *who = member ? pl_roster_named(now, pl_span_str(member)) : NULL;
     pl_hsm_enter();
-    PL_TRY(pl_team_require_annex(team));
-    if (!pl_roster_takes_holds(now))
-        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                              "a team takes suspensions only after `pleiad team upgrade`");
+    PL_TRY(pl_team_require_upgraded(team));
     if (what == PL_RESUME_MEMBER && !who)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "the team has no such member; `pleiad status` names the suspended");

@@ -149,7 +149,7 @@ pl_err pl_team_share_templates(const struct pl_team *team, const struct pl_appro
     const struct pl_roster_request *r = &request->content->roster;
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     pl_hsm_enter();
-    if (!r->next || !now->m.vaults.n || !pl_roster_has_annex(now))
+    if (!r->next || !now->m.vaults.n)
         return PL_OK;
     for (size_t i = 0; i < r->m.policies.n; i++)
         if (is_template(team->app->crypto, r->next, r->m.policies.v[i]))

@@ -1,6 +1,7 @@
 /* Drafting the changes of earlier requests again, on the present roster. Each entry that a request
  * changes must still be as that request found it, or already as it wants it. */
 #include "policy/customer.h"
+#include "client/earlier/upgrade.h"
 #include "private/builds.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
@@ -71,12 +72,9 @@ static pl_err check_kind(const struct merge *m)
     PL_TRY(check_fields(m->is->statement, m->was->statement, roster_fields));
     PL_TRY(check_fields(m->was->annex, m->is->annex, annex_fields));
     PL_TRY(check_fields(m->is->annex, m->was->annex, annex_fields));
-    bool repeatable = !pl_roster_awaits_restore(m->was) && !pl_roster_awaits_restore(m->ours) &&
-                      !pl_losses_among(m->request->m.policies).n;
-    if (!m->is->strict)
-        repeatable &= !m->was->strict &&
-                      pl_roster_has_annex(m->was) == pl_roster_has_annex(m->is) &&
-                      pl_roster_takes_holds(m->was) == pl_roster_takes_holds(m->is);
+    const bool repeatable = !pl_roster_awaits_restore(m->was) &&
+                            !pl_roster_awaits_restore(m->ours) &&
+                            !pl_losses_among(m->request->m.policies).n;
     return pl_hsm_explain(repeatable ? PL_OK : PL_FAIL(TEAM_CHANGE),
                           "it concerns the vaults or their custodians");
 }
@@ -299,8 +297,7 @@ static pl_err merge_numbers(const struct merge *m)
     PL_TRY(merge_number(&threshold, was->threshold, is->threshold, "the threshold"));
     d->m.threshold = threshold;
     d->m.has_threshold = threshold > 0;
-    d->new_basis |=
-        is->new_basis && pl_roster_same_admins(m->was, m->is) && pl_roster_has_annex(m->was);
+    d->new_basis |= is->new_basis && pl_roster_same_admins(m->was, m->is);
     return PL_OK;
 }
 
@@ -311,11 +308,10 @@ static pl_err merge(struct pl_team *team, const struct pl_approval *request)
 {
     const struct pl_roster_request *r = &request->content->roster;
     struct merge m PL_CLEANUP(merge_free) = {team, r, r->current, r->next, NULL};
+    PL_TRY(pl_draft_repeat_upgrade(team, m.was, m.is));
     PL_TRY(pl_draft_begin(team));
     PL_TRY(pl_roster_draft_load(&m.ours, team));
     PL_TRY(check_kind(&m));
-    if ((m.is->strict && !m.was->strict) || (m.is->numbered_holds && !m.was->numbered_holds))
-        PL_TRY(pl_team_upgrade_fully(team));
     PL_TRY(merge_people(&m));
     PL_TRY(merge_policies(&m));
     PL_TRY(merge_logins(&m, m.was));

@@ -53,11 +53,4 @@ bool pl_inventory_is_frozen_by_hold(const struct pl_key_health *key);
 /* Whether the inventory lacks the team's records because its caller is suspended. */
 bool pl_inventory_caller_is_suspended(const struct pl_health *inventory);
 
-/* Whether the team takes holds, and has the strict rules. */
-bool pl_team_takes_holds(const struct pl_team *team);
-bool pl_team_is_strict(const struct pl_team *team);
-bool pl_team_numbers_holds(const struct pl_team *team);
-/* Has the next roster give the team both. Every vault must answer and support them: TEAM_CHANGE. */
-pl_err pl_team_upgrade_fully(struct pl_team *team);
-
 #endif

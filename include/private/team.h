@@ -71,7 +71,7 @@ struct pl_team_info {
     unsigned quorum;
     bool confirmed;         /* half of the vaults know no newer roster */
     struct pl_bytes roster; /* the message `roster` of the vaults' OpenAPI document */
-    bool upgraded;          /* the roster has an annex; see `upgrade` in pl_team_change */
+    bool has_annex;         /* the vaults then renew their secrets at each new basis */
 };
 const struct pl_team_info *pl_team_about(const struct pl_team *team);
 /* The member whose key has this SPKI hash, or NULL. */
@@ -138,9 +138,6 @@ struct pl_team_change {
     /* With `renew_custodian`: their binary OpenPGP certificate, which the request carries to its
      * signers. */
     struct pl_bytes certificate;
-    /* Gives the roster its annex, which a new team gets with its first vaults. Every vault must
-     * answer and support it: TEAM_CHANGE. It cannot be undone. */
-    bool upgrade;
     /* Makes the roster a new basis, as a change of administrators does, so that the vaults renew
      * their secrets. */
     bool new_basis;

@@ -341,10 +341,10 @@ static pl_err change_roster(bool *out_finished, const struct review *v)
 {
     struct pl_team *team = v->reading.team;
     const struct pl_approval *roster = pl_waiting_roster(v->w);
-    const bool was_upgraded = pl_team_about(team)->upgraded;
+    const bool had_annex = pl_team_about(team)->has_annex;
     const bool of_vaults = roster_changes(roster, "vaults") || roster_changes(roster, "config");
     PL_TRY(pl_team_apply(team, roster, NULL));
-    *out_finished = !of_vaults && pl_team_about(team)->upgraded == was_upgraded;
+    *out_finished = !of_vaults && pl_team_about(team)->has_annex == had_annex;
     roster_renew(v->console);
     return PL_OK;
 }

@@ -180,6 +180,10 @@ def test():
     ok("a repair finds nothing to do", done.returncode == 0 and not done.stdout, done)
     if WAS_RESTORED:
         check_loss_report(f)
+    if IS_TEAM:
+        f.must("team", "upgrade", *QUORUM)
+    if KIND == "team":
+        f.must("kv", "migrate", "secret", "--dir", AGENT_HOME)
     if IS_FULL:
         for _, check in reversed(FORMATS):
             check(f)

@@ -7,6 +7,8 @@ compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.ful
 compat_recorder = shared_library('compat_recorder', 'recorder.c', dependencies: openssl,
   override_options: ['b_sanitize=none'])
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
+misdescribed = executable('misdescribed', 'misdescribed.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: core_libs)
 
 # Each row is a test. Only `script` is required.
 #   args      the script's arguments
@@ -48,6 +50,8 @@ compat_tests = {
   'compat_survivors': {'script': 'survivors.py'},
   'compat_holds': {'script': 'holds.py', 'also': [pleiad_agent]},
   'compat_generations': {'script': 'generations.py'},
+  'compat_provenance': {'script': 'provenance.py', 'also': [misdescribed],
+                        'env': {'MISDESCRIBED': misdescribed.full_path()}},
   'compat_pins': {'script': 'pins.py'},
   'compat_shares_bbe2c74c': {'script': 'shares.py', 'args': ['bbe2c74c'], 'direct': true, 'also': [pleiad_secret]},
   'compat_shares_b02bb76a': {'script': 'shares.py', 'args': ['b02bb76a'], 'direct': true, 'also': [pleiad_secret]},
@@ -122,6 +126,16 @@ compat_tests = {
   'compat_other_files': {'script': 'other_files.py', 'also': [pleiad_secret, locksmithd, witnessd],
                          'env': {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()}},
 }
+foreach release : ['0.2.0', '0.5.0']
+  compat_tests += {'compat_gate_' + release.underscorify():
+                   {'script': 'gate.py', 'args': [release], 'also': [pleiad_agent, pleiad_secret]}}
+endforeach
+foreach release : ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
+  foreach kind : ['team', 'backup']
+    compat_tests += {'compat_upgrade_@0@_@1@'.format(kind, release.underscorify()):
+                     {'script': 'upgrades.py', 'args': [release, kind], 'also': [pleiad_agent, pleiad_secret]}}
+  endforeach
+endforeach
 if get_option('console')
   compat_tests += {
     'compat_console': {'script': 'console.py', 'also': [pleiad_console]},

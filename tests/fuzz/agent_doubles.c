@@ -286,7 +286,8 @@ FUZZ_DOUBLE(pl_err, pl_register_read, (const struct pl_register *reg, struct pl_
 FUZZ_DOUBLE(pl_err, pl_guarded_read,
             (struct pl_register * reg, struct pl_cell *cell, const struct pl_meanwhile *meanwhile))
 {
-    return PL_FAIL(RECORD_UNSUPPORTED);
+    cell->value.ballot.serial = 0; /* so that the plain record is read */
+    return PL_OK;
 }
 
 FUZZ_DOUBLE(pl_err, pl_register_swap,
@@ -303,13 +304,24 @@ FUZZ_DOUBLE(pl_err, pl_kv_list,
     return PL_OK;
 }
 
-/* Every version has the value that was written last. */
-FUZZ_DOUBLE(pl_err, pl_seal,
-            (struct pl_hsm * h, const char *entry, const struct pl_sealed *s, struct pl_span policy,
-             struct pl_span value))
+/* Every record is plain, and every version has the value that was written last. */
+FUZZ_DOUBLE(pl_err, pl_kv_change_beside,
+            (struct pl_kv * store, const char *path, struct pl_bytes value, pl_kv_edit *edit,
+             void *arg, const char *beside))
 {
-    put("value", value);
-    return PL_OK;
+    static const struct pl_sealed sealed = {.method = PL_KV_SPLIT, .parts = 1};
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    struct pl_kv_entry *settings PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    PL_TRY(pl_kv_read(&entry, store, path));
+    if (beside)
+        PL_TRY(pl_kv_read(&settings, store, beside));
+    entry->beside = settings;
+    entry->adding = value.n ? &sealed : NULL;
+    PL_TRY(edit(arg, entry));
+    PL_REQUIRE(!entry->adding, CALL_ARGUMENT);
+    if (value.n)
+        put("value", pl_span_of(value));
+    return pl_kv_entry_store(entry);
 }
 
 FUZZ_DOUBLE(pl_err, pl_unseal,
@@ -318,11 +330,5 @@ FUZZ_DOUBLE(pl_err, pl_unseal,
     PL_REQUIRE(get("value").n, NAME_UNKNOWN);
     pl_wr_bytes(out, get("value"));
     return pl_wr_end(out);
-}
-
-FUZZ_DOUBLE(pl_err, pl_sealed_discard,
-            (struct pl_hsm * h, const char *entry, const struct pl_sealed *s))
-{
-    return PL_OK;
 }
 // NOLINTEND(misc-unused-parameters)

@@ -6,8 +6,8 @@ agent_doubles = [
   'pl_hsm_key_catch_up', 'pl_hsm_key_delete_all',
   'pl_hsm_folder_new_key', 'pl_hsm_key_close', 'pl_hsm_public_key', 'pl_hsm_rotate', 'pl_hsm_start', 'pl_hsm_sync',
   'pl_guarded_read',
-  'pl_kv_list', 'pl_register_close', 'pl_register_open', 'pl_register_read', 'pl_register_swap', 'pl_seal',
-  'pl_sealed_discard', 'pl_unseal']
+  'pl_kv_list', 'pl_register_close', 'pl_register_open', 'pl_register_read', 'pl_register_swap',
+  'pl_kv_change_beside', 'pl_unseal']
 lib_relay = static_library('pl_relay', '../deployment/threshold/guards/relay.c',
   '../deployment/threshold/guards/vaults.c', c_args: test_args, include_directories: test_inc)
 lib_ecdsa_attempt = static_library('pl_ecdsa_attempt', '../deployment/threshold/ecdsa/attempt.c',

@@ -39,9 +39,8 @@ PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.
-ci/meson.py build gcc tests/deployment/inventory/overwrite_record tests/fixture/pleiad-older-founder > /dev/null
+ci/meson.py build gcc tests/deployment/inventory/overwrite_record > /dev/null
 PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/deployment/inventory/overwrite_record \
-    OLDER_FOUNDER=$PWD/build/gcc/tests/fixture/pleiad-older-founder \
     PYTHONDONTWRITEBYTECODE=1 tests/deployment/inventory/records.py "$bin/pleiad"
 
 PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \

@@ -164,7 +164,7 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
     struct pl_approval *request = pl_waiting_roster(w);
     const bool of_vaults = changes(request, "config") || changes(request, "vaults");
     const bool confirms = tool_confirms_restore(request);
-    const bool was_upgraded = pl_team_about(r->team)->upgraded;
+    const bool had_annex = pl_team_about(r->team)->has_annex;
     int code = publish(r, request);
     if (code < 0 && of_vaults)
         code = configure(r->t, r->restore != NULL);
@@ -179,6 +179,6 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
         tell_restore(r->t, pl_waiting_about(w)->in_force);
         return -1;
     }
-    const bool upgrades = pl_team_about(r->team)->upgraded != was_upgraded;
+    const bool upgrades = pl_team_about(r->team)->has_annex != had_annex;
     return of_vaults || confirms || upgrades ? approve_repair(r->t) : -1;
 }

@@ -172,12 +172,12 @@ static void count_deleted(void *survey, const char *name, bool is_avoidable)
         tool_note(s->c->t, "the deleted key %s could no longer be restored", name);
 }
 
-/* A vault that is being retired has left already, so keeping it would save no deleted key. Sole
- * owners and teams that are not upgraded were promised that a deleted key prevents no removal. */
+/* A vault that is being retired has left already, so keeping it would save no deleted key. A sole
+ * owner gets only a warning. */
 static void name_deleted(struct survey *s, bool retiring)
 {
     const struct pl_team *team = s->c->team.team;
-    const bool refuses = !retiring && team && pl_team_takes_holds(team);
+    const bool refuses = !retiring && team;
     pl_inventory_each_unrestorable(s->health, s->without, s->n,
                                    refuses ? count_deleted : warn_of_deleted, s);
 }

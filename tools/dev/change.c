@@ -143,7 +143,7 @@ static int finish_adoption(struct change *x)
 /* A vault that has missed a change of administrators serves only once its build is accepted. */
 static bool may_await_its_build(struct change *x)
 {
-    return x->d->team && pl_team_about(x->c->team.team)->upgraded && !x->d->members_change &&
+    return x->d->team && pl_team_about(x->c->team.team)->has_annex && !x->d->members_change &&
            has_new_build(x);
 }
 

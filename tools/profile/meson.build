@@ -1,1 +1,1 @@
-tool_sources += files('lists.c', 'compat/literal_holds.c', 'profiles.c')
+tool_sources += files('lists.c', 'literal_holds.c', 'profiles.c')

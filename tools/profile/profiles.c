@@ -7,7 +7,7 @@
 #include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
-#include "tools/profile/compat/literal_holds.h"
+#include "tools/profile/literal_holds.h"
 #include "tools/team/templates.h"
 
 #include <fnmatch.h>

@@ -4,6 +4,7 @@
 #include "platform/failure.h"
 #include "policy/change.h"
 #include "private/policy.h"
+#include "private/upgrade.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/each_key.h"
 #include "tools/seats.h"
@@ -282,7 +283,9 @@ static int adopt_keys(struct tool *t, const struct tool_team *team)
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
     uint8_t digest[32];
     tool_each_init(&e, t);
-    pl_err why = tool_key_digest(digest, team->h.dir);
+    pl_err why = pl_team_require_upgraded(team->team);
+    if (why == PL_OK)
+        why = tool_key_digest(digest, team->h.dir);
     if (why == PL_OK)
         why = connect_twice(&e, &k, &team->h);
     if (why != PL_OK)

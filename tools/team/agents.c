@@ -189,15 +189,6 @@ static int add_argument(struct tool_agents *a, const char *argument)
     return tool_agents_add(a, name, (struct pl_bytes){spki, n});
 }
 
-int tool_team_check_agents(struct tool *t, const struct tool_team *team)
-{
-    if (pl_team_about(team->team)->upgraded)
-        return -1;
-    return tool_fail_with(t, team->h.dir, PL_FAIL(TEAM_FOLDER),
-                          "agents can share keys only in a team with vaults of this release; add "
-                          "the vaults first, or run `pleiad team upgrade`");
-}
-
 int tool_team_agents(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
@@ -205,8 +196,6 @@ int tool_team_agents(struct tool *t)
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
-    if (code < 0)
-        code = tool_team_check_agents(t, &team);
     for (unsigned i = 0; code < 0 && i < t->n_args; i++)
         code = add_argument(&agents, t->args[i]);
     if (code < 0)

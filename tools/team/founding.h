@@ -58,9 +58,6 @@ void tool_reply_print(FILE *f, const struct pl_reply *reply);
 
 /* ---- agents.c -------------------------------------------------------------------------------- */
 
-/* Refuses a team that cannot have agents. */
-int tool_team_check_agents(struct tool *t, const struct tool_team *team);
-
 #define TOOL_OWN_KEYS_USAGE "--own-keys is for the reply of an agent"
 #define TOOL_OWN_KEYS_OPT                                                                          \
     {                                                                                              \

@@ -250,8 +250,6 @@ int tool_team_add_replies(struct tool *t)
     int code = tool_replies_read(&replies, t);
     if (code < 0)
         code = tool_team_begin(t, &team);
-    if (code < 0 && replies.agents)
-        code = tool_team_check_agents(t, &team);
     if (code < 0)
         code = tool_replies_check(t, &replies, &team);
     for (size_t i = 0; code < 0 && i < replies.n; i++) {

@@ -366,7 +366,7 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
     tool_rivals_tell(t, &rivals);
     if (request && gives_up_backup(request))
         tool_team_fill_vaults(t, &team->h);
-    if (pl_team_about(team->team)->upgraded &&
+    if (pl_team_about(team->team)->has_annex &&
         pl_span_is(tool_roster_field(team, "new_basis"), "true"))
         parts_await_and_warn(t, team);
     return -1;

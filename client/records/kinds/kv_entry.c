@@ -45,17 +45,16 @@ void pl_kv_slots_remove(struct pl_kv_slots *s, struct pl_kv_slot *slot)
         *slot = s->at[--s->n];
 }
 
-bool pl_kv_slot_is_abandoned(const struct pl_kv_slot *slot)
+static bool is_abandoned(const struct pl_kv_slot *slot)
 {
-    return slot && !slot->version && slot->until_s < time(NULL);
+    return !slot->version && slot->until_s < time(NULL);
 }
 
 static bool expire(struct pl_kv_slots *s, bool keeps_split)
 {
     const size_t before = s->n;
     for (size_t i = before; i-- > 0;)
-        if (pl_kv_slot_is_abandoned(&s->at[i]) &&
-            !(keeps_split && s->at[i].sealed.method == PL_KV_SPLIT))
+        if (is_abandoned(&s->at[i]) && !(keeps_split && s->at[i].sealed.method == PL_KV_SPLIT))
             pl_kv_slots_remove(s, &s->at[i]);
     return s->n < before;
 }
@@ -294,12 +293,10 @@ pl_err pl_kv_entry_load(struct pl_kv_entry *e)
 pl_err pl_kv_entry_read(struct pl_kv_entry *e)
 {
     const struct pl_value *v = &e->cell.value;
-    pl_err error = pl_guarded_read(&e->reg, &e->cell, NULL);
-    e->unsupported = pl_err_code(error) == PL_E_RECORD_UNSUPPORTED;
-    PL_TRY(e->unsupported ? PL_OK : error);
-    if (!e->unsupported && v->ballot.serial && (e->cell.committed || !*v->name))
+    PL_TRY(pl_guarded_read(&e->reg, &e->cell, NULL));
+    if (v->ballot.serial && (e->cell.committed || !*v->name))
         return pl_kv_entry_parse(e, v);
-    error = pl_kv_entry_load(e);
+    const pl_err error = pl_kv_entry_load(e);
     return pl_err_code(error) == PL_E_RECORD_GUARDED && *e->policy ? PL_OK : error;
 }
 

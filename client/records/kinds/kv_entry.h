@@ -48,7 +48,6 @@ struct pl_kv_entry {
     struct pl_wr metadata;
     struct pl_kv_slots slots;
     const struct pl_sealed *adding; /* the value that pl_kv_add() numbers; NULL: none */
-    bool unsupported;               /* the vaults keep no guarded records */
 
     /* Only of a guarded record. */
     char policy[PL_POLICY_NAME_SIZE];
@@ -79,7 +78,6 @@ PL_CHECKED pl_err pl_kv_slots_add(struct pl_kv_slots *s, struct pl_kv_slot slot)
 struct pl_kv_slot *pl_kv_slots_find(const struct pl_kv_slots *s,
                                     const uint8_t id[static PL_KV_ID_BYTES]);
 void pl_kv_slots_remove(struct pl_kv_slots *s, struct pl_kv_slot *slot); /* NULL is allowed */
-bool pl_kv_slot_is_abandoned(const struct pl_kv_slot *slot);             /* NULL is not */
 /* Removes abandoned announcements, and returns whether there were any. */
 bool pl_kv_entry_expire(struct pl_kv_entry *e);
 const struct pl_kv_slot *pl_kv_slot_of(const struct pl_kv_entry *e, uint32_t version);

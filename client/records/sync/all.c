@@ -175,8 +175,6 @@ static void take_agreed(void *arg, struct pl_cell *cell)
 {
     struct pass *s = arg;
     const struct pl_value *v = &cell->value;
-    if (s->order->entry && pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY)
-        s->order->entry(s->order->arg, cell);
     if (!gets_files(s, cell->name) || v->removed || v->abridged)
         return;
     const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, v->id);

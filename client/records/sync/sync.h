@@ -114,12 +114,9 @@ struct pl_sync_order {
     bool confirms_restore;
     /* A pin is final, so none is added while a restore is awaited, until its review sets this. */
     bool pins_restored;
-    bool dry_run;     /* write to no vault */
-    bool only_listed; /* do not look for files that have changed */
-    bool values;      /* also the split keys that hold the values of private/kv.h */
-    /* With `values`: hears of each entry of private/kv.h that all vaults agree on. May be NULL. */
-    void (*entry)(void *arg, const struct pl_cell *cell);
-    void *arg;
+    bool dry_run;           /* write to no vault */
+    bool only_listed;       /* do not look for files that have changed */
+    bool values;            /* also the split keys that hold the values of private/kv.h */
     struct pl_steps *steps; /* may be NULL */
     /* Receives a struct pl_unchanged for names that neither side has changed, in the order of the
      * names. May be NULL. */

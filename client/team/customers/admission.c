@@ -8,6 +8,7 @@
 #include "policy/team/annex.h"
 #include "private/new_name.h"
 #include "private/unlock.h"
+#include "private/upgrade.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,11 +38,10 @@ static pl_err check_vaults(const struct pl_team *team)
 {
     struct pl_wr builds PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
+    PL_TRY(pl_team_require_upgraded(team));
     if (roster->m.vaults.n < 3)
         return REFUSE("a customer's secret needs at least three vaults; add more with `pleiad "
                       "constellation add`");
-    if (!pl_roster_has_annex(roster))
-        return REFUSE("the team has no annex for its customers; run `pleiad team upgrade` first");
     PL_TRY(pl_customer_builds(&builds, roster));
     PL_TRY(pl_customer_check_vault_builds(team->app->crypto, pl_wr_span(&builds)));
     for (size_t i = 0; i < roster->m.vaults.n; i++)

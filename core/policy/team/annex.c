@@ -11,7 +11,8 @@ pl_err pl_annex_digest(struct pl_crypto *c, uint8_t out[static 32], struct pl_sp
     return pl_sha256(c, out, parts, 2);
 }
 
-static const char *const known[] = {PL_ANNEX_FIRST, PL_ANNEX_EMPTY};
+static const char *const known[] = {PL_ANNEX_EMPTY, "{\"holds\":{},\"typ\":\"" PL_ANNEX_TYP "\"}",
+                                    PL_ANNEX_FIRST};
 
 pl_err pl_annex_known(struct pl_span *out, struct pl_crypto *c, const uint8_t sha256[static 32])
 {

@@ -12,8 +12,8 @@
  * which the annex names by digests with the same label. An annex and its supplements are its
  * *parts*, and are stored and served alike.
  *
- * Every program knows the empty annex, and those that support holds know the one of a new team. A
- * roster that names either is complete by itself. */
+ * The annex of a new team is built in, and so are the two with which earlier releases began. A
+ * roster that names one of them is complete by itself. */
 #ifndef PL_POLICY_TEAM_ANNEX_H
 #define PL_POLICY_TEAM_ANNEX_H
 
@@ -22,7 +22,8 @@
 #define PL_ANNEX_POLICY "pleiad.annex"
 #define PL_ANNEX_TYP    "pleiad-annex-1"
 #define PL_ANNEX_EMPTY  "{\"typ\":\"" PL_ANNEX_TYP "\"}"
-#define PL_ANNEX_FIRST  "{\"holds\":{},\"typ\":\"" PL_ANNEX_TYP "\"}"
+#define PL_ANNEX_FIRST                                                                             \
+    "{\"holds\":{},\"numbered_holds\":true,\"strict\":true,\"typ\":\"" PL_ANNEX_TYP "\"}"
 #define PL_ANNEX_ROUTE  "/v1/team/annexes/"
 #define PL_ANNEX_P256   "threshold_p256"
 #define PL_ANNEX_NUMBERED "numbered_holds"
@@ -37,9 +38,10 @@ enum {
 
 PL_CHECKED pl_err pl_annex_digest(struct pl_crypto *c, uint8_t out[static 32],
                                   struct pl_span canonical);
-/* The annex with this digest if it is one of those two, and otherwise an empty span. */
+/* The annex with this digest if it is built in, and otherwise an empty span. */
 PL_CHECKED pl_err pl_annex_known(struct pl_span *out, struct pl_crypto *c,
                                  const uint8_t sha256[static 32]);
+/* Whether this annex is built into release 0.6.0 too, so that no request or folder needs it. */
 bool pl_annex_is_known(struct pl_span text);
 /* The member of an annex that has the digest of this supplement. */
 const char *pl_supplement_member(enum pl_annex_part part);

@@ -6,7 +6,7 @@ import shutil
 import sys
 import time
 
-from harness.reference import APP, CUSTODIANS, Host, OlderTeam, Reference, end, ok, play, policy, said, until, write
+from harness.reference import APP, CUSTODIANS, Host, Reference, end, ok, play, policy, said, until, write
 from harness.constellation import holders, replace, stop, vaults
 from harness.disaster import desks, format_disk, luks
 
@@ -176,14 +176,8 @@ def total():
     ok("every member's status has the report", 'LOST      invoices' in team.at('cy', 'status').stdout)
 
 
-class Older(OlderTeam, Team):
-    pass
-
-
-def stale_survivor(old_format=False):
-    team = Older() if old_format else Team()
-    if old_format:
-        team.keep_mount_old()
+def stale_survivor():
+    team = Team()
     agent = team.agent()
     survivor, *others = vaults()
     team.create('ann', 'everywhere', 'ed25519', '--replicas', '4')
@@ -504,7 +498,7 @@ def advice():
 
 
 if __name__ == '__main__':
-    play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
+    play({'total': total, 'stale': stale_survivor,
           'taken': taken_name, 'none': no_backup, 'survived': only_survivor,
           'versions': lost_versions, 'unrepaired': unrepaired, 'advice': advice,
           'frozen': frozen_elsewhere}[sys.argv[1]], end)

@@ -10,7 +10,7 @@ record_names = executable('record_names', 'record_names.c', c_args: test_args, i
 test('backup_interrupted', simulated, args: files('interrupted.py'), suite: ['e2e', 'plain'],
   env: custody_env + reference_env + {'RECORD_NAMES': record_names.full_path()},
   depends: custodian_programs + [record_names], protocol: 'tap', timeout: 900)
-foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
+foreach story : ['total', 'stale', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
     'frozen']
   test('backup_losses_' + story, simulated, args: [files('losses.py'), story], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 900)

@@ -15,21 +15,17 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.disaster import (BEN, HOME, ann, backup, binary, create, deploy, desks, end, fresh_desk, lose, ok, play,
                               pleiad, recover, recovers, refused, said, signature, split, stop, untouched, vaults,
                               verify)
-from harness.reference import PLEIAD, Agent, OlderTeam, policy
+from harness.reference import PLEIAD, Agent, policy
 from stepped import once, take
 
-SIZES = {'old/small': 1, 'old/large': 150_000, 'new/small': 1, 'new/large': 700_000}
+SIZES = {'kv/small': 1, 'kv/large': 700_000}
 RESHARE = 'key', 'reshare', '--key', 'secret'
 numbers = itertools.count(1)
 latest = {}
 
 
-def start_agent(*options):
-    return Agent(f'run-{next(numbers)}', '--dir', HOME + '/agent1', '--kv', 'old', *options)
-
-
-def start_both():
-    return start_agent('--kv', 'new', '--kv-policy', policy('kv'))
+def start_agent():
+    return Agent(f'run-{next(numbers)}', '--dir', HOME + '/agent1', '--kv', 'kv', '--kv-policy', policy('kv'))
 
 
 def send(agent, route, **body):
@@ -52,10 +48,7 @@ def number_in(agent, path):
 
 def populate():
     agent = start_agent()
-    send(agent, 'old/config', max_versions=1)  # without a policy, the mount gets the old format
-    agent.stop()
-    agent = start_both()
-    send(agent, 'new/config', max_versions=1)
+    send(agent, 'kv/config', max_versions=1)
     overwrite(agent)
     create('replicated', 'aes256_gcm', '--replicas', '3')
     create('joint', 'aes256_gcm', '--threshold', '2')
@@ -77,7 +70,7 @@ def wrap():
 
 def in_steps(agent):
     def hot():
-        overwrite(agent, 'old/small')
+        overwrite(agent, 'kv/small')
 
     def everything():
         change_keys()
@@ -87,18 +80,18 @@ def in_steps(agent):
     good = take('outrun').good
     taken = take('outrun', keep=1, late_changes=hot, keys=hot)
     ok('a secret that outruns every attempt is named', taken.error == 'BACKUP_INCOMPLETE' and
-       'old/small' in taken.detail and taken.steps.count('keys') == 8, taken)
+       'kv/small' in taken.detail and taken.steps.count('keys') == 8, taken)
     ok('that backup is not uploaded, and the good one stays', 'stored' not in taken.steps and taken.good == good, taken)
     refused('anybody can see that it is incomplete', verify('outrun'), 'BACKUP_INCOMPLETE')
     done = ann('constellation', 'backup', '--verify', 'outrun')
     ok('and a member sees what it lacks', done.returncode == 1 and done.stderr.count('this backup') == 1 and
-       'cannot restore old/small: it kept changing' in done.stderr, said(done))
+       'cannot restore kv/small: it kept changing' in done.stderr, said(done))
 
     taken = take(late_first=everything, late_changes=once(hot), keys=lambda: pleiad(*RESHARE))
     ok('a backup follows keys and secrets that change after most vaults were read', taken.error == 'OK', taken)
     shown = pleiad('constellation', 'backup', '--verify', '--verbose', 'backups')
     ok('its index has the new versions', all(f'  {name}  version {version}\n' in shown for name, version in [
-        ('replicated', 2), ('joint', 2), ('later', 1), ('old/large', 2), ('new/large', 2)]), shown)
+        ('replicated', 2), ('joint', 2), ('later', 1), ('kv/large', 2)]), shown)
     return dict(latest), wrap()
 
 
@@ -127,7 +120,7 @@ def under_load(agent):
 
 
 def test():
-    dee, eli, _ = deploy(team=OlderTeam)
+    dee, eli, _ = deploy()
     agent = populate()
     laptop, load = fresh_desk('laptop'), '--load' in sys.argv
     at_least, blobs = (under_load if load else in_steps)(agent)
@@ -145,7 +138,7 @@ def test():
         stop(vault_id)
     pleiad('dev', 'up')
     desks.does(fresh_desk(laptop), 'constellation', 'confirm', *BEN)
-    agent = start_both()
+    agent = start_agent()
     for path, number in at_least.items():
         ok(f'{path} is restored', number_in(agent, path) >= number)
     for name, blob in blobs.items():

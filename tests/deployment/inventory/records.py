@@ -9,7 +9,7 @@ import os
 import subprocess
 import sys
 
-from harness.reference import HOME, PLEIAD, OlderTeam, constellation, end, ok, play, read, run, said
+from harness.reference import HOME, PLEIAD, Reference, constellation, end, ok, play, read, run, said
 
 
 def items(team, who='ann'):
@@ -83,8 +83,7 @@ def invented(team):
 
 
 def test():
-    team = OlderTeam()
-    team.keep_mount_old()
+    team = Reference()
     tracked(team)
     damaged(team)
     invented(team)

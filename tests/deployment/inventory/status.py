@@ -6,7 +6,7 @@ import os
 import shlex
 import threading
 
-from harness.reference import ANCHOR, APP, HOME, OlderTeam, constellation, end, ok, play, policy, read, said, write
+from harness.reference import ANCHOR, APP, HOME, Reference, constellation, end, ok, play, policy, read, said, write
 
 DISK = 'a "disk"\\\x1b'
 NAMES = ['data', 'release', 'secret/db', 'split', DISK]
@@ -175,9 +175,8 @@ def lost(team):
 
 
 def test():
-    team = OlderTeam()
+    team = Reference()
     forbid_rebuilding(team)
-    team.keep_mount_old()
     tracking(team)
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'data', '--threshold', '2')
     team.does('ann', 'key', 'split', '--name', 'split', input='secret')

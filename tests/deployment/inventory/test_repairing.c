@@ -1,5 +1,4 @@
-/* Which items a repair freezes, passes over, collects or forgets. */
-#define pl_kv_collect_part collect_part
+/* Which items a repair freezes, passes over or forgets. */
 #define pl_roster_has_group has_awaiting_group
 #define pl_sync_all sync_records
 #include "client/repair/repair.c"  /* NOLINT(bugprone-suspicious-include) */
@@ -83,29 +82,12 @@ pl_err sync_records(struct pl_hsm *hsm, struct pl_sync_order *order)
     return PL_OK;
 }
 
-pl_err collect_part(enum pl_kv_part *out, struct pl_run *run, const char *name,
-                    const struct pl_kv_slots *abandoned, bool dry_run)
-{
-    (void)run, (void)name, (void)abandoned;
-    CHECK(dry_run);
-    *out = PL_KV_GARBAGE;
-    return PL_OK;
-}
-
-static bool collects_value(void)
-{
-    struct job j = {.repair = &dry};
-    return repair_value(&j, "value") == PL_OK && j.event.actions;
-}
-
-TEST(nothing_is_garbage_while_a_restore_is_awaited_or_after_a_loss)
+TEST(the_records_are_not_prepared_for_a_repair_while_a_restore_is_awaited)
 {
     tracking(0, 0);
     dry.run.hsm = &client.hsm;
     is_awaiting = true;
-    ROW(!collects_value() && !repair_records(&dry) && !synced.entry && !synced.before_repair);
+    ROW(!repair_records(&dry) && !synced.before_repair);
     is_awaiting = false;
-    ROW(collects_value() && !repair_records(&dry) && synced.entry && synced.dry_run &&
-        !synced.accept_loss);
-    ROW(dry.order.accept_loss = true, !collects_value());
+    ROW(!repair_records(&dry) && synced.before_repair && synced.dry_run && !synced.accept_loss);
 }

@@ -12,7 +12,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.reference import Failed, OlderTeam, Reference, constellation, end, ok, play, read, said, until, write
+from harness.reference import Failed, Reference, constellation, end, ok, play, read, said, until, write
 from harness.killing import IS_SIMULATED
 from harness.parcel import Connection, Courier, copies
 from harness.vault_host import HOME, program
@@ -296,8 +296,7 @@ def outages(team):
 
 
 def test():
-    # A hold would stand in for the vault that `outages` stops.
-    team = OlderTeam() if sys.argv[1] == 'outages' else Reference()
+    team = Reference()
     team.vaults = constellation.vaults()
     team.courier = Courier(team, 'ann', {vault: v['endpoint'] for vault, v in team.vaults.items()})
     policy = json.loads(team.does('ben', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))

@@ -10,13 +10,9 @@ import sys
 from rebuilding import Courier, Run, Team, refused
 from harness import vault_host
 from harness.vault_host import Host
-from harness.reference import APP, CUSTODIANS, OlderTeam, end, ok, play, policy, read, said, write
+from harness.reference import APP, CUSTODIANS, end, ok, play, policy, read, said, write
 
 LARGEST = 'x' * 65536
-
-
-class Older(OlderTeam, Team):
-    """`in_turn` repairs a mount of the old format."""
 
 
 def digest(file):
@@ -44,9 +40,8 @@ def in_turn(team):
     for file in 'disk.img', 'token.key':
         team.does('ann', 'key', 'track', file)
     header = digest('disk.img')
-    team.keep_mount_old()
     agent = team.agent()
-    agent.http('PUT', '/v1/secret/data/old', '{"data": {"a": "b"}}')
+    agent.http('PUT', '/v1/secret/data/db', '{"data": {"a": "b"}}')
     agent.stop()
 
     def check(when):
@@ -57,7 +52,7 @@ def in_turn(team):
         done = team.at(APP, 'luks', 'open', '--key', 'disk', 'disk.img')
         ok('the unchanged disk opens', done.returncode == 0 and digest('disk.img') == header, said(done))
         reader = team.agent('agent2')
-        status, answer = reader.http('GET', '/v1/secret/data/old')
+        status, answer = reader.http('GET', '/v1/secret/data/db')
         ok('the KV value is served', status == 200 and answer['data']['data'] == {'a': 'b'}, answer)
         reader.stop()
         ok('Ben cannot read', team.at('ben', 'key', 'recover', '--key', 'db').returncode == 1)
@@ -231,4 +226,4 @@ def faulty_counts(team):
 
 SCENARIOS = in_turn, unprepared, machines, moved, faulty_helper, faulty_parcel, faulty_counts
 scenario = {each.__name__: each for each in SCENARIOS}[sys.argv[1]]
-play(lambda: scenario(Older() if scenario is in_turn else Team()), end)
+play(lambda: scenario(Team()), end)

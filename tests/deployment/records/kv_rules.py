@@ -12,7 +12,7 @@ from harness import held_team, simulator_control
 from harness.constellation import stop, vaults
 from harness.killing import can_kill
 from harness.parcel import Courier
-from harness.reference import (CUSTODIANS, Agent, OlderTeam, Reference, end, ok, play, policy, read, said, skip, until,
+from harness.reference import (CUSTODIANS, Agent, Reference, end, ok, play, policy, read, said, skip, until,
                                works, write)
 
 FROZEN = 'frozen or deleted'
@@ -64,10 +64,6 @@ class Team(Reference):
 
 
 class OnHosts(held_team.Team, Team):
-    pass
-
-
-class Older(OlderTeam, Team):
     pass
 
 
@@ -299,15 +295,18 @@ def new_mounts():
     refused('an unapproved policy starts no mount', team.put('secret/first', '--policy', 'own.json', who='cy'),
             'has not approved')
     ends = team.approve('ends', lambda document: document['lifecycle'].update(expires='2999-01-01T00:00:00Z'))
-    refused('nor does one that needs the old format', team.put('secret/first', '--policy', ends), 'an expiry')
+    refused('nor does one with an expiry', team.put('secret/first', '--policy', ends), 'an expiry')
     bare = Agent(team.new_name('run'), '--dir', team.folder('agent1'), '--kv', 'secret')
     answer = call(bare, 'PUT', 'config', max_versions=5)
     ok('settings come first, from an agent without a policy', answer[0] == 204, answer)
     team.plant('planted/first')
-    team.plant('blocked/')
-    cy = Agent(team.new_name('run'), '--dir', team.folder('cy'), '--kv', 'secret', '--kv', 'planted', '--kv', 'blocked',
+    refused('a record in the old format makes its mount read-only', team.put('planted/db', '--policy', policy('kv')),
+            '`pleiad kv migrate planted`')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    refused('a migration skips it', team.at('agent1', 'kv', 'migrate', 'planted', '--policy', policy('kv')), 'skipped')
+    cy = Agent(team.new_name('run'), '--dir', team.folder('cy'), '--kv', 'secret', '--kv', 'planted',
                '--kv-policy', 'own.json')
-    for mount in 'secret', 'planted', 'blocked':
+    for mount in 'secret', 'planted':
         works(f'{mount}: an agent stores a secret',
               team.put(mount + '/db', '--policy', policy('kv'), '--unversioned'))
         answer = cy.http('DELETE', f'/v1/{mount}/metadata/db')
@@ -338,30 +337,6 @@ def foreign_lifetime():
         call(agent, 'DELETE', 'data/' + path)
 
 
-def upgrade():
-    team = Older()
-    team.put('new/db')
-    team.put('new/kept')
-    key, = team.kv_keys()
-    team.keep_mount_old()
-    team.put('secret/db', '--policy', policy('kv'))
-    team.does('cy', 'key', 'freeze', '--key', key)
-    works('before the upgrade, a freeze stops no removal', team.remove('new/db'))
-    ok('and the audit has none', team.changes() == [])
-    team.by_quorum('unfreeze', key)
-    refused('the upgrade names an old mount', team.at('ann', 'team', 'upgrade', *team.quorum()),
-            '`pleiad kv migrate secret`')
-    team.does('ann', 'constellation', 'backup', 'backups')
-    team.does('agent1', 'kv', 'migrate', 'secret')
-    team.upgrade()
-    team.does('cy', 'key', 'freeze', '--key', key)
-    refused('after the migration and the upgrade, a freeze does', team.remove('secret/db'))
-    team.by_quorum('unfreeze', key)
-    team.remove('new/kept')
-    ok('the removal of an earlier secret is audited with its path',
-       [(act['op'], act['path']) for act in team.changes()] == [('remove', 'new/kept')], team.changes())
-
-
 def declared():
     """Cy declares each new vault complete, and restores the KV key's members there but no secret."""
     if not can_kill('vaults that are only declared complete', ok):
@@ -389,5 +364,5 @@ def declared():
 
 
 SCENARIOS = (frozen, overwritten, survivor, replaced, partly_removed, held, audited, new_mounts, foreign_lifetime,
-             upgrade, declared)
+             declared)
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

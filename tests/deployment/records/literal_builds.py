@@ -13,7 +13,7 @@ import sys
 import threading
 
 ARGUMENT = sys.argv[1] if sys.argv[1].isidentifier() else os.path.realpath(sys.argv[1])
-from harness.reference import (ANCHOR, HOME, Build, OlderTeam, Reference, end, ok, play, read, refused,  # noqa: E402
+from harness.reference import (ANCHOR, HOME, Build, Reference, end, ok, play, read, refused,  # noqa: E402
                                said, works, write)
 from harness.constellation import vaults  # noqa: E402
 
@@ -179,20 +179,6 @@ def template_only():
     ok('another application is not concerned', shop.signs(1))
     works('--all signs holds too', team.at('cy', 'profile', 'retire', '--all', '--yes', 'shop-v1'))
     refused('so that the build creates nothing', shop.create(1, 'planted'))
-
-
-def without_holds():
-    shop = Shop(OlderTeam())
-    shop.promote(2)
-    ok('a promotion adds a template on such a team too', shop.versions() == 2)
-    refused('it has no lists', shop.team.at('ann', *MOVE), 'team upgrade')
-    done = works('a retirement removes the build from the keys',
-                 shop.team.at('ann', 'profile', 'retire', *KEYS, '--yes', 'shop-v1'))
-    ok('and asks for a new template', 'team add --policy' in done and not shop.signs(1)
-       and any('template admits the retired build shop-v1' in note for note in shop.notes()), done)
-    for name in 'shop', 'shop-secrets':
-        shop.approve(name, read(f'{HOME}/{name}.template'))
-    ok('which replaces both old ones', shop.versions() == 1 and not shop.notes(), shop.notes())
 
 
 class Traffic:

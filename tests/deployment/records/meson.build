@@ -21,13 +21,9 @@ foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys'
     suite: ['e2e', 'plain'],
     depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
-misdescribed = executable('misdescribed', 'misdescribed.c', kwargs: records_args)
-foreach part : ['pending', 'older']
-  test('records_provenance_' + part, simulated, args: [files('provenance.py'), part],
-    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'MISDESCRIBED': misdescribed.full_path()},
-    suite: ['e2e', 'plain'], depends: reference_programs + [overwrite_record, misdescribed], protocol: 'tap',
-    timeout: 600)
-endforeach
+test('records_provenance_pending', simulated, args: files('provenance.py'),
+  env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, suite: ['e2e', 'plain'],
+  depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 600)
 foreach part : ['selection', 'missed', 'leases', 'outdated', 'refused']
   test('records_restrictions_' + part, simulated, args: [files('restrictions.py'), part], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)
@@ -36,7 +32,7 @@ guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
   suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
 foreach name : ['frozen', 'overwritten', 'survivor', 'replaced', 'partly_removed', 'held', 'audited', 'new_mounts',
-                'foreign_lifetime', 'upgrade', 'declared']
+                'foreign_lifetime', 'declared']
   test('kv_rules_' + name, simulated, args: [files('kv_rules.py'), name],
     env: reference_env + {'GUARDED_DESK': guarded_desk.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
     suite: ['e2e', 'plain'], depends: reference_programs + [guarded_desk, overwrite_record], protocol: 'tap',
@@ -55,7 +51,7 @@ foreach name : ['intrusion', 'reshares', 'lists']
     env: reference_env + {'INTRUDER': intruder.full_path(), 'LYING_VAULT': vaultd_lying.full_path()},
     suite: ['e2e', 'plain'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
-foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'move', 'move_guards', 'move_after_retirement',
+foreach part : ['promotion', 'retirement', 'template_only', 'move', 'move_guards', 'move_after_retirement',
                 'move_keeps_retirement', 'move_keeps_other_principals_retired', 'sole_administrator']
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)

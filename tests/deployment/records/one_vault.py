@@ -13,20 +13,19 @@ INTRUDER, LYING_VAULT = (os.path.abspath(os.environ[name]) for name in ('INTRUDE
 from harness import held_team, holds, lying  # noqa: E402
 from harness.desks import b64u, unb64u  # noqa: E402
 from harness.listed_app import ListedApp  # noqa: E402
-from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, TeamWithoutStrictRules, end, ok,  # noqa: E402
+from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, end, ok,  # noqa: E402
                                play, policy, read, refused, said, works, write)
 
 EVIL = Build('evil')
 VOUCH = os.path.abspath('vouch')
 PLANTED = 'shares OK\nrecord OK\n'
-WARNING = 'the team lacks protections'
 
 
 def canonical(document):
     return json.dumps(document, separators=(',', ':'), sort_keys=True)
 
 
-class Team(TeamWithoutStrictRules, held_team.Team):
+class Team(held_team.Team):
     def set_up(self):
         os.environ.update(lying.listen(), PL_VOUCH=VOUCH)
         super().set_up()
@@ -88,9 +87,6 @@ class Team(TeamWithoutStrictRules, held_team.Team):
             self.at(APP, 'key', 'reshare', '--key', name)
         return given[0]
 
-    def make_strict(self):
-        self.does('ann', 'team', 'upgrade', *self.quorum())
-
     def admit_intruder(self, name):
         """The quorum makes the intruder's program a build of this secret, whose policy is then no template."""
         def show():
@@ -129,19 +125,13 @@ def is_refused(team, what, name, *vouchers, generation=1):
 
 def intrusion(team):
     team.split('db')
-    voucher = team.false_voucher()
-    ok('status says that the team lacks the strict rules', WARNING in team.advice(), team.advice())
-    outcome = team.intrude('secret/db', '1', voucher)
-    ok('one voucher suffices, as released libraries need', outcome == PLANTED, outcome)
     done = recover_despite_lifts(team, 'db')
-    ok("but one vault's lift leaves the name with its secret", done.stdout == 'genuine', said(done))
+    ok("one vault's lift leaves the name with its secret", done.stdout == 'genuine', said(done))
 
-    team.make_strict()
-    ok('the strict rules end the warning', WARNING not in team.advice(), team.advice())
     team.split('second')
     team.invent_policy()
     voucher = team.false_voucher()
-    is_refused(team, 'and one voucher gives neither shares nor a record', 'secret/unused', voucher)
+    is_refused(team, 'one voucher gives neither shares nor a record', 'secret/unused', voucher)
     done = team.recover('unused')
     ok('so the application gets no planted secret', done.returncode and not done.stdout, said(done))
     is_refused(team, 'a vault that vouches twice counts once', 'secret/second', voucher, team.false_voucher())
@@ -154,12 +144,11 @@ def holders(file):
 
 
 def reshares(team):
-    """The strict rules are in force, and the secret's policy has outgrown the template."""
+    """The secret's policy has outgrown the template."""
     def reshare(what, *options):
         works(what, team.at(APP, 'key', 'reshare', '--key', 'db', *options))
         ok('and keeps the secret', team.recover('db').stdout == 'genuine')
 
-    team.make_strict()
     team.split('db')
     with team.false_vouchers('disk'):
         reshare('a false voucher stops no reshare under the template')
@@ -187,7 +176,6 @@ def reshares(team):
 
 
 def lists(team):
-    """The team lacks the strict rules."""
     app = ListedApp(team, kinds=['secret'])
     voucher = team.false_voucher('shop-secret')
     is_refused(team, 'one voucher gives nothing before the first build is listed', 'shop-secret/db', voucher)

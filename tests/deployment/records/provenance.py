@@ -1,10 +1,7 @@
 #!/usr/bin/python3
-"""A genuine copy vouches for no forged descriptor, neither during a creation nor for an older key. TAP."""
+"""A genuine copy vouches for no forged descriptor during a creation. TAP."""
 import glob
 import json
-import os
-import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -12,13 +9,10 @@ from forging import canonical, forged, stated
 from naming import overwrite, spare_vault
 from harness import simulator_control
 from harness.killing import can_kill, kill
-from harness.reference import (HOME, Reference, end, ok, older_founder, play, policy, read, refused, said, works,
-                               write)
+from harness.reference import Reference, end, ok, play, read, refused, said, write
 
 CREATE = 'key', 'create', '--type', 'ed25519', '--name'
-UNCERTAINTY_S = 310  # more than a vault adds to the time of a creation
 ACTIVATION = 'send:*:POST:/v1/keys/*/activate'
-CONTRADICTED = 'ANCHOR_STATEMENT', 'differently from its descriptor'
 
 
 def descriptor(team, who, name, suffix='key'):
@@ -74,51 +68,4 @@ def pending():
        team.at('ann', 'key', 'public', '--key', 'early').returncode and 'no vault confirms' in said(done), said(done))
 
 
-class WithoutAnnex(Reference):
-    """A team as release 0.2.0 founded it, with one administrator and one agent."""
-
-    def set_up(self):
-        self.program = older_founder()
-        self.does('ann', 'team', 'init', 'ann', '--no-passphrase')
-        self.does('ann', 'dev', 'up', '--vaults', '4', env={'WITHOUT_ANNEX': '1'})
-        self.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', 'agent1=' + self.join('agent1'))
-        del self.program
-        os.makedirs(HOME + '/policies', exist_ok=True)
-        write(policy('transit'), self.does('ann', 'policy', 'new', 'transit', '--client', 'agents'))
-        self.does('ann', 'team', 'add', '--policy', policy('transit'), 'transit')
-
-
-def older():
-    team = WithoutAnnex()
-    document = json.loads(read(policy('transit')))
-    for rule in document['operations']:
-        if rule['to'] != ['owner/*']:
-            rule['allow'] = ['sign']
-    document['operations'].append({'id': 'extra', 'to': ['owner/*'], 'allow': ['describe', 'rotate']})
-    blind = write('blind.json', json.dumps(document))
-    for name, file in ('described', policy('transit')), ('hidden', blind):
-        team.does('ann', *CREATE, name, '--replicas', '2', '--policy', file)
-    team.does('ann', 'key', 'rotate', '--key', 'hidden')
-    team.does('ann', 'key', 'replicate', '--key', 'hidden', '--replicas', '3')
-    time.sleep(UNCERTAINTY_S)
-    team.does('ann', 'team', 'upgrade')
-    team.does('agent1', 'key', 'list')
-    described, hidden = (descriptor(team, 'ann', name) for name in ('described', 'hidden'))
-    rotated = {**hidden, 'vaults': [entry for entry in hidden['vaults'] if stated(entry)['version'] == 2]}
-
-    def check(key, change='nothing'):
-        command = os.environ['MISDESCRIBED'], team.folder('agent1'), key, read(policy('transit')), change
-        return subprocess.run(command, capture_output=True, text=True)
-
-    works('an older key passes', check('described'))
-    for change in 'name', 'type':
-        refused(f'its age does not excuse another {change}', check('described', change), *CONTRADICTED)
-    refused('nor another public key', check(with_public_key(described, hidden)), *CONTRADICTED)
-    works('an older key passes although the agent may not describe it', check('hidden'))
-    refused('but not with another public key', check(with_public_key(hidden, described)), *CONTRADICTED)
-    works('it passes without a first public key', check(write('./rotated.key', canonical(rotated))))
-    refused('but not with one that no vault has signed', check(with_public_key(rotated, described)),
-            'agent1 may not use the key')
-
-
-play({'pending': pending, 'older': older}[sys.argv[1]], end)
+play(pending, end)

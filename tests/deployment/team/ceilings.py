@@ -12,7 +12,7 @@ MANY_POLICIES = os.path.abspath(os.environ['MANY_POLICIES'])
 from harness.agents import must  # noqa: E402
 from harness.held_team import Team  # noqa: E402
 from harness.parcel import Courier  # noqa: E402
-from harness.reference import (APP, CUSTODIANS, HOME, Failed, OlderTeam, end, ok, play,  # noqa: E402
+from harness.reference import (APP, CUSTODIANS, HOME, Failed, end, ok, play,  # noqa: E402
                                policy, read, refused, said, until, works, write)
 
 SUPPLEMENTS = 'policies_sha256', 'logins_sha256'
@@ -250,11 +250,5 @@ def supplemented_policy():
     ok('a folder that also serves another team keeps all annexes', all(map(os.path.exists, before)))
 
 
-def without_holds():
-    team = OlderTeam()
-    works('a team without holds approves 1,800 roles', add_logins(team, logins(1800)))
-    ok('and is warned of the limit', 'logins documents, and the limit is 512000' in warnings(team), warnings(team))
-
-
-play({part.__name__: part for part in (full, restore, waiting_logins, supplemented_policy, without_holds)}[sys.argv[1]],
+play({part.__name__: part for part in (full, restore, waiting_logins, supplemented_policy)}[sys.argv[1]],
      end)

@@ -23,7 +23,7 @@ foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
-foreach name : ['frozen_keys', 'policies', 'strict_rules', 'transit_deletions', 'replaced_copies', 'older_team']
+foreach name : ['frozen_keys', 'policies', 'strict_rules', 'transit_deletions', 'replaced_copies']
   test('reserved_' + name, simulated, args: [files('reserved.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
@@ -79,7 +79,7 @@ test('team_examples', simulated, args: files('examples.py'), env: reference_env,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 many_policies = executable('many_policies', 'many_policies.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs)
-foreach name : ['full', 'restore', 'waiting_logins', 'supplemented_policy', 'without_holds']
+foreach name : ['full', 'restore', 'waiting_logins', 'supplemented_policy']
   test('ceilings_' + name, simulated, args: [files('ceilings.py'), name],
     env: reference_env + {'MANY_POLICIES': many_policies.full_path()},
     depends: reference_programs + [many_policies],
@@ -97,7 +97,7 @@ foreach name : ['first', 'last']
 endforeach
 test('promised_names', simulated, args: files('promised_names.py'), env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain', 'manual'], protocol: 'tap', timeout: 300)
-foreach name : ['new_team', 'older_team', 'suspended_agent', 'own_keys', 'reused_name', 'restored_secret']
+foreach name : ['new_team', 'suspended_agent', 'own_keys', 'reused_name', 'restored_secret']
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach

@@ -6,7 +6,7 @@ import re
 import sys
 import time
 
-from harness.reference import (Agent, Reference, TeamWithoutStrictRules, b64, end, ok, play, policy, refused, said,
+from harness.reference import (Agent, Reference, b64, end, ok, play, policy, refused, said,
                                until, works)
 from harness.waiting import approve, ask
 from harness.workloads import SECRET, Site
@@ -44,17 +44,6 @@ def new_team():
        advice(team))
     approve(team, 'ben', ask(team, 'ann', 'key', 'allow', '--key', 'db', '--to', 'ann', '--op', 'export', '--yes'))
     ok("the quorum gets the leaver's secret back", team.does('ann', 'key', 'recover', '--key', 'db') == 'only for cy')
-
-
-def older_team():
-    team = TeamWithoutStrictRules()
-    ok('a team of release 0.4.0 is told once what it lacks',
-       [text for text in advice(team) if LACKS in text] == [LACKS + ', so one agent can destroy a key at once'],
-       advice(team))
-    works('which is true', destroys(team))
-    text = said(team.at('ann', 'team', 'upgrade', *team.quorum()))
-    ok('its upgrade says what changes for such a team', 'it takes the quorum' in text and '0.3.0' not in text, text)
-    ok('the upgrade ends that advice', not any(LACKS in text for text in advice(team)), advice(team))
 
 
 def suspended_agent():

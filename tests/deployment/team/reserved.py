@@ -7,7 +7,7 @@ import sys
 import time
 
 from harness.desks import paused
-from harness.reference import (OlderTeam, Reference, TeamWithoutStrictRules, b64, constellation, end, ok, play, policy,
+from harness.reference import (Reference, b64, constellation, end, ok, play, policy,
                                read, said, until, write)
 from harness.vault_keys import RECORDED, accepts
 from harness.waiting import CODE, approve
@@ -71,14 +71,11 @@ def frozen_keys(team):
                  'destroy', '--key', 'whole', '--yes')
     team.by_quorum('key', 'destroy', '--key', 'whole', '--yes')
 
-    for name in 'late', 'scratch':
-        team.create(name)
-        team.does('agent2', 'key', 'delete', '--key', name)
+    team.create('late')
+    team.does('agent2', 'key', 'delete', '--key', 'late')
     done = team.at('ann', 'key', 'freeze', '--key', 'late')
     ok('a freeze after a deletion fails, and says what helps', done.returncode and 'team suspend' in said(done),
        said(done))
-    done = team.at('agent2', 'key', 'destroy', '--key', 'scratch', '--yes')
-    ok('without the strict rules, an agent destroys a key that was never frozen', done.returncode == 0, said(done))
 
     team.create_for_ann('mover')
     source = team.holders('mover')[0]
@@ -146,10 +143,6 @@ def strict_rules(team):
     for name, kind in ('shared', 'aes256_gcm'), ('whole', 'p256'):
         team.create(name, kind)
         team.does('ann', 'key', 'rotate', '--key', name)
-        team.does('ann', 'key', 'rotate', '--key', name, '--min-version', '2')
-    done = team.at('agent2', 'key', 'rotate', '--key', 'shared', '--min-version', '1')
-    ok('before the upgrade, an agent lowers a minimum version', done.returncode == 0, said(done))
-    team.upgrade()
     for name in 'shared', 'whole':
         ok(f'Transit retires a version of the {name} key',
            agent.put(f'keys/{name}/config', min_decryption_version=2)[0] == 200, read(agent.log))
@@ -271,33 +264,7 @@ def replaced_copies(team):
     ok('its log verifies', done.returncode == 0, said(done))
 
 
-def older_team(team):
-    """Until its upgrade, a team of release 0.3.0 behaves as before."""
-    for name in 'first', 'second':
-        team.create(name)
-        team.does('ann', 'key', 'freeze', '--key', name)
-    document = team.policy_of('first')
-    document['lifecycle']['recoverable'] = False
-    for rule in document['operations']:
-        rule['allow'] = [op for op in rule['allow'] if op != 'audit']
-    done = [team.at('ben', 'policy', 'set', '--key', 'first', '--yes', team.file_of(document)),
-            team.at('agent2', 'key', 'delete', '--key', 'first'),
-            team.at('agent2', 'key', 'destroy', '--key', 'first', '--yes')]
-    ok('one member may do all of it', not any(each.returncode for each in done), *map(said, done))
-    team.upgrade()
-    team.refuses('after the upgrade, the deletion', 'delete a frozen key', 'agent2', 'key', 'delete', '--key', 'second')
-
-
-class Older(OlderTeam, Team):
-    pass
-
-
-class WithoutStrictRules(TeamWithoutStrictRules, Team):
-    pass
-
-
-SCENARIOS = frozen_keys, policies, strict_rules, transit_deletions, replaced_copies, older_team
+SCENARIOS = frozen_keys, policies, strict_rules, transit_deletions, replaced_copies
 scenario, = (each for each in SCENARIOS if each.__name__ == sys.argv[1])
 options = ('--spare', '1') if scenario is strict_rules else ()
-kinds = {older_team: Older, strict_rules: WithoutStrictRules, frozen_keys: WithoutStrictRules}
-play(lambda: scenario(kinds.get(scenario, Team)(*options)), end)
+play(lambda: scenario(Team(*options)), end)

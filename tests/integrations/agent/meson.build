@@ -57,7 +57,7 @@ foreach name : agent_doubles + ['clock_gettime', 'pl_anchor_roster', 'pl_hold_de
   links += '-Wl,--wrap=' + name
 endforeach
 test('agent_decisions', executable('test_agent_decisions', 'decisions/boxes.c', 'decisions/entries.c',
-  'decisions/leftovers.c', 'decisions/logins.c', 'decisions/rights.c', 'decisions/rows.c', 'decisions/secrets.c',
+  'decisions/logins.c', 'decisions/rights.c', 'decisions/rows.c', 'decisions/secrets.c',
   'decisions/tokens.c', 'decisions/transit.c', 'decisions/protocols.c', '../../fuzz/agent_doubles.c',
   c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs, link_args: links, dependencies: agent_dep), protocol: 'tap')

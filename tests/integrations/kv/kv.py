@@ -11,7 +11,7 @@ import hvac
 
 import comparison
 from harness import vault_keys
-from store import (PLEIAD, RECORDED, Store, at, differences, does, end, found, join, ok, parts, play, pleiad, read,
+from store import (PLEIAD, RECORDED, Store, at, differences, does, end, found, join, ok, play, pleiad, read,
                    run, said, until, write)
 
 RIGHTS = 'read', 'list', 'write', 'delete', 'destroy', 'configure'
@@ -171,18 +171,7 @@ def options():
        and swapped.call('DELETE', 'mixed/a')[0] == 400 and swapped.stop() and upgraded.stop())
 
 
-def custody(agent):
-    done = at('app2', 'repair', '--all')
-    ok('a repair finds nothing left of dropped values', done.returncode == 0 and 'destroy' not in said(done),
-       said(done))
-    before = parts('app2')
-    agent.store('frozen', 'ice')
-    does('app2', 'repair', '--all')
-    part, = set(parts('app2')) - set(before)
-    ok('no listing of keys has the values', 'kv-' not in does('app2', 'key', 'list') + pleiad('key', 'list')
-       and not parts('.pleiad') and not parts('app'))
-    pleiad('key', 'freeze', '--key', part)
-    ok('the vaults decide each read', agent.value('frozen')[0] == 403, agent.value('frozen'))
+def other_members(agent):
     admin = Store('admin', '.pleiad')
     ok('an administrator outside the group sees paths, but reads no value',
        'exact' in admin.names() and admin.value('exact')[0] == 403 and admin.stop())
@@ -248,9 +237,9 @@ def test():
     namespaces(second)
     anonymous_addresses(agent)
     options()
-    custody(agent)
+    other_members(agent)
     transit_keys()
-    ok('both agents end cleanly', agent.stop() and second.stop() and not agent.events('shares-left'), read(agent.log))
+    ok('both agents end cleanly', agent.stop() and second.stop(), read(agent.log))
 
 
 play(test, end)

@@ -3,21 +3,13 @@ foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', []]
                       'kv_clients': ['clients.py', []], 'kv_guide': ['guide.py', ['manual']]}
   test(name, name in ['kv_clients', 'kv_guide'] ? unsimulated : simulated, args: files(more[0]),
     env: reference_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
-    depends: typed_programs + [pleiad_agent, agent_later, older_founder], protocol: 'tap', timeout: 600)
+    depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
 endforeach
-kv_overtaken = executable('overtaken', 'overtaken.c', c_args: test_args, include_directories: test_inc,
-  dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_kv_entry_store')
 foreach name : ['mounts', 'migration']
   test('kv_' + name, simulated, args: files(name + '.py'), suite: ['e2e'],
-    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'OVERTAKEN': kv_overtaken.full_path()},
-    depends: reference_programs + [overwrite_record, kv_overtaken], protocol: 'tap', timeout: 600)
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
+    depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 600)
 endforeach
-agent_cutting = executable('pleiad-agent-cutting', 'cutting.c', '../../fixture/pause.c', include_directories: test_inc,
-  objects: pleiad_agent.extract_all_objects(recursive: false), link_with: core_libs, dependencies: agent_dep,
-  link_args: '-Wl,--wrap=pl_sync_create')
-test('kv_missing_share', simulated, args: files('missing_share.py'), suite: ['e2e', 'plain'],
-  env: reference_env + {'CUTTING_AGENT': agent_cutting.full_path()}, depends: reference_programs + [agent_cutting],
-  protocol: 'tap', timeout: 600)
 test('kv_move', find_program('move.py'), args: full_size ? '1000' : '40', env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: full_size ? 3600 : 600)
 test('kv_move_openbao', find_program('openbao.py'), env: reference_env, suite: ['e2e', 'plain'],

@@ -1,15 +1,11 @@
 #!/usr/bin/python3
-"""`pleiad kv migrate` under load and after kills, and who may do what with a KV key. TAP."""
-import itertools
+"""`pleiad kv migrate` in a new mount, and who may do what with a KV key. tests/compat has the old mounts. TAP."""
 import json
 import os
 import subprocess
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha256
 
-from store import PLEIAD, start
-from writers import Older, end, ok, play, policy, read, until, write
+from writers import Team, end, ok, play, policy, read, write
 
 TEXTS = {f'app/{n}': [f'{n}-first', f'{n}-second'] for n in range(6)} | {'large': ['x' * 70000, 'small']}
 
@@ -18,67 +14,17 @@ def is_intact(agent):
     return all(agent.value(name, n) == text for name in TEXTS for n, text in enumerate(TEXTS[name], 1))
 
 
-def load(agent, name, stopped):
-    """Returns the acknowledged versions, each of which was read back at once."""
-    written = {}
-    for n in itertools.count():
-        status, data = agent.store(name, f'text {n}')
-        assert status == 200 and data['version'] == n + 1, (n, status, data)
-        written[n + 1] = agent.value(name)
-        assert written[n + 1] == f'text {n}', written
-        if stopped.wait(0.5 * n):
-            return written
-
-
-def interrupt(team):
-    """Kills the command once the first path has changed its format."""
-    command = start(PLEIAD, 'kv', 'migrate', 'secret', '--dir', team.folder('agent1'), stderr=subprocess.DEVNULL)
-    until(lambda: any(item['name'] == 'secret/app/0' and 'threshold' in item['custody']
-                      for item in team.status()['items']))
-    command.kill()
-    command.wait()
-
-
-def migration(team, agent):
-    agent.call('PUT', 'secret/config', max_versions=1000)
+def fill(team, agent):
     for name, texts in TEXTS.items():
         for text in texts:
             agent.store(name, text)
-    before = [agent.call('GET', 'secret/' + route) for route in ('config', 'metadata/app/0')]
-    planter = team.store('cy', write('own.json', team.does('cy', 'policy', 'new', 'secret', '--client', 'creators')))
-    ok('an administrator can plant a value in an old mount, and status warns of that',
-       planter.store('planted', 'chosen')[0] == 200 and 'pleiad kv migrate' in team.advice())
-    ok('it also says that no replaced values are kept', 'destroyed values are not kept' in team.advice(), team.advice())
-    team.refuses('put does not guess the policy of old secrets', 'old format, whose policy', 'agent1', 'kv', 'put',
-                 'secret/app/0', input='{}')
+    write('own.json', team.does('cy', 'policy', 'new', 'secret', '--client', 'creators'))
     command = 'kv', 'migrate', 'secret'
     team.refuses('only a writer migrates', 'RECORD_WRITER', 'cy', *command, '--policy', policy('kv'))
     team.refuses('only under an approved policy', 'not approved', 'cy', *command, '--policy', 'own.json')
-    team.does('ann', 'constellation', 'backup', 'old-backups')
-    team.refuses('a restore names the step that keeps later values', '`pleiad kv migrate secret`', 'agent1', 'kv',
-                 'restore', 'secret/app/0', '--version=1', '--from=old-backups', '--policy', policy('kv'))
     team.refuses('it waits for a backup of the key', 'constellation backup', 'agent1', *command)
     team.back_up()
-    stopped = threading.Event()
-    with ThreadPoolExecutor() as pool:
-        busy = pool.submit(load, agent, 'busy', stopped)
-        try:
-            interrupt(team)
-            ok('a killed migration loses nothing', is_intact(agent))
-            team.refuses('a value of another policy is named and skipped', 'secret/planted: it has another policy',
-                         'agent1', *command)
-            ok('its writer removes it', planter.call('DELETE', 'secret/metadata/planted')[0] == 204, read(planter.log))
-            team.migrate()
-        finally:
-            stopped.set()
-    ok('every write under load has acted once',
-       all(agent.value('busy', n) == text for n, text in busy.result().items()))
-    ok('values, numbers, times and settings stay', is_intact(agent) and agent.names() == ['app/', 'busy', 'large'] and
-       before == [agent.call('GET', 'secret/' + route) for route in ('config', 'metadata/app/0')], agent.names())
-    repair = team.at('agent1', 'repair', '--all').stdout
-    ok('no split key is left but the planted one', '2 keys' in repair and team.status()['unaccounted'] == 0, repair)
-    ok('the warning is gone, and a further run changes nothing',
-       'pleiad kv migrate' not in team.advice() and team.migrate()['changed'] == 0)
+    ok('it changes nothing in a new mount', team.migrate()['changed'] == 0 and is_intact(agent))
 
 
 def erasing(team, agent):
@@ -111,7 +57,7 @@ def erasing(team, agent):
     team.does('ann', 'approval', 'request', '--op', 'destroy', *key, '--out', 'destruction')
     team.refuses('nor is its destruction signed', 'still needs', 'ben', 'approval', 'sign', 'destruction', '--yes',
                  '--out', 'destruction.signed')
-    ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS) + 1)
+    ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS))
     for who in 'cy', 'agent1':
         team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire, '--verbose')
     team.does('ann', *retire, *team.approval('ann', *retire))
@@ -119,26 +65,24 @@ def erasing(team, agent):
     ok('the secrets do', is_intact(agent))
 
 
-def overtaken(team):
-    for fate, expected in {'lost': 'done 2', 'rival': 'done 3', 'stored': 'done 2',
-                           'destroyed': 'RECORD_OUTCOME 2'}.items():
-        done = subprocess.run([os.environ['OVERTAKEN'], team.folder('agent1'), policy('kv'), fate],
-                              capture_output=True, text=True)
-        ok(f'a write that a migration overtakes acts once: {fate}', done.stdout.strip() == expected, done)
+def plant(team, who, path, metadata, values=b''):
+    """Writes a record in the old format."""
+    payload = b'\1' + b''.join(len(part).to_bytes(4, 'big') + part for part in (path, metadata)) + values
+    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder(who), 'kv-' + sha256(path).hexdigest()[:40]],
+                   input=payload, check=True)
 
 
 def plain_settings(team):
     """The mount `deep` is migrating. The settings of `deep/er` are still plain, so an administrator could set them."""
     mounts = '--kv', 'deep/er'
-    admin = team.store('cy', 'own.json', mounts=mounts)
-    assert admin.call('PUT', 'deep/er/config', max_versions=1, delete_version_after='1h')[0] == 204
+    plant(team, 'cy', b'deep/er/', b'{"max_versions":1,"delete_version_after":3600}')
     team.refuses("an administrator's settings are not converted", 'skipped', 'agent1', 'kv', 'migrate', 'deep')
     agent = team.store(mounts=mounts)
     written = [agent.http('PUT', '/v1/deep/er/data/db', json.dumps({'data': {'a': n}}))[1] for n in range(2)]
     ok('they destroy and hide no version in the new format',
        agent.call('GET', 'deep/er/data/db?version=1')[1].get('data') == {'a': 0} and
        written[1]['data']['deletion_time'] == '' and 'not migrated' in str(written[1]['warnings']), written)
-    admin.stop(), agent.stop()
+    agent.stop()
 
 
 def digest_of(team, name):
@@ -150,14 +94,14 @@ def other_policies(team):
     document = json.loads(read(policy('kv')))
     document['lifecycle']['expires'] = '2999-01-01T00:00:00Z'
     team.does('ann', 'team', 'add', '--policy', write('ends.json', json.dumps(document)), 'ends', *team.quorum())
-    team.refuses('a policy with an expiry keeps its mount old', 'an expiry', 'agent1', 'kv', 'migrate', 'other',
+    team.refuses('a policy with an expiry gets no mount', 'an expiry', 'agent1', 'kv', 'migrate', 'other',
                  '--policy', 'ends.json')
     counted, approved = json.loads(read(policy('kv'))), json.loads(read(policy('kv')))
     counted['quotas'] = [{'id': 'reads', 'ops': ['export'], 'max': 1000, 'per': '1h', 'by': 'key'}]
     approved['operations'][0]['when'] = {'approvals': {'of': ['auditors/admins'], 'at_least': 1, 'fresh_for': '1h'}}
     for term, document in ('quotas', counted), ('approvals', approved):
         team.does('ann', 'team', 'add', '--policy', write('ends.json', json.dumps(document)), 'ends', *team.quorum())
-        team.refuses(f'so does one with {term}', 'has ' + term, 'agent1', 'kv', 'migrate', 'other',
+        team.refuses(f'nor does one with {term}', 'has ' + term, 'agent1', 'kv', 'migrate', 'other',
                      '--policy', 'ends.json')
     write('second.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
     shown = team.at('ann', 'team', 'add', '--policy', 'second.json', 'second', '--out', 'second.request').stderr
@@ -175,11 +119,7 @@ def other_policies(team):
 
 def claimed_mount(team):
     """The mount `other` is new by the word of agent 2's policy, and has a record in the old format."""
-    secret = b'other/old'
-    payload = b'\1' + b''.join(len(part).to_bytes(4, 'big') + part for part in (secret, b'{}'))
-    payload += b'\0\0\0\1\1\1' + bytes(8)  # version 1, split, in one part
-    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('agent2'), 'kv-' + sha256(secret).hexdigest()[:40]],
-                   input=payload, check=True)
+    plant(team, 'agent2', b'other/old', b'{}', b'\0\0\0\1\1\1' + bytes(8))  # version 1, split, in one part
     own, other = (team.store('agent2', 'second.json', mounts=('--kv', 'other')),
                   team.store('agent1', mounts=('--kv', 'other')))
     answers = [own.call('GET', 'other/data/old'), other.call('GET', 'other/data/old'),
@@ -234,12 +174,10 @@ def two_vaults(team):
 
 
 def test():
-    team = Older()
-    team.keep_mount_old()
+    team = Team()
     agent = team.store()
-    migration(team, agent)
+    fill(team, agent)
     erasing(team, agent)
-    overtaken(team)
     plain_settings(team)
     other_policies(team)
     claimed_mount(team)

@@ -1,22 +1,20 @@
 """A team whose member `app`, a creator, runs agents with KV mounts."""
 import json
 import os
-import re
 import shutil
 
 from harness.desks import (PLEIAD, Agent, at, does, end, join, ok, paused, play, pleiad, read, run, said,  # noqa: F401
                            stop, until, vaults, write)
 from harness.agents import UnixHTTP, must, path, skip, start  # noqa: F401
-from harness.reference import older_founder
 
 MOUNTS = '--kv', 'secret', '--kv', 'strict', '--kv-v1', 'old'
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.json')
 
 
 def found(*options):
-    """`app` and `app2` are the folders of two hosts of that member. The team is not upgraded, so its mounts are old."""
+    """`app` and `app2` are the folders of two hosts of that member."""
     pleiad('team', 'init', 'ann', '--no-passphrase')
-    must(older_founder(), 'dev', 'up', *options)
+    pleiad('dev', 'up', *options)
     pleiad('team', 'invite', '--out', 'invitation.json')
     pleiad('team', 'add', '--role', 'creator', '--group', 'kv', join('app'))
     pleiad('policy', 'new', 'kv', '--client', 'kv', '--out', 'kv.json')
@@ -51,11 +49,6 @@ class Store(Agent):
     def names(self, folder=''):
         status, data = self.call('LIST', 'secret/metadata/' + folder)
         return data['keys'] if status == 200 else [] if status == 404 else (status, data)
-
-
-def parts(folder):
-    """The split keys behind the values, as far as a repair has given them files in this folder."""
-    return sorted(name[:-4] for name in os.listdir(folder + '/keys') if re.fullmatch(r'kv-[-0-9a-f]+\.key', name))
 
 
 def differences(expected, got):

@@ -1,7 +1,7 @@
 """The reference deployment, with agents that serve KV mounts."""
 import json
 
-from harness.reference import OlderTeam, Reference, end, ok, play, policy, read, said, until, write  # noqa: F401
+from harness.reference import Reference, end, ok, play, policy, read, said, until, write  # noqa: F401
 from store import Store
 
 
@@ -27,7 +27,3 @@ class Team(Reference):
     def refuses(self, what, words, who, *args, **more):
         done = self.at(who, *args, **more)
         ok(what, done.returncode != 0 and words in said(done), said(done))
-
-
-class Older(OlderTeam, Team):
-    pass

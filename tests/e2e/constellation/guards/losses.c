@@ -23,7 +23,6 @@ enum fact {
     UNKNOWN_VERDICT = 1 << 9,
     UNFINISHED_SPLIT = 1 << 10,
     DELETED_KEY = 1 << 11,
-    NO_HOLDS = 1 << 12,
     STRANDED_OWNER = 1 << 13,
     MISSING_PIN = 1 << 14,
     WRONG_PIN = 1 << 15,
@@ -159,7 +158,6 @@ DOUBLE(bool, pl_inventory_has_wrong_pin, UNUSED const struct pl_health *h)
 {
     return has(WRONG_PIN);
 }
-DOUBLE(bool, pl_team_takes_holds, UNUSED const struct pl_team *team) { return !has(NO_HOLDS); }
 DOUBLE(void, pl_health_free, UNUSED struct pl_health *h) {}
 
 /* ---- The cases ------------------------------------------------------------------------------- */
@@ -202,7 +200,6 @@ static const struct row checked_once[] = {
     {"the only copy is on a dead vault", "sssl", 0x8, 0, true},
     {"an unfinished split on a dead vault", "sssl", 0x8, UNFINISHED_SPLIT, false},
     {"a deleted key", "sssr", 0xc, DELETED_KEY | ACCEPTS_UNACCOUNTED, true},
-    {"a deleted key in an older team", "sssr", 0xc, DELETED_KEY | NO_HOLDS, false},
     {"a data owner", "rsss", 0xc, STRANDED_OWNER | ACCEPTS_UNACCOUNTED, true},
     {"a data owner on a dead vault", "sssl", 0xc, STRANDED_OWNER, false},
     {"a missing pin", "sssr", 0xc, MISSING_PIN | ACCEPTS_UNACCOUNTED, true},

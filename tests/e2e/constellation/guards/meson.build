@@ -6,7 +6,7 @@ foreach name : ['main', 'member_health', 'parts_ask', 'parts_await', 'parts_expl
     'pl_inventory_is_unfinished_split', 'pl_inventory_is_users', 'pl_inventory_judge',
     'pl_inventory_stranded', 'pl_inventory_summary', 'pl_inventory_take', 'pl_health_free',
     'pl_inventory_count_owned', 'pl_inventory_remember_owners', 'pl_team_has_customers', 'pl_team_missing',
-    'pl_inventory_is_customers', 'pl_inventory_shares_left', 'pl_team_takes_holds', 'ssh_read_tpm']
+    'pl_inventory_is_customers', 'pl_inventory_shares_left', 'ssh_read_tpm']
   guards_link_args += '-Wl,--wrap=' + name
 endforeach
 test('constellation_guards', executable('test_guards', 'planned.c', 'additions.c', 'losses.c', 'narrowing.c', 'tpms.c',

@@ -17,7 +17,7 @@ static pl_err give_result(struct pl_hsm_result **out)
 #define pl_kv_box_start(...) PL_OK
 #define pl_kv_box_finish(...) PL_OK
 #define pl_kv_unbox(out, ...) (pl_wr_str(out, read_back), PL_OK)
-#include "client/kv/compat/convert.c" // NOLINT(bugprone-suspicious-include)
+#include "client/kv/convert.c" // NOLINT(bugprone-suspicious-include)
 
 static struct pl_hsm_result ten_paths = {.items = 10};
 
@@ -27,7 +27,7 @@ static void leave_result(struct pl_hsm_result **unowned) { (void)unowned; }
 #define pl_kv_index_select(out, ...) (*(out) = &ten_paths, PL_OK)
 #define pl_register_open(...) PL_OK
 #define pl_guarded_room(out, reg) (*(out) = vaults_room, PL_OK)
-#include "client/kv/compat/migrate.c" // NOLINT(bugprone-suspicious-include)
+#include "client/kv/migrate.c" // NOLINT(bugprone-suspicious-include)
 
 #define ROOM(...) (vaults_room = (struct pl_guarded_room){__VA_ARGS__}, check_room(NULL))
 

@@ -1,4 +1,4 @@
-#include "tools/profile/compat/literal_holds.h"
+#include "tools/profile/literal_holds.h"
 #include "private/holds.h"
 #include "tools/team/templates.h"
 

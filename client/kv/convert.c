@@ -1,12 +1,7 @@
 /* Putting all values of one path under a KV key. They are encrypted first, and then replace the old
  * ones in one swap. If a write has added a value meanwhile, only that one is still to be done. */
-#include "client/hsm/round.h"
 #include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
-#include "client/records/sync/sync.h"
-#include "client/records/kinds/application.h"
-#include "client/vault_list/team.h"
-#include "policy/change.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -53,50 +48,6 @@ static const struct pl_kv_slot *replacement(const struct conversion *c,
     return NULL;
 }
 
-/* ---- The policy of a split value ------------------------------------------------------------- */
-
-static pl_err another_policy(const struct conversion *c)
-{
-    return pl_hsm_explain(PL_FAIL(RECORD_WRITER),
-                          "it has another policy than %s; migrate it with that --policy, or remove "
-                          "it",
-                          c->writer->as.name);
-}
-
-/* The quorum may have replaced the policy under its name since the value was written. */
-static bool was_approved(const struct conversion *c, const struct pl_hsm_result *answer)
-{
-    const struct pl_chain *chain = &c->entry->reg.anchor->list->chain;
-    const struct pl_span policy = pl_json_member(pl_result_span(answer), "policy");
-    uint8_t digest[PL_SHA256_BYTES];
-    return pl_policy_common(c->entry->reg.crypto, digest, policy) == PL_OK &&
-           pl_chain_has_approved(chain, digest, c->writer->as.name);
-}
-
-static pl_err check_policy(const struct conversion *c, const struct pl_sealed *s, unsigned part)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_replica *holder PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*holder));
-    struct pl_round round PL_CLEANUP(pl_round_free) = {
-        .replica = holder, .method = "GET", .path = "/policy"};
-    char name[PL_HSM_NAME_MAX + 1];
-    size_t agreeing = 0;
-    PL_REQUIRE(holder, NO_MEMORY);
-    pl_kv_part_name(name, c->entry->cell.name, s->id, part);
-    PL_TRY(pl_sync_fetch(&text, c->entry->hsm, name));
-    PL_TRY(pl_descriptor_read(&d, NULL, pl_wr_span(&text)));
-    for (size_t i = 0; i < d.m.vaults.n; i++)
-        pl_hsm_locate(&holder[i], c->entry->hsm, &d, i);
-    round.vaults = pl_first_vaults(d.m.vaults.n);
-    round.need = d.m.k;
-    PL_TRY(pl_round_run(&round, c->entry->hsm));
-    for (size_t i = 0; i < d.m.vaults.n; i++)
-        agreeing +=
-            round.answer[i] && round.answer[i]->error == PL_OK && was_approved(c, round.answer[i]);
-    return agreeing >= d.m.k ? PL_OK : another_policy(c);
-}
-
 /* ---- One value ------------------------------------------------------------------------------- */
 
 static pl_err announce(void *slot, struct pl_kv_entry *entry)
@@ -121,8 +72,10 @@ static pl_err convert_value(struct conversion *c, const struct pl_kv_slot *slot)
     struct pl_hsm_result *old PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_wr again PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
     PL_TRY(pl_kv_value(&old, c->entry, slot->version));
-    for (unsigned i = 0; slot->sealed.method == PL_KV_SPLIT && i < slot->sealed.parts; i++)
-        PL_TRY(pl_kv_unless_dropped(check_policy(c, &slot->sealed, i), c->entry, &slot->sealed));
+    if (slot->sealed.method == PL_KV_SPLIT)
+        PL_TRY(pl_kv_unless_dropped(
+            pl_sealed_check_policy(c->entry, &slot->sealed, c->writer->as.name), c->entry,
+            &slot->sealed));
     struct converted *v = calloc(1, sizeof(*v));
     PL_REQUIRE(v, NO_MEMORY);
     v->next = c->done;
@@ -142,7 +95,7 @@ static pl_err convert_value(struct conversion *c, const struct pl_kv_slot *slot)
 
 /* ---- The swap -------------------------------------------------------------------------------- */
 
-/* Split values, announced ones included, stay in the entry until their shares are destroyed. */
+/* Split values, announced ones included, stay in the entry until their shares are deleted. */
 static pl_err replace_values(void *arg, struct pl_kv_entry *entry)
 {
     struct conversion *c = arg;

@@ -1,10 +1,11 @@
 /* Making a mount new. Each step can be repeated:
  *
  *  1. Check the vaults and their room, and find or create the key.
- *  2. Record the mount as migrating. From then on, unused paths get guarded records.
+ *  2. Record the mount as migrating. From then on it takes writes, and they get guarded records.
  *  3. Convert each path.
  *  4. Record the mount as new, if a further listing shows no plain path. */
 #include "client/inventory/health.h"
+#include "client/earlier/gate.h"
 #include "client/kv/wrapped.h"
 
 #include <stdio.h>
@@ -169,6 +170,7 @@ pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
     snprintf(m.prefix, sizeof(m.prefix), "%.*s/", (int)n, mount);
     PL_TRY(pl_kv_require_readable(kv));
     pl_hsm_refresh(kv->hsm);
+    PL_TRY(pl_hsm_require_upgraded(kv->hsm));
     PL_TRY(pl_kv_writer_open(&m.writer, kv, &kv->own));
     PL_TRY(pl_kv_writer_check(&m.writer));
     PL_TRY(check_room(&m));

@@ -1,8 +1,8 @@
 /* The holds that `pleiad profile retire` signs when it selects all keys of an application. They
  * stop the build also in the templates, in later keys, and in keys that the selection misses.
  * Functions that return int give -1 to go on, or the exit code. */
-#ifndef PL_TOOLS_PROFILE_COMPAT_LITERAL_HOLDS_H
-#define PL_TOOLS_PROFILE_COMPAT_LITERAL_HOLDS_H
+#ifndef PL_TOOLS_PROFILE_LITERAL_HOLDS_H
+#define PL_TOOLS_PROFILE_LITERAL_HOLDS_H
 
 #include "policy/team/builds.h"
 #include "private/builds.h"

@@ -1,0 +1,61 @@
+#include "client/earlier/gate.h"
+#include "client/holds/holds.h"
+#include "client/vault_list/team.h"
+
+#define ADVICE                                                                                     \
+    "the team lacks the protections of this release, so it only serves, freezes, backs up and "    \
+    "restores its keys; have an administrator run `pleiad team upgrade`"
+
+static pl_err refuse(void) { return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), ADVICE); }
+
+/* Numbered holds were the last protection, and every upgrade that adds them adds the others. */
+pl_err pl_roster_require_upgraded(const struct pl_roster *roster)
+{
+    return pl_roster_numbers_holds(roster) ? PL_OK : refuse();
+}
+
+static bool is_behind(struct pl_app *app, const struct pl_anchor *anchor)
+{
+    const struct pl_roster *roster = anchor ? pl_anchor_roster(anchor) : NULL;
+    if (!roster || pl_roster_numbers_holds(roster))
+        return false;
+    if (!pl_roster_has_annex(roster))
+        return true;
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {};
+    struct pl_document_sources from = {.app = app, .folder = app->list_folder};
+    if (app->locked_in)
+        from = pl_hsm_sources(app->locked_in);
+    from.vaults = &roster->m;
+    from.anchor = anchor;
+    if (pl_annex_obtain(&annex, from, roster) != PL_OK) {
+        pl_failure_clear();
+        return false;
+    }
+    return !pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_NUMBERED), "true");
+}
+
+pl_err pl_anchor_require_upgraded(struct pl_app *app, const struct pl_anchor *anchor)
+{
+    if (!is_behind(app, anchor))
+        return PL_OK;
+    pl_app_say(app, ADVICE, "");
+    return refuse();
+}
+
+static bool is_hsm_behind(struct pl_hsm *hsm)
+{
+    if (!pl_anchor_roster(hsm->anchor))
+        return false;
+    struct pl_app *app = pl_hsm_lock(hsm);
+    const bool result = is_behind(app, hsm->anchor);
+    (void)pl_hsm_unlock(hsm, PL_OK);
+    return result;
+}
+
+pl_err pl_hsm_require_upgraded(struct pl_hsm *hsm)
+{
+    if (!is_hsm_behind(hsm))
+        return PL_OK;
+    pl_hsm_refresh_urgently(hsm);
+    return is_hsm_behind(hsm) ? refuse() : PL_OK;
+}
