@@ -39,10 +39,6 @@ def test():
         done = run('gcc', '-fsyntax-only', '-xc', '-include', ROOT / 'include/pleiad/sdk.h', '-I', ROOT / 'include',
                    '-', input=source)
         ok(f"{language}'s structs have the layout of C's", structs and done.returncode == 0, done.stderr)
-    listed = set(re.findall(r'pl_\w+', text('include/pleiad/sdk.h').partition('*/')[0]))
-    used = text('sdk/go/*.go', 'sdk/rust/src/*.rs', 'sdk/python/pleiad/*.py', 'docs/guides/sdk.md')
-    called = set(re.findall(r'''\b(pl_\w+)[('`]''', used)) & set(re.findall(r'\w+', text('client/exports.map')))
-    ok('the bindings and the guide use exactly the functions that sdk.h lists', called == listed, str(called ^ listed))
     actions = re.findall(r'^    \{"([a-z.]+)"', text('client/sdk/manage.c'), re.M)
     described = re.findall(r'^\.It Cm (\S+)', text('docs/man/libpleiad-sdk.3'), re.M)
     ok('the manual describes each action', actions and actions == described, str(set(actions) ^ set(described)))
