@@ -1,6 +1,6 @@
 /* Loads a server with operations on typed keys, and prints one line of JSON.
  *
- *     bench_typed sdk     FOLDER  OP BATCH CONNECTIONS MS PID   a vault, through <private/key.h>
+ *     bench_typed sdk     FOLDER  OP BATCH CONNECTIONS MS PID   a vault, through a pl_hsm
  *     bench_typed threads FOLDER  OP BATCH CONNECTIONS MS PID   threads that sign on one pl_hsm
  *     bench_typed floor   ADDRESS OP BATCH CONNECTIONS MS PID   bench_floor h2; BATCH is 1
  *     bench_typed transit ADDRESS OP BATCH CONNECTIONS MS PID   Vault or the agent, over TLS

@@ -1,4 +1,4 @@
-/* What the files behind include/private/key.h share. */
+/* What the files behind pleiad/sdk.h and private/key.h share. */
 #ifndef PL_CLIENT_HSM_HSM_H
 #define PL_CLIENT_HSM_HSM_H
 

@@ -117,6 +117,7 @@ static pl_err recover(struct pl_hsm_result **out, struct pl_hsm *hsm, const char
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SECRET_MAX);
     const struct pl_recover_order order = {.descriptor = descriptor->bytes,
                                            .descriptor_bytes = descriptor->n,
+                                           .bound = o->bound,
                                            .name = name,
                                            .deadline_ms = o->deadline_ms,
                                            .approval = o->approval,

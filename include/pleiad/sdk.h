@@ -43,6 +43,7 @@ extern "C" {
 enum {
     PL_ID_BYTES = 32,             /* bytes of a vault's id */
     PL_VAULTS_MAX = 64,           /* vaults of one constellation */
+    PL_HSM_BATCH_MAX = 256,       /* operations in one batch; 32 for RSA and ML-DSA */
     PL_HSM_DATA_MAX = 128 * 1024, /* bytes of one message or blob */
     PL_HSM_WRAP_MAX = 64 * 1024,  /* bytes of one plaintext */
     PL_HSM_CONTEXT_MAX = 4096,    /* bytes of a blob's context */
@@ -75,10 +76,10 @@ PL_API const char *pl_hsm_detail(void);
 
 /* ---- Results --------------------------------------------------------------------------------- */
 
-/* What a call returned. The caller frees it. */
+/* What a call returned: bytes, or a list of further results. The caller frees it. */
 struct pl_hsm_result;
 
-/* The outcome of an asynchronous call. */
+/* The outcome of an asynchronous call or of one item of a batch. */
 PL_API pl_err pl_hsm_result_error(const struct pl_hsm_result *r);
 /* What is known beyond the error: the vault and its explanation. "" when there is nothing. */
 PL_API const char *pl_hsm_result_detail(const struct pl_hsm_result *r);
@@ -87,7 +88,9 @@ PL_API const char *pl_hsm_result_detail(const struct pl_hsm_result *r);
 PL_API const void *pl_hsm_result_bytes(const struct pl_hsm_result *r, size_t *out_n);
 /* The key version that was used or created; 0 where none applies. */
 PL_API uint32_t pl_hsm_result_version(const struct pl_hsm_result *r);
-/* Wipes and frees a result. NULL is allowed. */
+/* Item i of a list, owned by the list; NULL when i is out of range. */
+PL_API const struct pl_hsm_result *pl_hsm_result_item(const struct pl_hsm_result *r, size_t i);
+/* Wipes and frees a result and its items. NULL is allowed. */
 PL_API void pl_hsm_result_free(struct pl_hsm_result *r);
 
 /* ---- The constellation ----------------------------------------------------------------------- */
@@ -348,6 +351,13 @@ PL_API_CHECKED pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_cal
 PL_API_CHECKED pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                                    pl_hsm_done *done, void *arg);
 
+/* Performs 1 to PL_HSM_BATCH_MAX calls of one operation, other than rotate, export and
+ * describe, in one request of at most 256 KiB. The result has one item for each call, with its own
+ * error. The approvals and the deadline are those in the options of the first call. A threshold
+ * RSA key refuses more than one signature with BATCH_SLOW; start several calls instead. */
+PL_API_CHECKED pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls,
+                                   size_t n, struct pl_hsm_result **out);
+
 /* Performs PL_HSM_VERIFY or PL_HSM_MAC_VERIFY with each usable key version, newest first, until one
  * matches; the result has its number. With options.version or approvals it equals pl_hsm_run(). */
 PL_API_CHECKED pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
@@ -454,13 +464,14 @@ struct pl_hsm_secret_options {
     unsigned deadline_ms;            /* of the requests for shares */
     const struct pl_bytes *approval; /* signed requests for the operation "export" */
     size_t approvals;
+    const uint8_t *bound; /* the 32 bytes that the secret was bound to when it was split, if any */
 };
 #define PL_HSM_SECRET_OPTIONS(...)                                                                 \
     ((struct pl_hsm_secret_options){.size = sizeof(struct pl_hsm_secret_options), __VA_ARGS__})
 
 /* Recovers the secret with this name. The result has its bytes, in ordinary memory that
  * pl_hsm_result_free() wipes. `options` may be NULL. Errors: NAME_UNKNOWN, ANCHOR_KEY for the
- * descriptor of another secret, DESCRIPTOR_*, RECOVER_FEW, and a vault's refusal. */
+ * descriptor of another secret, ANCHOR_BOUND, DESCRIPTOR_*, RECOVER_FEW, and a vault's refusal. */
 PL_API_CHECKED pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
                                             const struct pl_hsm_secret_options *options,
                                             struct pl_hsm_result **out);

@@ -7,10 +7,8 @@
 
 /* ---- Results --------------------------------------------------------------------------------- */
 
-/* A result may be a list of further results. The number of its items; 0 for any other result. */
+/* The number of items in a list; 0 for any other result. */
 size_t pl_hsm_result_count(const struct pl_hsm_result *r);
-/* Item i of a list, owned by the list; NULL when i is out of range. */
-const struct pl_hsm_result *pl_hsm_result_item(const struct pl_hsm_result *r, size_t i);
 
 /* ---- The constellation ----------------------------------------------------------------------- */
 
@@ -122,13 +120,6 @@ void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version);
 
 /* ---- Operations ------------------------------------------------------------------------------ */
 
-enum { PL_HSM_BATCH_MAX = 256 }; /* 32 for RSA and ML-DSA */
-
-/* Performs 1 to PL_HSM_BATCH_MAX calls of one operation, other than rotate, export and
- * describe, in one request of at most 256 KiB. The result has one item for each call, with its own
- * error. The approvals and the deadline are those in the options of the first call. */
-[[nodiscard]] pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
-                                  struct pl_hsm_result **out);
 /* Starts a batch as pl_hsm_batch() describes it; `done` is called as by pl_hsm_start(). */
 [[nodiscard]] pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl_hsm_call *calls,
                                         size_t n, pl_hsm_done *done, void *arg);

@@ -1,5 +1,5 @@
 /* The wait for a restore, and what the restore did not bring back. The conventions of
- * private/key.h apply.
+ * pleiad/sdk.h apply.
  *
  * When a team with custodians declares most of its vaults lost, a backup may have any name. Until
  * the quorum confirms a restore, opening an unknown key, changing a record, and the functions of

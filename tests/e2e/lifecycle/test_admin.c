@@ -41,6 +41,7 @@ struct fixture {
     struct pl_crypto *c;
     struct person owner, ann, passkey;
     char policy[TEXT_MAX];
+    const uint8_t *bound; /* of the split secret */
     struct pl_hsm *hsm;
     struct pl_admin *admin;
     struct pl_approval *approval;
@@ -131,6 +132,7 @@ static pl_err begin_split(struct fixture *f, const char *name)
                                          .k = 2,
                                          .n = 2,
                                          .secret = &secret,
+                                         .bound = f->bound,
                                          .descriptor = name,
                                          .anchor = anchor,
                                          .policy = f->policy,
@@ -177,24 +179,40 @@ static bool says(const struct fixture *f, const char *text)
     return f->json && strstr(pl_hsm_result_bytes(f->json, NULL), text);
 }
 
+static pl_err sign_wrongly(void *, uint8_t out[static 64], struct pl_span)
+{
+    memset(out, 1, 64);
+    return PL_OK;
+}
+
+static void hold_in_faulty_token(struct pl_signing_key *key)
+{
+    struct pl_priv *held = (struct pl_priv *)(void *)key->locked.base;
+    *held = (struct pl_priv){.type = PL_PUB_NONE};
+    memcpy(held->raw, &(struct pl_key_reference){&key->signer}, sizeof(struct pl_key_reference));
+    key->holder = (struct pl_key_holder){.sign = sign_wrongly};
+}
+
 static void check_refused_signatures(struct fixture *f)
 {
     CHECK_ERR(pl_approval_sign(f->approval, f->ann.key), APPROVAL_TWICE);
     CHECK_ERR(tap(f, "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA", "bob's credential"),
               PASSKEY_CHALLENGE);
     CHECK_ERR(tap(f, pl_approval_about(f->approval)->nonce, "eve's credential"), FIDO2_PERSON);
-    struct pl_priv *held = (struct pl_priv *)(void *)f->passkey.key->locked.base;
-    held->raw[0] ^= 1; /* it now signs with another key than its public one */
+    hold_in_faulty_token(f->passkey.key);
     CHECK_ERR(pl_approval_sign(f->approval, f->passkey.key), SIGNATURE);
-    held->raw[0] ^= 1;
     CHECK(pl_approval_about(f->approval)->signatures == 1);
 }
 
 static pl_err recover_approved(struct fixture *f, struct pl_hsm_result **out)
 {
-    return pl_hsm_secret_recover(
-        f->hsm, "recovered", &PL_HSM_SECRET_OPTIONS(.approval = &f->signed_file, .approvals = 1),
-        out);
+    struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_file_read(&descriptor, "recovered", PL_DESCRIPTOR_MAX));
+    return pl_hsm_secret_recover(f->hsm, "recovered",
+                                 &PL_HSM_SECRET_OPTIONS(.descriptor = {descriptor.p, descriptor.n},
+                                                        .approval = &f->signed_file, .approvals = 1,
+                                                        .bound = f->bound),
+                                 out);
 }
 
 TEST(a_split_key_is_recovered_once_with_both_approvals)
@@ -202,6 +220,8 @@ TEST(a_split_key_is_recovered_once_with_both_approvals)
     struct fixture f PL_CLEANUP(fixture_end) = {0};
     struct pl_hsm_result *secret = NULL, *none;
     struct pl_span bytes;
+    static const uint8_t bound[32] = {7};
+    f.bound = bound;
     NEED(CHECK_OK(begin_split(&f, "recovered")));
     NEED(CHECK_OK(
         pl_admin_request(f.admin, &(struct pl_request_spec){.op = "export"}, &f.approval)));
@@ -214,11 +234,14 @@ TEST(a_split_key_is_recovered_once_with_both_approvals)
     CHECK(strcmp(pl_approval_signature_at(f.approval, 1)->principal, "managers/bob") == 0);
     CHECK_OK(pl_approval_describe(f.approval, &f.json));
     CHECK(says(&f, "\"principal\":\"managers/ann\"") && says(&f, "\"rp_id\":\"vault.example\""));
+    f.bound = NULL;
+    CHECK_ERR(recover_approved(&f, &none), ANCHOR_BOUND);
+    f.bound = bound;
     NEED(CHECK_OK(recover_approved(&f, &secret)));
     bytes.p = pl_hsm_result_bytes(secret, &bytes.n);
     CHECK(bytes.n == 32 && pl_span_zero(bytes));
     pl_hsm_result_free(secret);
-    CHECK_ERR(recover_approved(&f, &none), DENIED);
+    CHECK_ERR(recover_approved(&f, &none), STATEMENT_SPENT);
 }
 
 static bool everywhere(const struct fixture *f, enum pl_admin_outcome outcome)
